@@ -51,9 +51,19 @@ need_file() {
     [ -e "$1" ] || need "/nonexistent${1##*/}" "$2"
 }
 
+# prebuilt PROGRAM [VERSION]: installs conda-forge's build of a program beside cargo. Fails if the machine has no micromamba.
+prebuilt() {
+    local home=${XDG_CACHE_HOME:-$HOME/.cache}/rscaler/$1
+    command -v micromamba >/dev/null || return 1
+    echo "installing $1"
+    micromamba create --yes --quiet --prefix "$home" --override-channels --channel conda-forge "$1${2:+=$2}" >/dev/null &&
+        ln -sf "$home/bin/$1" "${CARGO_HOME:-$HOME/.cargo}/bin/$1"
+}
+
 # cargo_tool NAME [VERSION]: installs a cargo subcommand if it is missing.
 cargo_tool() {
     cargo "$1" --version >/dev/null 2>&1 && return 0
+    prebuilt "cargo-$1" "${2:-}" && return 0
     echo "installing cargo-$1 (a few minutes, once)"
     # An optimized build would take much longer than it saves.
     cargo install --debug --locked --quiet "cargo-$1${2:+@$2}"
@@ -91,7 +101,7 @@ moto() {
 
 install_test_tools() {
     command -v cargo >/dev/null || { echo "a Rust toolchain is needed: https://rustup.rs" >&2; return 1; }
-    need cc gcc && need sshd openssh-server && need ssh openssh-client && need sudo sudo &&
+    need cc gcc && need sshd openssh-server && need ssh openssh-client && need sudo sudo && need rsync rsync &&
         need openssl openssl && need ps procps && need ip iproute2 && need bash bash && need dash dash &&
         need javac openjdk-17-jdk-headless &&
         need_file /usr/share/tomcat10/bin/bootstrap.jar tomcat10-common &&
