@@ -13,7 +13,8 @@
 //!   wait for room);
 //! - runs: `runs`, `tasks`, `task_files`, `terminals`, `plans` (their actions), `results`; which peer gets a task:
 //!   `dispatch`, `queue`, `shares`, `needs`;
-//! - machines and scaling: `scaling` (clusters with a policy), `scaling_history`, `places` (reserved by runs), `machines`;
+//! - machines and scaling: `scaling` (clusters with a policy), `scaling_history`, `healing`, `renewal`,
+//!   `places` (reserved by runs), `machines`;
 //! - peers: `peers` (the members of the control plane), `sessions` (which are alive, and what they do), `rotation`
 //!   (keys), `levels`;
 //! - time: `clock` (what happens as time passes);
@@ -34,6 +35,7 @@ mod forget;
 pub(crate) mod fuzz;
 #[cfg(test)]
 pub(crate) mod golden;
+mod healing;
 mod history;
 mod host_keys;
 mod kept;
@@ -48,6 +50,7 @@ mod pending_deletions;
 mod places;
 mod plans;
 mod queue;
+mod renewal;
 mod requests;
 mod results;
 mod rotation;

@@ -12,13 +12,13 @@ use std::time::Duration;
 use super::tasks::shorten;
 use super::{Notice, State};
 use crate::backoff;
-use crate::command::{MachineSeen, MachineState, Outcome, Rejection, RejectionKind, RenewalChange, Reply};
+use crate::command::{Outcome, Rejection, RejectionKind, Reply};
 use crate::decide::hold;
 use crate::decide::scale::{self, Reason, Situation, Verdict};
 use crate::model::{
     ActionKind, Actor, Aggregate, Cause, Choose, Elapsed, EventKind, Kind, MachineStage, Name, Object,
-    OnFailure, Origin, RemovePart, Renewal, ReplaceReason, Scaling, ScalingDecision, ScalingFailure,
-    ScalingMeasure, ScalingPolicy, ScalingRule, Scope, SeriesId, Spec, Target, Timestamp,
+    OnFailure, Origin, RemovePart, Scaling, ScalingDecision, ScalingFailure, ScalingMeasure, ScalingPolicy,
+    ScalingRule, Scope, SeriesId, Spec, Target, Timestamp,
 };
 
 /// Up to this number of nodes, a cluster is looked at with each of its samples, otherwise once a second.
@@ -74,7 +74,7 @@ impl State {
     }
 
     /// Whether the samples of a node count.
-    fn is_warm(&self, node: &Name, policy: &ScalingPolicy) -> bool {
+    pub(super) fn is_warm(&self, node: &Name, policy: &ScalingPolicy) -> bool {
         self.machines.get(node).is_none_or(|machine| {
             machine.stage == MachineStage::InService
                 && self.globals.clock.wall.since(machine.since) >= policy.warm_up
@@ -156,7 +156,7 @@ impl State {
     }
 
     /// Decides how many nodes a cluster should have, and begins what is missing for that. Returns whether any run has begun.
-    fn scale(&mut self, cluster: &Name) -> bool {
+    pub(super) fn scale(&mut self, cluster: &Name) -> bool {
         let Some(name) = self.indexes.policies.get(cluster).cloned() else { return false };
         let Some(object) = self.object(Kind::ScalingPolicy, &name).map(Arc::clone) else { return false };
         let Some(policy) = object.spec.get::<ScalingPolicy>() else { return false };
@@ -269,94 +269,7 @@ impl State {
         self.create_run(cause, scope, vec![step], None).map(|_| ())
     }
 
-    /// Replaces nodes that no peer has reached for a while: at most a quarter of them at once. They are removed only when
-    /// others are in service.
-    fn mark_unreachable(&mut self, cluster: &Name, policy: &ScalingPolicy) {
-        let now = self.globals.clock.wall;
-        let size = self.size_of(cluster);
-        let mut left = ((size.serving + size.replaced) / 4).max(1).saturating_sub(size.replaced);
-        let machines =
-            self.machines_of(cluster).filter(|(_, machine)| machine.stage == MachineStage::InService);
-        let machines: Vec<_> = machines.map(|(node, machine)| (node.clone(), Arc::clone(machine))).collect();
-        for (node, machine) in machines {
-            let is_lost = || {
-                let lost = machine.unreachable.zip(policy.replace_unreachable);
-                lost.is_some_and(|(since, after)| now.since(since) >= after) && !self.is_blind_for(&node)
-            };
-            match machine.replace {
-                Some(_) if self.is_protected(&node) => {
-                    self.change_machine(&node, |machine| machine.replace = None);
-                }
-                None if left > 0 && !self.is_protected(&node) && is_lost() => {
-                    left -= 1;
-                    self.replace(&node, ReplaceReason::Unreachable, "is replaced: no peer can reach it");
-                }
-                Some(ReplaceReason::Unreachable) if machine.unreachable.is_none() => {
-                    self.change_machine(&node, |machine| machine.replace = None);
-                }
-                _ => {}
-            }
-        }
-    }
-
-    /// Whether the peer that reads the counters of a node reaches none of its nodes. Then the peer is probably cut off.
-    fn is_blind_for(&self, node: &Name) -> bool {
-        let Some(peer) = self.assignment(node).map(|assignment| assignment.peer) else { return true };
-        let mut others =
-            self.assignments().filter(|(other, own)| own.peer == peer && *other != node).peekable();
-        others.peek().is_some() && others.all(|(other, _)| self.has_unreachable_check(other))
-    }
-
-    pub(super) fn replace(&mut self, node: &Name, reason: ReplaceReason, what: &str) {
-        self.change_machine(node, |machine| machine.replace = Some(reason));
-        self.record(Actor::System, EventKind::Machine(node.clone()), format!("node `{node}` {what}"));
-    }
-
-    /// Removes nodes whose place others have taken.
-    fn remove_replaced(&mut self, cluster: &Name) -> bool {
-        let replaced = self.machines_of(cluster).filter_map(|(node, machine)| {
-            (machine.stage == MachineStage::InService).then_some((node.clone(), machine.replace?))
-        });
-        let mut begun = false;
-        for (node, reason) in replaced.collect::<Vec<_>>() {
-            let part = match reason {
-                ReplaceReason::Renewed => RemovePart::LeaveService,
-                // Nothing can be run there any more.
-                ReplaceReason::Unreachable | ReplaceReason::Impaired => RemovePart::Terminate,
-            };
-            if part == RemovePart::Terminate {
-                let now = self.globals.clock.wall;
-                self.change_machine(&node, |machine| {
-                    (machine.stage, machine.since) = (MachineStage::Leaving, now);
-                });
-            }
-            begun |= self.begin_removal(&node, part, "another node has taken its place").is_some();
-        }
-        begun
-    }
-
-    /// Continues the renewal of a cluster once the last machines have been replaced.
-    fn renew_some(&mut self, cluster: &Name) {
-        let Some(renewal) = self.scaling.get(cluster).and_then(|row| row.renewal) else { return };
-        let size = self.size_of(cluster);
-        if renewal.paused || size.replaced + size.coming + size.leaving > 0 {
-            return;
-        }
-        let old = self.machines_of(cluster);
-        let old = old.filter(|(node, machine)| renewal.means(machine) && !self.is_protected(node));
-        let mut old: Vec<_> = old.map(|(node, machine)| (machine.created, node.clone())).collect();
-        old.sort();
-        if old.is_empty() {
-            self.change_scaling(cluster, |row| row.renewal = None);
-            let message = format!("all machines of cluster `{cluster}` are renewed");
-            self.record(Actor::System, EventKind::Scaled(cluster.clone()), message);
-        }
-        for (_, node) in old.into_iter().take(renewal.batch as usize) {
-            self.replace(&node, ReplaceReason::Renewed, "is renewed");
-        }
-    }
-
-    fn change_scaling(&mut self, cluster: &Name, change: impl FnOnce(&mut Scaling)) {
+    pub(super) fn change_scaling(&mut self, cluster: &Name, change: impl FnOnce(&mut Scaling)) {
         if let Some(row) = self.scaling.get_mut(cluster) {
             change(row);
             self.notify(Notice::Scaling(cluster.clone()));
@@ -399,34 +312,6 @@ impl State {
         self.change_scaling(cluster, |row| row.desired = row.desired.saturating_add_signed(by));
     }
 
-    /// Takes over what providers say about machines.
-    pub(super) fn see_machines(&mut self, seen: &[MachineSeen]) -> Outcome {
-        for seen in seen.iter().take(MachineSeen::MACHINES_MAX) {
-            if seen.state == MachineState::Orphaned {
-                let reason = shorten(&seen.reason, Scaling::REASON_BYTES_MAX);
-                let message = format!("machine {} of node `{}`: {reason}", seen.instance, seen.node);
-                self.record(Actor::System, EventKind::Machine(seen.node.clone()), message);
-                continue;
-            }
-            let Some(machine) = self.machine(&seen.node).map(Arc::clone) else { continue };
-            let is_it = machine.instance.as_ref() == Some(&seen.instance) && machine.run.is_none();
-            if !is_it || machine.stage != MachineStage::InService {
-                continue;
-            }
-            let reason = shorten(&seen.reason, Scaling::REASON_BYTES_MAX);
-            match seen.state {
-                MachineState::Gone => self.forget_machine(&seen.node, &format!("is gone: {reason}")),
-                MachineState::Impaired if machine.replace.is_none() && !self.is_protected(&seen.node) => {
-                    self.replace(&seen.node, ReplaceReason::Impaired, &format!("is replaced: {reason}"));
-                }
-                MachineState::Impaired | MachineState::Orphaned => {}
-            }
-            self.scale(&machine.cluster);
-        }
-        self.dispatch();
-        Ok(Reply::Done)
-    }
-
     pub(super) fn set_desired(&mut self, origin: &Origin, cluster: &Name, nodes: u32) -> Outcome {
         let (name, policy) = self.acting_policy(cluster)?;
         let row = self.scaling.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
@@ -459,49 +344,13 @@ impl State {
     }
 
     /// The policy of a cluster, unless it only records what it would do.
-    fn acting_policy(&self, cluster: &Name) -> Result<(&Name, &ScalingPolicy), Rejection> {
+    pub(super) fn acting_policy(&self, cluster: &Name) -> Result<(&Name, &ScalingPolicy), Rejection> {
         let (name, policy) = self.policy_or_reject(cluster)?;
         if policy.dry_run {
             let message = format!("scaling-policy `{name}` has `dry_run: true`: set it to false first");
             return Err(Rejection::conflict(message));
         }
         Ok((name, policy))
-    }
-
-    pub(super) fn change_renewal(&mut self, cluster: &Name, change: RenewalChange) -> Outcome {
-        self.acting_policy(cluster)?;
-        let now = self.globals.clock.wall;
-        let current = self.scaling.get(cluster).and_then(|row| row.renewal);
-        let renewal = match (change, current) {
-            (RenewalChange::Start { batch }, _) => {
-                Some(Renewal { before: now, undoes: None, batch: batch.max(1), paused: false })
-            }
-            (_, None) => {
-                return Err(Rejection::conflict(format!(
-                    "the machines of cluster `{cluster}` are not being renewed"
-                )));
-            }
-            (RenewalChange::Pause, Some(renewal)) => Some(Renewal { paused: true, ..renewal }),
-            (RenewalChange::Resume, Some(renewal)) => Some(Renewal { paused: false, ..renewal }),
-            (RenewalChange::Cancel, Some(_)) => None,
-            (RenewalChange::Undo, Some(renewal)) => {
-                // With machines that were reserved at this very time.
-                let before = now + Duration::from_millis(1);
-                Some(Renewal { before, undoes: Some(renewal.before), paused: false, ..renewal })
-            }
-        };
-        self.change_scaling(cluster, |row| row.renewal = renewal);
-        if matches!(change, RenewalChange::Cancel | RenewalChange::Undo) {
-            let marked = self.machines_of(cluster).filter(|(_, machine)| {
-                machine.replace == Some(ReplaceReason::Renewed) && machine.stage == MachineStage::InService
-            });
-            for node in marked.map(|(node, _)| node.clone()).collect::<Vec<_>>() {
-                self.change_machine(&node, |machine| machine.replace = None);
-            }
-        }
-        self.scale(cluster);
-        self.dispatch();
-        Ok(Reply::Done)
     }
 
     /// Applies a time of a schedule that has come. Refused if the policy has changed since the leader computed it.
