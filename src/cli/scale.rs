@@ -130,11 +130,15 @@ fn show(format: Format, scaling: &ClusterScaling) -> Done {
         text += " The policy only records what it would do.";
     }
     if let Some(renewal) = &scaling.renewal {
-        text += if renewal.paused {
-            "\nThe renewal of its machines is paused."
-        } else {
-            "\nIts machines are being renewed."
+        let state = match (renewal.paused, renewal.undoing) {
+            (true, _) => "The renewal of its machines is paused",
+            (false, true) => "The renewal of its machines is being undone",
+            (false, false) => "Its machines are being renewed",
         };
+        text += &format!("\n{state}: {} left to replace.", renewal.left);
+        if let Some(node) = &renewal.waits_for {
+            text += &format!(" It waits until {node} has warmed up and works.");
+        }
     }
     output::say(&output::printable(&text))?;
     if !scaling.machines.is_empty() {

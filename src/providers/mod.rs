@@ -109,6 +109,8 @@ pub enum Sight {
     },
     /// The provider does not know it, although it is not new: it was deleted long ago, or belongs to another account.
     Missing,
+    /// It does not run, but still has its disks and may be started again. With the reason.
+    Stopped(String),
     /// It does not run and will not run again, with the reason.
     Gone(String),
 }

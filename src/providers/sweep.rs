@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use rscaler_raft::command::{Command, MachineSeen, MachineState};
 use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Actor, Kind, Machine, MachineSource, MachineStage, Name};
+use rscaler_raft::model::{Actor, Kind, Machine, MachineSource, MachineStage, Name, Timestamp};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
@@ -63,6 +63,7 @@ impl Sweeper {
                 state.objects_of(Kind::Ec2Profile).map(|(name, _)| MachineSource::Ec2(name.clone()));
             profiles.chain(state.machines().map(|(_, machine)| machine.source.clone())).collect()
         });
+        let now = self.handle.read(|state| state.clock().wall);
         let mut seen = Vec::new();
         for source in sources {
             let provider = match self.providers.of(&source).await {
@@ -72,7 +73,7 @@ impl Sweeper {
                     continue;
                 }
             };
-            match self.compare(&source, &*provider).await {
+            match self.compare(&source, &*provider, now).await {
                 Ok(found) => seen.extend(found),
                 Err(error) => warn!(?source, %error, "its machines could not be looked at"),
             }
@@ -91,6 +92,7 @@ impl Sweeper {
         &mut self,
         source: &MachineSource,
         provider: &dyn Provider,
+        now: Timestamp,
     ) -> Result<Vec<MachineSeen>, ProviderError> {
         let ours = provider.ours().await?;
         // Read after the list: a machine that is on the list had its row before it was ordered.
@@ -112,7 +114,7 @@ impl Sweeper {
                 Ok(Sight::Missing) => missing.push((node, instance)),
                 Ok(sight) => {
                     is_any_known = true;
-                    seen.extend(self.judge(node, instance, sight));
+                    seen.extend(self.judge(node, machine, sight));
                 }
                 Err(error) => warn!(%node, %error, "its machine could not be looked at"),
             }
@@ -130,7 +132,7 @@ impl Sweeper {
         }
         let tokens: BTreeSet<&String> = known.values().filter_map(|machine| machine.token.as_ref()).collect();
         for orphan in ours.iter().filter(|machine| !tokens.contains(&machine.token)) {
-            match self.clear(orphan, provider).await {
+            match self.clear(orphan, provider, now).await {
                 Ok(cleared) => seen.extend(cleared),
                 Err(error) => warn!(instance = orphan.instance, %error, "an orphan could not be deleted"),
             }
@@ -139,17 +141,22 @@ impl Sweeper {
     }
 
     /// What to report about a machine in service.
-    fn judge(&mut self, node: &Name, instance: &str, sight: Sight) -> Option<MachineSeen> {
+    fn judge(&mut self, node: &Name, machine: &Machine, sight: Sight) -> Option<MachineSeen> {
+        let instance = machine.instance.as_ref()?;
+        let was_impaired = self.impaired.remove(instance);
         match sight {
             Sight::Gone(why) => Some(saw(node, instance, MachineState::Gone, &why)),
-            Sight::Running { impaired: Some(why), .. } => {
-                let is_lasting = !self.impaired.insert(instance.to_string());
-                is_lasting.then(|| saw(node, instance, MachineState::Impaired, &why))
+            Sight::Stopped(_) | Sight::Running { impaired: Some(_), .. } if machine.impaired => None,
+            Sight::Stopped(why) | Sight::Running { impaired: Some(why), .. } => {
+                if !was_impaired {
+                    self.impaired.insert(instance.clone());
+                }
+                was_impaired.then(|| saw(node, instance, MachineState::Impaired, &why))
             }
-            Sight::Starting | Sight::Missing | Sight::Running { .. } => {
-                self.impaired.remove(instance);
-                None
+            Sight::Running { .. } => {
+                machine.impaired.then(|| saw(node, instance, MachineState::Recovered, ""))
             }
+            Sight::Starting | Sight::Missing => None,
         }
     }
 
@@ -158,8 +165,8 @@ impl Sweeper {
         &mut self,
         orphan: &Ours,
         provider: &dyn Provider,
+        now: Timestamp,
     ) -> Result<Option<MachineSeen>, ProviderError> {
-        let now = self.handle.read(|state| state.clock().wall);
         if now.0 - orphan.started < ORPHAN_AGE_MS || self.reported.contains(&orphan.instance) {
             return Ok(None);
         }
@@ -178,4 +185,72 @@ impl Sweeper {
 
 fn saw(node: &Name, instance: &str, state: MachineState, reason: &str) -> MachineSeen {
     MachineSeen { node: node.clone(), instance: instance.to_string(), state, reason: reason.to_string() }
+}
+
+#[cfg(all(test, feature = "aws"))]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use rscaler_raft::model::{Elapsed, RunId};
+
+    use super::*;
+    use crate::providers::ec2::testing::Cloud;
+    use crate::providers::ec2::tests::{connect, launch, profile};
+    use crate::scheduler::wall_clock;
+    use crate::testing::{World, name};
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn only_own_old_orphans_that_never_served_are_deleted_and_a_stopped_machine_is_impaired() {
+        let (world, cloud) = (World::start().await, Cloud::start().await);
+        let ec2 = connect(&profile(&cloud.url)).await;
+        let unused = launch(&ec2, "unused").await.instance;
+        let served = launch(&ec2, "served").await.instance;
+        ec2.enter_service(&served).await.unwrap();
+        let foreign = launch(&ec2, "foreign").await.instance;
+        let tag = [
+            ("Action", "CreateTags"),
+            ("ResourceId.1", &foreign),
+            ("Tag.1.Key", "rscaler:control-plane"),
+            ("Tag.1.Value", "other"),
+        ];
+        cloud.call("ec2", &tag).await;
+        let providers = Providers::new(world.handle.clone(), "plane-1".to_string(), None);
+        let mut sweeper = Sweeper::new(world.handle.clone(), Arc::new(providers));
+        let source = MachineSource::Ec2(name("web-ec2"));
+
+        assert_eq!(sweeper.compare(&source, &ec2, wall_clock()).await, Ok(Vec::new()), "they are too young");
+        let later = wall_clock() + Duration::from_secs(3600);
+        let seen = sweeper.compare(&source, &ec2, later).await.unwrap();
+        assert_eq!(seen.iter().map(|seen| &seen.instance).collect::<Vec<_>>(), [&unused, &served]);
+        assert_eq!(cloud.instances("rscaler:cluster", "web").await, [served.clone(), foreign]);
+        assert_eq!(sweeper.compare(&source, &ec2, later).await, Ok(Vec::new()), "each is reported once");
+
+        let mut machine = Machine {
+            cluster: name("web"),
+            source,
+            stage: MachineStage::InService,
+            since: later,
+            created: later,
+            made_by: RunId(1),
+            run: None,
+            token: None,
+            instance: Some(served.clone()),
+            details: String::new(),
+            failures: 0,
+            not_before: Elapsed(0),
+            unreachable: None,
+            impaired: false,
+            replace: None,
+        };
+        for (action, expected) in [
+            ("StopInstances", None),
+            ("StopInstances", Some(MachineState::Impaired)),
+            ("StartInstances", Some(MachineState::Recovered)),
+            ("TerminateInstances", Some(MachineState::Gone)),
+        ] {
+            cloud.call("ec2", &[("Action", action), ("InstanceId.1", &served)]).await;
+            let seen = sweeper.judge(&name("served"), &machine, ec2.look(&served).await.unwrap());
+            assert_eq!(seen.map(|seen| seen.state), expected, "{action}");
+            machine.impaired = expected == Some(MachineState::Impaired);
+        }
+    }
 }

@@ -136,8 +136,9 @@ fn report(state: &State, cluster: &Name) -> Option<ClusterScaling> {
     shown.rules =
         verdict.wants.iter().zip(readings).map(|(want, value)| RuleWant::new(*want, value)).collect();
     shown.renewal = row.renewal.map(|renewal| Renewal {
-        before: renewal.before.into(),
-        undoes: renewal.undoes.map(Into::into),
+        left: u32::try_from(state.left_to_renew(cluster).len()).unwrap_or(u32::MAX),
+        undoing: renewal.undoes.is_some(),
+        waits_for: state.renewal_waits_for(cluster).cloned(),
         batch: renewal.batch,
         paused: renewal.paused,
     });

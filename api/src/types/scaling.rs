@@ -58,12 +58,15 @@ pub struct RuleWant {
 }
 
 /// The replacement of all machines of a cluster.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Renewal {
-    /// Machines that are older than this are replaced.
-    pub before: Time,
-    /// If it undoes another renewal: when that began. Machines that are older than that stay.
-    pub undoes: Option<Time>,
+    /// How many machines it has still to replace.
+    pub left: u32,
+    /// Whether it undoes another renewal.
+    pub undoing: bool,
+    /// A new node that is warming up or fails. No old machine is removed until it works.
+    #[schema(value_type = Option<String>)]
+    pub waits_for: Option<Name>,
     /// How many at once.
     pub batch: u32,
     /// Whether it is paused.

@@ -97,7 +97,7 @@ impl MachineExecutor {
             match ask(work, "look at the machine", || job.provider.look(&launched.instance)).await? {
                 Sight::Starting => pause(work, LOOK_PAUSE).await?,
                 Sight::Running { hostname, port, .. } => break (hostname, port),
-                Sight::Gone(why) => return Err(why),
+                Sight::Stopped(why) | Sight::Gone(why) => return Err(why),
                 Sight::Missing => return Err("the provider does not know it any more".to_string()),
             }
         };

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use super::patience::{ask, pause};
 use super::{Job, MachineExecutor, report};
 use crate::executors::{Executor, Work, ending};
-use crate::providers::Sight;
+use crate::providers::{ProviderError, Sight};
 
 const LOOK_PAUSE: Duration = Duration::from_secs(2);
 /// A provider may not know a machine that it has just started to make. So long it is searched by the token of its order.
@@ -56,7 +56,17 @@ impl MachineExecutor {
             return report(work, MachineReport::Gone).await;
         };
         // Usually it has left them before. If it has not, requests must not go to a machine that is gone.
-        ask(work, "take it out of its load balancers", || job.provider.leave_service(&instance)).await?;
+        let leave = || async {
+            match job.provider.leave_service(&instance).await {
+                // This would be refused for ever, while the machine costs. Load balancers notice by themselves that it is gone.
+                Err(ProviderError::Refused(why)) => {
+                    work.output.note(&why);
+                    Ok(())
+                }
+                left => left,
+            }
+        };
+        ask(work, "take it out of its load balancers", leave).await?;
         ask(work, "delete the machine", || job.provider.terminate(&instance)).await?;
         work.output.note(&format!("{instance} is being deleted"));
         loop {
@@ -69,7 +79,9 @@ impl MachineExecutor {
                     ));
                     break;
                 }
-                Sight::Starting | Sight::Running { .. } => pause(work, LOOK_PAUSE).await?,
+                Sight::Starting | Sight::Stopped(_) | Sight::Running { .. } => {
+                    pause(work, LOOK_PAUSE).await?
+                }
             }
         }
         report(work, MachineReport::Gone).await

@@ -52,7 +52,7 @@ pub(super) fn order(node: &str) -> Order {
     Order { node: name(node), cluster: name("web"), token: node.to_string(), number: 0 }
 }
 
-async fn connect(profile: &Ec2Profile) -> Ec2 {
+pub(in crate::providers) async fn connect(profile: &Ec2Profile) -> Ec2 {
     let texts = Texts {
         user_data: Some("node={{node}} cluster={{cluster}}".to_string()),
         credentials: Some(r#"{"access_key_id": "test", "secret_access_key": "test"}"#.to_string()),
@@ -189,7 +189,7 @@ async fn a_launch_template_can_replace_the_fields_of_a_profile() {
 }
 
 /// The instance of an order that needs no second choice.
-async fn launch(ec2: &Ec2, node: &str) -> Launched {
+pub(in crate::providers) async fn launch(ec2: &Ec2, node: &str) -> Launched {
     match ec2.launch(&order(node)).await {
         Ok(LaunchResult::Made(launched)) => launched,
         other => panic!("{other:?}"),

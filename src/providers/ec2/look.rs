@@ -24,6 +24,9 @@ impl Ec2 {
             return Ok(if self.missing.is_gone(instance) { Sight::Missing } else { Sight::Starting });
         };
         self.missing.found(instance);
+        if matches!(state(&found), Some(InstanceStateName::Stopping | InstanceStateName::Stopped)) {
+            return Ok(Sight::Stopped(end(&found)));
+        }
         if is_over(&found) {
             return Ok(Sight::Gone(end(&found)));
         }

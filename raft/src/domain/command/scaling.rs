@@ -45,8 +45,10 @@ impl MachineSeen {
 pub enum MachineState {
     /// It no longer exists, or will not run again.
     Gone,
-    /// It runs, but the provider finds that it does not work.
+    /// It is stopped, or the provider finds that it does not work.
     Impaired,
     /// This control plane has ordered it, but no longer knows it.
     Orphaned,
+    /// It works again.
+    Recovered,
 }

@@ -23,6 +23,8 @@ pub struct Machine {
     pub since: Timestamp,
     /// When its place was reserved.
     pub created: Timestamp,
+    /// The run that reserved its place. Unlike times, the ids of runs never go back, so they tell which machine is newer.
+    pub made_by: RunId,
     /// The run that makes or removes it; `None` if it is in service, or if a removal waits to be tried again.
     pub run: Option<RunId>,
     /// Identifies the order at the provider, so that a repeated order makes no second machine. It is stored before the
@@ -38,6 +40,8 @@ pub struct Machine {
     pub not_before: Elapsed,
     /// Since when no peer has reached its node.
     pub unreachable: Option<Timestamp>,
+    /// Whether its provider reports that it does not work.
+    pub impaired: bool,
     /// Why another machine is to take its place. It is removed once there are enough others.
     pub replace: Option<ReplaceReason>,
 }

@@ -56,10 +56,10 @@ pub struct ScalingFailure {
 /// The replacement of all machines of a cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Renewal {
-    /// Machines that were reserved before this time are replaced.
-    pub before: Timestamp,
-    /// If it undoes another renewal: when that began. Machines that are older than that stay.
-    pub undoes: Option<Timestamp>,
+    /// Machines of runs before this one are replaced.
+    pub before: RunId,
+    /// If it undoes another renewal: the `before` of that. Older machines stay.
+    pub undoes: Option<RunId>,
     /// How many at once.
     pub batch: u32,
     /// Whether it waits for a person to let it continue.
@@ -69,7 +69,7 @@ pub struct Renewal {
 impl Renewal {
     /// Whether it replaces this machine.
     pub fn means(&self, machine: &Machine) -> bool {
-        machine.created < self.before && self.undoes.is_none_or(|begun| machine.created >= begun)
+        machine.made_by < self.before && self.undoes.is_none_or(|begun| machine.made_by >= begun)
     }
 }
 

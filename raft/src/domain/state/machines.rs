@@ -13,8 +13,8 @@ use crate::backoff;
 use crate::command::{Change, Expect};
 use crate::model::{
     Action, ActionKind, Actor, Cause, Choose, Elapsed, EventKind, Kind, Machine, MachineReport, MachineStage,
-    Name, Node, OnExecutorLoss, OnFailure, RemoveNodeAction, RemovePart, Retry, RetryOn, RunId, Scaling,
-    ScalingFailure, Scope, Spec, Spread, Target, Task, TaskState,
+    MaintenanceWindow, Name, Node, OnExecutorLoss, OnFailure, RemoveNodeAction, RemovePart, Retry, RetryOn,
+    RunId, Scaling, ScalingFailure, Scope, Spec, Spread, Target, Task, TaskState, WindowScope,
 };
 
 /// The pause before a failed removal is repeated. It doubles each time.
@@ -34,6 +34,8 @@ pub struct ClusterSize {
     pub replaced: u32,
     /// On their way out.
     pub leaving: u32,
+    /// The part of `leaving` whose removal has failed.
+    pub stuck: u32,
 }
 
 impl ClusterSize {
@@ -70,7 +72,10 @@ impl State {
             match machine.stage {
                 MachineStage::InService if machine.replace.is_some() => size.replaced += 1,
                 MachineStage::InService => size.serving += 1,
-                MachineStage::Leaving => size.leaving += 1,
+                MachineStage::Leaving => {
+                    size.leaving += 1;
+                    size.stuck += u32::from(machine.failures > 0);
+                }
                 _ => size.coming += 1,
             }
         }
@@ -162,6 +167,7 @@ impl State {
                 stage: MachineStage::Reserved,
                 since: now,
                 created: now,
+                made_by: run,
                 run: Some(run),
                 token: None,
                 instance: None,
@@ -169,6 +175,7 @@ impl State {
                 failures: 0,
                 not_before: Elapsed(0),
                 unreachable: None,
+                impaired: false,
                 replace: None,
             };
             self.put_machine(&node, Some(machine));
@@ -276,8 +283,17 @@ impl State {
         self.put_machine(node, None);
         let mut message = format!("the machine of node `{node}` {why}");
         if self.node(node).is_some() {
-            let change = Change::Delete { kind: Kind::Node, name: node.clone(), expect: Expect::Any };
-            if let Err(refused) = self.configure_untold(0, &[change]) {
+            // Its maintenance windows would keep the node from being deleted.
+            let scope = WindowScope::Node(node.clone());
+            let windows = self.objects_of(Kind::MaintenanceWindow).filter(|(_, object)| {
+                object.spec.get::<MaintenanceWindow>().is_some_and(|window| window.scope == scope)
+            });
+            let objects =
+                windows.map(|(name, _)| (Kind::MaintenanceWindow, name)).chain([(Kind::Node, node)]);
+            let changes: Vec<_> = objects
+                .map(|(kind, name)| Change::Delete { kind, name: name.clone(), expect: Expect::Any })
+                .collect();
+            if let Err(refused) = self.configure_untold(0, &changes) {
                 message.push_str(&format!("; the node stays: {}", refused.message));
             }
         }

@@ -132,6 +132,13 @@ impl State {
                     size.staying() as usize + taken
                 )));
             }
+            // These still run and cost. Without this limit, each new try would add one.
+            if (size.staying() + size.stuck) as usize + taken >= max as usize {
+                return Err(Rejection::conflict(format!(
+                    "scaling-policy `{name}` allows {max} machines, and {} of them could not be deleted: see the failed runs of cluster `{cluster}`",
+                    size.stuck
+                )));
+            }
         }
         let is_free = |name: &Name| {
             self.object(Kind::Node, name).is_none()
@@ -218,9 +225,9 @@ impl State {
             let of_cluster =
                 |other: &&Name| self.machine(other).is_some_and(|machine| machine.cluster == *cluster);
             let leaving = places.leaving.iter().filter(of_cluster).count();
-            if self.size_of(cluster).staying() as usize <= min as usize + leaving {
+            if self.size_of(cluster).serving as usize <= min as usize + leaving {
                 return Err(Rejection::conflict(format!(
-                    "scaling-policy `{name}` wants at least {min} nodes in cluster `{cluster}`"
+                    "scaling-policy `{name}` wants at least {min} nodes in service in cluster `{cluster}`"
                 )));
             }
         }
@@ -233,8 +240,6 @@ impl State {
             machine.stage == MachineStage::InService && !self.is_protected(node) && !without.contains(*node)
         });
         let now = self.globals.clock.wall;
-        let renewal = self.scaling(cluster).and_then(|row| row.renewal);
-        let undone = renewal.filter(|renewal| renewal.undoes.is_some());
         // The smallest key leaves first. Equal ones leave in the order of their age and then of their names.
         let key = |(node, machine): &(&Name, &Arc<Machine>)| {
             let age = machine.created.0;
@@ -248,8 +253,7 @@ impl State {
                     -((now - age).rem_euclid(HOUR_MS) as f64)
                 }
             };
-            let stays = machine.replace.is_none() && !undone.is_some_and(|renewal| renewal.means(machine));
-            (stays, order, age)
+            (machine.replace.is_none(), order, age)
         };
         let first = machines.min_by(|one, other| {
             let ((one_stays, one_order, one_age), (stays, order, age)) = (key(one), key(other));

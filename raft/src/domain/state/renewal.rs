@@ -2,9 +2,34 @@
 
 use super::State;
 use crate::command::{Outcome, Rejection, RenewalChange, Reply};
-use crate::model::{Actor, EventKind, MachineStage, Name, Renewal, ReplaceReason};
+use crate::model::{Actor, EventKind, MachineStage, Name, Renewal, ReplaceReason, RunId};
 
 impl State {
+    /// The machines that the renewal of a cluster has still to replace, oldest first.
+    pub fn left_to_renew(&self, cluster: &Name) -> Vec<&Name> {
+        let Some(renewal) = self.scaling.get(cluster).and_then(|row| row.renewal) else { return Vec::new() };
+        let old = self.machines_of(cluster).filter(|(node, machine)| {
+            renewal.means(machine) && machine.stage != MachineStage::Leaving && !self.is_protected(node)
+        });
+        let mut old: Vec<_> = old.collect();
+        old.sort_by_key(|(_, machine)| machine.made_by);
+        old.into_iter().map(|(node, _)| node).collect()
+    }
+
+    /// The health gate of a renewal: a new machine that has not served for the policy's `warm_up` yet, or that fails. While there
+    /// is one, no old machine is removed.
+    pub fn renewal_waits_for(&self, cluster: &Name) -> Option<&Name> {
+        let renewal = self.scaling.get(cluster)?.renewal?;
+        let (_, policy) = self.policy_of(cluster)?;
+        let mut new = self.machines_of(cluster).filter(|(_, machine)| {
+            machine.made_by >= renewal.before && machine.stage == MachineStage::InService
+        });
+        let unproven = new.find(|(node, machine)| {
+            !self.is_warm(node, policy) || machine.impaired || machine.unreachable.is_some()
+        });
+        unproven.map(|(node, _)| node)
+    }
+
     /// Continues the renewal of a cluster once the last machines have been replaced.
     pub(super) fn renew_some(&mut self, cluster: &Name) {
         let Some(renewal) = self.scaling.get(cluster).and_then(|row| row.renewal) else { return };
@@ -12,27 +37,25 @@ impl State {
         if renewal.paused || size.replaced + size.coming + size.leaving > 0 {
             return;
         }
-        let old = self.machines_of(cluster);
-        let old = old.filter(|(node, machine)| renewal.means(machine) && !self.is_protected(node));
-        let mut old: Vec<_> = old.map(|(node, machine)| (machine.created, node.clone())).collect();
-        old.sort();
+        let old: Vec<Name> = self.left_to_renew(cluster).into_iter().cloned().collect();
         if old.is_empty() {
             self.change_scaling(cluster, |row| row.renewal = None);
             let message = format!("all machines of cluster `{cluster}` are renewed");
             self.record(Actor::System, EventKind::Scaled(cluster.clone()), message);
         }
-        for (_, node) in old.into_iter().take(renewal.batch as usize) {
+        for node in old.into_iter().take(renewal.batch as usize) {
             self.replace(&node, ReplaceReason::Renewed, "is renewed");
         }
     }
 
     pub(super) fn change_renewal(&mut self, cluster: &Name, change: RenewalChange) -> Outcome {
         self.acting_policy(cluster)?;
-        let now = self.globals.clock.wall;
+        let newest = self.machines_of(cluster).map(|(_, machine)| machine.made_by.0).max();
+        let before = RunId(newest.unwrap_or_default() + 1);
         let current = self.scaling.get(cluster).and_then(|row| row.renewal);
         let renewal = match (change, current) {
             (RenewalChange::Start { batch }, _) => {
-                Some(Renewal { before: now, undoes: None, batch: batch.max(1), paused: false })
+                Some(Renewal { before, undoes: None, batch: batch.max(1), paused: false })
             }
             (_, None) => {
                 return Err(Rejection::conflict(format!(
@@ -42,23 +65,35 @@ impl State {
             (RenewalChange::Pause, Some(renewal)) => Some(Renewal { paused: true, ..renewal }),
             (RenewalChange::Resume, Some(renewal)) => Some(Renewal { paused: false, ..renewal }),
             (RenewalChange::Cancel, Some(_)) => None,
+            // A second request must not replace the machines that the first one has made.
+            (RenewalChange::Undo, Some(renewal)) if renewal.undoes.is_some() => return Ok(Reply::Done),
             (RenewalChange::Undo, Some(renewal)) => {
-                // With machines that were reserved at this very time.
-                let before = now + Duration::from_millis(1);
                 Some(Renewal { before, undoes: Some(renewal.before), paused: false, ..renewal })
             }
         };
         self.change_scaling(cluster, |row| row.renewal = renewal);
-        if matches!(change, RenewalChange::Cancel | RenewalChange::Undo) {
-            let marked = self.machines_of(cluster).filter(|(_, machine)| {
-                machine.replace == Some(ReplaceReason::Renewed) && machine.stage == MachineStage::InService
-            });
-            for node in marked.map(|(node, _)| node.clone()).collect::<Vec<_>>() {
-                self.change_machine(&node, |machine| machine.replace = None);
-            }
+        if let (RenewalChange::Cancel | RenewalChange::Undo, Some(ended)) = (change, current) {
+            self.keep_old_machines(cluster, ended);
         }
         self.scale(cluster);
         self.dispatch();
         Ok(Reply::Done)
+    }
+
+    /// Takes back the present batch of a renewal: its old machines stay, and those that were made to replace them leave instead.
+    fn keep_old_machines(&mut self, cluster: &Name, ended: Renewal) {
+        let staying = self.machines_of(cluster).filter(|(_, machine)| machine.stage != MachineStage::Leaving);
+        let mut machines: Vec<_> =
+            staying.map(|(node, machine)| (machine.made_by, node.clone(), machine.replace)).collect();
+        machines.sort_by_key(|(made_by, ..)| std::cmp::Reverse(*made_by));
+        for (_, node, _) in machines.iter().filter(|(.., mark)| *mark == Some(ReplaceReason::Renewed)) {
+            self.change_machine(node, |machine| machine.replace = None);
+        }
+        let desired = self.scaling.get(cluster).map_or(u32::MAX, |row| row.desired);
+        let surplus = self.size_of(cluster).staying().saturating_sub(desired);
+        let new = machines.iter().filter(|(made_by, _, mark)| *made_by >= ended.before && mark.is_none());
+        for (_, node, _) in new.take(surplus as usize) {
+            self.replace(node, ReplaceReason::Renewed, "leaves again: the renewal was ended");
+        }
     }
 }

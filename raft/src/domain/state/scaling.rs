@@ -211,7 +211,7 @@ impl State {
 
     /// Begins runs until the cluster has, or will have, the nodes that it should have.
     fn meet(&mut self, cluster: &Name, policy: &ScalingPolicy) -> bool {
-        self.mark_unreachable(cluster, policy);
+        self.mark_failing(cluster, policy);
         self.renew_some(cluster);
         let Some(row) = self.scaling.get(cluster).map(Arc::clone) else { return false };
         let size = self.size_of(cluster);
@@ -416,12 +416,23 @@ impl State {
             ..Scaling::default()
         });
         row.policy = Some(name.clone());
-        if before.is_none_or(|before| before.rules != after.rules) {
+        let old = before.map(|before| before.rules).unwrap_or_default();
+        if old != after.rules {
+            // The times of a new schedule count from now on.
+            let last = |rule| *row.scheduled.get(old.iter().position(|old| old == rule)?)?;
             let now = self.globals.clock.wall;
-            // Times of schedules count from now on.
-            row.scheduled = vec![Some(now); after.rules.len()];
-            (row.holding, row.low, row.min, row.max) = (Vec::new(), None, None, None);
+            row.scheduled = after.rules.iter().map(|rule| last(rule).or(Some(now))).collect();
+            (row.holding, row.low) = (Vec::new(), None);
         }
+        // The bounds that a schedule has set stay as long as a schedule has them.
+        let (mut has_min, mut has_max) = (false, false);
+        for rule in &after.rules {
+            if let ScalingRule::Schedule { min, max, .. } = rule {
+                has_min |= *min == row.min;
+                has_max |= *max == row.max;
+            }
+        }
+        (row.min, row.max) = (row.min.filter(|_| has_min), row.max.filter(|_| has_max));
         self.scaling.insert(after.cluster.clone(), row);
     }
 }

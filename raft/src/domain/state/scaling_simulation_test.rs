@@ -19,6 +19,7 @@ const PEERS: u64 = 3;
 const MIN: u32 = 1;
 const MAX: u32 = 6;
 const COOLDOWN: i64 = 30;
+const COOLDOWN_IN: i64 = 60;
 
 /// A cloud that makes one instance for each token, and the peers that work with it.
 struct World {
@@ -32,6 +33,7 @@ struct World {
     /// How often something fails, in percent.
     trouble: u32,
     grown: Option<Timestamp>,
+    shrunk: Option<Timestamp>,
 }
 
 impl World {
@@ -46,6 +48,7 @@ impl World {
             boots: 0,
             trouble: 0,
             grown: None,
+            shrunk: None,
         };
         (1..=PEERS).for_each(|peer| world.boot(peer));
         world.driver.fleet(&[]);
@@ -54,7 +57,7 @@ impl World {
             "web",
             policy(|policy| {
                 (policy.min, policy.max, policy.warm_up) = (MIN, MAX, secs(10));
-                (policy.cooldown_out, policy.cooldown_in) = (secs(COOLDOWN as u64), secs(60));
+                (policy.cooldown_out, policy.cooldown_in) = (secs(COOLDOWN as u64), secs(COOLDOWN_IN as u64));
             }),
         );
         world
@@ -211,6 +214,12 @@ impl World {
         assert!(size.staying() <= MAX, "{size:?}");
         let row = state.scaling(&name("web")).unwrap();
         assert!((MIN..=MAX).contains(&row.desired), "{row:?}");
+        if row.shrunk != self.shrunk {
+            if let (Some(before), Some(now)) = (self.grown.max(self.shrunk), row.shrunk) {
+                assert!(now.0 - before.0 >= COOLDOWN_IN * 1000, "it shrinks only after a cooldown: {row:?}");
+            }
+            self.shrunk = row.shrunk;
+        }
         if row.grown != self.grown {
             if let (Some(before), Some(now)) = (self.grown, row.grown) {
                 assert!(now.0 - before.0 >= COOLDOWN * 1000, "it grows once in a cooldown: {row:?}");

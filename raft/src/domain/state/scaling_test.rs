@@ -4,7 +4,8 @@ use std::sync::Arc;
 use super::testing::*;
 use super::{ACTUAL, DESIRED, SCALING_COUNTER, scaling_place};
 use crate::command::{
-    Command, EndingResult, MachineSeen, MachineState, Progress, RejectionKind, RenewalChange,
+    CheckBatch, CheckReport, Command, EndingResult, MachineSeen, MachineState, Progress, RejectionKind,
+    RenewalChange,
 };
 use crate::model::*;
 use crate::series::KeyRef;
@@ -200,24 +201,15 @@ fn a_node_that_fails_to_come_up_is_removed_and_tried_again_with_pauses() {
 fn runs_that_people_start_together_never_exceed_the_bounds() {
     let mut driver = driver();
     driver.put("web", policy(|policy| (policy.min, policy.max) = (0, 2)));
-    let run = |driver: &mut Driver, action: &str| {
-        let scope = Scope { cluster: Some(name("web")), node: None };
-        let step = crate::command::StartStep {
-            what: crate::command::What::Named(name(action)),
-            target: Target::Cluster,
-            on_failure: OnFailure::Stop,
-        };
-        driver.start_as(&Actor::User(name("ada")), scope, vec![step])
-    };
-    run(&mut driver, "add").unwrap();
-    run(&mut driver, "add").unwrap();
-    let refused = run(&mut driver, "add").unwrap_err();
+    run_by_hand(&mut driver, "add").unwrap();
+    run_by_hand(&mut driver, "add").unwrap();
+    let refused = run_by_hand(&mut driver, "add").unwrap_err();
     assert_eq!(refused.kind, RejectionKind::Conflict);
     assert!(refused.message.contains("`web` allows 2"), "{}", refused.message);
     work(&mut driver);
     driver.put("web", policy(|policy| (policy.min, policy.max) = (1, 2)));
-    run(&mut driver, "drop").unwrap();
-    let refused = run(&mut driver, "drop").unwrap_err();
+    run_by_hand(&mut driver, "drop").unwrap();
+    let refused = run_by_hand(&mut driver, "drop").unwrap_err();
     assert!(refused.message.contains("at least 1"), "{}", refused.message);
     work(&mut driver);
     driver.pass(60_000);
@@ -250,7 +242,7 @@ fn nodes_with_machines_are_deleted_with_them_and_protected_ones_never() {
 }
 
 #[test]
-fn a_machine_that_is_gone_or_unreachable_is_replaced() {
+fn a_machine_that_is_gone_is_replaced() {
     let mut driver = driver();
     driver.put("web", policy(|policy| policy.min = 2));
     driver.pass(1_000);
@@ -261,6 +253,7 @@ fn a_machine_that_is_gone_or_unreachable_is_replaced() {
         state: MachineState::Gone,
         reason: "spot interruption".to_string(),
     };
+    driver.put("muted", window(WindowScope::Node(name("web-1")), 0, 3600));
     driver.apply(Command::SeeMachines(vec![seen.clone()])).unwrap();
     driver.apply(Command::SeeMachines(vec![seen])).unwrap();
     assert_eq!(nodes(&driver), ["web-2"]);
@@ -408,19 +401,13 @@ fn a_failed_deployment_of_a_person_is_not_repeated_and_a_successful_one_stays() 
     driver.put("web", policy(|policy| policy.min = 1));
     driver.pass(1_000);
     work(&mut driver);
-    let run = |driver: &mut Driver| {
-        let scope = Scope { cluster: Some(name("web")), node: None };
-        let what = crate::command::What::Named(name("add"));
-        let step = crate::command::StartStep { what, target: Target::Cluster, on_failure: OnFailure::Stop };
-        driver.start_as(&Actor::User(name("ada")), scope, vec![step]).unwrap();
-    };
-    run(&mut driver);
+    run_by_hand(&mut driver, "add").unwrap();
     let (task, ..) = open(&driver)[0].clone();
     driver.begin(task);
     driver.finish(task, EndingResult::Failed);
     driver.pass(60_000);
     assert!(open(&driver).is_empty());
-    run(&mut driver);
+    run_by_hand(&mut driver, "add").unwrap();
     work(&mut driver);
     driver.pass(60_000);
     assert_eq!((desired(&driver), nodes(&driver).len()), (2, 2));
@@ -530,4 +517,188 @@ fn the_size_and_the_load_of_a_cluster_are_known_after_its_nodes_are_gone() {
     driver.restart();
     driver.try_delete(Kind::ScalingPolicy, "web").unwrap();
     assert!(recorded(&driver, ACTUAL).is_some(), "another policy can be tested with it");
+}
+
+/// A cluster with this many machines in service, and without rules.
+fn serving(machines: u32, change: impl FnOnce(&mut ScalingPolicy)) -> Driver {
+    let mut driver = driver();
+    driver.put(
+        "web",
+        policy(|policy| {
+            (policy.min, policy.max, policy.rules) = (machines, 20, Vec::new());
+            change(policy);
+        }),
+    );
+    settle(&mut driver, 1);
+    driver
+}
+
+fn settle(driver: &mut Driver, seconds: u32) {
+    for _ in 0..seconds {
+        driver.pass(1_000);
+        work(driver);
+    }
+}
+
+fn marked(driver: &Driver) -> Vec<&str> {
+    let marked = driver.state.machines().filter(|(_, machine)| machine.replace.is_some());
+    marked.map(|(node, _)| node.as_str()).collect()
+}
+
+/// Reports the result of a check on a node.
+fn check(driver: &mut Driver, node: &str, failure: Option<FailureKind>) {
+    let report = CheckReport {
+        counter: name("load1"),
+        at: driver.state.clock().wall,
+        failures: u32::from(failure.is_some()),
+        failure: failure.map(|kind| (kind, "no answer".to_string())),
+        output: None,
+    };
+    let epoch = driver.state.assignment(&name(node)).unwrap().epoch;
+    driver.apply(Command::Checks(CheckBatch { node: name(node), epoch, reports: vec![report] })).unwrap();
+}
+
+fn run_by_hand(driver: &mut Driver, action: &str) -> Result<RunId, crate::command::Rejection> {
+    let scope = Scope { cluster: Some(name("web")), node: None };
+    let what = crate::command::What::Named(name(action));
+    let step = crate::command::StartStep { what, target: Target::Cluster, on_failure: OnFailure::Stop };
+    driver.start_as(&Actor::User(name("ada")), scope, vec![step])
+}
+
+#[test]
+fn a_quarter_of_impaired_machines_is_replaced_at_once_and_none_that_recovers() {
+    let mut driver = serving(8, |_| ());
+    let all = nodes(&driver);
+    let see = |state| {
+        let seen = |node: &String| MachineSeen {
+            node: name(node),
+            instance: format!("i-{node}"),
+            state,
+            reason: String::new(),
+        };
+        Command::SeeMachines(all.iter().map(seen).collect())
+    };
+    driver.apply(see(MachineState::Impaired)).unwrap();
+    driver.pass(5_000);
+    assert_eq!(marked(&driver), ["web-1", "web-2"]);
+    assert_eq!(open(&driver).len(), 2);
+    driver.apply(see(MachineState::Recovered)).unwrap();
+    assert!(marked(&driver).is_empty());
+    settle(&mut driver, 5);
+    assert_eq!(nodes(&driver).len(), 8);
+}
+
+#[test]
+fn an_unreachable_machine_is_replaced_unless_the_control_plane_reaches_none() {
+    let mut driver = serving(3, |_| ());
+    for node in nodes(&driver) {
+        check(&mut driver, &node, Some(FailureKind::Unreachable));
+    }
+    driver.pass(120_000);
+    assert!(marked(&driver).is_empty());
+    check(&mut driver, "web-3", None);
+    driver.pass(2_000);
+    assert_eq!(marked(&driver), ["web-1"], "one after the other");
+    check(&mut driver, "web-2", None);
+    settle(&mut driver, 3);
+    assert_eq!(nodes(&driver), ["web-2", "web-3", "web-4"]);
+}
+
+#[test]
+fn a_renewal_keeps_the_old_machine_until_the_new_one_has_warmed_up_and_works() {
+    let mut driver = serving(1, |policy| (policy.warm_up, policy.replace_unreachable) = (secs(30), None));
+    driver.apply(Command::Renew { cluster: name("web"), change: RenewalChange::Start { batch: 1 } }).unwrap();
+    settle(&mut driver, 20);
+    assert_eq!(nodes(&driver), ["web-1", "web-2"]);
+    check(&mut driver, "web-2", Some(FailureKind::Unreachable));
+    settle(&mut driver, 60);
+    assert_eq!(driver.state.renewal_waits_for(&name("web")), Some(&name("web-2")));
+    assert_eq!(nodes(&driver), ["web-1", "web-2"]);
+    check(&mut driver, "web-2", None);
+    settle(&mut driver, 2);
+    assert_eq!(nodes(&driver), ["web-2"]);
+}
+
+#[test]
+fn a_cancelled_renewal_keeps_the_old_machines() {
+    for seconds in [0, 5] {
+        let mut driver = serving(3, |policy| policy.warm_up = secs(30));
+        let change = |change| Command::Renew { cluster: name("web"), change };
+        driver.apply(change(RenewalChange::Start { batch: 2 })).unwrap();
+        assert_eq!(open(&driver).len(), 2);
+        settle(&mut driver, seconds);
+        driver.apply(change(RenewalChange::Cancel)).unwrap();
+        settle(&mut driver, 5);
+        assert_eq!(nodes(&driver), ["web-1", "web-2", "web-3"], "after {seconds} s");
+    }
+}
+
+#[test]
+fn the_last_node_in_service_stays_although_another_is_on_its_way() {
+    let mut driver = serving(1, |_| ());
+    set_desired(&mut driver, 2);
+    let refused = run_by_hand(&mut driver, "drop").unwrap_err();
+    assert!(refused.message.contains("at least 1 nodes in service"), "{}", refused.message);
+}
+
+#[test]
+fn machines_that_cannot_be_deleted_count_towards_the_maximum() {
+    let mut driver = serving(0, |policy| policy.max = 2);
+    set_desired(&mut driver, 1);
+    for _ in 0..600 {
+        for (task, what, node) in open(&driver) {
+            driver.begin(task);
+            if what.starts_with("start") {
+                driver.report(task, Progress::Machine(MachineReport::Requested { token: node }));
+            }
+            driver.finish(task, EndingResult::Failed);
+        }
+        driver.pass(1_000);
+    }
+    assert_eq!(driver.state.machines().count(), 2);
+    let failure = driver.state.scaling(&name("web")).unwrap().failure.clone().unwrap();
+    assert!(failure.reason.contains("2 of them could not be deleted"), "{failure:?}");
+}
+
+#[test]
+fn a_node_that_people_add_pushes_out_no_machine() {
+    let mut driver = serving(2, |_| ());
+    driver.put("own", node("web"));
+    settle(&mut driver, 3);
+    assert_eq!(nodes(&driver), ["own", "web-1", "web-2"]);
+    driver.try_delete(Kind::Node, "own").unwrap();
+    settle(&mut driver, 3);
+    assert_eq!(nodes(&driver), ["web-1", "web-2"]);
+}
+
+#[test]
+fn the_bounds_of_a_schedule_stay_if_other_rules_change() {
+    let (cron, time_zone) = ("0 7 * * *".to_string(), "UTC".to_string());
+    let schedule = ScalingRule::Schedule { cron, time_zone, min: Some(4), max: None, desired: None };
+    let mut driver = serving(1, |policy| policy.rules.push(schedule.clone()));
+    let at = driver.state.clock().wall;
+    driver.apply(Command::ScheduleScaling { cluster: name("web"), version: 1, rule: 0, at }).unwrap();
+    driver.pass(5_000);
+    driver.put("web", policy(|policy| policy.rules.push(schedule)));
+    let row = driver.state.scaling(&name("web")).unwrap();
+    assert_eq!((row.min, row.scheduled[1]), (Some(4), Some(at)));
+    driver.put("web", policy(|_| ()));
+    assert_eq!(driver.state.scaling(&name("web")).unwrap().min, None);
+}
+
+#[test]
+fn the_node_that_leaves_is_chosen_as_the_action_says() {
+    let mut driver = serving(1, |_| ());
+    // In the end, they are 70, 50, 10 and 0 minutes old.
+    for (minutes, machines) in [(20, 2), (40, 3), (10, 4)] {
+        driver.pass(minutes * 60_000);
+        set_desired(&mut driver, machines);
+        work(&mut driver);
+    }
+    let at = driver.state.clock().wall.0 / 1000 - BEGIN;
+    driver.push(&[("web-1", at, 2.0), ("web-2", at, 2.0), ("web-3", at, 1.0), ("web-4", at, 2.0)]);
+    let ways = [Choose::Oldest, Choose::BillingHour, Choose::Lowest(name("load1")), Choose::Newest];
+    let chosen =
+        ways.map(|choose| driver.state.choose_leaving(&name("web"), &choose, &[]).unwrap().to_string());
+    assert_eq!(chosen, ["web-1", "web-2", "web-3", "web-4"]);
 }

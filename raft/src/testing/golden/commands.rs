@@ -89,6 +89,7 @@ variants!(machine_states: MachineState {
     MachineState::Gone => MachineState::Gone,
     MachineState::Impaired => MachineState::Impaired,
     MachineState::Orphaned => MachineState::Orphaned,
+    MachineState::Recovered => MachineState::Recovered,
 });
 
 fn report(progress: Progress) -> TaskReport {

@@ -421,6 +421,7 @@ pub(crate) fn machine() -> Machine {
         stage: MachineStage::Started,
         since: Timestamp(2),
         created: Timestamp(1),
+        made_by: RunId(6),
         run: Some(RunId(7)),
         token: Some("token".to_string()),
         instance: Some("i-1".to_string()),
@@ -428,6 +429,7 @@ pub(crate) fn machine() -> Machine {
         failures: 1,
         not_before: Elapsed(300),
         unreachable: Some(Timestamp(3)),
+        impaired: true,
         replace: Some(ReplaceReason::Renewed),
     }
 }
@@ -446,7 +448,7 @@ pub(crate) fn scaling() -> Scaling {
         failures: 1,
         not_before: Elapsed(300),
         failure: Some(ScalingFailure { run: Some(RunId(4)), reason: "why".to_string() }),
-        renewal: Some(Renewal { before: Timestamp(6), undoes: Some(Timestamp(5)), batch: 2, paused: true }),
+        renewal: Some(Renewal { before: RunId(6), undoes: Some(RunId(5)), batch: 2, paused: true }),
         decisions: [ScalingDecision {
             at: Timestamp(7),
             from: 2,

@@ -55,11 +55,11 @@ it("names the effect of a new size", () => {
 });
 
 it("counts the machines that a renewal has still to replace", () => {
-  const renewal = { before: "2026-03-01T13:00:00Z", batch: 2, paused: false };
-  const machines = [machine("web-1"), machine("web-2", { created: "2026-03-01T13:05:00Z" })];
-  const now = { renewal, machines } as Scaling;
+  const renewal = { left: 1, undoing: false, batch: 2, paused: false };
+  const now = { renewal } as Scaling;
   expect(renewalText(now)).toBe("All machines are being renewed, 2 at a time: 1 old machine left.");
   expect(renewalText({ ...now, renewal: { ...renewal, paused: true } })).toMatch(/is paused: 1 old machine left/);
-  expect(renewalText({ ...now, machines: machines.slice(1) })).toMatch(/the last new one is on its way/);
+  expect(renewalText({ ...now, renewal: { ...renewal, left: 0 } })).toMatch(/the last old one is leaving/);
+  expect(renewalText({ ...now, renewal: { ...renewal, waits_for: "web-2" } })).toMatch(/waits until web-2 has/);
   expect(renewalText({ ...now, renewal: null })).toBeNull();
 });

@@ -120,17 +120,13 @@ export function resizeText(from: number, to: number): string {
 }
 
 /** How far the renewal of all machines has come; `null` if there is none. */
-export function renewalText({ renewal, machines }: Scaling): string | null {
+export function renewalText({ renewal }: Scaling): string | null {
   if (!renewal) {
     return null;
   }
-  const [from, before] = [renewal.undoes ? Date.parse(renewal.undoes) : 0, Date.parse(renewal.before)];
-  const left = machines.filter(({ stage, created }) => {
-    const at = Date.parse(created);
-    return stage !== "leaving" && at >= from && at < before;
-  }).length;
-  const rest = left === 0 ? "the last new one is on its way" : `${plural(left, "old machine")} left`;
-  if (renewal.undoes) {
+  const left = renewal.left === 0 ? "the last old one is leaving" : `${plural(renewal.left, "old machine")} left`;
+  const rest = renewal.waits_for ? `${left}. It waits until ${renewal.waits_for} has warmed up and works` : left;
+  if (renewal.undoing) {
     return `The renewal is being undone${renewal.paused ? ", and paused" : ""}: ${rest}.`;
   }
   return renewal.paused

@@ -55,7 +55,7 @@ export function Renewal({ scaling }: { scaling: Scaling }) {
           >
             Cancel the renewal
           </Button>
-          {!renewal.undoes && (
+          {!renewal.undoing && (
             <Button
               disabled={change.isPending}
               title="Also replaces the machines that it has made. Restore the EC2 profile first"
@@ -80,7 +80,7 @@ function Start({ isBusy, onStart }: { isBusy: boolean; onStart: (batch: number) 
         onStart(batch);
       }}
     >
-      <p>Each machine is replaced by a new one, and removed only when the new one is in service.</p>
+      <p>Each machine is replaced by a new one, and removed only when the new one has warmed up and works.</p>
       <NumberInput
         label="How many at a time"
         min={1}
