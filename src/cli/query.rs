@@ -137,7 +137,6 @@ fn list(series: &SeriesPoints) -> String {
 /// the age of the newest value at `now`, in ms; but not if there are steps, because the value of a step is made of
 /// samples from any moment of it.
 fn draw(series: &SeriesPoints, (least, most): (f64, f64), width: usize, now: i64, step_ms: i64) -> String {
-    const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
     let (Some((from, _)), Some((to, newest))) = (series.points.first(), series.points.last()) else {
         return title(series);
     };
@@ -153,14 +152,8 @@ fn draw(series: &SeriesPoints, (least, most): (f64, f64), width: usize, now: i64
         let place = &mut columns[column.min(width - 1)];
         *place = Some(place.map_or(*value, |other| other.max(*value)));
     }
-    let height = if most > least { most - least } else { 1.0 };
-    let bars: String = columns
-        .iter()
-        .map(|value| match value {
-            None => ' ',
-            Some(value) => BARS[((((value - least) / height) * 7.0).round() as usize).min(7)],
-        })
-        .collect();
+    let bars: String =
+        columns.iter().map(|value| value.map_or(' ', |value| bar(value, least, most))).collect();
     let age = if step_ms > 0 { String::new() } else { format!(", {} ago", output::age((now - to) / 1000)) };
     format!(
         "{}\n  {bars}\n  {} … {}   min {}  max {}  last {}{age}",
@@ -173,8 +166,15 @@ fn draw(series: &SeriesPoints, (least, most): (f64, f64), width: usize, now: i64
     )
 }
 
+/// One column of a graph whose values go from `least` to `most`.
+pub(super) fn bar(value: f64, least: f64, most: f64) -> char {
+    const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
+    let height = if most > least { most - least } else { 1.0 };
+    BARS[((((value - least) / height) * 7.0).round() as usize).min(7)]
+}
+
 /// A value with five significant digits. It has more if it would look like a round number that it is not: `99.9996`.
-fn figure(value: f64) -> String {
+pub(super) fn figure(value: f64) -> String {
     let with = |digits: i32| {
         let magnitude = if value == 0.0 { 0 } else { value.abs().log10().floor() as i32 };
         let decimals = (digits - 1 - magnitude).clamp(0, 20) as usize;

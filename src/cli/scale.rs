@@ -3,14 +3,18 @@
 use clap::{Args, Subcommand};
 use rscaler_api::client::Client;
 use rscaler_api::types::{
-    ClusterScaling, Kind, Machine, Name, RenewalRequest, RenewalStep, ScalingDecision, ScalingTest, Span,
-    TestScaling,
+    ClusterScaling, Forecast, Kind, Machine, Name, RenewalRequest, RenewalStep, RuleWant, ScalingDecision,
+    ScalingTest, Span, TestScaling, TestedSize,
 };
 
 use super::complete;
 use super::failure::{Done, Failure};
 use super::output::{self, Column, Format, ago, cell, moment};
+use super::query::{bar, figure};
 use super::values;
+
+/// The most columns of a graph.
+const GRAPH_WIDTH: usize = 60;
 
 /// The cluster with the number of nodes, or a command.
 #[derive(Args, Debug)]
@@ -71,6 +75,16 @@ const DECISIONS: &[Column<ScalingDecision>] = &[
     ("nodes", |decision| format!("{} to {}", decision.from, decision.to)),
     ("why", |decision| cell(&decision.reason)),
     ("only recorded", |decision| if decision.dry_run { "yes".to_string() } else { String::new() }),
+];
+
+const RULES: &[Column<RuleWant>] = &[
+    ("rule", |rule| cell(&rule.rule)),
+    ("now", |rule| cell(&rule.value.map(figure))),
+    ("wants", |rule| match (rule.nodes, rule.advice) {
+        (Some(wanted), _) => nodes(wanted),
+        (None, Some(advice)) => format!("{} (only advice)", nodes(advice)),
+        (None, None) => if rule.no_data { "no data" } else { "no change" }.to_string(),
+    }),
 ];
 
 const MACHINES: &[Column<Machine>] = &[
@@ -141,6 +155,11 @@ fn show(format: Format, scaling: &ClusterScaling) -> Done {
         }
     }
     output::say(&output::printable(&text))?;
+    show_forecast(&scaling.forecast)?;
+    if !scaling.rules.is_empty() {
+        output::say("")?;
+        output::items(format, &scaling.rules, RULES)?;
+    }
     if !scaling.machines.is_empty() {
         output::say("")?;
         output::items(format, &scaling.machines, MACHINES)?;
@@ -156,14 +175,33 @@ fn show_test(format: Format, tested: &ScalingTest) -> Done {
     if format != Format::Table {
         return output::object(format, tested);
     }
-    output::items(format, &tested.decisions, &DECISIONS[..3])?;
+    if !tested.decisions.is_empty() {
+        output::items(format, &tested.decisions, &DECISIONS[..3])?;
+        output::say("")?;
+    }
+    output::say(&format!("with the policy  {}", draw(&tested.sizes, |size| size.nodes)))?;
+    output::say(&format!("as it was        {}", draw(&tested.sizes, |size| size.real_nodes)))?;
     output::say(&format!(
         "\nSince {}, its nodes would have run for {} hours altogether. The real ones ran for {}.",
         moment(&tested.from),
         tested.node_hours,
         tested.real_node_hours
     ))?;
-    if let Some(most) = tested.forecast.iter().max_by_key(|hour| hour.nodes) {
+    show_forecast(&tested.forecast)
+}
+
+/// A graph of one of the two sizes. Both graphs have the same scale.
+fn draw(sizes: &[TestedSize], of: fn(&TestedSize) -> u32) -> String {
+    let top = sizes.iter().map(|size| size.nodes.max(size.real_nodes)).max().unwrap_or_default();
+    let most = |sizes: &[TestedSize]| sizes.iter().map(of).max().unwrap_or_default();
+    let columns = sizes.chunks(sizes.len().div_ceil(GRAPH_WIDTH).max(1));
+    let bars: String = columns.map(|column| bar(most(column).into(), 0.0, top.into())).collect();
+    format!("{bars}  up to {}", nodes(most(sizes)))
+}
+
+fn show_forecast(forecast: &[Forecast]) -> Done {
+    // Of equal hours, the first one is named.
+    if let Some(most) = forecast.iter().rev().max_by_key(|hour| hour.nodes) {
         let (at, needed) = (moment(&most.at), nodes(most.nodes));
         output::say(&format!(
             "Going by earlier weeks, it will need up to {needed} in the next 24 hours, at {at}."

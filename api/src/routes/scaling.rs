@@ -14,7 +14,7 @@ use super::reply;
 use crate::auth::Access;
 use crate::request::{Request, missing};
 use crate::types::{
-    ClusterScaling, Desired, Machine, Renewal, RenewalRequest, RenewalStep, RuleWant, ScalingTest,
+    ClusterScaling, Desired, Forecast, Machine, Renewal, RenewalRequest, RenewalStep, ScalingTest,
     TestScaling, explain_scaling,
 };
 
@@ -110,10 +110,12 @@ fn report(state: &State, cluster: &Name) -> Option<ClusterScaling> {
         max: None,
         coming: size.coming,
         leaving: size.leaving,
+        in_flight: size.coming + size.leaving,
         explanation: "It has no scaling policy, so it does not grow or shrink by itself.".to_string(),
         cooldown_until: None,
         failed_run: None,
         rules: Vec::new(),
+        forecast: Vec::new(),
         renewal: None,
         dry_run: false,
         decisions: Vec::new(),
@@ -124,7 +126,7 @@ fn report(state: &State, cluster: &Name) -> Option<ClusterScaling> {
     else {
         return Some(shown);
     };
-    let (verdict, readings) = state.scaling_verdict(cluster)?;
+    let (verdict, inputs) = state.scaling_verdict(cluster)?;
     let clock = state.clock();
     let retry = clock.wall + row.not_before.since(clock.elapsed);
     (shown.explanation, shown.cooldown_until) = explain_scaling(size, &row, &verdict, retry);
@@ -133,8 +135,8 @@ fn report(state: &State, cluster: &Name) -> Option<ClusterScaling> {
     let (min, max) = scale::bounds(policy, &row);
     (shown.min, shown.max, shown.desired) = (Some(min), Some(max), Some(row.desired));
     (shown.policy, shown.dry_run) = (Some(name.clone()), policy.dry_run);
-    shown.rules =
-        verdict.wants.iter().zip(readings).map(|(want, value)| RuleWant::new(*want, value)).collect();
+    shown.rules = inputs.into_iter().map(Into::into).collect();
+    shown.forecast = Forecast::next_day(&row.demand, clock.wall);
     shown.renewal = row.renewal.map(|renewal| Renewal {
         left: u32::try_from(state.left_to_renew(cluster).len()).unwrap_or(u32::MAX),
         undoing: renewal.undoes.is_some(),

@@ -14,7 +14,7 @@ use super::{reply, samples};
 use crate::cron::Cron;
 use crate::error::Problem;
 use crate::request::{Request, missing};
-use crate::types::{Forecast, ScalingTest, Span, TestScaling};
+use crate::types::{Forecast, ScalingTest, Span, TestScaling, TestedSize};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 const SINCE_MAX: Duration = Duration::from_secs(366 * 24 * 3600);
@@ -23,7 +23,8 @@ const STEPS_MAX: i64 = 10_000;
 /// The least time between two looks.
 const STEP_MIN_MS: i64 = 10_000;
 const HOUR_MS: i64 = 3_600_000;
-const WEEK_MS: i64 = 7 * 24 * HOUR_MS;
+/// How many sizes are returned at most.
+const SIZES_MAX: usize = 360;
 
 /// What is known about the past of a cluster.
 struct Setting {
@@ -113,9 +114,10 @@ pub(super) async fn test(mut request: Request) -> Answer {
     let replayed = tokio::task::spawn_blocking(move || {
         let _place = place;
         let past = past(&setting, &measured, (first, last, step));
-        scale_replay::replay(&setting.policy, &past)
+        let replayed = scale_replay::replay(&setting.policy, &past);
+        (sizes(&past, &replayed.nodes), replayed)
     });
-    let replayed = replayed.await.map_err(|error| Problem::internal(&error))?;
+    let (sizes, replayed) = replayed.await.map_err(|error| Problem::internal(&error))?;
     let hours = |ms: i64| (ms as f64 / HOUR_MS as f64 * 10.0).round() / 10.0;
     reply::ok(&ScalingTest {
         policy: name,
@@ -124,7 +126,8 @@ pub(super) async fn test(mut request: Request) -> Answer {
         node_hours: hours(replayed.node_ms),
         real_node_hours: hours(replayed.real_node_ms),
         decisions: replayed.decisions.iter().map(Into::into).collect(),
-        forecast: forecast(&replayed.wanted, to),
+        sizes,
+        forecast: Forecast::next_day(&replayed.demand, to),
     })
 }
 
@@ -158,13 +161,15 @@ fn due(policy: &ScalingPolicy, first: i64, last: i64) -> BTreeMap<(i64, usize), 
     due
 }
 
-/// For each of the next 24 hours, the most nodes that were wanted in the same hour of earlier weeks.
-fn forecast(wanted: &BTreeMap<Timestamp, u32>, now: Timestamp) -> Vec<Forecast> {
-    let next = now.0 - now.0.rem_euclid(HOUR_MS) + HOUR_MS;
-    let hours = (0..24).filter_map(|hour| {
-        let at = next + hour * HOUR_MS;
-        let before = (1..=52).filter_map(|week| wanted.get(&Timestamp(at - week * WEEK_MS)));
-        Some(Forecast { at: Timestamp(at).into(), nodes: *before.max()? })
-    });
-    hours.collect()
+/// The real sizes beside those of the replay, with few enough points to draw them.
+fn sizes(past: &[Past], replayed: &[u32]) -> Vec<TestedSize> {
+    let each = past.len().div_ceil(SIZES_MAX).max(1);
+    let size = |(past, replayed): (&[Past], &[u32])| {
+        Some(TestedSize {
+            at: past.first()?.at.into(),
+            nodes: *replayed.iter().max()?,
+            real_nodes: past.iter().map(|past| past.nodes).max()?,
+        })
+    };
+    past.chunks(each).zip(replayed.chunks(each)).filter_map(size).collect()
 }

@@ -83,7 +83,7 @@ pub use scalar::{Credential, InvalidSpan, Span, Text, Time};
 pub(crate) use scaling::explain as explain_scaling;
 pub use scaling::{
     ClusterScaling, Desired, Forecast, Machine, MachineStage, Renewal, RenewalRequest, RenewalStep,
-    ReplaceReason, RuleWant, ScalingDecision, ScalingTest, TestScaling,
+    ReplaceReason, RuleWant, ScalingDecision, ScalingTest, TestScaling, TestedSize,
 };
 pub use scaling_policy::{Amount, ScalingPolicy, ScalingRule};
 pub use secret::Secret;

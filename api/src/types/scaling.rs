@@ -1,5 +1,5 @@
-use rscaler_raft::decide::scale::{Held, Verdict, Want};
-use rscaler_raft::model::{self, MachineSource, Name, Timestamp};
+use rscaler_raft::decide::scale::{Held, Verdict};
+use rscaler_raft::model::{self, MachineSource, Name, Timestamp, Want};
 use rscaler_raft::state::ClusterSize;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -28,6 +28,8 @@ pub struct ClusterScaling {
     pub coming: u32,
     /// How many nodes are being removed.
     pub leaving: u32,
+    /// How many nodes are being added or removed.
+    pub in_flight: u32,
     /// What it does now and why, in a sentence.
     pub explanation: String,
     /// Until when it waits before it grows or shrinks.
@@ -36,6 +38,8 @@ pub struct ClusterScaling {
     pub failed_run: Option<u64>,
     /// What each rule wants, in the order of the policy.
     pub rules: Vec<RuleWant>,
+    /// How many nodes it will probably need in each of the next 24 hours, going by the last three weeks.
+    pub forecast: Vec<Forecast>,
     /// Whether all machines are being replaced.
     pub renewal: Option<Renewal>,
     /// Whether the policy only records what it would do.
@@ -49,8 +53,12 @@ pub struct ClusterScaling {
 /// What a rule of a scaling policy wants.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct RuleWant {
+    /// The rule in a few words, such as `avg of load1 near 2`.
+    pub rule: String,
     /// How many nodes it wants. Absent if it has no opinion or no data.
     pub nodes: Option<u32>,
+    /// How many nodes it recommends, if it only gives advice.
+    pub advice: Option<u32>,
     /// The value that it has measured for the cluster.
     pub value: Option<f64>,
     /// Whether it has no data. The cluster does not shrink then.
@@ -74,7 +82,7 @@ pub struct Renewal {
 }
 
 /// A decision about the number of a cluster's nodes.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct ScalingDecision {
     /// When it was made.
     pub at: Time,
@@ -84,6 +92,8 @@ pub struct ScalingDecision {
     pub to: u32,
     /// The reason.
     pub reason: String,
+    /// What each rule measured and wanted at that time. Empty if a person or a schedule has decided.
+    pub inputs: Vec<RuleWant>,
     /// Whether the policy only recorded it.
     pub dry_run: bool,
 }
@@ -173,15 +183,22 @@ impl Machine {
 
 impl From<&model::ScalingDecision> for ScalingDecision {
     fn from(decision: &model::ScalingDecision) -> Self {
-        let model::ScalingDecision { at, from, to, reason, dry_run } = decision.clone();
-        ScalingDecision { at: at.into(), from, to, reason, dry_run }
+        let model::ScalingDecision { at, from, to, reason, inputs, dry_run } = decision.clone();
+        ScalingDecision {
+            at: at.into(),
+            from,
+            to,
+            reason,
+            inputs: inputs.into_iter().map(Into::into).collect(),
+            dry_run,
+        }
     }
 }
 
-impl RuleWant {
-    /// What a rule wants, and what it has measured.
-    pub fn new(want: Want, value: Option<f64>) -> RuleWant {
-        RuleWant { nodes: want.nodes(), value, no_data: want == Want::NoData }
+impl From<model::RuleInput> for RuleWant {
+    fn from(model::RuleInput { rule, value, want }: model::RuleInput) -> RuleWant {
+        let advice = if let Want::Advice(nodes) = want { Some(nodes) } else { None };
+        RuleWant { rule, nodes: want.nodes(), advice, value, no_data: want == Want::NoData }
     }
 }
 
@@ -230,7 +247,7 @@ pub(crate) fn explain(
         }
         Some(Held::Max(max)) => (format!("It needs {}, but may have at most {max}.", nodes(wanted)), None),
         Some(Held::NoData(rule)) => {
-            (format!("It does not shrink, because rule {} has no data.", rule + 1), None)
+            (format!("It keeps its size, because rule {} has no data.", rule + 1), None)
         }
         Some(Held::Changing) => ("It shrinks when the present change is finished.".to_string(), None),
         Some(Held::Fixed) => {
@@ -308,11 +325,24 @@ pub struct ScalingTest {
     pub node_hours: f64,
     /// How many hours the nodes that there were have run, altogether.
     pub real_node_hours: f64,
+    /// How many nodes there would have been and how many there were, oldest first; at most 360 times.
+    pub sizes: Vec<TestedSize>,
     /// What it would have decided, oldest first; at most 1000.
     pub decisions: Vec<ScalingDecision>,
-    /// For each of the next 24 hours, the most nodes that were needed in the same hour of earlier weeks. Empty if there are no samples from
-    /// then.
+    /// For each of the next 24 hours, the nodes that were needed in the same hour of earlier weeks. Empty if less than six
+    /// days were tested.
     pub forecast: Vec<Forecast>,
+}
+
+/// The most nodes from a time until the next one.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct TestedSize {
+    /// When this part of the tested time begins.
+    pub at: Time,
+    /// How many the policy would have had.
+    pub nodes: u32,
+    /// How many the cluster had.
+    pub real_nodes: u32,
 }
 
 /// How many nodes a cluster will probably need in an hour.
@@ -322,4 +352,15 @@ pub struct Forecast {
     pub at: Time,
     /// The number of nodes.
     pub nodes: u32,
+}
+
+impl Forecast {
+    /// The forecast for the 24 hours after this one.
+    pub(crate) fn next_day(demand: &model::Demand, now: Timestamp) -> Vec<Forecast> {
+        let hour = std::time::Duration::from_secs(3600);
+        demand
+            .forecast(now + hour, now + hour * 24)
+            .map(|(at, nodes)| Forecast { at: at.into(), nodes })
+            .collect()
+    }
 }

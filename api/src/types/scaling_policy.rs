@@ -70,6 +70,7 @@ fn warm_up() -> Span {
 /// - `target`: keeps the value of a counter for each node near a target, such as a load of 2.5.
 /// - `step`: adds or removes nodes while the value of a counter is above or below a threshold.
 /// - `schedule`: sets the bounds or the number of nodes at certain times.
+/// - `forecast`: says how many nodes were needed at this time of earlier weeks, and can add them before the load comes.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(tag = "type", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum ScalingRule {
@@ -135,6 +136,20 @@ pub enum ScalingRule {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         desired: Option<u32>,
     },
+    /// Expects as many nodes as the policy's targets wanted in the same hour of the last three weeks.
+    Forecast {
+        /// How long before they are needed nodes are added. Give at least the time that a new node takes.
+        #[serde(default = "ahead")]
+        #[schema(default = "15m")]
+        ahead: Span,
+        /// Add these nodes, and keep them. Otherwise the forecast is only shown as advice.
+        #[serde(default)]
+        act: bool,
+    },
+}
+
+fn ahead() -> Span {
+    Span::secs(900)
 }
 
 fn average() -> Aggregate {
@@ -275,6 +290,7 @@ impl ScalingRule {
                     change,
                 }
             }
+            ScalingRule::Forecast { ahead, act } => model::ScalingRule::Forecast { ahead: ahead.into(), act },
             ScalingRule::Schedule { cron, time_zone, min, max, desired } => {
                 Cron::new(&cron, &time_zone)?;
                 model::ScalingRule::Schedule { cron, time_zone, min, max, desired }
@@ -310,6 +326,7 @@ impl From<&model::ScalingRule> for ScalingRule {
                     remove,
                 }
             }
+            model::ScalingRule::Forecast { ahead, act } => ScalingRule::Forecast { ahead: ahead.into(), act },
             model::ScalingRule::Schedule { cron, time_zone, min, max, desired } => {
                 ScalingRule::Schedule { cron, time_zone, min, max, desired }
             }

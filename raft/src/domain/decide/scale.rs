@@ -5,6 +5,7 @@
 //! - A *step* wants more or fewer nodes than now, once its condition has held for its `for`. After each change the condition
 //!   has to hold anew, and while a change is in progress the step wants nothing.
 //! - A *schedule* wants nothing by itself. It sets bounds or the number of nodes when its time comes.
+//! - A *forecast* wants as many as the targets wanted at this time of earlier weeks, or only recommends that.
 //!
 //! The cluster grows if any rule wants more, as soon as `cooldown_out` has passed since it grew last. It shrinks only if no
 //! rule objects: all rules that want a number want fewer, no condition for more nodes holds, and all have data. This must have
@@ -15,7 +16,10 @@
 
 use std::time::Duration;
 
-use crate::model::{Aggregate, Scaling, ScalingChange, ScalingPolicy, ScalingRule, Timestamp};
+use crate::model::{
+    Aggregate, RuleInput, Scaling, ScalingChange, ScalingDecision, ScalingMeasure, ScalingPolicy,
+    ScalingRule, Timestamp, Want,
+};
 
 /// How far a value may be from its target, as a share, before nodes are added or removed.
 const TOLERANCE: f64 = 0.07;
@@ -37,27 +41,6 @@ pub struct Situation<'a> {
     pub removable: u32,
     /// What each rule measures; `None` for a schedule, and if too few nodes have data.
     pub readings: Vec<Option<f64>>,
-}
-
-/// How many nodes a rule wants.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Want {
-    /// This many.
-    Nodes(u32),
-    /// It has no opinion.
-    Nothing,
-    /// It has no data, so the cluster must not shrink.
-    NoData,
-}
-
-impl Want {
-    /// The number, if it wants one.
-    pub fn nodes(self) -> Option<u32> {
-        match self {
-            Want::Nodes(nodes) => Some(nodes),
-            Want::Nothing | Want::NoData => None,
-        }
-    }
 }
 
 /// Why the cluster does not change as its rules want.
@@ -105,6 +88,8 @@ pub struct Verdict {
     pub holding: Vec<Option<Timestamp>>,
     /// The next [`Scaling::low`].
     pub low: Option<(Timestamp, u32)>,
+    /// The most nodes that a target wants, for [`Scaling::demand`].
+    pub needed: Option<u32>,
 }
 
 /// The fewest and the most nodes, as the policy and its schedules say.
@@ -119,7 +104,12 @@ pub fn decide(situation: &Situation<'_>) -> Verdict {
     let holding = holding(situation);
     let rules = policy.rules.iter().enumerate();
     let wants: Vec<Want> = rules.map(|(at, rule)| want(situation, at, rule, holding[at])).collect();
-    let mut verdict = Verdict { desired: row.desired, reason: None, held: None, wants, holding, low: None };
+    let targets =
+        policy.rules.iter().zip(&wants).filter(|(rule, _)| matches!(rule, ScalingRule::Target { .. }));
+    let needed = targets.filter_map(|(_, want)| want.nodes()).max();
+    let blind = wants.iter().position(|want| *want == Want::NoData);
+    let mut verdict =
+        Verdict { desired: row.desired, reason: None, held: None, wants, holding, low: None, needed };
     let (min, max) = bounds(policy, row);
     if row.desired != row.desired.clamp(min, max) {
         verdict.change(row.desired.clamp(min, max), Reason::Bounds);
@@ -128,12 +118,13 @@ pub fn decide(situation: &Situation<'_>) -> Verdict {
     let wanted = verdict.wants.iter().enumerate().filter_map(|(at, want)| Some((want.nodes()?, at)));
     // Of rules that want the same, the first is named.
     let Some((most, rule)) = wanted.max_by_key(|(nodes, at)| (*nodes, usize::MAX - at)) else {
+        verdict.held = blind.map(Held::NoData);
         return verdict;
     };
     if most > row.desired {
         verdict.grow(most.min(max), rule, max, situation);
     } else if most < row.desired {
-        if let Some(blind) = verdict.wants.iter().position(|want| *want == Want::NoData) {
+        if let Some(blind) = blind {
             verdict.held = Some(Held::NoData(blind));
         } else if row.desired == min {
             verdict.held = Some(Held::Min(min));
@@ -148,6 +139,42 @@ pub fn decide(situation: &Situation<'_>) -> Verdict {
 }
 
 impl Verdict {
+    /// Whether [`Verdict::remember`] would change this row.
+    pub fn has_news(&self, row: &Scaling, now: Timestamp) -> bool {
+        self.holding != row.holding
+            || self.low != row.low
+            || self.needed.is_some_and(|nodes| row.demand.is_peak(now, nodes))
+    }
+
+    /// Stores what later decisions need to know of this one.
+    pub fn remember(&self, row: &mut Scaling, now: Timestamp) {
+        row.holding.clone_from(&self.holding);
+        row.low = self.low;
+        if let Some(nodes) = self.needed {
+            row.demand.record(now, nodes);
+        }
+    }
+
+    /// What each rule has measured and wants.
+    pub fn inputs(&self, situation: &Situation<'_>) -> Vec<RuleInput> {
+        let rules = situation.policy.rules.iter().zip(&situation.readings).zip(&self.wants);
+        rules
+            .map(|((rule, value), want)| RuleInput { rule: title(rule), value: *value, want: *want })
+            .collect()
+    }
+
+    /// The record for people, if the number of nodes changes.
+    pub fn decision(&self, situation: &Situation<'_>) -> Option<ScalingDecision> {
+        Some(ScalingDecision {
+            at: situation.now,
+            from: situation.row.desired,
+            to: self.desired,
+            reason: explain(situation, self.reason?),
+            inputs: self.inputs(situation),
+            dry_run: situation.policy.dry_run,
+        })
+    }
+
     fn change(&mut self, desired: u32, reason: Reason) {
         self.desired = desired;
         self.reason = Some(reason);
@@ -189,11 +216,10 @@ impl Verdict {
 }
 
 fn removes(rule: &ScalingRule) -> bool {
-    let change = match rule {
-        ScalingRule::Step { change, .. } => change,
-        ScalingRule::Target { .. } | ScalingRule::Schedule { .. } => return false,
-    };
-    matches!(change, ScalingChange::Remove(_) | ScalingChange::RemovePercent(_))
+    matches!(
+        rule,
+        ScalingRule::Step { change: ScalingChange::Remove(_) | ScalingChange::RemovePercent(_), .. }
+    )
 }
 
 /// Since when the condition of each step holds.
@@ -214,6 +240,10 @@ fn want(situation: &Situation<'_>, at: usize, rule: &ScalingRule, holding: Optio
     let desired = row.desired;
     match (rule, reading) {
         (ScalingRule::Schedule { .. }, _) => Want::Nothing,
+        (ScalingRule::Forecast { ahead, act }, _) => {
+            let most = row.demand.forecast(*now, *now + *ahead).map(|(_, nodes)| nodes).max();
+            most.map_or(Want::Nothing, if *act { Want::Nodes } else { Want::Advice })
+        }
         (ScalingRule::Target { .. } | ScalingRule::Step { .. }, None) => Want::NoData,
         (ScalingRule::Target { measure, value: target }, Some(value)) => {
             let nodes = if measure.aggregate == Aggregate::Sum { 1.0 } else { f64::from(*serving) };
@@ -257,8 +287,21 @@ fn needed(load: f64, desired: u32) -> u32 {
     nodes(load / (1.0 - TOLERANCE)).min(desired)
 }
 
+/// A rule in a few words.
+fn title(rule: &ScalingRule) -> String {
+    let of = |measure: &ScalingMeasure| format!("{} of {}", measure.aggregate.as_str(), measure.counter);
+    match rule {
+        ScalingRule::Target { measure, value } => format!("{} near {value}", of(measure)),
+        ScalingRule::Step { measure, op, threshold, .. } => {
+            format!("{} {} {threshold}", of(measure), op.as_str())
+        }
+        ScalingRule::Schedule { .. } => "schedule".to_string(),
+        ScalingRule::Forecast { .. } => "forecast".to_string(),
+    }
+}
+
 /// Why the number changes, in words.
-pub fn explain(situation: &Situation<'_>, reason: Reason) -> String {
+fn explain(situation: &Situation<'_>, reason: Reason) -> String {
     let Situation { policy, row, readings, .. } = situation;
     let rule = |at: usize| match (policy.rules.get(at), readings.get(at).copied().flatten()) {
         (Some(ScalingRule::Target { measure, value }), Some(reading)) => {
@@ -269,10 +312,19 @@ pub fn explain(situation: &Situation<'_>, reason: Reason) -> String {
                 short(reading)
             )
         }
+        (Some(ScalingRule::Step { measure, op, threshold, .. }), Some(reading))
+            if !op.holds(reading, *threshold) =>
+        {
+            let (of, op) = (measure.aggregate.as_str(), op.as_str());
+            format!("{of} of `{}` is {}, which is not {op} {threshold}", measure.counter, short(reading))
+        }
         (Some(ScalingRule::Step { measure, op, threshold, hold, .. }), Some(reading)) => {
             let (of, op) = (measure.aggregate.as_str(), op.as_str());
             let long = if hold.is_zero() { String::new() } else { format!(" for {}", seconds(*hold)) };
             format!("{of} of `{}` is {}, which is {op} {threshold}{long}", measure.counter, short(reading))
+        }
+        (Some(ScalingRule::Forecast { .. }), _) => {
+            "more were needed at this time of earlier weeks".to_string()
         }
         _ => "a rule wants it".to_string(),
     };
@@ -285,7 +337,7 @@ pub fn explain(situation: &Situation<'_>, reason: Reason) -> String {
         }
         Reason::Bounds => {
             let (min, max) = bounds(policy, row);
-            format!("there may be {min} to {max}")
+            format!("the limits are {min} to {max} nodes")
         }
     }
 }
@@ -303,3 +355,7 @@ fn seconds(duration: Duration) -> String {
         format!("{seconds} s")
     }
 }
+
+#[cfg(test)]
+#[path = "scale_test.rs"]
+mod tests;

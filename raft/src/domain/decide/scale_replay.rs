@@ -3,14 +3,13 @@
 //! The load is taken as it was, and spread over the nodes that there would have been: with twice as many nodes, each would have had
 //! half of it. A new node takes its share after the policy's `warm_up`.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use super::scale::{self, Reason, Situation};
-use crate::model::{Aggregate, Scaling, ScalingDecision, ScalingPolicy, ScalingRule, Timestamp};
+use crate::model::{Aggregate, Demand, Scaling, ScalingDecision, ScalingPolicy, ScalingRule, Timestamp};
 
 /// How many decisions are returned at most.
 pub const DECISIONS_MAX: usize = 1000;
-const HOUR_MS: i64 = 3_600_000;
 
 /// What was measured at one time.
 #[derive(Clone, PartialEq, Debug)]
@@ -34,8 +33,10 @@ pub struct Replayed {
     pub node_ms: i64,
     /// How long the nodes that there were have run altogether, in ms.
     pub real_node_ms: i64,
-    /// The most nodes that the rules wanted in each hour, by its start.
-    pub wanted: BTreeMap<Timestamp, u32>,
+    /// How many nodes there would have been, for each of the times that were replayed.
+    pub nodes: Vec<u32>,
+    /// How many nodes the targets wanted.
+    pub demand: Demand,
 }
 
 /// Replays what was measured, oldest first.
@@ -54,7 +55,14 @@ pub fn replay(policy: &ScalingPolicy, past: &[Past]) -> Replayed {
                 let (from, to) = (row.desired, desired.unwrap_or(row.desired).clamp(min, max));
                 if from != to && done.decisions.len() < DECISIONS_MAX {
                     let reason = format!("the schedule `{cron}` wants it");
-                    done.decisions.push(ScalingDecision { at: now.at, from, to, reason, dry_run: true });
+                    done.decisions.push(ScalingDecision {
+                        at: now.at,
+                        from,
+                        to,
+                        reason,
+                        inputs: Vec::new(),
+                        dry_run: true,
+                    });
                 }
                 coming.extend((from..to).map(|_| now.at + policy.warm_up));
                 row.desired = to;
@@ -77,16 +85,12 @@ pub fn replay(policy: &ScalingPolicy, past: &[Past]) -> Replayed {
             readings: readings.collect(),
         };
         let verdict = scale::decide(&situation);
-        if let Some(most) = verdict.wants.iter().filter_map(|want| want.nodes()).max() {
-            let hour = Timestamp(now.at.0 - now.at.0.rem_euclid(HOUR_MS));
-            let wanted = done.wanted.entry(hour).or_default();
-            *wanted = most.max(*wanted);
-        }
         if let Some(reason) = verdict.reason {
             let (from, to) = (row.desired, verdict.desired);
             if done.decisions.len() < DECISIONS_MAX {
-                let reason = scale::explain(&situation, reason);
-                done.decisions.push(ScalingDecision { at: now.at, from, to, reason, dry_run: true });
+                done.decisions.extend(
+                    verdict.decision(&situation).map(|made| ScalingDecision { dry_run: true, ..made }),
+                );
             }
             if reason != Reason::Bounds {
                 let changed = if to > from { &mut row.grown } else { &mut row.shrunk };
@@ -95,11 +99,12 @@ pub fn replay(policy: &ScalingPolicy, past: &[Past]) -> Replayed {
             coming.extend((from..to).map(|_| now.at + policy.warm_up));
             row.desired = to;
         }
-        (row.holding, row.low) = (verdict.holding, verdict.low);
+        verdict.remember(&mut row, now.at);
+        done.nodes.push(row.desired);
         done.node_ms += long * i64::from(row.desired);
         done.real_node_ms += long * i64::from(now.nodes);
     }
-    done
+    Replayed { demand: row.demand, ..done }
 }
 
 #[cfg(test)]
@@ -109,6 +114,8 @@ mod tests {
 
     use super::*;
     use crate::model::{Name, ScalingMeasure};
+
+    const HOUR_MS: i64 = 3_600_000;
 
     #[test]
     fn the_load_is_spread_over_the_nodes_that_there_would_have_been() {
@@ -141,6 +148,7 @@ mod tests {
         assert_eq!(changes, [(5, 4, 2), (60, 2, 8)]);
         assert_eq!(replayed.real_node_ms, 8 * HOUR_MS);
         assert_eq!(replayed.node_ms / 60_000, 5 * 4 + 55 * 2 + 60 * 8);
-        assert_eq!(replayed.wanted.values().copied().collect::<Vec<_>>(), [2, 8, 8]);
+        let next_week = replayed.demand.forecast(Timestamp(168 * HOUR_MS), Timestamp(180 * HOUR_MS));
+        assert_eq!(next_week.map(|(_, nodes)| nodes).collect::<Vec<_>>(), [2, 8, 8]);
     }
 }

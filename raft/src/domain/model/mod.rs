@@ -5,6 +5,7 @@
 //! the format: `raft/DESIGN.md` says how to change it.
 
 mod check;
+mod demand;
 mod event;
 mod host_keys;
 mod ids;
@@ -28,6 +29,7 @@ mod value;
 
 pub use crate::series::{SeriesId, SeriesKey};
 pub use check::{CheckOutput, CheckStatus, FailureKind};
+pub use demand::Demand;
 pub use event::{Actor, Event, EventKind, EventSource, Evidence, Origin};
 pub use host_keys::{HostPath, RecordedKeys};
 pub use ids::{EventId, LogPosition, PeerId, RequestId, RunId, TaskId};
@@ -40,7 +42,7 @@ pub use peer::{
 };
 pub use references::References;
 pub use run::{Cause, PlanId, Run, RunOwner, RunState, RunStep, Scope, StepState, StepTasks};
-pub use scaling::{Renewal, Scaling, ScalingDecision, ScalingFailure};
+pub use scaling::{Renewal, RuleInput, Scaling, ScalingDecision, ScalingFailure, Want};
 pub use sealed::Sealed;
 pub use service_url::ServiceUrl;
 pub use settings::Settings;

@@ -2,7 +2,7 @@ use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Elapsed, Machine, Name, RunId, Timestamp};
+use super::{Demand, Elapsed, Machine, Name, RunId, Timestamp};
 
 /// The stored state of a cluster that has a [`super::ScalingPolicy`]. [`crate::decide::scale`] explains its use.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
@@ -33,6 +33,8 @@ pub struct Scaling {
     pub failure: Option<ScalingFailure>,
     /// All machines are being replaced, some at a time.
     pub renewal: Option<Renewal>,
+    /// How many nodes it has needed lately.
+    pub demand: Demand,
     /// What was decided, oldest first; at most [`Scaling::DECISIONS_MAX`].
     pub decisions: VecDeque<ScalingDecision>,
 }
@@ -74,7 +76,7 @@ impl Renewal {
 }
 
 /// A decision about the number of a cluster's nodes.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct ScalingDecision {
     /// When it was made.
     pub at: Timestamp,
@@ -84,6 +86,42 @@ pub struct ScalingDecision {
     pub to: u32,
     /// The reason, in words.
     pub reason: String,
+    /// What each rule measured and wanted at that time. Empty if a person or a schedule has decided.
+    pub inputs: Vec<RuleInput>,
     /// Whether the policy only records what it would do.
     pub dry_run: bool,
+}
+
+/// What a rule contributes to a decision.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct RuleInput {
+    /// The rule in a few words, because the policy may have other rules when somebody reads this.
+    pub rule: String,
+    /// The value that it has measured for the cluster.
+    pub value: Option<f64>,
+    /// How many nodes it wants because of that.
+    pub want: Want,
+}
+
+/// How many nodes a rule wants.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Want {
+    /// This many.
+    Nodes(u32),
+    /// It has no opinion.
+    Nothing,
+    /// It has no data, so the cluster must not shrink.
+    NoData,
+    /// It recommends this many, which changes nothing.
+    Advice(u32),
+}
+
+impl Want {
+    /// The number, if it wants one.
+    pub fn nodes(self) -> Option<u32> {
+        match self {
+            Want::Nodes(nodes) => Some(nodes),
+            Want::Nothing | Want::NoData | Want::Advice(_) => None,
+        }
+    }
 }

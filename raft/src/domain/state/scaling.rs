@@ -17,8 +17,8 @@ use crate::decide::hold;
 use crate::decide::scale::{self, Reason, Situation, Verdict};
 use crate::model::{
     ActionKind, Actor, Aggregate, Cause, Choose, Elapsed, EventKind, Kind, MachineStage, Name, Object,
-    OnFailure, Origin, RemovePart, Scaling, ScalingDecision, ScalingFailure, ScalingMeasure, ScalingPolicy,
-    ScalingRule, Scope, SeriesId, Spec, Target, Timestamp,
+    OnFailure, Origin, RemovePart, RuleInput, Scaling, ScalingDecision, ScalingFailure, ScalingMeasure,
+    ScalingPolicy, ScalingRule, Scope, SeriesId, Spec, Target, Timestamp,
 };
 
 /// Up to this number of nodes, a cluster is looked at with each of its samples, otherwise once a second.
@@ -44,10 +44,12 @@ impl State {
     }
 
     /// What the scaling policy of a cluster would decide now, and what each of its rules has measured.
-    pub fn scaling_verdict(&self, cluster: &Name) -> Option<(Verdict, Vec<Option<f64>>)> {
+    pub fn scaling_verdict(&self, cluster: &Name) -> Option<(Verdict, Vec<RuleInput>)> {
         let (_, policy) = self.policy_of(cluster)?;
         let situation = self.situation(cluster, policy, self.scaling.get(cluster)?);
-        Some((scale::decide(&situation), situation.readings))
+        let verdict = scale::decide(&situation);
+        let inputs = verdict.inputs(&situation);
+        Some((verdict, inputs))
     }
 
     pub(super) fn situation<'a>(
@@ -161,28 +163,40 @@ impl State {
         let Some(object) = self.object(Kind::ScalingPolicy, &name).map(Arc::clone) else { return false };
         let Some(policy) = object.spec.get::<ScalingPolicy>() else { return false };
         let Some(before) = self.scaling.get(cluster).map(Arc::clone) else { return false };
-        let mut row = (*before).clone();
-        let situation = self.situation(cluster, policy, &row);
+        let situation = self.situation(cluster, policy, &before);
         let verdict = scale::decide(&situation);
-        let reason = verdict.reason.map(|reason| (scale::explain(&situation, reason), reason));
-        (row.holding, row.low) = (verdict.holding, verdict.low);
-        if let Some((text, reason)) = reason {
-            self.decide_on(cluster, &mut row, verdict.desired, text, policy.dry_run);
-            if reason == Reason::Bounds {
+        // Most looks change nothing, and the row is too large to copy for each.
+        if verdict.reason.is_some() || verdict.has_news(&before, situation.now) {
+            let mut row = (*before).clone();
+            verdict.remember(&mut row, situation.now);
+            if let Some(decision) = verdict.decision(&situation) {
+                self.decide_on(cluster, &mut row, decision);
+            }
+            if verdict.reason == Some(Reason::Bounds) {
                 // The next rule need not wait because of this.
                 (row.grown, row.shrunk) = (before.grown, before.shrunk);
             }
-        }
-        if row != *before {
             self.scaling.insert(cluster.clone(), row);
         }
         !policy.dry_run && self.meet(cluster, policy)
     }
 
+    /// Records a decision of a person or a schedule.
+    fn decide_without_rules(
+        &mut self,
+        cluster: &Name,
+        row: &mut Scaling,
+        to: u32,
+        reason: String,
+        dry_run: bool,
+    ) {
+        let (at, from) = (self.globals.clock.wall, row.desired);
+        self.decide_on(cluster, row, ScalingDecision { at, from, to, reason, inputs: Vec::new(), dry_run });
+    }
+
     /// Records a decision. In a dry run, the desired number stays as it is.
-    fn decide_on(&mut self, cluster: &Name, row: &mut Scaling, to: u32, reason: String, dry_run: bool) {
-        let now = self.globals.clock.wall;
-        let from = row.desired;
+    fn decide_on(&mut self, cluster: &Name, row: &mut Scaling, decision: ScalingDecision) {
+        let ScalingDecision { at: now, from, to, ref reason, dry_run, .. } = decision;
         if to == from {
             return;
         }
@@ -201,8 +215,8 @@ impl State {
         let would = if dry_run { "would go" } else { "goes" };
         let message = format!("cluster `{cluster}` {would} from {from} to {to} nodes: {reason}");
         self.record(Actor::System, EventKind::Scaled(cluster.clone()), message);
-        let reason = shorten(&reason, Scaling::REASON_BYTES_MAX);
-        row.decisions.push_back(ScalingDecision { at: now, from, to, reason, dry_run });
+        let reason = shorten(reason, Scaling::REASON_BYTES_MAX);
+        row.decisions.push_back(ScalingDecision { reason, ..decision });
         while row.decisions.len() > Scaling::DECISIONS_MAX {
             row.decisions.pop_front();
         }
@@ -327,7 +341,7 @@ impl State {
             Actor::System | Actor::Peer(_) => "it was asked for".to_string(),
         };
         let policy = policy.clone();
-        self.decide_on(cluster, &mut row, nodes, by, false);
+        self.decide_without_rules(cluster, &mut row, nodes, by, false);
         self.scaling.insert(cluster.clone(), row);
         self.meet(cluster, &policy);
         self.dispatch();
@@ -383,7 +397,13 @@ impl State {
         let bounds = scale::bounds(policy, &row);
         if let Some(desired) = desired {
             let reason = format!("the schedule `{cron}` wants {desired}");
-            self.decide_on(cluster, &mut row, (*desired).clamp(bounds.0, bounds.1), reason, policy.dry_run);
+            self.decide_without_rules(
+                cluster,
+                &mut row,
+                (*desired).clamp(bounds.0, bounds.1),
+                reason,
+                policy.dry_run,
+            );
         }
         self.scaling.insert(cluster.clone(), row);
         self.notify(Notice::Scaling(cluster.clone()));

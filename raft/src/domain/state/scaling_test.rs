@@ -167,6 +167,10 @@ fn it_grows_with_its_load_once_in_a_cooldown_and_shrinks_when_it_has_been_calm()
     let done = work(&mut driver);
     assert_eq!(done[0], "web-1: take the node out of service", "the oldest goes first");
     assert_eq!(nodes(&driver), ["web-3"], "{done:?}");
+    let next_week = driver.state.clock().wall + secs(7 * 24 * 3600);
+    let forecast =
+        driver.state.scaling(&name("web")).unwrap().demand.forecast(next_week - secs(3600), next_week);
+    assert!(forecast.map(|(_, nodes)| nodes).max() >= Some(10), "the peak is remembered");
     driver.restart();
 }
 

@@ -386,6 +386,13 @@ variants!(pub(crate) scaling_rules: ScalingRule {
         max: Some(9),
         desired: Some(5),
     },
+    ScalingRule::Forecast { .. } => ScalingRule::Forecast { ahead: Duration::from_secs(900), act: true },
+});
+variants!(pub(crate) wants: Want {
+    Want::Nodes(_) => Want::Nodes(3),
+    Want::Nothing => Want::Nothing,
+    Want::NoData => Want::NoData,
+    Want::Advice(_) => Want::Advice(4),
 });
 variants!(pub(crate) addresses: Ec2Address {
     Ec2Address::PrivateIp => Ec2Address::PrivateIp,
@@ -435,6 +442,8 @@ pub(crate) fn machine() -> Machine {
 }
 
 pub(crate) fn scaling() -> Scaling {
+    let mut demand = Demand::default();
+    demand.record(Timestamp(7_200_000), 3);
     Scaling {
         policy: Some(name("web")),
         desired: 3,
@@ -449,11 +458,16 @@ pub(crate) fn scaling() -> Scaling {
         not_before: Elapsed(300),
         failure: Some(ScalingFailure { run: Some(RunId(4)), reason: "why".to_string() }),
         renewal: Some(Renewal { before: RunId(6), undoes: Some(RunId(5)), batch: 2, paused: true }),
+        demand,
         decisions: [ScalingDecision {
             at: Timestamp(7),
             from: 2,
             to: 3,
             reason: "why".to_string(),
+            inputs: wants()
+                .into_iter()
+                .map(|want| RuleInput { rule: "rule".to_string(), value: Some(1.5), want })
+                .collect(),
             dry_run: true,
         }]
         .into(),

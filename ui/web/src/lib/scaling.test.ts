@@ -1,7 +1,9 @@
 import { expect, it } from "vitest";
 import {
+  inputsText,
   type Machine,
   milestonesOf,
+  peakOf,
   renewalText,
   replacedText,
   resizeText,
@@ -62,4 +64,16 @@ it("counts the machines that a renewal has still to replace", () => {
   expect(renewalText({ ...now, renewal: { ...renewal, left: 0 } })).toMatch(/the last old one is leaving/);
   expect(renewalText({ ...now, renewal: { ...renewal, waits_for: "web-2" } })).toMatch(/waits until web-2 has/);
   expect(renewalText({ ...now, renewal: null })).toBeNull();
+});
+
+it("tells the advice of a forecast from what rules want", () => {
+  expect(ruleText({ type: "forecast" })).toMatch(/^Recommend as many hosts/);
+  expect(ruleText({ type: "forecast", act: true })).toMatch(/^Have as many hosts/);
+  const inputs = [
+    { rule: "avg of load1 near 2", nodes: 3, no_data: false },
+    { rule: "forecast", advice: 5, no_data: false },
+  ];
+  expect(inputsText(inputs)).toBe("avg of load1 near 2: 3 hosts · forecast: 5 hosts (advice)");
+  expect(peakOf([2, 5, 5].map((nodes, at) => ({ nodes, at: `${at}` })))?.at).toBe("1");
+  expect(peakOf([])).toBeUndefined();
 });

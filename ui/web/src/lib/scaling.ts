@@ -11,7 +11,7 @@ type Stage = Schemas["MachineStage"];
 type Rule = Schemas["ScalingRule"];
 
 /** A rule that reads a counter. */
-export type Measuring = Exclude<Rule, { type: "schedule" }>;
+export type Measuring = Extract<Rule, { counter: string }>;
 
 /** How far a machine has come, as the end of a sentence about its host. */
 const STAGES: Record<Stage, string> = {
@@ -87,6 +87,10 @@ export function ruleText(rule: Rule, units: Record<string, string> = {}): string
     ];
     return `From \`${cron}\` (${zone}) on: ${set.filter(Boolean).join(", ")}`;
   }
+  if (rule.type === "forecast") {
+    const ahead = spanText(parseSpan(rule.ahead ?? "15m") ?? 0);
+    return `${rule.act ? "Have" : "Recommend"} as many hosts as earlier weeks needed, ${ahead} ahead`;
+  }
   const unit = units[rule.counter] ?? "";
   if (rule.type === "target") {
     return `Keep ${measureText(rule)} near ${exactText(rule.value, unit)} on each host`;
@@ -98,13 +102,27 @@ export function ruleText(rule: Rule, units: Record<string, string> = {}): string
 }
 
 /** How many hosts a rule wants. */
-export function wantText({ nodes, no_data }: Schemas["RuleWant"]): string {
+export function wantText({ nodes, advice, no_data }: Omit<Schemas["RuleWant"], "rule">): string {
+  if (typeof advice === "number") {
+    return `${plural(advice, "host")} (advice)`;
+  }
   return no_data ? "no data" : typeof nodes === "number" ? plural(nodes, "host") : "no change";
+}
+
+/** What each rule wanted when a decision was made. */
+export function inputsText(inputs: Schemas["RuleWant"][]): string {
+  return inputs.map((input) => `${input.rule}: ${wantText(input)}`).join(" · ");
+}
+
+/** The first of the coming hours in which the most hosts are expected. */
+export function peakOf(forecast: Scaling["forecast"]): Schemas["Forecast"] | undefined {
+  const most = Math.max(...forecast.map(({ nodes }) => nodes));
+  return forecast.find(({ nodes }) => nodes === most);
 }
 
 /** The first rule that reads a counter. It decides which counter is shown with the size of the cluster. */
 export function drivingRule(rules: readonly Rule[] = []): Measuring | undefined {
-  return rules.find((rule) => rule.type !== "schedule");
+  return rules.find((rule) => "counter" in rule);
 }
 
 /** The value that a rule compares with, as a line across a graph. */

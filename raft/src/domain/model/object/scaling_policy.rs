@@ -77,6 +77,13 @@ pub enum ScalingRule {
         /// The number of nodes from then on. The other rules may change it.
         desired: Option<u32>,
     },
+    /// Wants as many nodes as the targets wanted at the same time of earlier weeks: see [`crate::model::Demand`].
+    Forecast {
+        /// How long before they are needed it wants them.
+        ahead: Duration,
+        /// Whether the cluster gets them. Otherwise it is only advice.
+        act: bool,
+    },
 }
 
 /// What a rule measures: one value for the cluster.
@@ -104,11 +111,11 @@ pub enum ScalingChange {
 }
 
 impl ScalingRule {
-    /// What it measures; `None` for a schedule.
+    /// What it measures; `None` for schedules and forecasts.
     pub fn measure(&self) -> Option<&ScalingMeasure> {
         match self {
             ScalingRule::Target { measure, .. } | ScalingRule::Step { measure, .. } => Some(measure),
-            ScalingRule::Schedule { .. } => None,
+            ScalingRule::Schedule { .. } | ScalingRule::Forecast { .. } => None,
         }
     }
 }
@@ -153,6 +160,11 @@ impl ObjectContent for ScalingPolicy {
                 let at = format!("/rules/{position}/min");
                 errors.need(*min <= most, &at, "it is more than `max`: give the rule a greater `max`, too");
             }
+            if matches!(rule, ScalingRule::Forecast { .. }) {
+                let has_target = self.rules.iter().any(|rule| matches!(rule, ScalingRule::Target { .. }));
+                let detail = "a forecast learns from a rule of type target: add one";
+                errors.need(has_target, &format!("/rules/{position}/type"), detail);
+            }
             check_rule(&format!("/rules/{position}"), rule, errors);
         }
     }
@@ -190,6 +202,9 @@ fn check_rule(at: &str, rule: &ScalingRule, errors: &mut ValidationErrors) {
             };
             let fits = (1..=most).contains(number);
             errors.need(fits, &format!("{at}/{field}"), "1 to 1000 nodes, or a share such as `50%`");
+        }
+        ScalingRule::Forecast { ahead, .. } => {
+            errors.duration(&format!("{at}/ahead"), *ahead, Duration::ZERO, DAY)
         }
         ScalingRule::Schedule { cron, time_zone, min, max, desired } => {
             errors.word(&format!("{at}/cron"), cron);

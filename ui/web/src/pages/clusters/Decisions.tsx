@@ -2,6 +2,7 @@ import { useState } from "react";
 import type { Schemas } from "../../api/client";
 import "../../components/Feed.css";
 import { Empty, When, Words } from "../../components/parts";
+import { inputsText } from "../../lib/scaling";
 
 const SHOWN_MAX = 10;
 
@@ -13,7 +14,7 @@ export function Decisions({ items }: { items: Schemas["ScalingDecision"][] }) {
   }
   return (
     <ul className="feed">
-      {items.slice(0, showsAll ? items.length : SHOWN_MAX).map(({ at, from, to, reason, dry_run: isDry }) => (
+      {items.slice(0, showsAll ? items.length : SHOWN_MAX).map(({ at, from, to, reason, inputs, dry_run: isDry }) => (
         <li key={`${at} ${from} ${to}`}>
           <When at={at} />
           <p>
@@ -22,6 +23,12 @@ export function Decisions({ items }: { items: Schemas["ScalingDecision"][] }) {
             </strong>{" "}
             <Words text={reason} />
             {isDry && <span className="quiet"> · only recorded</span>}
+            {inputs.length > 0 && (
+              <>
+                <br />
+                <span className="quiet small">Wanted by {inputsText(inputs)}</span>
+              </>
+            )}
           </p>
         </li>
       ))}

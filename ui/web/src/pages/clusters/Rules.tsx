@@ -24,7 +24,7 @@ export function Rules({ policy, wants }: { policy: Schemas["ScalingPolicy"]; wan
         {
           title: "Now",
           number: true,
-          cell: ({ rule, want }) => valueText(want?.value, rule.type === "schedule" ? "" : units[rule.counter]),
+          cell: ({ rule, want }) => valueText(want?.value, "counter" in rule ? units[rule.counter] : ""),
         },
         { title: "Wants", tight: true, cell: ({ want }) => want && wantText(want) },
       ]}

@@ -20,10 +20,12 @@ const SIZE: Data = {
   leaving: 0,
   explanation: "It should have 3 nodes: 1 being added.",
   cooldown_until: null,
+  in_flight: 1,
   rules: [],
+  forecast: [],
   renewal: null,
   dry_run: false,
-  decisions: [{ at: TIME, from: 2, to: 3, reason: "avg of `load1` is 4", dry_run: false }],
+  decisions: [{ at: TIME, from: 2, to: 3, reason: "avg of `load1` is 4", inputs: [], dry_run: false }],
   machines: [],
 };
 

@@ -8,13 +8,15 @@ import { useMay } from "../../api/session";
 import { useNow } from "../../app/prefs";
 import { sayProblem } from "../../app/toast";
 import { Badge, When, Words } from "../../components/parts";
-import { resizeText, type Scaling } from "../../lib/scaling";
+import { peakOf, resizeText, type Scaling } from "../../lib/scaling";
+import { plural } from "../../lib/value";
 import { Renewal } from "./Renewal";
 
 /** The size of a cluster, what it does now and why, and the controls to change that. */
 export function Size({ scaling }: { scaling: Scaling }) {
   const { explanation, cooldown_until: until, dry_run: isDry, desired, actual, coming, leaving, min, max } = scaling;
   const failed = scaling.failed_run;
+  const peak = peakOf(scaling.forecast);
   const mayScale = useMay("operator");
   const now = useNow(1000);
   const isHeldBack = until && Date.parse(until) > now;
@@ -36,6 +38,12 @@ export function Size({ scaling }: { scaling: Scaling }) {
         )}{" "}
         {typeof failed === "number" && <Link to={`/runs/${failed}`}>Show run {failed}</Link>}
       </p>
+      {peak && (
+        <p className="quiet">
+          Going by earlier weeks, it needs up to {plural(peak.nodes, "host")} in the next 24 hours, at{" "}
+          <When at={peak.at} as="clock" />.
+        </p>
+      )}
       {isDry && (
         <p>
           <Badge state="pending" text="dry run" /> The policy only records what it would do.
