@@ -21,6 +21,7 @@ mod import;
 mod jmx;
 mod kind;
 mod login;
+mod nodes;
 mod objects;
 mod output;
 mod peers;
@@ -120,7 +121,10 @@ enum Command {
     Trigger(triggers::TriggerCommand),
     /// Change how many nodes a cluster should have, and show why it grows or shrinks
     Scale(scale::ScaleArgs),
-    /// Check EC2 profiles, and take in instances that run already
+    /// Take in instances that run already. To list nodes, use `get nodes`
+    #[command(subcommand)]
+    Nodes(nodes::NodesCommand),
+    /// Check EC2 profiles
     #[command(subcommand)]
     Ec2(ec2::Ec2Command),
     /// Browse the MBeans of JVMs, and create counters for them
@@ -347,6 +351,7 @@ async fn dispatch(cli: Cli) -> Done {
             shown(&connect()?, async |to| files::files(to, format, command).await).await
         }
         Command::Checks(args) => shown(&connect()?, async |to| checks::checks(to, format, args).await).await,
+        Command::Nodes(command) => nodes::nodes(&connect()?, format, command).await,
         Command::Ec2(command) => ec2::ec2(&connect()?, format, command).await,
         Command::TestConnection(args) => test_connection::test(&connect()?, format, args).await,
         Command::Ssh(args) => ssh::ssh(&at, args),
