@@ -17,6 +17,7 @@ use crate::providers::{Order, Provider};
 const NO_INSTANCE: &str = "i-00000000000000000";
 /// What EC2 answers if it would have carried out a request.
 const ALLOWED: &str = "DryRunOperation";
+const UNTRIED: &str = "AWS has no dry run for the permissions";
 const FORBIDDEN: [&str; 3] = ["UnauthorizedOperation", "AccessDenied", "AccessDeniedException"];
 
 /// Checks everything that the profile names, and all permissions that can be tried without effect.
@@ -122,16 +123,22 @@ impl Ec2 {
         for name in &self.profile.load_balancers {
             let answer =
                 self.clients.classic.describe_instance_health().load_balancer_name(name).send().await;
+            findings.extend(lacking("elasticloadbalancing:DescribeInstanceHealth", &answer));
             findings.push(named("load_balancers", name, answer, |answer| {
-                Some(Ok(format!("{} instances", answer.instance_states().len())))
+                let untried = "RegisterInstancesWithLoadBalancer and DeregisterInstancesFromLoadBalancer";
+                Some(Ok(format!("{} instances; {UNTRIED} {untried}", answer.instance_states().len())))
             }));
         }
         for arn in &self.profile.target_groups {
+            let health = self.clients.groups.describe_target_health().target_group_arn(arn).send().await;
+            findings.extend(lacking("elasticloadbalancing:DescribeTargetHealth", &health));
             let answer = self.clients.groups.describe_target_groups().target_group_arns(arn).send().await;
             findings.push(named("target_groups", arn, answer, |answer| {
                 let group = answer.target_groups().first()?;
                 Some(match group.target_type() {
-                    Some(TargetTypeEnum::Instance) | None => Ok("its targets are instances".to_string()),
+                    Some(TargetTypeEnum::Instance) | None => {
+                        Ok(format!("exists; {UNTRIED} RegisterTargets and DeregisterTargets"))
+                    }
                     Some(other) => Err(format!("its targets are of type `{other}`, not `instance`")),
                 })
             }));
@@ -216,6 +223,15 @@ where
     }
     let what = if is_forbidden(&error) { missing_action(&error).unwrap_or(action) } else { action };
     Finding { what: what.to_string(), ok: false, detail: reason(&error) }
+}
+
+/// A finding if a request that every deployment makes was forbidden.
+fn lacking<T, E>(action: &str, answer: &Result<T, SdkError<E>>) -> Option<Finding>
+where
+    E: ProvideErrorMetadata + Error + 'static,
+{
+    let error = answer.as_ref().err().filter(|error| is_forbidden(*error))?;
+    Some(Finding { what: action.to_string(), ok: false, detail: reason(error) })
 }
 
 fn is_forbidden(error: &impl ProvideErrorMetadata) -> bool {

@@ -116,6 +116,11 @@ async fn an_instance_is_as_its_profile_says_until_its_end() {
     let ec2 = connect(&profile).await;
     let wrong: Vec<_> = check(&ec2).await.into_iter().filter(|finding| !finding.ok).collect();
     assert_eq!(wrong, []);
+    let needed = ["DescribeInstanceHealth", "DescribeTargetHealth"];
+    cloud.set(Faults { forbidden: needed.into(), ..Faults::default() });
+    let wrong: Vec<_> = check(&ec2).await.into_iter().filter(|f| !f.ok).map(|f| f.what).collect();
+    assert_eq!(wrong, needed.map(|action| format!("elasticloadbalancing:{action}")));
+    cloud.set(Faults::default());
 
     let launched = launch(&ec2, "web-7").await;
     assert!(launched.details.starts_with("t3.small, eu-west-1"), "{launched:?}");

@@ -187,6 +187,14 @@ impl Api {
         let action = asked["Action"].as_str();
         *state.requests.entry(action.to_string()).or_default() += 1;
         if state.faults.forbidden.contains(action) {
+            // Load balancers have their own form of errors.
+            if asked["Version"] != "2016-11-15" {
+                let error = format!(
+                    "<Code>AccessDenied</Code><Message>not authorized to perform: {action}</Message>"
+                );
+                let xml = format!("<ErrorResponse><Error>{error}</Error></ErrorResponse>");
+                return Some((StatusCode::FORBIDDEN, xml.into()));
+            }
             let text = format!(
                 "You are not authorized to perform this operation. User: arn:aws:iam::123456789012:user/x is not \
                  authorized to perform: ec2:{action} on resource: * because no identity-based policy allows the \
