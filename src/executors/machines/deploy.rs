@@ -11,8 +11,8 @@ use super::patience::{ask, pause, until};
 use super::{Job, MachineExecutor, reached, report};
 use crate::executors::{Executor, Work, ending};
 use crate::providers::{LaunchResult, Launched, Order, Sight};
-use crate::ssh::Connection;
 use crate::ssh::exec::{CommandEnd, Request};
+use crate::ssh::{Connection, HostKeyPolicy};
 
 /// How often the provider is asked about a machine.
 const LOOK_PAUSE: Duration = Duration::from_secs(2);
@@ -103,6 +103,12 @@ impl MachineExecutor {
         };
         work.output.note(&format!("it runs at {hostname}"));
         report(work, MachineReport::Started { hostname, port }).await?;
+        // The last report has created the node, and this peer may not know it yet.
+        self.handle.linearize().await.map_err(|error| error.to_string())?;
+        let endpoint = self.targets.endpoint(&job.node).map_err(|error| error.to_string())?;
+        if matches!(endpoint.host_key, HostKeyPolicy::Strict) {
+            self.record_console_keys(job, &launched.instance, work).await?;
+        }
         let connection = self.log_in(&job.node, work).await?;
         let time = until(work).saturating_duration_since(Instant::now());
         let request = Request { timeout: time, ..Request::new(UNTIL_PREPARED) };
@@ -117,8 +123,6 @@ impl MachineExecutor {
     }
 
     async fn log_in(&self, node: &Name, work: &Work) -> Result<Connection, String> {
-        // The last report has created the node, and this peer may not know it yet.
-        self.handle.linearize().await.map_err(|error| error.to_string())?;
         loop {
             let endpoint = self.targets.endpoint(node).map_err(|error| error.to_string())?;
             match self.pool.dedicated(&endpoint).await {

@@ -11,7 +11,7 @@ use super::error::{NOT_FOUND, failure};
 use crate::providers::{ProviderError, Sight};
 
 /// How much of an instance's console is returned.
-const CONSOLE_BYTES_MAX: usize = 4 << 10;
+const CONSOLE_BYTES_MAX: usize = 64 << 10;
 
 impl Ec2 {
     pub(super) async fn sight(&self, instance: &str) -> Result<Sight, ProviderError> {

@@ -6,6 +6,8 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
 use http_body_util::{BodyExt, Full};
 use hyper::body::{Bytes, Incoming};
 use hyper::server::conn::http1;
@@ -62,6 +64,8 @@ struct State {
     requests: BTreeMap<String, usize>,
     terminated: BTreeSet<String>,
     stop: Option<Stop>,
+    /// What instances print on their consoles instead of moto's fixed text.
+    console: Option<String>,
 }
 
 /// Holds up a request until the test lets it go on.
@@ -110,6 +114,16 @@ impl Cloud {
         let ((arrived, has_arrived), (lets_go, go_on)) = (oneshot::channel(), oneshot::channel());
         self.api.state().stop = Some(Stop { action, is_carried_out, arrived, go_on });
         (has_arrived, lets_go)
+    }
+
+    /// Lets all instances print this on their consoles.
+    pub(crate) fn set_console(&self, text: &str) {
+        self.api.state().console = Some(BASE64_STANDARD.encode(text));
+    }
+
+    /// How many instances the clients have launched, including those that are terminated.
+    pub(crate) fn launched(&self) -> usize {
+        self.api.state().launched.len()
     }
 
     /// How often the clients have requested this action.
@@ -163,6 +177,7 @@ impl Api {
             None => match asked["Action"].as_str() {
                 "RunInstances" if !asked.contains_key("DryRun") => self.launch(request, asked).await?,
                 "DescribeInstances" => self.list(request).await,
+                "GetConsoleOutput" => self.console(request).await,
                 _ => self.moto.send(request).await,
             },
         };
@@ -265,6 +280,15 @@ impl Api {
     fn is_terminated(&self, launch: &[u8]) -> bool {
         let terminated = &self.state().terminated;
         values(&String::from_utf8_lossy(launch), "instanceId").iter().any(|id| terminated.contains(id))
+    }
+
+    async fn console(&self, request: Request<Full<Bytes>>) -> Answer {
+        let (status, answer) = self.moto.send(request).await;
+        let xml = String::from_utf8_lossy(&answer);
+        match (values(&xml, "output").first(), &self.state().console) {
+            (Some(fixed), Some(own)) => (status, xml.replace(fixed, own).into()),
+            _ => (status, answer.clone()),
+        }
     }
 
     async fn list(&self, request: Request<Full<Bytes>>) -> Answer {

@@ -1,0 +1,64 @@
+//! Takes the host keys of a new machine from its console. They come through the provider's API, so nobody on the network can
+//! pose as the machine at the first login.
+
+use std::time::Duration;
+
+use rscaler_raft::command::Command;
+use rscaler_raft::model::Actor;
+use russh::keys::PublicKey;
+
+use super::patience::{ask, pause};
+use super::{Job, MachineExecutor};
+use crate::executors::Work;
+
+const LOOK_PAUSE: Duration = Duration::from_secs(5);
+
+impl MachineExecutor {
+    /// Waits until cloud-init has printed the host keys, and records them for the node.
+    pub(super) async fn record_console_keys(
+        &self,
+        job: &Job,
+        instance: &str,
+        work: &Work,
+    ) -> Result<(), String> {
+        work.output.note("waiting for its host keys on its console, because of `host_key: strict`");
+        let keys = loop {
+            let console = ask(work, "read its console", || job.provider.console(instance)).await?;
+            if let Some(keys) = console.as_deref().and_then(host_keys) {
+                break keys;
+            }
+            let missing =
+                "its console shows no host keys: use an image with cloud-init, or `host_key: accept-new`";
+            pause(work, LOOK_PAUSE).await.map_err(|why| format!("{why}, and {missing}"))?;
+        };
+        let command = Command::SetHostKeys { node: job.node.clone(), keys };
+        let recorded = self.handle.submit(Actor::Peer(self.handle.local()), command).await;
+        recorded.map(drop).map_err(|error| format!("its host keys can't be recorded: {error}"))
+    }
+}
+
+/// The keys in the last block that cloud-init has printed, if that is complete. Lines may begin with the time or a program's name.
+fn host_keys(console: &str) -> Option<Vec<String>> {
+    let (_, after) = console.rsplit_once("-----BEGIN SSH HOST KEY KEYS-----")?;
+    let (block, _) = after.split_once("-----END SSH HOST KEY KEYS-----")?;
+    let words: Vec<&str> = block.split_whitespace().collect();
+    let pairs = words.windows(2).map(|pair| pair.join(" "));
+    let keys: Vec<String> = pairs.filter(|pair| PublicKey::from_openssh(pair).is_ok()).collect();
+    (!keys.is_empty()).then_some(keys)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_keys_in_a_complete_block_count() {
+        let key = format!("ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI{}", "A".repeat(43));
+        let begun = format!(
+            "authorized: {key}\r\n-----BEGIN SSH HOST KEY KEYS-----\r\n[9.1] ec2: {key} root@web\r\n"
+        );
+        assert_eq!(host_keys(&begun), None);
+        let complete = begun + "ssh-rsa broken\r\n-----END SSH HOST KEY KEYS-----\r\n";
+        assert_eq!(host_keys(&complete), Some(vec![key]));
+    }
+}
