@@ -6,7 +6,7 @@ use std::time::Duration;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::hosts::{Host, Setup, profile, secret};
+use crate::hosts::{Host, KeyKind, Setup, profile, secret};
 use crate::plane::Plane;
 use crate::wait::until;
 
@@ -35,17 +35,7 @@ impl World {
     async fn start(peers: usize) -> World {
         let cloud = Cloud::start().await;
         let subnet = cloud.loopback_subnet().await;
-        let vpc = values(&cloud.call("ec2", &[("Action", "DescribeVpcs")]).await, "vpcId").remove(0);
-        let group = [
-            ("Action", "CreateTargetGroup"),
-            ("Version", "2015-12-01"),
-            ("Name", "web"),
-            ("Protocol", "HTTP"),
-            ("Port", "80"),
-            ("VpcId", &vpc),
-        ];
-        let group = cloud.call("elasticloadbalancing", &group).await;
-        let balancer = values(&group, "TargetGroupArn").remove(0);
+        let balancer = cloud.balancers().await;
         let host = Host::start_as(Setup { address: Some("0.0.0.0".to_string()), ..Setup::default() });
         std::fs::create_dir(host.dir().join("up")).unwrap();
         host.write("traffic", "1");
@@ -60,6 +50,7 @@ region: eu-west-1
 image_id: ami-12c6146b
 instance_type: [t3.small, t3.large]
 subnets: [{subnet}]
+load_balancers: [old]
 target_groups: ["{balancer}"]
 endpoint_url: {}
 credentials: '{{"access_key_id": "test", "secret_access_key": "test"}}'
@@ -125,6 +116,36 @@ clusters: [web]
         (running, balanced)
     }
 
+    /// Checks that the nodes, the running instances and the members of both load balancers are the same.
+    async fn assert_consistent(&self, when: &str) {
+        let expected = self.expected().await;
+        assert_eq!(self.instances().await, (expected.clone(), expected.clone()), "{when}");
+        let classic = [("Action", "DescribeLoadBalancers"), ("Version", "2012-06-01")];
+        let mut members = values(&self.cloud.call("elasticloadbalancing", &classic).await, "InstanceId");
+        members.sort();
+        // Unlike AWS, moto lists an instance twice if it was registered twice.
+        members.dedup();
+        assert_eq!(members, expected, "{when}");
+    }
+
+    /// Deploys a node by hand, which must fail and leave nothing behind. Returns what the command has printed.
+    async fn fail_to_deploy(&self, action: &str) -> String {
+        let launched = self.cloud.launched();
+        let ran = self.plane.cli(&["run", "--cluster", "web", "--action", action]);
+        assert!(!ran.status.success(), "{ran:?}");
+        assert_eq!(self.cloud.launched(), launched + 1, "{ran:?}");
+        until("the failed instance to be deleted", PATIENCE, || async {
+            let (running, _) = self.instances().await;
+            let nodes = self.plane.get("nodes").await.unwrap()["items"].as_array().unwrap().len();
+            if (running.len(), nodes) == (1, 1) { Ok(()) } else { Err((running, nodes)) }
+        })
+        .await;
+        let runs = self.plane.get("runs").await.unwrap();
+        let own = runs["items"].as_array().unwrap().iter().find(|run| run["cause"]["type"] != "scaling");
+        assert_eq!(own.unwrap()["state"], "failed", "{runs:#}");
+        String::from_utf8([ran.stdout, ran.stderr].concat()).unwrap()
+    }
+
     /// The ids that the nodes' machines have.
     async fn expected(&self) -> Vec<String> {
         let now = self.scaling().await;
@@ -155,7 +176,11 @@ def deploy():
     ] {
         world.plane.apply(&action.to_string());
     }
-    world.scale(3, &["configure", "fab"], json!([{"type": "target", "counter": "load", "value": 2}]));
+    world.scale(
+        3,
+        &["configure", "fab"],
+        json!([{"type": "target", "counter": "load", "value": 2}, {"type": "forecast"}]),
+    );
     world.settled(1).await;
 
     world.host.write("traffic", "5.5");
@@ -165,6 +190,8 @@ def deploy():
     assert_eq!((running.len(), &balanced), (3, &running), "{grown:#}");
     let reason = grown["decisions"][0]["reason"].as_str().unwrap();
     assert!(reason.starts_with("avg of `load` is "), "{grown:#}");
+    assert_eq!(grown["decisions"][0]["inputs"][0]["nodes"], 3, "{grown:#}");
+    world.assert_consistent("after it has grown").await;
 
     world.host.write("traffic", "1");
     let shrunk = world.settled(1).await;
@@ -172,7 +199,11 @@ def deploy():
     assert_eq!((running.len(), &balanced), (1, &running), "{shrunk:#}");
     assert_eq!(std::fs::read_dir(world.host.dir().join("up")).unwrap().count(), 1, "the others were closed");
     let said = world.plane.cli_ok(&["scale", "explain", "web"]);
-    assert!(said.contains("fewer were enough for 8 s"), "{said}");
+    assert!(said.contains("fewer were enough for 8 s") && said.contains("avg of load near 2"), "{said}");
+    let tested = world.plane.cli_ok(&["scale", "test", "web", "--since", "1h"]);
+    let real = tested.lines().find(|line| line.starts_with("as it was")).unwrap_or_default();
+    assert!(real.contains(['▆', '█']) && tested.contains("with the policy"), "{tested}");
+    println!("{said}\n{tested}");
 }
 
 /// Kills the peer that works on a machine, and starts it again. Returns false if no peer does.
@@ -191,55 +222,104 @@ async fn kill_worker(world: &mut World) -> bool {
     true
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn each_decision_leads_to_one_instance_whichever_peer_dies_and_when() {
+/// Kills the working peer at each call to the cloud: before it is carried out, or after that and before the answer arrives.
+async fn kill_at_each_call(is_carried_out: bool) {
+    const GROWING: [&str; 8] = [
+        "DescribeInstances",
+        "RunInstances",
+        "DescribeInstanceStatus",
+        "RegisterInstancesWithLoadBalancer",
+        "RegisterTargets",
+        "CreateTags",
+        "DescribeInstanceHealth",
+        "DescribeTargetHealth",
+    ];
+    const SHRINKING: [&str; 6] = [
+        "DeregisterInstancesFromLoadBalancer",
+        "DeregisterTargets",
+        "DescribeInstanceHealth",
+        "DescribeTargetHealth",
+        "TerminateInstances",
+        "DescribeInstances",
+    ];
     let mut world = World::start(3).await;
-    let slowly = json!({"kind": "action", "name": "slowly", "type": "command", "script": "sleep 2", "timeout": "1m",
-                        "on_executor_loss": "retry"});
-    world.plane.apply(&slowly.to_string());
-    world.scale(8, &["slowly"], json!([]));
+    world.scale(9, &[], json!([]));
     world.settled(1).await;
     let mut kills = 0;
-    // Before calls to the cloud are carried out, and after that, before the answer arrives.
-    let growing = ["RunInstances", "CreateTags", "RegisterTargets"];
-    let shrinking = ["DeregisterTargets", "TerminateInstances", "DescribeTargetHealth"];
-    for (growing, shrinking) in growing.into_iter().zip(shrinking) {
-        for is_carried_out in [false, true] {
-            // New instances are unknown for a while.
-            world.cloud.set(Faults { hidden: Duration::from_secs(1), ..Faults::default() });
-            for (action, nodes) in [(growing, 2), (shrinking, 1)] {
-                let (arrived, go_on) = world.cloud.stop_at(action, is_carried_out);
-                world.plane.cli_ok(&["scale", "web", &nodes.to_string()]);
-                tokio::time::timeout(PATIENCE, arrived).await.unwrap().unwrap();
-                kills += u32::from(kill_worker(&mut world).await);
-                drop(go_on);
-                world.settled(nodes).await;
-                let expected = world.expected().await;
-                let when = format!("killed at {action}, carried out: {is_carried_out}");
-                assert_eq!(world.instances().await, (expected.clone(), expected.clone()), "{when}");
-                assert_eq!(expected.len(), nodes as usize, "{when}");
-            }
-        }
+    for (action, nodes) in GROWING.into_iter().zip(2..).chain(SHRINKING.into_iter().zip((3..9).rev())) {
+        // New instances are unknown for a while.
+        world.cloud.set(Faults { hidden: Duration::from_secs(1), ..Faults::default() });
+        let (arrived, go_on) = world.cloud.stop_at(action, is_carried_out);
+        world.plane.cli_ok(&["scale", "web", &nodes.to_string()]);
+        tokio::time::timeout(PATIENCE, arrived).await.unwrap().unwrap();
+        kills += usize::from(kill_worker(&mut world).await);
+        drop(go_on);
+        world.settled(nodes).await;
+        world.assert_consistent(&format!("killed at {action}, on the way to {nodes} nodes")).await;
     }
-    // While the new node is set up.
-    world.plane.cli_ok(&["scale", "web", "2"]);
-    until("the node to be reachable", PATIENCE, || async {
+    println!("{kills} peers were killed at work, and {} instances launched", world.cloud.launched());
+    assert_eq!(world.cloud.launched(), 1 + GROWING.len());
+    // The sweeper makes some of these calls, too, and may be the one that is held up.
+    assert!(kills >= GROWING.len() + SHRINKING.len() - 1, "only {kills} peers were killed at work");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_decision_leads_to_one_instance_if_peers_die_before_calls_to_the_cloud() {
+    kill_at_each_call(false).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_decision_leads_to_one_instance_if_peers_die_after_calls_to_the_cloud() {
+    kill_at_each_call(true).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_decision_leads_to_one_instance_if_peers_die_between_stages_and_the_cloud_is_difficult() {
+    let mut world = World::start(3).await;
+    let waits = json!({"kind": "action", "name": "waits", "type": "command", "timeout": "5m", "on_executor_loss": "retry",
+                       "script": "until [ -e \"$RSCALER_DIR/go\" ]; do sleep 0.2; done"});
+    world.plane.apply(&waits.to_string());
+    eprintln!("its peer dies while a machine shows no host keys yet, and while it is set up");
+    world.plane.send(Method::PATCH, "ssh-profiles/ops", Some(json!({"host_key": "strict"}))).await.unwrap();
+    world.scale(8, &["waits"], json!([]));
+    until("the machine to run", PATIENCE, || async {
         let now = world.scaling().await;
-        let mut machines = now["machines"].as_array().unwrap().iter();
-        if machines.any(|machine| machine["stage"] == "reachable") { Ok(()) } else { Err(now) }
+        if now["machines"][0]["stage"] == "started" { Ok(()) } else { Err(now) }
     })
     .await;
-    kills += u32::from(kill_worker(&mut world).await);
-    world.settled(2).await;
-    // The leader, too.
-    world.plane.cli_ok(&["scale", "web", "4"]);
+    assert!(kill_worker(&mut world).await);
+    let key = world.host.host_key(KeyKind::Ed25519);
+    world
+        .cloud
+        .set_console(&format!("-----BEGIN SSH HOST KEY KEYS-----\n{key}\n-----END SSH HOST KEY KEYS-----"));
+    until("the machine to be set up", PATIENCE, || async {
+        let tasks = world.plane.get("tasks?action=waits&state=running").await.unwrap();
+        if tasks["items"][0].is_object() { Ok(()) } else { Err(world.scaling().await) }
+    })
+    .await;
+    assert!(kill_worker(&mut world).await);
+    world.host.write("go", "");
+    world.settled(1).await;
+
+    eprintln!("the leader dies while EC2 throttles, lacks capacity, loses answers and forgets what it made");
+    let (full, hidden) = (["t3.small"].into(), Duration::from_secs(2));
+    world.cloud.set(Faults { throttled: 3, unanswered: 3, full, hidden, ..Faults::default() });
+    world.plane.cli_ok(&["scale", "web", "3"]);
     let leader = world.plane.leader().await;
     world.plane.peers[leader].kill();
     world.plane.peers[leader].restart();
-    world.settled(4).await;
-    let expected = world.expected().await;
-    assert_eq!(world.instances().await, (expected.clone(), expected));
-    assert!(kills >= 11, "only {kills} peers were killed at work");
+    let grown = world.settled(3).await;
+    assert!(grown["machines"][2]["details"].as_str().unwrap().starts_with("t3.large"), "{grown:#}");
+    world.assert_consistent("after the leader died").await;
+    assert_eq!(world.cloud.launched(), 3);
+
+    eprintln!("all machines are renewed");
+    let old = world.expected().await;
+    world.plane.cli_ok(&["scale", "replace", "web", "--batch", "3"]);
+    world.settled(3).await;
+    assert!(world.expected().await.iter().all(|new| !old.contains(new)));
+    world.assert_consistent("after the renewal").await;
+    assert_eq!(world.cloud.launched(), 6);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -250,6 +330,27 @@ async fn a_lost_instance_is_replaced_and_a_failed_one_leaves_nothing() {
     world.plane.apply(&fails.to_string());
     world.scale(4, &[], json!([]));
     world.settled(1).await;
+
+    eprintln!("a machine that may not join or leave its load balancer");
+    world
+        .cloud
+        .set(Faults { forbidden: ["RegisterTargets", "DeregisterTargets"].into(), ..Faults::default() });
+    let said = world.fail_to_deploy("deploy").await;
+    assert!(said.contains("not authorized to perform: RegisterTargets"), "{said}");
+    world.cloud.set(Faults::default());
+
+    eprintln!("a machine whose step fails, and one that never comes up");
+    world.plane.apply(&profile("closed", "ops", "port: 1\nkey: {secret: key}"));
+    world.cloud.set_console("Kernel panic - not syncing");
+    for (ssh_profile, expected) in [("ops", "no disk"), ("closed", "console: Kernel panic")] {
+        let action = json!({"kind": "action", "name": "bad", "type": "deploy-node", "ec2_profile": "web", "timeout": "20s",
+                            "ssh_profile": ssh_profile, "steps": [{"action": "fails"}]});
+        world.plane.apply(&action.to_string());
+        let said = world.fail_to_deploy("bad").await;
+        assert!(said.contains(expected), "{said}");
+    }
+
+    eprintln!("an instance is taken away, as spot instances are");
     let (before, _) = world.instances().await;
     world.cloud.call("ec2", &[("Action", "TerminateInstances"), ("InstanceId.1", &before[0])]).await;
     until("another instance", PATIENCE, || async {
@@ -263,21 +364,22 @@ async fn a_lost_instance_is_replaced_and_a_failed_one_leaves_nothing() {
     .await;
     world.settled(1).await;
 
-    world.scale(4, &["fails"], json!([]));
-    let failed = world.plane.cli_json(&["run", "--cluster", "web", "--action", "deploy", "--detach"]);
-    let run = failed["run"].as_u64().or(failed["id"].as_u64()).unwrap();
-    let ended = until("the run to end", PATIENCE, || async {
-        let run = world.plane.get(&format!("runs/{run}")).await.unwrap();
-        if run["finished"].is_string() { Ok(run) } else { Err(run) }
-    })
-    .await;
-    assert_eq!(ended["state"], "failed", "{ended:#}");
-    until("the failed instance to be deleted", PATIENCE, || async {
-        let (running, _) = world.instances().await;
-        let nodes = world.plane.get("nodes").await.unwrap()["items"].as_array().unwrap().len();
-        if (running.len(), nodes) == (1, 1) { Ok(()) } else { Err((running, nodes)) }
-    })
-    .await;
     let refused = world.plane.send(Method::DELETE, "ec2-profiles/web", None).await.unwrap_err();
     assert_eq!(refused.0, 409, "{refused:?}");
+
+    eprintln!("an instance of somebody else is imported once");
+    let launch = [
+        ("Action", "RunInstances"),
+        ("ImageId", "ami-12c6146b"),
+        ("MinCount", "1"),
+        ("MaxCount", "1"),
+        ("TagSpecification.1.ResourceType", "instance"),
+        ("TagSpecification.1.Tag.1.Key", "role"),
+        ("TagSpecification.1.Tag.1.Value", "db"),
+    ];
+    let instance = values(&world.cloud.call("ec2", &launch).await, "instanceId").remove(0);
+    let import = ["nodes", "import", "--ec2", "tag:role=db", "--ssh-profile", "ops"];
+    world.plane.cli_ok(&import);
+    assert_eq!(world.plane.get(&format!("nodes/{instance}")).await.unwrap()["cluster"], "db");
+    assert_eq!(world.plane.cli_json(&import), json!([]));
 }

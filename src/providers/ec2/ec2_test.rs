@@ -63,33 +63,12 @@ pub(in crate::providers) async fn connect(profile: &Ec2Profile) -> Ec2 {
 
 /// Creates everything that a profile can name.
 async fn full_profile(cloud: &Cloud) -> Ec2Profile {
-    let vpc = cloud.call("ec2", &[("Action", "DescribeVpcs")]).await;
-    let vpc = values(&vpc, "vpcId").remove(0);
     let group = [("Action", "CreateSecurityGroup"), ("GroupName", "ssh"), ("GroupDescription", "ssh")];
     let group = values(&cloud.call("ec2", &group).await, "groupId").remove(0);
     cloud.call("ec2", &[("Action", "CreateKeyPair"), ("KeyName", "ops")]).await;
     let role =
         [("Action", "CreateInstanceProfile"), ("InstanceProfileName", "web"), ("Version", "2010-05-08")];
     cloud.call("iam", &role).await;
-    let classic = [
-        ("Action", "CreateLoadBalancer"),
-        ("Version", "2012-06-01"),
-        ("LoadBalancerName", "old"),
-        ("AvailabilityZones.member.1", "eu-west-1a"),
-        ("Listeners.member.1.Protocol", "http"),
-        ("Listeners.member.1.LoadBalancerPort", "80"),
-        ("Listeners.member.1.InstancePort", "80"),
-    ];
-    cloud.call("elasticloadbalancing", &classic).await;
-    let targets = [
-        ("Action", "CreateTargetGroup"),
-        ("Version", "2015-12-01"),
-        ("Name", "new"),
-        ("Protocol", "HTTP"),
-        ("Port", "80"),
-        ("VpcId", &vpc),
-    ];
-    let targets = cloud.call("elasticloadbalancing", &targets).await;
     Ec2Profile {
         key_name: Some("ops".to_string()),
         security_groups: vec![group],
@@ -104,7 +83,7 @@ async fn full_profile(cloud: &Cloud) -> Ec2Profile {
         spot: true,
         tags: BTreeMap::from([("team".to_string(), "shop".to_string())]),
         load_balancers: vec!["old".to_string()],
-        target_groups: values(&targets, "TargetGroupArn"),
+        target_groups: vec![cloud.balancers().await],
         ..profile(&cloud.url)
     }
 }

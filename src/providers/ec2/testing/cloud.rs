@@ -149,6 +149,31 @@ impl Cloud {
         values(&self.call("ec2", &parameters).await, "instanceId")
     }
 
+    /// Creates the classic load balancer `old` and a target group. Returns the ARN of the group.
+    pub(crate) async fn balancers(&self) -> String {
+        let vpc = values(&self.call("ec2", &[("Action", "DescribeVpcs")]).await, "vpcId").remove(0);
+        let classic = [
+            ("Action", "CreateLoadBalancer"),
+            ("Version", "2012-06-01"),
+            ("LoadBalancerName", "old"),
+            ("AvailabilityZones.member.1", "eu-west-1a"),
+            ("Listeners.member.1.Protocol", "http"),
+            ("Listeners.member.1.LoadBalancerPort", "80"),
+            ("Listeners.member.1.InstancePort", "80"),
+        ];
+        self.call("elasticloadbalancing", &classic).await;
+        let targets = [
+            ("Action", "CreateTargetGroup"),
+            ("Version", "2015-12-01"),
+            ("Name", "new"),
+            ("Protocol", "HTTP"),
+            ("Port", "80"),
+            ("VpcId", &vpc),
+        ];
+        let targets = self.call("elasticloadbalancing", &targets).await;
+        values(&targets, "TargetGroupArn").remove(0)
+    }
+
     /// Creates a subnet of the loopback network, and returns its id. Its instances have the addresses 127.0.8.4, 127.0.8.5 and
     /// so on, at which a test can start an SSH server.
     pub(crate) async fn loopback_subnet(&self) -> String {
