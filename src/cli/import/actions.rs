@@ -13,6 +13,8 @@ use super::fixture::{Fixture, Number};
 
 /// An instance may take that long until it can be used.
 const LAUNCH_TIMEOUT_MIN: Span = Span::secs(15 * 60);
+/// Puppet may have to be installed first.
+const PUPPET_TIMEOUT_MIN: Span = Span::secs(5 * 60);
 
 /// Converts all actions.
 pub(super) fn convert(
@@ -33,7 +35,8 @@ pub(super) fn convert(
         if fixture.deployments.contains_key(&id) {
             fields["timeout"] = json!(timeout.max(LAUNCH_TIMEOUT_MIN));
         } else {
-            fields["timeout"] = json!(timeout);
+            let is_puppet = fields["type"] == "puppet";
+            fields["timeout"] = json!(if is_puppet { timeout.max(PUPPET_TIMEOUT_MIN) } else { timeout });
             fields["parallelism"] = json!(1);
         }
         import.add::<types::Action>(&action.name, fields)

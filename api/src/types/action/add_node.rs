@@ -6,7 +6,7 @@ use utoipa::ToSchema;
 
 /// Adds a node to the run's cluster, for example for a machine that a script of an earlier step has made. It is named after the
 /// cluster, such as `web-4`. The action waits until the node can be reached over SSH; if that takes longer than the action's
-/// `timeout` (at least 5m), the node is deleted again. Later steps reach it with the target `last-node`.
+/// `timeout`, the node is deleted again. Later steps reach it with the target `last-node`.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AddNodeAction {

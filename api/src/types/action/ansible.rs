@@ -8,7 +8,7 @@ use crate::types::Text;
 
 /// Runs an Ansible playbook once for all nodes of a step. Each cluster is a group of the inventory, and so is each label, such as
 /// `role_web`. The playbook needs no keys, passwords or known hosts, because all its connections go through the peer that runs it.
-/// The action's `timeout` is at least 5m.
+/// The action's `timeout` is 5m by default.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AnsibleAction {

@@ -6,7 +6,7 @@ use utoipa::ToSchema;
 
 /// Adds a node to the run's cluster: starts a machine for it, waits until a peer can log in, runs the `steps` that set it up, and
 /// registers it with its load balancers. The node is named after the cluster, such as `web-4`. If anything fails, the machine is
-/// deleted again. The `timeout` (at least 15m) is for each part of this.
+/// deleted again. The `timeout` is for each part of this.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DeployNodeAction {

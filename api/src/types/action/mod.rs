@@ -150,10 +150,10 @@ impl From<&model::ActionKind> for ActionKind {
 #[serde(deny_unknown_fields)]
 #[schema(as = Action)]
 pub struct ActionOptions {
-    /// How long it may take on one node before it is stopped: 1s to 24h.
-    #[serde(default = "default_timeout")]
-    #[schema(default = "60s")]
-    pub timeout: Span,
+    /// How long it may take on one node before it is stopped: 1s to 24h. Empty: 60s, but 5m for Ansible, Puppet and
+    /// `add-node`, and 15m for `deploy-node` and `remove-node`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timeout: Option<Span>,
     /// Whether, how often and after which pause it is tried again if it fails.
     #[serde(default)]
     pub retry: Retry,
@@ -179,10 +179,6 @@ pub struct ActionOptions {
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     #[schema(example = json!(["zone=eu-1"]))]
     pub peer_labels: BTreeSet<String>,
-}
-
-fn default_timeout() -> Span {
-    Span::secs(60)
 }
 
 impl Document for Action {
@@ -315,8 +311,9 @@ impl From<Action> for model::Action {
         let again_when_lost = options.on_executor_loss == ExecutorLoss::Retry
             || options.retry.on.contains(&RetryOn::Lost)
             || kind.content().is_harmless_twice();
+        let timeout = options.timeout.map_or(kind.content().timeout_default(), Duration::from);
         model::Action {
-            timeout: Duration::from(options.timeout).max(kind.content().timeout_min()),
+            timeout: timeout.max(kind.content().timeout_min()),
             kind,
             retry: model::Retry {
                 attempts: options.retry.attempts,
@@ -347,7 +344,7 @@ impl From<&model::Action> for Action {
             model::RetryOn::Lost => RetryOn::Lost,
         };
         let options = ActionOptions {
-            timeout: action.timeout.into(),
+            timeout: Some(action.timeout.into()),
             retry: Retry {
                 attempts: action.retry.attempts,
                 backoff: action.retry.backoff.into(),

@@ -7,7 +7,7 @@ use utoipa::ToSchema;
 use crate::types::Text;
 
 /// Applies a Puppet manifest to a node. The output shows each resource that changed or failed, with its difference. The action's
-/// `timeout` is at least 5m.
+/// `timeout` is 5m by default.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PuppetAction {

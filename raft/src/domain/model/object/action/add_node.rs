@@ -33,7 +33,7 @@ impl ActionContent for AddNodeAction {
         true
     }
 
-    fn timeout_min(&self) -> Duration {
+    fn timeout_default(&self) -> Duration {
         // A new machine has to start.
         Duration::from_secs(300)
     }

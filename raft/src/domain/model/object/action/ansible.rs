@@ -47,7 +47,7 @@ impl ActionContent for AnsibleAction {
         BTreeSet::from([Need::Label(Capabilities::PYTHON.to_string())])
     }
 
-    fn timeout_min(&self) -> Duration {
+    fn timeout_default(&self) -> Duration {
         // The packages may have to be installed, and Ansible alone takes seconds for each task.
         Duration::from_secs(300)
     }

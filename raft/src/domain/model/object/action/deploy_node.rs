@@ -56,7 +56,7 @@ impl ActionContent for DeployNodeAction {
         true
     }
 
-    fn timeout_min(&self) -> Duration {
+    fn timeout_default(&self) -> Duration {
         // A new machine has to start, and load balancers look at it several times.
         Duration::from_secs(900)
     }

@@ -168,6 +168,11 @@ pub trait ActionContent {
         false
     }
 
+    /// The timeout of an attempt if its options give none.
+    fn timeout_default(&self) -> Duration {
+        Duration::from_secs(60)
+    }
+
     /// The minimum timeout of an attempt. Replaces a shorter timeout in its options.
     fn timeout_min(&self) -> Duration {
         Duration::ZERO

@@ -38,7 +38,7 @@ impl ActionContent for PuppetAction {
         true
     }
 
-    fn timeout_min(&self) -> Duration {
+    fn timeout_default(&self) -> Duration {
         // Puppet itself takes some seconds, and it may have to be installed.
         Duration::from_secs(300)
     }

@@ -67,7 +67,7 @@ impl ActionContent for RemoveNodeAction {
         true
     }
 
-    fn timeout_min(&self) -> Duration {
+    fn timeout_default(&self) -> Duration {
         // Load balancers wait up to some minutes until connections have ended.
         Duration::from_secs(900)
     }
