@@ -4,16 +4,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use tokio::sync::{Semaphore, mpsc, oneshot};
-use tokio::time::Instant;
+use tokio::sync::{Semaphore, mpsc};
 
-use super::engine::RaftEngine;
+use super::engine::{Forward, RaftEngine};
 use super::wire::{Propose, Proposed};
 use crate::model::PeerId;
 use crate::network::client::{CallError, Lane};
 use crate::network::frame::GROUP;
 use crate::network::message::Blob;
-use crate::payload::Payload;
 
 /// The maximum number of proposals that wait for a batch.
 pub(super) const QUEUE_MAX: usize = 4096;
@@ -23,16 +21,6 @@ const BATCH_BYTES: usize = 512 << 10;
 const BATCHES_UNDER_WAY_MAX: usize = 16;
 /// Larger batches don't use the connection for heartbeats.
 const SMALL_BYTES_MAX: usize = 64 << 10;
-
-/// One proposal for another peer to commit.
-pub(super) struct Forward {
-    /// The leader that it goes to.
-    pub(super) leader: PeerId,
-    pub(super) payload: Payload,
-    /// When the caller stops waiting.
-    pub(super) deadline: Instant,
-    pub(super) answer: oneshot::Sender<Result<Proposed, CallError>>,
-}
 
 /// Sends the queued proposals. Runs until it is dropped.
 pub(super) async fn run(consensus: Arc<RaftEngine>, mut queued: mpsc::Receiver<Forward>) {

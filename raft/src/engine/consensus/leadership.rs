@@ -9,8 +9,8 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, MissedTickBehavior};
 use tracing::{info, warn};
 
-use super::engine::RaftEngine;
-use crate::engine::{Engine, EngineError, Leadership};
+use super::engine::{ALIVE_WITHIN, RaftEngine, Status};
+use crate::engine::{EngineError, Leadership};
 use crate::model::PeerId;
 use crate::network::client::{CallError, Lane};
 use crate::network::frame::GROUP;
@@ -19,27 +19,12 @@ use crate::store::Space;
 
 /// How often peers ask each other for their status.
 const PING_INTERVAL: Duration = Duration::from_millis(500);
-/// A peer that has not answered for this long counts as down.
-const ALIVE_WITHIN: Duration = Duration::from_millis(2500);
 /// How long the new leader may take to answer a ping before the handover, and the pause between attempts.
 const ANSWER_PATIENCE: Duration = Duration::from_secs(2);
 const ANSWER_PAUSE: Duration = Duration::from_millis(50);
 /// How long one attempt to hand over may take before the next.
 const TRANSFER_TRY: Duration = Duration::from_millis(500);
 const REFUSING_PATIENCE: Duration = Duration::from_secs(2);
-
-/// The latest status report of another peer.
-#[derive(Clone)]
-pub(super) struct Status {
-    pub(super) pong: Pong,
-    heard: Instant,
-}
-
-impl Status {
-    pub(super) fn is_alive(&self) -> bool {
-        self.heard.elapsed() < ALIVE_WITHIN
-    }
-}
 
 /// The peers that do not answer: since when, and whether that has been logged.
 #[derive(Default)]
@@ -146,6 +131,14 @@ impl RaftEngine {
     pub(super) fn is_reached(&self, peer: PeerId) -> bool {
         let is_alive = self.statuses.lock().get(&peer).is_some_and(Status::is_alive);
         is_alive && self.link(peer, Lane::Control).is_some_and(|link| link.is_up())
+    }
+
+    /// Whether this peer reaches a majority of the voters.
+    pub(super) fn reaches_majority(&self) -> bool {
+        let metrics = self.raft.metrics();
+        let voters: Vec<u64> = metrics.borrow_watched().membership_config.membership().voter_ids().collect();
+        let reached = |id: u64| id == self.local.0 || self.is_reached(PeerId(id));
+        voters.iter().filter(|id| reached(**id)).count() > voters.len() / 2
     }
 
     /// Asks all members for their status. This also keeps the connections open that an election will need.
@@ -259,7 +252,7 @@ impl RaftEngine {
             }
         }
         let mut leadership = self.leadership.subscribe();
-        while Instant::now() < deadline && self.can_decide() {
+        while Instant::now() < deadline && self.reaches_majority() {
             self.raft
                 .trigger()
                 .transfer_leader(to.0)

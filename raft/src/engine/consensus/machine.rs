@@ -17,9 +17,9 @@ use tokio::sync::Notify;
 
 use super::compare::{Comparer, Comparison, Digest, ReadUndigested};
 use super::convert::{self, LogId, RaftMembership, SnapshotMeta};
+use super::due::{Since, UpkeepConfig};
 use super::runtime::aside;
 use super::types::{Answer, PeerAddress, TypeConfig};
-use super::upkeep::{Since, UpkeepConfig};
 use crate::command::{Command, Outcome, Proposal};
 use crate::model::LogPosition;
 use crate::series;

@@ -15,7 +15,6 @@ use tracing::{info, warn};
 
 use super::engine::RaftEngine;
 use super::types::PeerAddress;
-use crate::engine::Engine;
 use crate::model::{PeerId, PeerRole};
 
 const LOOK_INTERVAL: Duration = Duration::from_millis(200);
@@ -155,7 +154,7 @@ pub(super) fn next_step(view: &View) -> Result<Option<Step>, String> {
 pub(super) async fn run(consensus: Arc<RaftEngine>) {
     let mut ticker = tokio::time::interval(LOOK_INTERVAL);
     ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let leadership = consensus.leadership();
+    let leadership = consensus.leadership.subscribe();
     let mut told: Option<String> = None;
     loop {
         ticker.tick().await;

@@ -1,18 +1,21 @@
 //! Consensus: connects openraft to our log, our state machine and our transport. No other module uses openraft. Its
 //! types are converted to our own before they are stored or sent, so an upgrade of openraft changes no format.
 //!
-//! Start reading at [`RaftEngine`] for the interface to the rest of the program, at `machine` and `log` for the parts
-//! that openraft calls, and at `network` and `service` for the two ends of the transport.
+//! Start reading at `interface` for the calls of the rest of the program, at `start` for the loops that share a
+//! [`RaftEngine`], at `machine` and `log` for the parts that openraft calls, and at `network` and `service` for the two
+//! ends of the transport.
 
 mod compare;
 mod convert;
 mod differences;
+mod due;
 mod engine;
 mod forward;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzz;
 #[cfg(test)]
 pub(crate) mod golden;
+mod interface;
 mod leadership;
 mod log;
 mod machine;
@@ -27,6 +30,7 @@ mod raft_test;
 mod reads;
 mod runtime;
 mod service;
+mod start;
 mod timers;
 mod transfer;
 mod types;
@@ -34,7 +38,8 @@ mod upkeep;
 mod wire;
 
 pub use compare::{Comparison, Digest};
-pub use engine::{Error, RaftEngine, RaftParts};
+pub use due::UpkeepConfig;
+pub use engine::RaftEngine;
 pub use log::LogStore;
 pub(crate) use machine::read_state;
 pub use machine::{Applier, SnapshotBuilder, snapshot_of};
@@ -42,7 +47,8 @@ pub use machine::{Applier, SnapshotBuilder, snapshot_of};
 pub(crate) use machine_test::blocks_worth_of_samples;
 pub use runtime::RaftRuntime;
 pub use service::{Admission, PeerService};
+pub use start::{Error, RaftParts};
 pub use timers::Timers;
 pub use transfer::{ReceiveError, Snapshots};
 pub use types::{Answer, PeerAddress, TypeConfig};
-pub use upkeep::{Upkeep, UpkeepConfig, raft_config};
+pub use upkeep::{Upkeep, raft_config};

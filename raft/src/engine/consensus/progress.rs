@@ -107,15 +107,6 @@ impl RaftEngine {
         all.iter().filter_map(|(peer, id)| Some((PeerId(*peer), last(id.as_ref()?)))).collect()
     }
 
-    /// The reason why a member refuses writes, as it reported itself.
-    pub(super) fn refusal_of(&self, peer: PeerId) -> Option<String> {
-        if peer == self.local {
-            return self.refuses();
-        }
-        let statuses = self.statuses.lock();
-        statuses.get(&peer).filter(|status| status.is_alive()).and_then(|status| status.pong.refuses.clone())
-    }
-
     /// The progress of a member, as this peer knows it.
     fn progress_of(&self, peer: PeerId) -> Progress {
         let metrics = self.metrics();

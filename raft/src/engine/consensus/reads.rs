@@ -6,9 +6,9 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
-use super::engine::RaftEngine;
+use super::engine::{RaftEngine, ReadRequest};
 use super::wire::ReadIndex;
-use crate::engine::{Engine, EngineError};
+use crate::engine::EngineError;
 use crate::network::client::Lane;
 use crate::network::frame::GROUP;
 
@@ -17,12 +17,6 @@ pub(super) const QUEUE_MAX: usize = 4096;
 /// How long one round may take before it is tried again.
 const ROUND_MAX: Duration = Duration::from_millis(500);
 const PAUSE: Duration = Duration::from_millis(10);
-
-/// A caller that wants to read.
-pub(super) struct ReadRequest {
-    deadline: Instant,
-    answer: oneshot::Sender<Result<u64, EngineError>>,
-}
 
 /// Waits for a round that begins after this call. Returns the index up to which the state must be applied.
 pub(super) async fn ask(reads: &mpsc::Sender<ReadRequest>, deadline: Instant) -> Result<u64, EngineError> {
@@ -53,7 +47,7 @@ async fn confirm(
     deadline: Instant,
     waiting: &mut Vec<ReadRequest>,
 ) -> Result<u64, EngineError> {
-    let mut leadership = consensus.leadership();
+    let mut leadership = consensus.leadership.subscribe();
     loop {
         let leader = leadership.borrow_and_update().leader;
         let round_ends = deadline.min(Instant::now() + ROUND_MAX);

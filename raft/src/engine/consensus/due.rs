@@ -1,0 +1,148 @@
+//! Decides when checkpoints, snapshots and digests are due, by size and time.
+
+use std::time::Duration;
+
+use crate::store::Space;
+
+/// When checkpoints, snapshots and digests are due.
+#[derive(Clone, Debug)]
+pub struct UpkeepConfig {
+    /// A checkpoint is due after this long, if anything was applied.
+    pub checkpoint_every: Duration,
+    /// A checkpoint is due after this much was applied, in bytes of the log.
+    pub checkpoint_bytes: u64,
+    /// A snapshot is due after this much was applied, in bytes of the log, but at least as much as the size of the last
+    /// snapshot, since writing one costs as much.
+    pub snapshot_bytes: u64,
+    /// A snapshot is due after this long, if at least [`UpkeepConfig::snapshot_entries_min`] entries were applied.
+    pub snapshot_every: Duration,
+    /// See [`UpkeepConfig::snapshot_every`].
+    pub snapshot_entries_min: u64,
+    /// A digest of the state is computed at every multiple of this index. 0 means never.
+    pub digest_every: u64,
+}
+
+impl Default for UpkeepConfig {
+    fn default() -> Self {
+        UpkeepConfig {
+            checkpoint_every: Duration::from_secs(30),
+            checkpoint_bytes: 16 << 20,
+            snapshot_bytes: 64 << 20,
+            snapshot_every: Duration::from_secs(600),
+            snapshot_entries_min: 1000,
+            digest_every: 10_000,
+        }
+    }
+}
+
+/// The number and size of the entries that were applied since a checkpoint or snapshot.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) struct Since {
+    pub(super) entries: u64,
+    pub(super) bytes: u64,
+}
+
+impl Since {
+    pub(super) fn add(&mut self, bytes: usize) {
+        self.entries += 1;
+        self.bytes += bytes as u64;
+    }
+}
+
+impl UpkeepConfig {
+    pub(super) fn is_digest_due(&self, index: u64) -> bool {
+        self.digest_every > 0 && index > 0 && index.is_multiple_of(self.digest_every)
+    }
+
+    pub(super) fn is_checkpoint_due_by_size(&self, since: &Since) -> bool {
+        since.bytes >= self.checkpoint_bytes
+    }
+
+    /// Whether so much is not in a checkpoint yet that less urgent proposals should wait. This comes well before
+    /// [`UpkeepConfig::must_wait_for_storage`], which stops everything.
+    pub(super) fn is_storage_behind(&self, since: &Since) -> bool {
+        since.bytes >= self.checkpoint_bytes + self.checkpoint_bytes / 2
+    }
+
+    /// Whether so much is not in a checkpoint yet that no more entries may be applied until the storage has caught up.
+    pub(super) fn must_wait_for_storage(&self, since: &Since) -> bool {
+        since.bytes >= self.checkpoint_bytes * 3
+    }
+
+    pub(super) fn is_checkpoint_due(&self, since: &Since, elapsed: Duration) -> bool {
+        self.is_checkpoint_due_by_size(since) || since.entries > 0 && elapsed >= self.checkpoint_every
+    }
+
+    /// If the disk is nearly full, a snapshot is due earlier, because the log before it can then be deleted. But not if
+    /// the snapshot itself would fill the disk.
+    pub(super) fn is_snapshot_due(
+        &self,
+        since: &Since,
+        elapsed: Duration,
+        last_bytes: u64,
+        space: Space,
+    ) -> bool {
+        match space {
+            Space::Ok => {
+                since.bytes >= self.snapshot_bytes.max(last_bytes)
+                    || since.entries >= self.snapshot_entries_min && elapsed >= self.snapshot_every
+            }
+            Space::Low { free_bytes, .. } => {
+                since.bytes >= self.snapshot_bytes && free_bytes > last_bytes + since.bytes
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn things_are_due_by_size_or_by_time() {
+        let config = UpkeepConfig::default();
+        let since = |entries, bytes| Since { entries, bytes };
+        let (second, half, ten) = (Duration::from_secs(1), Duration::from_secs(30), Duration::from_secs(600));
+        for (name, since, elapsed, checkpoint, snapshot) in [
+            ("nothing was applied", since(0, 0), ten, false, false),
+            ("little, just now", since(5, 500), second, false, false),
+            ("little, half a minute ago", since(5, 500), half, true, false),
+            ("a checkpoint's worth", since(5, 16 << 20), second, true, false),
+            ("a snapshot's worth", since(5, 64 << 20), second, true, true),
+            ("too few for a snapshot", since(999, 1 << 20), ten, true, false),
+            ("enough, ten minutes ago", since(1000, 1 << 20), ten, true, true),
+            ("enough, but recently", since(1000, 1 << 20), half, true, false),
+        ] {
+            assert_eq!(config.is_checkpoint_due(&since, elapsed), checkpoint, "{name}");
+            assert_eq!(config.is_snapshot_due(&since, elapsed, 50 << 20, Space::Ok), snapshot, "{name}");
+        }
+        let large = since(5, 64 << 20);
+        assert!(!config.is_snapshot_due(&large, second, 300 << 20, Space::Ok), "the last one was longer");
+    }
+
+    #[test]
+    fn on_a_full_disk_a_snapshot_is_made_for_the_room_that_the_log_gives_back() {
+        let config = UpkeepConfig::default();
+        for (name, mebibytes, free, due) in [
+            ("it gives much and has room", 70, 400, true),
+            ("it would fill the disk", 70, 360, false),
+            ("it gives little", 60, 400, false),
+        ] {
+            let since = Since { entries: 5, bytes: mebibytes << 20 };
+            let space = Space::Low { free_bytes: free << 20, needed_bytes: 500 << 20 };
+            assert_eq!(config.is_snapshot_due(&since, Duration::ZERO, 300 << 20, space), due, "{name}");
+        }
+    }
+
+    #[test]
+    fn bulk_waits_for_the_storage_before_everything_does() {
+        let config = UpkeepConfig::default();
+        for (mebibytes, bulk_waits, all_wait) in
+            [(16, false, false), (23, false, false), (24, true, false), (47, true, false), (48, true, true)]
+        {
+            let since = Since { entries: 5, bytes: mebibytes << 20 };
+            assert_eq!(config.is_storage_behind(&since), bulk_waits, "{mebibytes} MiB");
+            assert_eq!(config.must_wait_for_storage(&since), all_wait, "{mebibytes} MiB");
+        }
+    }
+}

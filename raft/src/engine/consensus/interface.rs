@@ -1,0 +1,211 @@
+//! The interface to consensus for the rest of the program: the trait [`Engine`].
+//!
+//! If this peer leads, a proposal goes to openraft, otherwise it goes to the leader in a batch. It is tried again until
+//! the deadline, always with the same bytes. If a proposal may have been committed, the result is *unknown*, never a
+//! failure.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::time::Instant;
+
+use super::engine::{Forward, RaftEngine};
+use super::wire::{AskPeer, HandOver, Proposed};
+use super::{progress, reads};
+use crate::command::Outcome;
+use crate::engine::{Answerer, Engine, EngineError, Leadership, Member};
+use crate::model::PeerId;
+use crate::network::client::{CallError, Lane};
+use crate::network::frame::GROUP;
+use crate::network::message::{Blob, FailureCode};
+use crate::payload::Payload;
+use crate::{backoff, limits};
+
+/// The size of all proposals in progress on this peer, in units of [`BYTES_UNIT`]: 64 MiB.
+pub(super) const ROOM_UNITS: usize = 64 << 10;
+const BYTES_UNIT: usize = 1 << 10;
+/// How long to keep trying if the leader refuses writes, since another leader may accept them.
+const REFUSAL_PATIENCE: Duration = Duration::from_secs(2);
+const RETRY_MIN: Duration = Duration::from_millis(5);
+const RETRY_MAX: Duration = Duration::from_millis(100);
+
+/// The result of one attempt to commit.
+enum Tried {
+    Applied(Outcome),
+    /// It was certainly not committed. Another attempt may succeed.
+    Retry(String),
+    /// It may have been committed. Another attempt finds out.
+    Maybe(String),
+    /// The leader refuses writes. Another leader may accept them.
+    Refused(String),
+}
+
+impl From<Proposed> for Tried {
+    fn from(proposed: Proposed) -> Tried {
+        match proposed {
+            Proposed::Applied(outcome) => Tried::Applied(outcome),
+            Proposed::NotLeader => Tried::Retry("the leader is changing".to_string()),
+            Proposed::Refused(reason) => Tried::Refused(reason),
+            Proposed::Unknown(reason) => Tried::Maybe(reason),
+        }
+    }
+}
+
+impl RaftEngine {
+    async fn try_propose(&self, leader: PeerId, payload: &Payload, deadline: Instant) -> Tried {
+        if leader == self.local {
+            self.commit(payload.clone()).await.into()
+        } else {
+            self.forward_to(leader, payload.clone(), deadline).await
+        }
+    }
+
+    async fn forward_to(&self, leader: PeerId, payload: Payload, deadline: Instant) -> Tried {
+        let (answer, answered) = tokio::sync::oneshot::channel();
+        let forward = Forward { leader, payload, deadline, answer };
+        if self.forward.send(forward).await.is_err() {
+            return Tried::Retry("this peer is stopping".to_string());
+        }
+        match answered.await {
+            Ok(Ok(proposed)) => proposed.into(),
+            Ok(Err(error)) if error.is_unsent() => {
+                Tried::Retry(format!("the leader, peer {leader}: {error}"))
+            }
+            Ok(Err(error)) => Tried::Maybe(format!("the leader, peer {leader}: {error}")),
+            Err(_) => Tried::Maybe("this peer is stopping".to_string()),
+        }
+    }
+}
+
+#[async_trait::async_trait]
+impl Engine for RaftEngine {
+    async fn propose(&self, payload: Payload, deadline: Instant) -> Result<Outcome, EngineError> {
+        let bytes = payload.0.len();
+        if bytes > limits::COMMAND_BYTES_MAX {
+            return Err(EngineError::Refused(limits::too_large(bytes).message));
+        }
+        let units = u32::try_from(bytes / BYTES_UNIT + 1).unwrap_or(u32::MAX);
+        let Ok(Ok(_room)) = tokio::time::timeout_at(deadline, self.room.acquire_many(units)).await else {
+            return Err(EngineError::Unavailable("too many proposals are in progress".to_string()));
+        };
+
+        let mut leadership = self.leadership.subscribe();
+        let mut tries = 0;
+        let mut maybe: Option<String> = None;
+        let mut refused_since: Option<Instant> = None;
+        let mut reason = "no leader is known".to_string();
+        loop {
+            let now = *leadership.borrow_and_update();
+            if let Some(leader) = now.leader.or_else(|| self.rumoured_leader()) {
+                let attempt = tokio::select! {
+                    biased;
+                    attempt = self.try_propose(leader, &payload, deadline) => attempt,
+                    () = tokio::time::sleep_until(deadline) => Tried::Maybe("no answer in time".to_string()),
+                    // A leader that is gone will not answer. Ask the next one, with the same payload.
+                    () = replaced(&mut leadership, now) => Tried::Maybe("the leader changed".to_string()),
+                };
+                match attempt {
+                    Tried::Applied(outcome) => return Ok(outcome),
+                    Tried::Retry(why) => reason = why,
+                    Tried::Maybe(why) => maybe = Some(why),
+                    Tried::Refused(why) => {
+                        let since = *refused_since.get_or_insert_with(Instant::now);
+                        if since.elapsed() > REFUSAL_PATIENCE && maybe.is_none() {
+                            // This is temporary: there may be disk space later, or another leader.
+                            return Err(EngineError::Unavailable(why));
+                        }
+                        reason = why;
+                    }
+                }
+            }
+            if Instant::now() >= deadline {
+                return Err(match maybe {
+                    Some(why) => EngineError::Unknown(why),
+                    None => EngineError::Unavailable(reason),
+                });
+            }
+            // A change of leadership ends the wait immediately.
+            tries += 1;
+            let until = deadline.min(Instant::now() + backoff::pause(tries, RETRY_MIN, RETRY_MAX));
+            if tokio::time::timeout_at(until, leadership.changed()).await.is_ok_and(|r| r.is_err()) {
+                return Err(EngineError::Unavailable("this peer is stopping".to_string()));
+            }
+        }
+    }
+
+    async fn ask(&self, peer: PeerId, question: Vec<u8>, deadline: Instant) -> Result<Vec<u8>, EngineError> {
+        if peer == self.local {
+            let answerer = self.answerer.get().map(Arc::clone);
+            let none = || EngineError::Unavailable("this peer is still starting".to_string());
+            let answer = tokio::time::timeout_at(deadline, answerer.ok_or_else(none)?.answer(question)).await;
+            return match answer {
+                Ok(answer) => answer.map_err(EngineError::Refused),
+                Err(_) => Err(EngineError::Unknown("no answer in time".to_string())),
+            };
+        }
+        let link = self.link(peer, Lane::Bulk);
+        let link = link.ok_or_else(|| EngineError::Unavailable(format!("peer {peer} can't be reached")))?;
+        let answer = link.call(GROUP, &AskPeer { question: Blob(question.into()) }, deadline).await;
+        answer
+            .map(|answer| answer.0.to_vec())
+            .map_err(|error| EngineError::Unavailable(format!("peer {peer}: {error}")))
+    }
+
+    fn answer_with(&self, answerer: Arc<dyn Answerer>) {
+        let _ = self.answerer.set(answerer);
+    }
+
+    async fn read_index(&self, deadline: Instant) -> Result<u64, EngineError> {
+        reads::ask(&self.reads, deadline).await
+    }
+
+    fn leadership(&self) -> watch::Receiver<Leadership> {
+        self.leadership.subscribe()
+    }
+
+    async fn members(&self) -> Vec<Member> {
+        progress::members(self).await
+    }
+
+    fn can_decide(&self) -> bool {
+        self.reaches_majority()
+    }
+
+    async fn transfer_leader(&self, to: PeerId, deadline: Instant) -> Result<(), EngineError> {
+        let mut leadership = self.leadership.subscribe();
+        let known = tokio::time::timeout_at(deadline, leadership.wait_for(|now| now.leader.is_some()))
+            .await
+            .map(|known| known.ok().and_then(|now| now.leader));
+        let Ok(Some(leader)) = known else {
+            return Err(EngineError::Unavailable("no leader is known".to_string()));
+        };
+        if leader == to {
+            return Ok(());
+        }
+        if leader == self.local {
+            return self.transfer_here(to, deadline).await;
+        }
+        let Some(link) = self.link(leader, Lane::Control) else {
+            return Err(EngineError::Unavailable(format!("the address of peer {leader} is not known")));
+        };
+        link.call(GROUP, &HandOver { to: to.0 }, deadline).await.map_err(|error| match error {
+            CallError::Failed(failure) if failure.code == FailureCode::Refused => {
+                EngineError::Refused(failure.message)
+            }
+            error if error.is_unsent() => EngineError::Unavailable(error.to_string()),
+            error => EngineError::Unknown(error.to_string()),
+        })
+    }
+}
+
+/// Returns once there is a newer leader than `then`.
+async fn replaced(leadership: &mut watch::Receiver<Leadership>, then: Leadership) {
+    let other = leadership
+        .wait_for(|now| now.term > then.term && now.leader.is_some() && now.leader != then.leader)
+        .await
+        .is_ok();
+    if !other {
+        std::future::pending::<()>().await;
+    }
+}

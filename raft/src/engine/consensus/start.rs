@@ -1,0 +1,150 @@
+//! Starts and stops a peer of the Raft group, with its loops.
+//!
+//! openraft, the connections of peers and these loops run on a separate runtime ([`super::runtime`]), so that nothing
+//! else in the process can delay a heartbeat.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::sync::{Semaphore, mpsc, watch};
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tracing::{info, warn};
+
+use super::engine::{Raft, RaftEngine};
+use super::interface::ROOM_UNITS;
+use super::log::LogStore;
+use super::machine::Applier;
+use super::network::NetworkFactory;
+use super::timers::Timers;
+use super::transfer::Snapshots;
+use super::types::PeerAddress;
+use super::{forward, membership, mend, reads};
+use crate::engine::Leadership;
+use crate::model::PeerId;
+use crate::network::links::Links;
+use crate::shared_state::SharedState;
+use crate::store::{Fatal, Space};
+
+/// How long a stopping peer tries to hand over leadership. A voter that is running takes over at once.
+const HANDOVER_MAX: Duration = Duration::from_secs(2);
+
+/// The parts of a peer of the Raft group.
+pub struct RaftParts {
+    /// The number of this peer.
+    pub local: PeerId,
+    /// See [`Timers`].
+    pub timers: Timers,
+    /// How many entries before the last snapshot stay in the log.
+    pub log_entries_kept: u64,
+    /// The log and the vote.
+    pub log: LogStore,
+    /// The state machine.
+    pub machine: Applier,
+    /// Sends and receives snapshots.
+    pub snapshots: Arc<Snapshots>,
+    /// The state that the machine applies to.
+    pub replica: Arc<SharedState>,
+    /// The connections to other peers.
+    pub links: Arc<Links>,
+    /// Whether there is enough disk space. Without it, this peer refuses writes.
+    pub space: watch::Receiver<Space>,
+    /// Collects failures that must stop the peer.
+    pub fatal: Fatal,
+    /// The addresses of the other peers when this one joined or last stopped. Used until it knows the membership.
+    pub seeds: BTreeMap<PeerId, String>,
+}
+
+/// Why Raft could not start.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The timers contradict each other.
+    #[error("the timers of Raft contradict each other")]
+    Timers(#[from] openraft::ConfigError),
+    /// The storage failed.
+    #[error("Raft could not start: {0}")]
+    Fatal(String),
+    /// The control plane could not be created.
+    #[error("the control plane could not be created: {0}")]
+    Initialize(String),
+}
+
+impl RaftEngine {
+    /// Starts the peer on the current runtime.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub async fn start(parts: RaftParts) -> Result<Arc<RaftEngine>, Error> {
+        let config = Arc::new(parts.timers.raft_config(parts.log_entries_kept)?);
+        let factory = NetworkFactory {
+            local: parts.local.0,
+            links: Arc::clone(&parts.links),
+            snapshots: Arc::clone(&parts.snapshots),
+        };
+        let comparison = Arc::clone(parts.machine.comparison());
+        let raft = Raft::new(parts.local.0, config, factory, parts.log, parts.machine)
+            .await
+            .map_err(|error| Error::Fatal(error.to_string()))?;
+        let (forward, forwarded) = mpsc::channel(forward::QUEUE_MAX);
+        let (reads, read_requests) = mpsc::channel(reads::QUEUE_MAX);
+        let consensus = Arc::new(RaftEngine {
+            local: parts.local,
+            raft,
+            replica: parts.replica,
+            snapshots: parts.snapshots,
+            comparison,
+            links: parts.links,
+            leadership: watch::Sender::new(Leadership { local: parts.local, leader: None, term: 0 }),
+            statuses: Mutex::default(),
+            seeds: parts.seeds,
+            answerer: OnceLock::new(),
+            forward,
+            reads,
+            room: Semaphore::new(ROOM_UNITS),
+            space: parts.space,
+            fatal: parts.fatal,
+            stop: CancellationToken::new(),
+            loops: TaskTracker::new(),
+        });
+        consensus.spawn(Arc::clone(&consensus).follow_raft());
+        consensus.spawn(Arc::clone(&consensus).ask_around());
+        consensus.spawn(Arc::clone(&consensus).hand_over_when_refusing());
+        consensus.spawn(forward::run(Arc::clone(&consensus), forwarded));
+        consensus.spawn(reads::run(Arc::clone(&consensus), read_requests));
+        consensus.spawn(membership::run(Arc::clone(&consensus)));
+        consensus.spawn(mend::run(Arc::clone(&consensus)));
+        Ok(consensus)
+    }
+
+    /// Creates a Raft group with this peer only. Does nothing if there already is one.
+    ///
+    /// # Errors
+    /// [`Error::Initialize`].
+    pub async fn initialize(&self, addr: &str) -> Result<(), Error> {
+        let failed = |error: String| Error::Initialize(error);
+        if self.raft.is_initialized().await.map_err(|error| failed(error.to_string()))? {
+            return Ok(());
+        }
+        let members = BTreeMap::from([(self.local.0, PeerAddress { addr: addr.to_string() })]);
+        self.raft.initialize(members).await.map_err(|error| failed(error.to_string()))
+    }
+
+    /// Stops the peer. If possible, it hands over leadership first.
+    pub async fn shutdown(&self, grace: Duration) {
+        if self.leadership.borrow().is_local()
+            && let Some(to) = self.best_successor()
+            && let Err(error) = self.transfer_here(to, Instant::now() + grace.min(HANDOVER_MAX)).await
+        {
+            info!(%error, "leadership was not handed over before stopping");
+        }
+        self.stop.cancel();
+        self.loops.close();
+        self.loops.wait().await;
+        if let Err(error) = self.raft.shutdown().await {
+            warn!(%error, "Raft did not stop in order");
+        }
+    }
+}
