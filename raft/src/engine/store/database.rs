@@ -12,7 +12,7 @@ use parking_lot::{Condvar, Mutex, RwLock};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
 use super::block_cache::BlockCache;
-use super::blocks;
+use super::block_format;
 use super::checkpoint::Rows;
 use super::compaction::{Compacted, Garbage};
 use super::deletions::{Deletions, Pins};
@@ -376,7 +376,7 @@ impl Worker {
         let of_rows = open(rows_dir, config.rows_cache_bytes)?;
         let of_blocks = open(blocks_dir, config.blocks_cache_bytes)?;
         let (rows, blocks) = (Rows::open(&*of_rows.db)?, of_blocks.db.tree("blocks")?);
-        let puts = blocks::puts(&*blocks)?;
+        let puts = block_format::puts(&*blocks)?;
         if puts < rows.puts() {
             return Err(Error::corrupt(
                 "the database of blocks",
@@ -453,9 +453,9 @@ impl Worker {
             self.of_rows.clean_up()?;
         }
         let blocks = &mut self.blocks;
-        if self.of_blocks.is_due(garbage, || blocks::live_bytes(&**blocks, || pulse.beat()))? {
+        if self.of_blocks.is_due(garbage, || block_format::live_bytes(&**blocks, || pulse.beat()))? {
             let db = self.of_blocks.begin_copy()?;
-            blocks::copy(&**blocks, &*db, || pulse.beat())?;
+            block_format::copy(&**blocks, &*db, || pulse.beat())?;
             drop(db);
             // Readers wait until the new one is open.
             let mut readers = self.readers.write();

@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 
 use super::Error;
 use super::block_cache::BlockCache;
-use super::blocks::{BlockKey, remove};
+use super::block_format::{BlockKey, remove};
 use super::volume::{Batch, Tree};
 
 /// Blocks to be deleted, with the moment of the request.
@@ -117,7 +117,7 @@ impl Drop for Pin {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::store::blocks::part_key;
+    use crate::store::block_format::part_key;
     use crate::store::volume::{System, Volume};
 
     fn key(n: u8) -> BlockKey {

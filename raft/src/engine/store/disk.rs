@@ -7,13 +7,14 @@ use std::time::Duration;
 
 use tokio::sync::{Mutex, watch};
 
-use super::blocks::{self, BlockInfo, Blocks};
+use super::block_format::{self, BlockInfo};
+use super::blocks::Blocks;
 use super::compaction::{Garbage, recover_dir};
 use super::database::{Database, Worker};
 use super::snapshot::{self, Incoming, Manifest, SnapshotHandle, Snapshots};
 use super::volume::{System, Volume};
 use super::wal::WalState;
-use super::{Applied, BlockKey, Error, Fatal};
+use super::{Applied, BlockKey, Error, Fatal, StoreConfig};
 use crate::series::Drain;
 
 /// How many damaged databases are kept for later inspection.
@@ -26,42 +27,6 @@ const BUSY_BYTES: u64 = 8 << 20;
 const STUCK_MAX: Duration = Duration::from_secs(300);
 /// How long a new snapshot waits for the end of another one that is being cancelled.
 const RECEIVE_PATIENCE: Duration = Duration::from_secs(10);
-
-/// The configuration of the store.
-#[derive(Clone, Debug)]
-pub struct StoreConfig {
-    /// The data directory. The store creates `state`, `blocks`, `snapshots` and `incoming` in it.
-    pub dir: PathBuf,
-    /// Memory for sled's cache of rows, in bytes. Rows are read at the start, and after that only written.
-    pub rows_cache_bytes: u64,
-    /// Memory for sled's cache of blocks, in bytes.
-    pub blocks_cache_bytes: u64,
-    /// Memory for recently read blocks, in bytes.
-    pub read_cache_bytes: u64,
-    /// A file of sled with less garbage than this is never copied, in bytes.
-    pub garbage_bytes: u64,
-}
-
-impl StoreConfig {
-    /// Creates a configuration with default settings.
-    pub fn new(dir: impl Into<PathBuf>) -> StoreConfig {
-        StoreConfig {
-            dir: dir.into(),
-            rows_cache_bytes: 10 << 20,
-            blocks_cache_bytes: 10 << 20,
-            read_cache_bytes: 12 << 20,
-            garbage_bytes: 8 << 20,
-        }
-    }
-
-    pub(super) fn rows_dir(&self) -> PathBuf {
-        self.dir.join("state")
-    }
-
-    pub(super) fn blocks_dir(&self) -> PathBuf {
-        self.dir.join("blocks")
-    }
-}
 
 /// The result of [`Store::open`].
 pub enum Opened {
@@ -209,7 +174,7 @@ impl Store {
     ) -> Result<T, Error> {
         self.database
             .run(move |worker| {
-                let mut infos = blocks::infos(&*worker.blocks);
+                let mut infos = block_format::infos(&*worker.blocks);
                 read(&mut worker.rows.iter(), &mut infos, worker.rows.applied())
             })
             .await
@@ -413,7 +378,7 @@ fn open_checked(volume: &Arc<dyn Volume>, config: &StoreConfig) -> Result<Worker
     catch_unwind(AssertUnwindSafe(|| {
         let worker = Worker::open(volume, config)?;
         worker.rows.verify()?;
-        blocks::infos(&*worker.blocks).try_for_each(|info| info.map(|_| ()))?;
+        block_format::infos(&*worker.blocks).try_for_each(|info| info.map(|_| ()))?;
         Ok(worker)
     }))
     .unwrap_or_else(|_| Err(Error::corrupt("the stored state", "sled cannot read it")))

@@ -6,9 +6,11 @@
 //! This module makes no decisions and does not depend on openraft. Start reading at [`Store`] and [`wal::Wal`].
 
 mod block_cache;
+mod block_format;
 mod blocks;
 mod checkpoint;
 mod compaction;
+mod config;
 mod database;
 mod deletions;
 mod disk;
@@ -28,8 +30,10 @@ mod space;
 pub mod volume;
 pub mod wal;
 
-pub use blocks::{BlockInfo, BlockKey, Blocks, NewBlock};
-pub use disk::{BlockInfos, Changes, Opened, PendingSnapshot, RowSource, Store, StoreConfig};
+pub use block_format::{BlockInfo, BlockKey, NewBlock};
+pub use blocks::Blocks;
+pub use config::StoreConfig;
+pub use disk::{BlockInfos, Changes, Opened, PendingSnapshot, RowSource, Store};
 pub use error::Error;
 pub use fatal::{Failure, Fatal, is_disk_full};
 pub(crate) use files::free_bytes;

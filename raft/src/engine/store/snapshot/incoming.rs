@@ -7,7 +7,8 @@ use tokio::sync::OwnedMutexGuard;
 
 use super::SnapshotHandle;
 use super::manifest::{Manifest, Section, SectionKind, read_infos};
-use crate::store::blocks::{self, BlockInfo, Blocks, NewBlock};
+use crate::store::block_format::{self, BlockInfo, NewBlock};
+use crate::store::blocks::{self, Blocks};
 use crate::store::database::Database;
 use crate::store::deletions::Pin;
 use crate::store::volume::{File, Mode, Volume};
@@ -270,7 +271,7 @@ impl Inner {
         self.database.run_blocking(move |worker| {
             let mut stored = Vec::with_capacity(infos.len());
             for info in infos {
-                let known = blocks::info(&*worker.blocks, &info.key)?;
+                let known = block_format::info(&*worker.blocks, &info.key)?;
                 let same = known.is_some_and(|known| known.digest == info.digest);
                 if same {
                     worker.deletions.cancel(&info.key);

@@ -4,7 +4,8 @@
 use super::manifest::{SectionKind, read_infos, read_parts};
 use super::{Manifest, SnapshotHandle, Snapshots, Source, Stored};
 use crate::store::Error;
-use crate::store::blocks::{self, BlockInfo, NewBlock};
+use crate::store::block_format::{self, BlockInfo, NewBlock};
+use crate::store::blocks;
 use crate::store::database::Worker;
 use crate::store::volume::Mode;
 
@@ -73,7 +74,7 @@ fn put_if_lacking(worker: &mut Worker, handle: &SnapshotHandle, info: &BlockInfo
 }
 
 fn is_stored(worker: &Worker, info: &BlockInfo) -> Result<bool, Error> {
-    Ok(blocks::info(&*worker.blocks, &info.key)?.is_some_and(|known| known.digest == info.digest))
+    Ok(block_format::info(&*worker.blocks, &info.key)?.is_some_and(|known| known.digest == info.digest))
 }
 
 /// Second step: reads the state from the new generation, to make sure that it can be decoded before it is used.
@@ -90,7 +91,7 @@ pub(in crate::engine::store) fn load<T>(
         let info = info?;
         worker.pulse();
         // Use the description that is stored here: the other peer may have encoded the block differently.
-        blocks::info(&*worker.blocks, &info.key)?
+        block_format::info(&*worker.blocks, &info.key)?
             .ok_or_else(|| Error::corrupt("a snapshot", format!("block {:?} is missing", info.key)))
     });
     read(&mut worker.rows.iter_generation(generation), &mut listed)
@@ -120,7 +121,7 @@ pub(in crate::engine::store) fn switch(
     let mut unnamed = Vec::new();
     {
         let mut named = listed(handle).peekable();
-        for info in blocks::infos(&*worker.blocks) {
+        for info in block_format::infos(&*worker.blocks) {
             worker.pulse();
             let key = info?.key;
             while let Some(Ok(info)) = named.peek()

@@ -1,7 +1,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::codec::{self, FormatKind};
-use crate::store::blocks::BlockInfo;
+use crate::store::block_format::BlockInfo;
 use crate::store::checkpoint::{PART_BYTES_MAX, Part};
 use crate::store::{Applied, Error};
 
