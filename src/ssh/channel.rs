@@ -9,8 +9,6 @@ use russh::{Channel, ChannelMsg, ChannelReadHalf, ChannelWriteHalf};
 use tokio::sync::{OwnedSemaphorePermit, watch};
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::connection::Inner;
-
 /// How long to wait until a session ends by itself, after its stdin was closed or its process was killed.
 const END_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long to wait if the process that sshd started has ended, but a process that it started still holds the output open.
@@ -56,19 +54,21 @@ pub(super) type Writer = ChannelWriteHalf<Msg>;
 
 /// Counts one session of the server. The count goes down when this is dropped.
 pub(super) struct Place {
-    connection: Arc<Inner>,
+    sessions: SessionCount,
+    /// Keeps the connection alive until the session has ended.
+    _connection: Arc<dyn Send + Sync>,
 }
 
 impl Place {
-    pub(super) fn take(connection: &Arc<Inner>) -> Self {
-        connection.sessions.send_modify(|count| *count += 1);
-        Self { connection: connection.clone() }
+    pub(super) fn take(sessions: &SessionCount, connection: Arc<dyn Send + Sync>) -> Self {
+        sessions.send_modify(|count| *count += 1);
+        Self { sessions: sessions.clone(), _connection: connection }
     }
 }
 
 impl Drop for Place {
     fn drop(&mut self) {
-        self.connection.sessions.send_modify(|count| *count -= 1);
+        self.sessions.send_modify(|count| *count -= 1);
     }
 }
 

@@ -5,21 +5,18 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use russh::{ChannelOpenFailure, Disconnect, client};
+use russh::{ChannelOpenFailure, Disconnect};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::{Semaphore, oneshot, watch};
 use tokio::time::{Instant, timeout, timeout_at};
-use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
 use super::channel::{Event, Place, Session, SessionCount};
-use super::dial::{Client, Dialer};
+use super::dial::{Dialer, Dialled};
 use super::endpoint::Endpoint;
 use super::error::Error;
-use super::exec::{Spare, Tools};
-use super::orphans::Orphans;
 use super::quote;
-use super::shell::{self, CheckLimits, CheckOutput};
+use super::state::{Orphans, Shells, Spare, Tools};
 
 /// How long the server may take to open a channel or to answer a request.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -36,16 +33,14 @@ pub struct Connection {
 pub(super) struct Inner {
     pub(super) endpoint: Arc<Endpoint>,
     pub(super) dialer: Arc<Dialer>,
-    pub(super) handle: client::Handle<Client>,
-    cut: CancellationToken,
-    ended: Arc<Mutex<Option<String>>>,
+    pub(super) dialled: Dialled,
     /// Keeps the connection to the jump host open.
     via: Option<Connection>,
     /// The number of sessions that this peer has open on the server.
     pub(super) sessions: SessionCount,
     /// Limits the number of concurrent commands.
     pub(super) commands: Arc<Semaphore>,
-    pub(super) shells: shell::Shells,
+    pub(super) shells: Shells,
     /// Shared by all successive connections to the node.
     pub(super) orphans: Arc<Orphans>,
     retired: AtomicBool,
@@ -93,6 +88,10 @@ impl Connection {
         Self { inner: inner.clone(), _use: InUse::new(inner) }
     }
 
+    pub(super) fn dialled(&self) -> &Dialled {
+        &self.inner.dialled
+    }
+
     /// `host:port` of the node.
     pub fn address(&self) -> String {
         self.inner.endpoint.address()
@@ -101,24 +100,6 @@ impl Connection {
     /// Whether the connection is open, as far as this peer knows.
     pub fn is_open(&self) -> bool {
         self.inner.is_usable()
-    }
-
-    /// Runs a counter's script in a shell that is kept open; see [`crate::ssh::shell`]. `limit` bounds the wait for a free
-    /// shell and the script itself. If the script fails, hangs or prints too much, the result is `Ok` and [`CheckOutput::end`]
-    /// tells what happened.
-    ///
-    /// # Errors
-    /// [`Error::Timeout`] if no shell was free in time or none could be started, [`Error::ConnectionLost`] if the connection or
-    /// the shell ended during the check, [`Error::Invalid`] if the script contains NUL or is too long.
-    ///
-    /// Cancel safe: if the future is dropped, the script and all its processes are killed.
-    pub async fn run_check(
-        &self,
-        script: &str,
-        limit: Duration,
-        limits: CheckLimits,
-    ) -> Result<CheckOutput, Error> {
-        shell::run(self, script, limit, limits).await
     }
 
     /// Closes the connection. Running work fails with [`Error::ConnectionLost`].
@@ -135,19 +116,7 @@ impl Connection {
         host: &str,
         port: u16,
     ) -> Result<impl AsyncRead + AsyncWrite + Unpin + Send + 'static + use<>, Error> {
-        let channel =
-            self.inner.handle.channel_open_direct_tcpip(host, u32::from(port), "127.0.0.1", 0).await;
-        match channel {
-            Ok(channel) => Ok(channel.into_stream()),
-            Err(russh::Error::ChannelOpenFailure(reason)) => Err(Error::Unreachable {
-                host: format!("{host}:{port}"),
-                detail: format!("{} could not connect there: {}", self.address(), reason.description()),
-            }),
-            Err(error) => Err(Error::Unreachable {
-                host: self.address(),
-                detail: format!("the jump host's connection failed: {}", self.inner.why(&error.to_string())),
-            }),
-        }
+        self.inner.dialled.open_tcp(host, port).await
     }
 }
 
@@ -161,19 +130,17 @@ impl Inner {
     pub(super) fn new(
         endpoint: Arc<Endpoint>,
         dialer: Arc<Dialer>,
-        dialled: super::dial::Dialled,
+        dialled: Dialled,
         via: Option<Connection>,
         orphans: Arc<Orphans>,
     ) -> Arc<Self> {
         let options = &dialer.options;
         Arc::new(Self {
             commands: Arc::new(Semaphore::new(options.commands_per_connection.max(1))),
-            shells: shell::Shells::new(options.shells_per_connection.max(1)),
+            shells: Shells::new(options.shells_per_connection.max(1)),
             orphans,
             endpoint,
-            handle: dialled.handle,
-            cut: dialled.cut,
-            ended: dialled.ended,
+            dialled,
             via,
             sessions: watch::Sender::new(0),
             retired: AtomicBool::new(false),
@@ -188,11 +155,11 @@ impl Inner {
     }
 
     pub(super) fn is_usable(&self) -> bool {
-        !self.retired.load(Ordering::SeqCst) && !self.handle.is_closed()
+        !self.retired.load(Ordering::SeqCst) && !self.dialled.handle.is_closed()
     }
 
     pub(super) fn is_ended(&self) -> bool {
-        self.handle.is_closed()
+        self.dialled.handle.is_closed()
     }
 
     /// How long the connection has been unused. Zero while it is in use.
@@ -215,36 +182,31 @@ impl Inner {
         }
         let this = self.clone();
         let Ok(runtime) = tokio::runtime::Handle::try_current() else {
-            self.cut.cancel();
+            self.dialled.cut.cancel();
             return;
         };
         runtime.spawn(async move {
             this.shells.close_all();
             this.spare.close();
-            let goodbye = this.handle.disconnect(Disconnect::ByApplication, "", "");
+            let goodbye = this.dialled.handle.disconnect(Disconnect::ByApplication, "", "");
             let _ = timeout(Duration::from_secs(1), goodbye).await;
             let _ = timeout(Duration::from_secs(1), async {
-                while !this.handle.is_closed() {
+                while !this.dialled.handle.is_closed() {
                     tokio::time::sleep(Duration::from_millis(20)).await;
                 }
             })
             .await;
-            this.cut.cancel();
+            this.dialled.cut.cancel();
         });
     }
 
-    /// The reason why the connection ended, or `other` if there is none.
-    pub(super) fn why(&self, other: &str) -> String {
-        self.ended.lock().clone().unwrap_or_else(|| other.to_owned())
-    }
-
     pub(super) fn lost(&self) -> Error {
-        Error::ConnectionLost { host: self.endpoint.address(), detail: self.why("it was closed") }
+        Error::ConnectionLost { host: self.endpoint.address(), detail: self.dialled.why("it was closed") }
     }
 
     /// The error for a failure before anything was started.
     pub(super) fn unreachable(&self, detail: &str) -> Error {
-        Error::Unreachable { host: self.endpoint.address(), detail: self.why(detail) }
+        Error::Unreachable { host: self.endpoint.address(), detail: self.dialled.why(detail) }
     }
 
     pub(super) fn refused(&self, detail: impl Into<String>) -> Error {
@@ -261,8 +223,8 @@ impl Inner {
         let (send, receive) = oneshot::channel();
         let this = self.clone();
         tokio::spawn(async move {
-            let place = Place::take(&this);
-            let result = match this.handle.channel_open_session().await {
+            let place = Place::take(&this.sessions, this.clone());
+            let result = match this.dialled.handle.channel_open_session().await {
                 Ok(channel) => {
                     let session = Session::new(channel, place);
                     match session.writer().exec(true, command).await {
@@ -327,7 +289,7 @@ impl Inner {
     /// Opens a second connection to the same node, for ending a process when this connection has no free session. The caller
     /// must close it.
     pub(super) async fn another(&self) -> Option<Arc<Self>> {
-        match self.dialer.dial(&self.endpoint, self.via.as_ref()).await {
+        match self.dialer.dial(&self.endpoint, self.via.as_ref().map(Connection::dialled)).await {
             Ok(dialled) => {
                 let (endpoint, dialer) = (self.endpoint.clone(), self.dialer.clone());
                 Some(Self::new(endpoint, dialer, dialled, self.via.clone(), self.orphans.clone()))

@@ -41,7 +41,7 @@ impl Pool {
         let dialled = timeout(limit, async {
             let mut via = None;
             for hop in hops.into_iter().rev() {
-                let dialled = dialer.dial(hop, via.as_ref()).await?;
+                let dialled = dialer.dial(hop, via.as_ref().map(Connection::dialled)).await?;
                 let inner =
                     Inner::new(Arc::clone(hop), Arc::clone(dialer), dialled, via.take(), Arc::default());
                 let connection = Connection::from_inner(&inner);
@@ -90,9 +90,9 @@ impl Connection {
 impl Inner {
     async fn open_plain(&self, target: &ChannelTarget) -> Result<Channel<Msg>, russh::Error> {
         match target {
-            ChannelTarget::Session => self.handle.channel_open_session().await,
+            ChannelTarget::Session => self.dialled.handle.channel_open_session().await,
             ChannelTarget::Tcp(host, port) => {
-                self.handle.channel_open_direct_tcpip(host, u32::from(*port), "127.0.0.1", 0).await
+                self.dialled.handle.channel_open_direct_tcpip(host, u32::from(*port), "127.0.0.1", 0).await
             }
         }
     }

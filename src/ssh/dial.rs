@@ -16,13 +16,12 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
-use super::connection::Connection;
 use super::endpoint::{Endpoint, HostKeyPolicy, HostPath};
 use super::error::{Error, HostKeyError, SAID_CHARS_MAX};
 use super::host_keys::{self, HostKeys, Verdict};
 use super::keys::KeyCache;
 use super::kill_switch::KillSwitch;
-use super::pool::Options;
+use super::options::Options;
 
 /// If there are more semaphores for hosts than this, those that are no longer used are removed.
 const HOSTS_SWEEP: usize = 1024;
@@ -61,11 +60,40 @@ pub(super) struct Dialer {
 
 /// An authenticated SSH session.
 pub(super) struct Dialled {
+    /// `host:port` of the server.
+    address: String,
     pub(super) handle: client::Handle<Client>,
     /// Cuts the TCP stream of the session.
     pub(super) cut: CancellationToken,
     /// Why the session ended, if it has.
-    pub(super) ended: Arc<Mutex<Option<String>>>,
+    ended: Arc<Mutex<Option<String>>>,
+}
+
+impl Dialled {
+    /// Opens a TCP connection from the server to another host.
+    pub(super) async fn open_tcp(
+        &self,
+        host: &str,
+        port: u16,
+    ) -> Result<impl AsyncRead + AsyncWrite + Unpin + Send + 'static + use<>, Error> {
+        let channel = self.handle.channel_open_direct_tcpip(host, u32::from(port), "127.0.0.1", 0).await;
+        match channel {
+            Ok(channel) => Ok(channel.into_stream()),
+            Err(russh::Error::ChannelOpenFailure(reason)) => Err(Error::Unreachable {
+                host: format!("{host}:{port}"),
+                detail: format!("{} could not connect there: {}", self.address, reason.description()),
+            }),
+            Err(error) => Err(Error::Unreachable {
+                host: self.address.clone(),
+                detail: format!("the jump host's connection failed: {}", self.why(&error.to_string())),
+            }),
+        }
+    }
+
+    /// The reason why the connection ended, or `other` if there is none.
+    pub(super) fn why(&self, other: &str) -> String {
+        self.ended.lock().clone().unwrap_or_else(|| other.to_owned())
+    }
 }
 
 impl Dialer {
@@ -86,7 +114,7 @@ impl Dialer {
     /// Connects, checks the host key and logs in. `via` is a connection to `endpoint.jump`. After the wait for its turn, which
     /// the caller must limit, this takes at most the connect and login times of the options. Cancel safe: if the future is
     /// dropped, nothing stays open.
-    pub(super) async fn dial(&self, endpoint: &Endpoint, via: Option<&Connection>) -> Result<Dialled, Error> {
+    pub(super) async fn dial(&self, endpoint: &Endpoint, via: Option<&Dialled>) -> Result<Dialled, Error> {
         let key = match &endpoint.auth.key_pem {
             Some(key) => Some(self.keys.open(key, endpoint.auth.passphrase.as_ref()).await?),
             None => None,
@@ -112,7 +140,7 @@ impl Dialer {
     async fn dial_patiently(
         &self,
         endpoint: &Endpoint,
-        via: Option<&Connection>,
+        via: Option<&Dialled>,
         key: Option<Arc<russh::keys::PrivateKey>>,
     ) -> Result<Dialled, Error> {
         // If many clients log in at once, sshd closes some of their connections (MaxStartups). The server works, and accepts
@@ -134,7 +162,7 @@ impl Dialer {
     async fn try_dial(
         &self,
         endpoint: &Endpoint,
-        via: Option<&Connection>,
+        via: Option<&Dialled>,
         key: Option<Arc<russh::keys::PrivateKey>>,
     ) -> Result<Dialled, Failed> {
         let recorded = self.recorded(endpoint).await?;
@@ -166,7 +194,7 @@ impl Dialer {
             Ok(result) => result?,
             Err(_) => return Err(took_too_long(endpoint, "logging in", after).into()),
         }
-        Ok(Dialled { handle, cut: cut_unless_done.disarm(), ended })
+        Ok(Dialled { address: endpoint.address(), handle, cut: cut_unless_done.disarm(), ended })
     }
 
     /// Waits until a dial may start: the number of all dials and of dials to one server is limited. sshd drops connections at
@@ -252,14 +280,14 @@ impl Dialer {
     async fn forwarded(
         &self,
         endpoint: &Endpoint,
-        via: &Connection,
+        via: &Dialled,
     ) -> Result<impl AsyncRead + AsyncWrite + Unpin + Send + 'static, Error> {
         let after = self.options.connect_timeout;
         match timeout(after, via.open_tcp(&endpoint.host, endpoint.port)).await {
             Ok(result) => result,
             Err(_) => Err(Error::Unreachable {
                 host: endpoint.address(),
-                detail: format!("no answer through {} within {after:?}", via.address()),
+                detail: format!("no answer through {} within {after:?}", via.address),
             }),
         }
     }

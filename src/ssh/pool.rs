@@ -27,64 +27,16 @@ use super::endpoint::{Endpoint, Identity};
 use super::error::Error;
 use super::exec::{self, Request, Running, probe::Probe};
 use super::host_keys::HostKeys;
-use super::orphans::{Marked, Orphans};
+use super::options::Options;
+use super::reap::reap;
 use super::shell::{CheckLimits, CheckOutput};
+use super::state::{Marked, Orphans};
 
 /// The maximum number of jump hosts in a row.
 const JUMPS_MAX: usize = 8;
 /// A connection that lived shorter than this counts as a failed dial. Otherwise a server that closes each connection would be
 /// dialled without pause.
 const SHORT_LIFE: Duration = Duration::from_secs(5);
-
-/// Time limits and other limits of a [`Pool`]. The defaults suit hundreds of nodes per peer and the default limits of OpenSSH.
-#[derive(Clone, Debug)]
-pub struct Options {
-    /// To open the TCP connection, directly or through a jump host.
-    pub connect_timeout: Duration,
-    /// For the SSH handshake, and again for the login.
-    pub login_timeout: Duration,
-    /// For a whole dial, including the wait for its turn and the dials of jump hosts.
-    pub dial_timeout: Duration,
-    /// If a server was silent for this long, it is sent a keepalive request.
-    pub keepalive_interval: Duration,
-    /// After this many unanswered keepalive requests the connection counts as lost.
-    pub keepalive_max: usize,
-    /// A connection that was unused for this long is closed. This must be longer than the longest counter interval, otherwise
-    /// each sample needs a new connection.
-    pub idle_close: Duration,
-    /// How many dials run at once.
-    pub dials_total: usize,
-    /// How many dials to one server run at once. By default, sshd drops connections at random if 10 or more are not logged in.
-    pub dials_per_host: usize,
-    /// The wait after the first failed dial. It doubles with each further failure.
-    pub backoff_min: Duration,
-    /// The longest wait after a failed dial.
-    pub backoff_max: Duration,
-    /// How many shells one connection keeps for checks. Together with the commands this should stay below sshd's MaxSessions,
-    /// which is 10 by default.
-    pub shells_per_connection: usize,
-    /// How many commands run at once on one connection. Others wait.
-    pub commands_per_connection: usize,
-}
-
-impl Default for Options {
-    fn default() -> Self {
-        Self {
-            connect_timeout: Duration::from_secs(5),
-            login_timeout: Duration::from_secs(15),
-            dial_timeout: Duration::from_secs(30),
-            keepalive_interval: Duration::from_secs(5),
-            keepalive_max: 3,
-            idle_close: Duration::from_secs(15 * 60),
-            dials_total: 64,
-            dials_per_host: 4,
-            backoff_min: Duration::from_millis(500),
-            backoff_max: Duration::from_secs(30),
-            shells_per_connection: 3,
-            commands_per_connection: 5,
-        }
-    }
-}
 
 /// Whether a dial can wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -288,7 +240,7 @@ impl Pool {
         if let Some((inner, _)) = &slot.ready
             && inner.is_usable()
         {
-            Orphans::reap(inner);
+            reap(inner);
         }
     }
 
@@ -467,7 +419,7 @@ impl Shared {
             }
         }
         if let Ok(inner) = &dialled {
-            Orphans::reap(inner);
+            reap(inner);
         }
         let _ = send.send(Some(dialled));
     }
@@ -481,7 +433,7 @@ impl Shared {
             }
             None => None,
         };
-        let dialled = self.dialer.dial(endpoint, via.as_ref()).await?;
+        let dialled = self.dialer.dial(endpoint, via.as_ref().map(Connection::dialled)).await?;
         Ok(Inner::new(endpoint.clone(), self.dialer.clone(), dialled, via, dial.orphans.clone()))
     }
 
@@ -493,7 +445,7 @@ impl Shared {
             if let Some((inner, _)) = &slot.ready {
                 inner.shells.close_spare();
                 inner.spare.close_old();
-                Orphans::reap(inner);
+                reap(inner);
                 if inner.idle_for() < options.idle_close {
                     return true;
                 }

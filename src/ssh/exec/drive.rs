@@ -13,7 +13,7 @@ use tracing::debug;
 use super::super::channel::{Event, Session};
 use super::super::connection::{Connection, Inner};
 use super::super::error::Error;
-use super::{CommandEnd, Finished, OutputPiece, Request, Running, Spare, Sudo, script, start};
+use super::{CommandEnd, Finished, OutputPiece, Request, Running, Sudo, script, spare, start};
 
 /// How many bytes of output can wait for the caller. Further output is dropped and becomes a gap.
 const WAITING_BYTES_MAX: usize = 1024 * 1024;
@@ -97,7 +97,7 @@ impl Drive {
         let result = self.watch(&mut session, &send).await;
         feeding.abort();
         drop(session);
-        Spare::prepare(&self.inner);
+        spare::prepare(&self.inner);
         let _ = finish.send(result);
         while let Some(piece) = self.waiting.take() {
             if send.send(piece).await.is_err() {

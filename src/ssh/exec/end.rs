@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep};
 
 use super::super::connection::Inner;
 use super::super::error::Error;
-use super::super::orphans::Marked;
+use super::super::state::Marked;
 use super::drive;
 use super::probe::{self, Probe};
 

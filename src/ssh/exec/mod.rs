@@ -36,7 +36,6 @@ use tokio_util::sync::CancellationToken;
 use super::connection::Connection;
 use super::error::Error;
 use super::quote;
-use super::secret::Secret;
 
 /// For `crate::fuzz`: parses the answers of the outer program and of a probe.
 #[cfg(any(test, feature = "fuzz"))]
@@ -45,10 +44,9 @@ pub(super) fn fuzz_answers(data: &[u8], nonce: &str) {
     let _ = probe::read(&String::from_utf8_lossy(data));
 }
 
+pub use super::sudo::Sudo;
 pub(super) use end::end;
 pub use fence::Fence;
-pub(super) use script::Tools;
-pub(super) use spare::Spare;
 
 /// The maximum size of a script, and of arguments and environment together.
 const TEXT_BYTES_MAX: usize = 1024 * 1024;
@@ -76,13 +74,6 @@ pub struct Request {
     pub output_bytes_max: u64,
     /// Makes sure that the script runs only once.
     pub fence: Option<Fence>,
-}
-
-/// Run a command as root, using sudo.
-#[derive(Clone, Debug)]
-pub struct Sudo {
-    /// The password to send if sudo asks for one. Without a password, the command fails if sudo asks.
-    pub password: Option<Secret>,
 }
 
 impl Request {

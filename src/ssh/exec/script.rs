@@ -2,6 +2,7 @@
 
 use super::super::interpreter::{self, OWN_PLACE};
 use super::super::quote::{BOOT, line_word, word};
+use super::super::state::Tools;
 use super::{Fence, Request};
 
 /// The command line for the login shell. It is constant, so that `ps` shows no data.
@@ -130,33 +131,6 @@ pub(super) fn payload(request: &Request) -> String {
     }
     line.push_str("; eval \" $_s\"\n");
     line
-}
-
-/// What the first command on a connection finds out about the node. Later commands use this and save one or two processes
-/// for each test.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in super::super) struct Tools {
-    /// Only tested if it was needed, so `false` can also mean unknown.
-    setsid: bool,
-    timeout: bool,
-    /// Whether `timeout` runs its command in its own process group. Then `setsid` is not needed for that.
-    has_group: bool,
-    /// The id of the user that logs in.
-    user: u32,
-}
-
-impl Tools {
-    /// Parses what follows the process group: `-` and the flags `s` for `setsid -w`, `t` for `timeout` and `g` for its own
-    /// process group, then the user's id.
-    pub(super) fn read(found: &str, user: &str) -> Option<Tools> {
-        let flags = found.strip_prefix('-')?;
-        Some(Tools {
-            setsid: flags.contains('s'),
-            timeout: flags.contains('t'),
-            has_group: flags.contains('g'),
-            user: user.parse().ok()?,
-        })
-    }
 }
 
 /// Whether to delete old markers before the command starts.

@@ -9,90 +9,36 @@
 //! command starts in the meantime, and it is kept for a limited time.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
 use super::super::channel::{Event, Session};
 use super::super::connection::{Inner, OpenError};
+use super::super::state::Waiting;
 use super::script;
 
 /// How long after a command the next session is opened. Commands that follow at once should not have to compete with it.
 const REST: Duration = Duration::from_millis(300);
-/// How long the session waits for a command.
-const WAIT_MAX: Duration = Duration::from_secs(300);
 /// How many bytes start-up files may print while the session waits.
 const NOISE_MAX: usize = 64 * 1024;
 
-/// The slot for the prepared session of a connection.
-#[derive(Default)]
-pub(in crate::ssh) struct Spare {
-    waiting: Mutex<Option<Waiting>>,
-    /// How many commands have started on this connection.
-    begun: AtomicU64,
-    /// Whether a session is being opened, or will be soon.
-    is_coming: AtomicBool,
-    /// The server allows no further session, or closes them too early.
-    is_useless: AtomicBool,
-}
-
-/// A session that waits for a command. It ends when this is dropped.
-struct Waiting {
-    claim: oneshot::Sender<oneshot::Sender<Session>>,
-    since: Instant,
-}
-
-impl Spare {
-    /// Called when a command starts. Returns the prepared session, if there is one and it is still open.
-    pub(super) async fn take(&self) -> Option<Session> {
-        self.begun.fetch_add(1, Ordering::SeqCst);
-        let waiting = self.waiting.lock().take()?;
-        let (send, receive) = oneshot::channel();
-        waiting.claim.send(send).ok()?;
-        receive.await.ok()
+/// Called when a command has ended. Opens a session for the next one after [`REST`], unless commands still run.
+pub(super) fn prepare(inner: &Arc<Inner>) {
+    let spare = &inner.spare;
+    if spare.is_useless.load(Ordering::SeqCst) || spare.is_coming.swap(true, Ordering::SeqCst) {
+        return;
     }
-
-    /// Called when a command has ended. Opens a session for the next one after [`REST`], unless commands still run.
-    pub(super) fn prepare(inner: &Arc<Inner>) {
-        let spare = &inner.spare;
-        if spare.is_useless.load(Ordering::SeqCst) || spare.is_coming.swap(true, Ordering::SeqCst) {
-            return;
+    let inner = Arc::downgrade(inner);
+    tokio::spawn(async move {
+        sleep(REST).await;
+        if let Some(inner) = inner.upgrade() {
+            open(&inner).await;
+            inner.spare.is_coming.store(false, Ordering::SeqCst);
         }
-        let inner = Arc::downgrade(inner);
-        tokio::spawn(async move {
-            sleep(REST).await;
-            if let Some(inner) = inner.upgrade() {
-                open(&inner).await;
-                inner.spare.is_coming.store(false, Ordering::SeqCst);
-            }
-        });
-    }
-
-    /// Closes the prepared session, to free one of the server's sessions. Returns whether there was one.
-    pub(in crate::ssh) fn close(&self) -> bool {
-        self.waiting.lock().take().is_some()
-    }
-
-    /// Closes the prepared session if it has waited too long.
-    pub(in crate::ssh) fn close_old(&self) {
-        let mut waiting = self.waiting.lock();
-        if waiting.as_ref().is_some_and(|waiting| waiting.since.elapsed() > WAIT_MAX) {
-            *waiting = None;
-        }
-    }
-
-    #[cfg(test)]
-    pub(in crate::ssh) fn is_there(&self) -> bool {
-        self.waiting.lock().as_ref().is_some_and(|waiting| !waiting.claim.is_closed())
-    }
-
-    #[cfg(test)]
-    pub(in crate::ssh) fn is_coming(&self) -> bool {
-        self.is_coming.load(Ordering::SeqCst)
-    }
+    });
 }
 
 async fn open(inner: &Arc<Inner>) {

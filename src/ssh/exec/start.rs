@@ -12,7 +12,8 @@ use super::super::channel::{Event, Session, Writer};
 use super::super::connection::{Connection, Inner};
 use super::super::error::{Error, SAID_CHARS_MAX};
 use super::super::quote;
-use super::script::{self, Sweep, Tools};
+use super::super::state::Tools;
+use super::script::{self, Sweep};
 use super::{Request, Running, Sudo, drive};
 
 /// How many bytes the login may print before the script is ready.

@@ -603,7 +603,7 @@ async fn no_session_is_opened_ahead_while_a_command_runs() {
     let node = Node::start("/bin/dash").await;
     let long = node.connection.exec(Request::new("sleep 60")).await.unwrap();
     node.run(Request::new(":")).await;
-    Spare::prepare(&node.connection.inner);
+    spare::prepare(&node.connection.inner);
     eventually("that was considered", Duration::from_secs(10), || !node.connection.inner.spare.is_coming())
         .await;
     assert!(!node.connection.inner.spare.is_there());

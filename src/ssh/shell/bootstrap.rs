@@ -31,25 +31,6 @@ pub(super) const MARK: u8 = 0x1e;
 /// session and a process group.
 pub(super) const COMMAND: &str = "exec sh";
 
-/// How checks are isolated; see the documentation of this module.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::ssh) enum Isolation {
-    Group,
-    Pipe,
-    None,
-}
-
-impl Isolation {
-    pub(super) fn from_letter(letter: &[u8]) -> Option<Self> {
-        match letter {
-            b"g" => Some(Self::Group),
-            b"p" => Some(Self::Pipe),
-            b"n" => Some(Self::None),
-            _ => None,
-        }
-    }
-}
-
 /// Sets up a new shell. When it is ready, it prints `MARK nonce:ISOLATION:PID:START newline` on stdout. START is the start time
 /// of the process in clock ticks, or `-` if it is unknown. Together with the process id it identifies the process for ever.
 /// Descriptor 4 is the real stderr: messages of the shell about its jobs must not appear in the check's stderr. The variable
@@ -97,73 +78,4 @@ pub(super) fn check(script: &str, nonce: &str) -> String {
     }
     let script = if is_plain_command(script) { Cow::from(format!("exec {script}")) } else { script.into() };
     format!("_s={}\n_r\n_e {nonce}\n", quote::word(&script))
-}
-
-/// Identifies a kept shell on a node, also after its connection was lost.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::ssh) struct Identity {
-    pub(super) isolation: Isolation,
-    pub(super) pid: u32,
-    /// `None` if the node does not tell it.
-    pub(super) start: Option<u64>,
-}
-
-impl Identity {
-    /// Parses what [`hello`] prints after the nonce.
-    pub(super) fn parse(value: &[u8]) -> Option<Self> {
-        let mut parts = std::str::from_utf8(value).ok()?.split(':');
-        let isolation = Isolation::from_letter(parts.next()?.as_bytes())?;
-        // `kill` would treat 1 and 0 as a request to signal all processes.
-        let pid = parts.next()?.parse().ok().filter(|pid| *pid > 1)?;
-        let start = parts.next()?.parse().ok();
-        Some(Self { isolation, pid, start })
-    }
-
-    /// Shell code that kills the shell, its check and the processes that the check left behind. With [`Isolation::Group`], the
-    /// shell itself kills the check's process group when it ends. Only the shell knows the group, and it forgets the group when
-    /// that is empty, because its number may be used again.
-    pub(super) fn kill(&self) -> String {
-        let pid = self.pid;
-        match self.isolation {
-            Isolation::Group => format!(
-                "kill -s TERM {pid} && {{ i=0; while kill -s 0 {pid} && [ $i -lt 20 ]; do i=$((i+1)); \
-                 sleep 0.05 || sleep 1; done; kill -s KILL -- -{pid}; }} 2>/dev/null"
-            ),
-            Isolation::Pipe => format!("kill -s KILL -- -{pid}"),
-            Isolation::None => format!("kill -s KILL -- -{pid} || kill -s KILL {pid}"),
-        }
-    }
-
-    /// Like [`Identity::kill`], but only if the process id still belongs to this shell. For use at a later time.
-    pub(in crate::ssh) fn kill_if_same(&self) -> String {
-        let (pid, Some(start)) = (self.pid, self.start) else { return String::new() };
-        let kill = self.kill();
-        format!(
-            "if read -r t </proc/{pid}/stat; then set -- ${{t##*) }}; [ \"${{20}}\" = {start} ] && {{ {kill}; }}; fi 2>/dev/null\n"
-        )
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-    use super::*;
-
-    #[test]
-    fn answers_of_a_new_shell_are_read() {
-        let good = Identity { isolation: Isolation::Group, pid: 12, start: Some(345) };
-        let table: Vec<(&str, &[u8], Option<Identity>)> = vec![
-            ("all", b"g:12:345", Some(good)),
-            ("no start", b"p:12:-", Some(Identity { isolation: Isolation::Pipe, start: None, ..good })),
-            ("init", b"g:1:345", None),
-            ("everybody", b"g:0:345", None),
-            ("negative", b"g:-5:345", None),
-            ("other letter", b"x:12:345", None),
-            ("cut short", b"g:12", None),
-            ("not text", b"g:\xff:345", None),
-        ];
-        for (name, value, expected) in table {
-            assert_eq!(Identity::parse(value), expected, "{name}");
-        }
-    }
 }

@@ -144,7 +144,7 @@ pub(crate) fn fuzz_shell(data: &[u8]) {
         (whole.value(), whole.total(), whole.has_stray())
     );
     if let Some(value) = frame.value() {
-        if let Some(identity) = super::Identity::parse(value) {
+        if let Some(identity) = super::super::state::Identity::parse(value) {
             let _ = identity.kill_if_same();
         }
         let _ = std::str::from_utf8(value).ok().and_then(|value| value.parse::<i32>().ok());

@@ -10,7 +10,8 @@ use super::super::channel::{Event, Session, Writer};
 use super::super::connection::Inner;
 use super::super::error::Error;
 use super::super::quote;
-use super::bootstrap::{self, Identity, Isolation};
+use super::super::state::{Identity, Isolation, Parked};
+use super::bootstrap;
 use super::frame::Frame;
 use super::{CheckEnd, CheckLimits, CheckOutput};
 
@@ -38,7 +39,7 @@ pub(super) enum Started {
     NoShell(String),
 }
 
-async fn wait_for_claim(mut kept: Kept, mut claimed: oneshot::Receiver<oneshot::Sender<Kept>>) {
+async fn wait_for_claim(mut kept: Kept, mut claimed: oneshot::Receiver<oneshot::Sender<Session>>) {
     let event = match &mut kept.session {
         None => return,
         Some(session) => tokio::select! {
@@ -49,24 +50,13 @@ async fn wait_for_claim(mut kept: Kept, mut claimed: oneshot::Receiver<oneshot::
     };
     match event {
         Ok(event) => kept.in_doubt = matches!(event, Event::Stdout(_) | Event::Stderr(_)),
-        Err(Ok(by)) => drop(by.send(kept)),
+        Err(Ok(by)) => {
+            if let Some(session) = kept.session.take() {
+                drop(by.send(session));
+            }
+        }
         // The parked shell was dropped: end it with its session.
         Err(Err(_)) => {}
-    }
-}
-
-/// A shell that waits for its next check. It ends when this is dropped.
-pub(super) struct Parked {
-    claim: oneshot::Sender<oneshot::Sender<Kept>>,
-    pub(super) since: Instant,
-}
-
-impl Parked {
-    /// Returns the shell, unless it ended or printed something while it waited. Cancel safe: the shell ends then.
-    pub(super) async fn claim(self) -> Option<Kept> {
-        let (send, receive) = oneshot::channel();
-        self.claim.send(send).ok()?;
-        receive.await.ok()
     }
 }
 
@@ -74,6 +64,11 @@ impl Parked {
 pub(super) type Ran = (Result<CheckOutput, Error>, Option<Kept>);
 
 impl Kept {
+    fn new(connection: &Arc<Inner>, session: Session, identity: Identity) -> Self {
+        let writer = session.writer();
+        Self { connection: connection.clone(), session: Some(session), writer, identity, in_doubt: false }
+    }
+
     /// Turns the login shell on `session` into a kept shell. Takes at most [`START_TIMEOUT`].
     pub(super) async fn start(connection: &Arc<Inner>, mut session: Session) -> Result<Started, Error> {
         let nonce = quote::nonce();
@@ -111,13 +106,7 @@ impl Kept {
             }
         };
         Ok(match hello {
-            Ok(identity) => Started::Shell(Self {
-                connection: connection.clone(),
-                session: Some(session),
-                writer,
-                identity,
-                in_doubt: false,
-            }),
+            Ok(identity) => Started::Shell(Self::new(connection, session, identity)),
             Err(said) => Started::NoShell(said),
         })
     }
@@ -126,8 +115,16 @@ impl Kept {
     /// Any output means that another process writes to the shell's output, so the shell can't be used again.
     pub(super) fn park(self) -> Parked {
         let (claim, claimed) = oneshot::channel();
+        let identity = self.identity;
         tokio::spawn(wait_for_claim(self, claimed));
-        Parked { claim, since: Instant::now() }
+        Parked { claim, identity, since: Instant::now() }
+    }
+
+    /// Returns the parked shell, unless it ended or printed something while it waited. Cancel safe: the shell ends then.
+    pub(super) async fn claim(connection: &Arc<Inner>, parked: Parked) -> Option<Self> {
+        let (send, receive) = oneshot::channel();
+        parked.claim.send(send).ok()?;
+        Some(Self::new(connection, receive.await.ok()?, parked.identity))
     }
 
     /// Runs one check. The `permits` are returned when it has ended, or, if it must be killed, when its processes are gone.

@@ -11,7 +11,7 @@
 //! - `frame` finds the end of a check's output.
 //! - `kept` enforces the limits for time and output.
 //! - `shells` assigns checks to shells.
-//! - [`super::orphans`] ends shells that could not be killed.
+//! - [`super::reap`] ends shells that could not be killed.
 //!
 //! A check runs in its own subshell of `sh`, with the environment and home directory of the login, and with empty stdin. It
 //! ends when the script ends. Processes that it leaves behind are killed, unless they created their own session (`setsid`). If
@@ -32,9 +32,6 @@ use bytes::Bytes;
 
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use frame::fuzz_shell;
-
-pub(super) use bootstrap::Identity;
-pub(super) use shells::{Shells, run};
 
 /// Limits for the output of a check. Each applies to stdout and stderr separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,139 +3,44 @@
 //! Each connection has a few shells, so that a slow check does not delay the fast ones of its node. Shells are started when
 //! needed. Each runs one check at a time, in order of arrival. Scripts that are known to be slow can't use all of them.
 
-use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use parking_lot::Mutex;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, oneshot};
 use tokio::time::{Instant, timeout_at};
 use tracing::{debug, warn};
 
 use super::super::connection::{Connection, Inner, OpenError};
 use super::super::error::Error;
-use super::kept::{Kept, Parked, Started};
+use super::kept::{Kept, Started};
 use super::{CheckLimits, CheckOutput, bootstrap, raw};
 
 /// The maximum size of a check's script.
 const SCRIPT_BYTES_MAX: usize = 1024 * 1024;
-/// A script that takes this long is slow.
-const SLOW: Duration = Duration::from_millis(500);
-/// For how many scripts the duration is remembered.
-const PACES_MAX: usize = 1024;
-/// After this time without a check, all shells but one are closed.
-const SPARE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The shells of one connection.
-pub(in crate::ssh) struct Shells {
-    places: Arc<Semaphore>,
-    /// Limits the number of shells that run slow scripts: one less than all.
-    slow_places: Arc<Semaphore>,
-    /// Shells without a check. The last one was used most recently.
-    idle: Mutex<Vec<Parked>>,
-    /// The number of shells that can exist. It is reduced if the server allows fewer sessions.
-    max: Mutex<usize>,
-    /// If the node has no POSIX shell: what it printed instead.
-    no_shell: Mutex<Option<String>>,
-    /// How long each script took the last time, keyed by its hash.
-    paces: Mutex<HashMap<u64, Duration>>,
-    /// How many shells were started on this connection.
-    started: AtomicUsize,
-}
-
-impl Shells {
-    pub(in crate::ssh) fn new(max: usize) -> Self {
-        Self {
-            places: Arc::new(Semaphore::new(max)),
-            slow_places: Arc::new(Semaphore::new((max - 1).max(1))),
-            idle: Mutex::default(),
-            max: Mutex::new(max),
-            no_shell: Mutex::default(),
-            paces: Mutex::default(),
-            started: AtomicUsize::new(0),
-        }
-    }
-
-    /// Closes an idle shell, if there is one, to free one of the server's sessions.
-    pub(in crate::ssh) fn close_one_idle(&self) {
-        let idle = {
-            let mut idle = self.idle.lock();
-            if idle.is_empty() { None } else { Some(idle.remove(0)) }
-        };
-        drop(idle);
-    }
-
-    /// Closes all but one of the shells that have been idle for some time.
-    pub(in crate::ssh) fn close_spare(&self) {
-        let spare: Vec<_> = {
-            let mut idle = self.idle.lock();
-            let last = idle.len().saturating_sub(1);
-            let count = idle[..last].iter().filter(|parked| parked.since.elapsed() > SPARE_TIMEOUT).count();
-            idle.drain(..count).collect()
-        };
-        drop(spare);
-    }
-
-    /// Closes all idle shells. Idle shells keep their connection alive, so this must be called when a connection is closed.
-    pub(in crate::ssh) fn close_all(&self) {
-        let all = std::mem::take(&mut *self.idle.lock());
-        drop(all);
-    }
-
-    #[cfg(test)]
-    pub(super) fn started(&self) -> usize {
-        self.started.load(Ordering::Relaxed)
-    }
-
-    /// Called if the server has no session for a new shell. If there are other shells, reduces the maximum by one and returns
-    /// true. The caller must then give up its place.
-    fn reduce_max(&self) -> bool {
-        let mut max = self.max.lock();
-        let others = max.saturating_sub(self.places.available_permits() + 1);
-        if others > 0 {
-            *max -= 1;
-        }
-        others > 0
-    }
-
-    async fn take_idle(&self) -> Option<Kept> {
-        loop {
-            let parked = self.idle.lock().pop()?;
-            if let Some(kept) = parked.claim().await {
-                return Some(kept);
-            }
-        }
-    }
-
-    /// Lets the shell wait for its next check, if the connection is still usable.
-    fn park(&self, inner: &Inner, kept: Kept) {
-        if !inner.is_usable() {
-            return;
-        }
-        self.idle.lock().push(kept.park());
-        // If the connection was closed in the meantime, nobody else would close this shell.
-        if !inner.is_usable() {
-            self.close_all();
-        }
-    }
-
-    fn is_slow(&self, script: u64) -> bool {
-        self.paces.lock().get(&script).is_some_and(|pace| *pace >= SLOW)
-    }
-
-    fn remember_pace(&self, script: u64, pace: Duration) {
-        let mut paces = self.paces.lock();
-        if paces.len() >= PACES_MAX && !paces.contains_key(&script) {
-            paces.clear();
-        }
-        paces.insert(script, pace);
+impl Connection {
+    /// Runs a counter's script in a shell that is kept open; see [`crate::ssh::shell`]. `limit` bounds the wait for a free
+    /// shell and the script itself. If the script fails, hangs or prints too much, the result is `Ok` and [`CheckOutput::end`]
+    /// tells what happened.
+    ///
+    /// # Errors
+    /// [`Error::Timeout`] if no shell was free in time or none could be started, [`Error::ConnectionLost`] if the connection or
+    /// the shell ended during the check, [`Error::Invalid`] if the script contains NUL or is too long.
+    ///
+    /// Cancel safe: if the future is dropped, the script and all its processes are killed.
+    pub async fn run_check(
+        &self,
+        script: &str,
+        limit: Duration,
+        limits: CheckLimits,
+    ) -> Result<CheckOutput, Error> {
+        run(self, script, limit, limits).await
     }
 }
 
-/// See [`Connection::run_check`].
-pub(in crate::ssh) async fn run(
+async fn run(
     connection: &Connection,
     script: &str,
     limit: Duration,
@@ -159,7 +64,7 @@ pub(in crate::ssh) async fn run(
         Way::Shell(kept) => {
             let (output, back) = kept.run(script, limit, limits, permits).await;
             if let Some(back) = back {
-                shells.park(inner, back);
+                park(inner, back);
             }
             output?
         }
@@ -167,6 +72,27 @@ pub(in crate::ssh) async fn run(
     };
     shells.remember_pace(hash, output.duration);
     Ok(output)
+}
+
+async fn take_idle(inner: &Arc<Inner>) -> Option<Kept> {
+    loop {
+        let parked = inner.shells.idle.lock().pop()?;
+        if let Some(kept) = Kept::claim(inner, parked).await {
+            return Some(kept);
+        }
+    }
+}
+
+/// Lets the shell wait for its next check, if the connection is still usable.
+fn park(inner: &Inner, kept: Kept) {
+    if !inner.is_usable() {
+        return;
+    }
+    inner.shells.idle.lock().push(kept.park());
+    // If the connection was closed in the meantime, nobody else would close this shell.
+    if !inner.is_usable() {
+        inner.shells.close_all();
+    }
 }
 
 enum Way {
@@ -197,7 +123,7 @@ async fn find(
             permits.push(place);
             return Ok((permits, Way::Raw));
         }
-        if let Some(kept) = shells.take_idle().await {
+        if let Some(kept) = take_idle(inner).await {
             permits.push(place);
             return Ok((permits, Way::Shell(kept)));
         }
@@ -208,7 +134,7 @@ async fn find(
         tokio::spawn(async move {
             let started = start(&starting, place, deadline).await;
             if let Err(Ok(NewShell::Shell(kept, place))) = send.send(started) {
-                starting.shells.park(&starting, kept);
+                park(&starting, kept);
                 drop(place);
             }
         });

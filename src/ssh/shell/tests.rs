@@ -5,11 +5,11 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use super::super::state::Isolation;
 use super::super::testing::{
     Setup, Sshd, eventually, is_alive, odd_seconds, pool, quick_options, send_signal, sleepers,
 };
 use super::super::{Connection, Error, Pool, Urgency};
-use super::bootstrap::Isolation;
 use super::*;
 
 struct Node {

@@ -4,21 +4,18 @@
 //! that is cancelled at that moment would run until its time limit. So these processes are remembered after the connection is
 //! gone, and ended over the next one.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use tracing::debug;
 
-use super::connection::Inner;
-use super::exec::{self, Sudo};
-use super::shell::Identity;
+use super::super::sudo::Sudo;
+use super::shell_identity::Identity;
 
 /// If there are more, the oldest are forgotten.
 const ORPHANS_MAX: usize = 64;
 
-/// A command that must be ended. Its marker tells where it runs ([`exec::Fence`]).
+/// A command that must be ended. Its marker tells where it runs ([`crate::ssh::exec::Fence`]).
 #[derive(Clone, Debug)]
 pub struct Marked {
     /// The token of its marker.
@@ -35,56 +32,37 @@ pub struct Marked {
 
 /// All processes that must still be ended on one node.
 #[derive(Default)]
-pub(super) struct Orphans {
+pub(in crate::ssh) struct Orphans {
     shells: Mutex<Vec<Identity>>,
     commands: Mutex<Vec<Marked>>,
 }
 
 impl Orphans {
-    pub(super) fn add_shell(&self, orphan: Identity) {
+    pub(in crate::ssh) fn add_shell(&self, orphan: Identity) {
         push(&mut self.shells.lock(), orphan);
     }
 
-    pub(super) fn remove_shell(&self, orphan: Identity) {
+    pub(in crate::ssh) fn remove_shell(&self, orphan: Identity) {
         self.shells.lock().retain(|other| *other != orphan);
     }
 
-    pub(super) fn add_command(&self, orphan: Marked) {
+    pub(in crate::ssh) fn add_command(&self, orphan: Marked) {
         push(&mut self.commands.lock(), orphan);
     }
 
+    pub(in crate::ssh) fn take_shells(&self) -> Vec<Identity> {
+        std::mem::take(&mut *self.shells.lock())
+    }
+
+    pub(in crate::ssh) fn take_commands(&self) -> Vec<Marked> {
+        std::mem::take(&mut *self.commands.lock())
+    }
+
     /// Whether a command waits to be ended over the next connection. Forgets those that have ended by themselves.
-    pub(super) fn has_commands(&self) -> bool {
+    pub(in crate::ssh) fn has_commands(&self) -> bool {
         let mut commands = self.commands.lock();
         commands.retain(|orphan| Instant::now() < orphan.until);
         !commands.is_empty()
-    }
-
-    /// Ends all of them over `connection`, in the background.
-    pub(super) fn reap(connection: &Arc<Inner>) {
-        let commands = std::mem::take(&mut *connection.orphans.commands.lock());
-        for orphan in commands.into_iter().filter(|orphan| Instant::now() < orphan.until) {
-            let connection = connection.clone();
-            tokio::spawn(async move {
-                if let Err(error) = exec::end(&connection, &orphan).await {
-                    debug!(host = %connection.endpoint.address(), token = orphan.token, %error, "not ended yet");
-                    connection.orphans.add_command(orphan);
-                }
-            });
-        }
-        let shells = std::mem::take(&mut *connection.orphans.shells.lock());
-        let script: String = shells.iter().map(Identity::kill_if_same).collect();
-        if script.is_empty() {
-            return;
-        }
-        let connection = connection.clone();
-        tokio::spawn(async move {
-            if !connection.run_aside(&script).await {
-                for orphan in shells {
-                    connection.orphans.add_shell(orphan);
-                }
-            }
-        });
     }
 }
 

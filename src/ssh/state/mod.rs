@@ -1,0 +1,14 @@
+//! The data that a connection keeps between checks and commands. The modules `shell` and `exec` fill and use it.
+
+mod orphans;
+mod shell_identity;
+mod shells;
+mod spare;
+mod tools;
+
+pub use orphans::Marked;
+pub(super) use orphans::Orphans;
+pub(super) use shell_identity::{Identity, Isolation};
+pub(super) use shells::{Parked, Shells};
+pub(super) use spare::{Spare, Waiting};
+pub(super) use tools::Tools;

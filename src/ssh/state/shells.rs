@@ -1,0 +1,112 @@
+//! Counts the shells of a connection, and holds those that wait for a check.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::sync::{Semaphore, oneshot};
+use tokio::time::Instant;
+
+use super::super::channel::Session;
+use super::shell_identity::Identity;
+
+/// A script that takes this long is slow.
+const SLOW: Duration = Duration::from_millis(500);
+/// For how many scripts the duration is remembered.
+const PACES_MAX: usize = 1024;
+/// After this time without a check, all shells but one are closed.
+const SPARE_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The shells of one connection.
+pub(in crate::ssh) struct Shells {
+    pub(in crate::ssh) places: Arc<Semaphore>,
+    /// Limits the number of shells that run slow scripts: one less than all.
+    pub(in crate::ssh) slow_places: Arc<Semaphore>,
+    /// Shells without a check. The last one was used most recently.
+    pub(in crate::ssh) idle: Mutex<Vec<Parked>>,
+    /// The number of shells that can exist. It is reduced if the server allows fewer sessions.
+    max: Mutex<usize>,
+    /// If the node has no POSIX shell: what it printed instead.
+    pub(in crate::ssh) no_shell: Mutex<Option<String>>,
+    /// How long each script took the last time, keyed by its hash.
+    paces: Mutex<HashMap<u64, Duration>>,
+    /// How many shells were started on this connection.
+    pub(in crate::ssh) started: AtomicUsize,
+}
+
+impl Shells {
+    pub(in crate::ssh) fn new(max: usize) -> Self {
+        Self {
+            places: Arc::new(Semaphore::new(max)),
+            slow_places: Arc::new(Semaphore::new((max - 1).max(1))),
+            idle: Mutex::default(),
+            max: Mutex::new(max),
+            no_shell: Mutex::default(),
+            paces: Mutex::default(),
+            started: AtomicUsize::new(0),
+        }
+    }
+
+    /// Closes an idle shell, if there is one, to free one of the server's sessions.
+    pub(in crate::ssh) fn close_one_idle(&self) {
+        let idle = {
+            let mut idle = self.idle.lock();
+            if idle.is_empty() { None } else { Some(idle.remove(0)) }
+        };
+        drop(idle);
+    }
+
+    /// Closes all but one of the shells that have been idle for some time.
+    pub(in crate::ssh) fn close_spare(&self) {
+        let spare: Vec<_> = {
+            let mut idle = self.idle.lock();
+            let last = idle.len().saturating_sub(1);
+            let count = idle[..last].iter().filter(|parked| parked.since.elapsed() > SPARE_TIMEOUT).count();
+            idle.drain(..count).collect()
+        };
+        drop(spare);
+    }
+
+    /// Closes all idle shells. Idle shells keep their connection alive, so this must be called when a connection is closed.
+    pub(in crate::ssh) fn close_all(&self) {
+        let all = std::mem::take(&mut *self.idle.lock());
+        drop(all);
+    }
+
+    #[cfg(test)]
+    pub(in crate::ssh) fn started(&self) -> usize {
+        self.started.load(std::sync::atomic::Ordering::Relaxed)
+    }
+
+    /// Called if the server has no session for a new shell. If there are other shells, reduces the maximum by one and returns
+    /// true. The caller must then give up its place.
+    pub(in crate::ssh) fn reduce_max(&self) -> bool {
+        let mut max = self.max.lock();
+        let others = max.saturating_sub(self.places.available_permits() + 1);
+        if others > 0 {
+            *max -= 1;
+        }
+        others > 0
+    }
+
+    pub(in crate::ssh) fn is_slow(&self, script: u64) -> bool {
+        self.paces.lock().get(&script).is_some_and(|pace| *pace >= SLOW)
+    }
+
+    pub(in crate::ssh) fn remember_pace(&self, script: u64, pace: Duration) {
+        let mut paces = self.paces.lock();
+        if paces.len() >= PACES_MAX && !paces.contains_key(&script) {
+            paces.clear();
+        }
+        paces.insert(script, pace);
+    }
+}
+
+/// A shell that waits for its next check. It ends when this is dropped.
+pub(in crate::ssh) struct Parked {
+    pub(in crate::ssh) claim: oneshot::Sender<oneshot::Sender<Session>>,
+    pub(in crate::ssh) identity: Identity,
+    pub(in crate::ssh) since: Instant,
+}

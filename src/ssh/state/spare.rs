@@ -1,0 +1,65 @@
+//! Holds the session that `exec` opens in advance for the next command.
+
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::sync::oneshot;
+use tokio::time::Instant;
+
+use super::super::channel::Session;
+
+/// How long the session waits for a command.
+const WAIT_MAX: Duration = Duration::from_secs(300);
+
+/// The slot for the prepared session of a connection.
+#[derive(Default)]
+pub(in crate::ssh) struct Spare {
+    pub(in crate::ssh) waiting: Mutex<Option<Waiting>>,
+    /// How many commands have started on this connection.
+    pub(in crate::ssh) begun: AtomicU64,
+    /// Whether a session is being opened, or will be soon.
+    pub(in crate::ssh) is_coming: AtomicBool,
+    /// The server allows no further session, or closes them too early.
+    pub(in crate::ssh) is_useless: AtomicBool,
+}
+
+/// A session that waits for a command. It ends when this is dropped.
+pub(in crate::ssh) struct Waiting {
+    pub(in crate::ssh) claim: oneshot::Sender<oneshot::Sender<Session>>,
+    pub(in crate::ssh) since: Instant,
+}
+
+impl Spare {
+    /// Called when a command starts. Returns the prepared session, if there is one and it is still open.
+    pub(in crate::ssh) async fn take(&self) -> Option<Session> {
+        self.begun.fetch_add(1, Ordering::SeqCst);
+        let waiting = self.waiting.lock().take()?;
+        let (send, receive) = oneshot::channel();
+        waiting.claim.send(send).ok()?;
+        receive.await.ok()
+    }
+
+    /// Closes the prepared session, to free one of the server's sessions. Returns whether there was one.
+    pub(in crate::ssh) fn close(&self) -> bool {
+        self.waiting.lock().take().is_some()
+    }
+
+    /// Closes the prepared session if it has waited too long.
+    pub(in crate::ssh) fn close_old(&self) {
+        let mut waiting = self.waiting.lock();
+        if waiting.as_ref().is_some_and(|waiting| waiting.since.elapsed() > WAIT_MAX) {
+            *waiting = None;
+        }
+    }
+
+    #[cfg(test)]
+    pub(in crate::ssh) fn is_there(&self) -> bool {
+        self.waiting.lock().as_ref().is_some_and(|waiting| !waiting.claim.is_closed())
+    }
+
+    #[cfg(test)]
+    pub(in crate::ssh) fn is_coming(&self) -> bool {
+        self.is_coming.load(Ordering::SeqCst)
+    }
+}
