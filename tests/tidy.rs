@@ -1,7 +1,7 @@
 //! Checks rules for the source code that lints don't cover.
 #![allow(clippy::unwrap_used, missing_docs)]
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 /// The maximum length of a file, so that each file has one subject.
@@ -167,4 +167,59 @@ fn modules_of_the_control_plane_know_only_those_below_them() {
         (!above.is_empty()).then(|| format!("names {above:?}, which stand above it"))
     });
     assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|word| !word.is_empty())
+}
+
+/// The names that follow `prefix` in paths: `a` in `super::a::B`, and both `a` and `B` in `super::{a, B}`.
+fn names_after<'a>(code: &'a str, prefix: &str) -> Vec<&'a str> {
+    let lists = code.split(prefix).skip(1).flat_map(|after| match after.strip_prefix('{') {
+        Some(list) => list.split('}').next().unwrap().split(',').collect(),
+        None => vec![after],
+    });
+    lists.filter_map(|path| words(path).next()).collect()
+}
+
+/// Which modules of a folder use which others, directly or through a `pub use` of its `mod.rs`. Tests don't count.
+fn imports(files: &BTreeMap<String, String>, folder: &str) -> BTreeSet<(String, String)> {
+    let exports = files[&format!("{folder}mod.rs")].split("pub use ").skip(1);
+    let exports: Vec<Vec<&str>> =
+        exports.map(|rest| words(rest.split(';').next().unwrap()).collect()).collect();
+    let absolute = format!("crate::{}::", words(folder).last().unwrap());
+    let mut found = BTreeSet::new();
+    for (path, text) in files {
+        let Some(place) = path.strip_prefix(folder).filter(|place| !place.contains("test")) else { continue };
+        let module = words(place).next().unwrap();
+        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
+        let code: String = code.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
+        let relative = "super::".repeat(place.trim_end_matches("/mod.rs").split('/').count());
+        for name in [names_after(&code, &relative), names_after(&code, &absolute)].concat() {
+            let used = exports.iter().find(|export| export.contains(&name)).map_or(name, |export| export[0]);
+            if used != module {
+                found.insert((module.to_string(), used.to_string()));
+            }
+        }
+    }
+    found
+}
+
+#[test]
+fn modules_around_a_shared_struct_form_no_cycle() {
+    let files = all();
+    for folder in ["raft/src/engine/consensus/", "raft/src/engine/store/", "src/ssh/"] {
+        let mut left = imports(&files, folder);
+        assert!(!left.is_empty(), "no imports were found in {folder}");
+        // An import can only be part of a cycle if another one leads to it and another one continues it.
+        loop {
+            let (users, used): (BTreeSet<_>, BTreeSet<_>) = left.iter().cloned().unzip();
+            let before = left.len();
+            left.retain(|(from, to)| used.contains(from) && users.contains(to));
+            if left.len() == before {
+                break;
+            }
+        }
+        assert!(left.is_empty(), "{folder} has a cycle; move what these modules share below them: {left:?}");
+    }
 }
