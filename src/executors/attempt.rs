@@ -39,8 +39,8 @@ pub(super) struct Signals {
     pub(super) stop: CancellationToken,
 }
 
-/// An attempt that is about to be made.
-pub(super) struct Attempt {
+/// Runs one attempt of a task on this peer.
+pub(super) struct AttemptRunner {
     pub(super) task: Arc<Task>,
     pub(super) action: Arc<rscaler_raft::model::Action>,
     pub(super) session: u64,
@@ -53,7 +53,7 @@ pub(super) struct Attempt {
     pub(super) metrics: Arc<Metrics>,
 }
 
-impl Attempt {
+impl AttemptRunner {
     fn id(&self) -> TaskId {
         self.task.id
     }

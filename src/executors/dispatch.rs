@@ -14,7 +14,7 @@ use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info};
 
-use super::attempt::{Attempt, Signals};
+use super::attempt::{AttemptRunner, Signals};
 use super::report::{ReportLoop, Reporter, reporter};
 use super::{Executors, Prompts, ending};
 use crate::lease::Lease;
@@ -230,7 +230,7 @@ impl Dispatcher {
         }
         info!(task = id.0, attempt = seen.task.attempt, "task taken");
         self.known.insert(id, known);
-        let attempt = Attempt {
+        let attempt = AttemptRunner {
             executors: self.executors.clone(),
             task: seen.task,
             action,

@@ -88,25 +88,25 @@ pub(super) async fn connect(
 
 /// A command's output and how it ended.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Outcome {
+pub(super) struct FinishedCommand {
     pub(super) stdout: Vec<u8>,
     pub(super) stderr: Vec<u8>,
     pub(super) code: Option<u32>,
     pub(super) signal: Option<String>,
 }
 
-impl Outcome {
+impl FinishedCommand {
     pub(super) fn text(&self) -> &str {
         std::str::from_utf8(&self.stdout).unwrap()
     }
 }
 
-pub(super) async fn exec(client: &Handle<Client>, command: &str) -> Outcome {
+pub(super) async fn exec(client: &Handle<Client>, command: &str) -> FinishedCommand {
     exec_with(client, command, Vec::new()).await
 }
 
 /// Runs a command with this input. Reads and writes at the same time.
-pub(super) async fn exec_with(client: &Handle<Client>, command: &str, stdin: Vec<u8>) -> Outcome {
+pub(super) async fn exec_with(client: &Handle<Client>, command: &str, stdin: Vec<u8>) -> FinishedCommand {
     let channel = client.channel_open_session().await.unwrap();
     channel.exec(true, command).await.unwrap();
     let (read, write) = channel.split();
@@ -123,8 +123,8 @@ pub(super) async fn exec_with(client: &Handle<Client>, command: &str, stdin: Vec
 }
 
 /// Reads a channel to its end.
-pub(super) async fn drain(mut channel: russh::ChannelReadHalf) -> Outcome {
-    let mut outcome = Outcome::default();
+pub(super) async fn drain(mut channel: russh::ChannelReadHalf) -> FinishedCommand {
+    let mut outcome = FinishedCommand::default();
     while let Some(message) = channel.wait().await {
         match message {
             ChannelMsg::Data { data } => outcome.stdout.extend_from_slice(&data),
