@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use futures::StreamExt;
 use rscaler_api::client::Client;
+use rscaler_raft::durable;
 use rscaler_raft::peer::{self, PeerConfig};
 use rscaler_raft::secrets::Keyring;
 
@@ -66,7 +67,7 @@ pub(crate) async fn backup(client: &Client, args: BackupArgs) -> Done {
     let written = write_backup(client, &mut out).await;
     let kept = match written {
         Ok(bytes) => {
-            std::fs::rename(&partial, &args.file).map(|()| bytes).map_err(|error| cannot(&args.file, error))
+            durable::rename(&partial, &args.file).map(|()| bytes).map_err(|error| cannot(&args.file, error))
         }
         Err(failure) => Err(failure),
     };

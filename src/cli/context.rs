@@ -4,11 +4,11 @@
 //! named contexts, and the name of the current one.
 
 use std::collections::BTreeMap;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::{Args, Subcommand};
+use rscaler_raft::durable;
 use serde::{Deserialize, Serialize};
 
 use super::complete;
@@ -109,13 +109,7 @@ fn write(file: &ContextFile) -> anyhow::Result<()> {
         std::fs::create_dir_all(dir)?;
     }
     let text = serde_norway::to_string(file)?;
-    // The file holds tokens, so that nobody else may read it at any time. It is created with its final mode and then renamed.
-    let next = path.with_extension("next");
-    let _ = std::fs::remove_file(&next);
-    let mut out = std::fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&next)?;
-    std::io::Write::write_all(&mut out, text.as_bytes())?;
-    std::fs::rename(&next, &path)?;
-    Ok(())
+    durable::write(&path, text.as_bytes()).with_context(|| format!("cannot write {}", path.display()))
 }
 
 /// The names of the contexts.
