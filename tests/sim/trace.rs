@@ -46,6 +46,6 @@ fn is_told() -> bool {
 pub(crate) fn end() -> (u64, String) {
     TRACE.with_borrow(|trace| {
         let digest = trace.digest.clone().finish();
-        (trace.events, digest.as_ref().iter().map(|byte| format!("{byte:02x}")).collect())
+        (trace.events, hex::encode(digest))
     })
 }

@@ -203,9 +203,8 @@ async fn what_the_state_holds_of_a_session_makes_no_credential() {
         let Spec::Token(token) = &object.spec else { panic!("it is one") };
         (token.hash.mac, object.meta.labels.values().cloned().collect::<Vec<_>>())
     });
-    let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
-    let seal = hex(&sha256(&[format!("ticket/{name}/{until}/{}", hex(&stored)).as_bytes()]));
-    let signed = format!("{name}/{until}/{}", hex(&stored));
+    let seal = hex::encode(sha256(&[format!("ticket/{name}/{until}/{}", hex::encode(stored)).as_bytes()]));
+    let signed = format!("{name}/{until}/{}", hex::encode(stored));
     let mut tickets = vec![format!("{name}.{until}.{seal}"), format!("{name}.{until}.{key}.{seal}")];
     for known in [&stored[..], &sha256(&[&stored]), name.as_bytes(), b""] {
         let mac = ring::hmac::sign(&ring::hmac::Key::new(ring::hmac::HMAC_SHA256, known), signed.as_bytes());
@@ -214,8 +213,11 @@ async fn what_the_state_holds_of_a_session_makes_no_credential() {
     for ticket in tickets {
         assert_eq!(begin(&fixture, &json!({"ticket": ticket})).await.status, 401, "{ticket}");
     }
-    let hashes =
-        [hex(&stored), URL_SAFE_NO_PAD.encode(stored), format!("rsc_{}", URL_SAFE_NO_PAD.encode(stored))];
+    let hashes = [
+        hex::encode(stored),
+        URL_SAFE_NO_PAD.encode(stored),
+        format!("rsc_{}", URL_SAFE_NO_PAD.encode(stored)),
+    ];
     for token in hashes.into_iter().chain(marks) {
         let cookie = format!("rscaler_session={token}");
         assert_eq!(status(by_cookie(&fixture, Method::GET, "/api/v1/nodes", &cookie)).await, 401, "{token}");
@@ -230,7 +232,7 @@ fn forged(fixture: &Fixture, token: &str) -> String {
         Some(Spec::Token(token)) => token.hash,
         _ => panic!("there is no token {token}"),
     });
-    let hex = hash.mac.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
+    let hex = hex::encode(hash.mac);
     let until = fixture.handle.read(|state| state.clock().wall.0) + 600_000;
     let signed = format!("{token}/{until}/{hex}");
     let (key, mac) = fixture.handle.keyring().mac(Purpose::SessionTicket, signed.as_bytes());

@@ -320,8 +320,7 @@ fn a_later_version_of_a_block_is_named() {
 fn the_bytes_of_a_block_are_pinned() {
     let samples = Samples { times: vec![1_000, 2_000, 3_500], values: vec![1.25, 1.5, -7.0] };
     let block = block_of(&samples, pack(1_000, &samples));
-    let hex: String = block.bytes.iter().map(|byte| format!("{byte:02x}")).collect();
-    assert_eq!(hex, GOLDEN_BLOCK);
+    assert_eq!(hex::encode(&block.bytes), GOLDEN_BLOCK);
 }
 
 const GOLDEN_BLOCK: &str = "01000290e4eb03c413c0c4070ee2c5c8e003020008265100d0d10fd4971905";

@@ -547,10 +547,11 @@ fn the_bytes_of_rows_are_pinned() {
         store.push(at, id, START - 400_000 + i * 10_000, 1.25 * i as f64).unwrap();
     }
     store.push(at, id, START, f64::NAN).unwrap_err();
-    let rows = store.drain().rows.into_iter().map(|row| {
-        let hex = |bytes: Vec<u8>| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
-        format!("{} = {}", hex(row.key), hex(row.value.unwrap()()))
-    });
+    let rows = store
+        .drain()
+        .rows
+        .into_iter()
+        .map(|row| format!("{} = {}", hex::encode(row.key), hex::encode(row.value.unwrap()())));
     assert_eq!(rows.collect::<Vec<_>>(), GOLDEN_ROWS);
 }
 
@@ -562,9 +563,7 @@ const GOLDEN_ROWS: [&str; 3] = [
 
 #[test]
 fn rows_as_they_were_written_once_still_load() {
-    let bytes = |hex: &str| {
-        (0..hex.len() / 2).map(|i| u8::from_str_radix(&hex[2 * i..2 * i + 2], 16).unwrap()).collect()
-    };
+    let bytes = |text: &str| hex::decode(text).unwrap();
     let rows =
         GOLDEN_ROWS.map(|row| row.split_once(" = ").unwrap()).map(|(key, value)| (bytes(key), bytes(value)));
     let store = SeriesStore::load(rows, [], 7).unwrap();
