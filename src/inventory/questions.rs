@@ -36,7 +36,7 @@ struct Inner {
     jvms: Arc<Jvms>,
     providers: Arc<Providers>,
     places: tokio::sync::Semaphore,
-    /// Whoever parses a script has it. It is for one script at a time.
+    /// Allows only one script to be parsed at a time.
     parser: tokio::sync::Semaphore,
     /// Answers are computed on this runtime. The threads that receive questions also serve the consensus, and must
     /// not be delayed.

@@ -39,6 +39,6 @@ export function removalTexts(peer: Peer): string[] {
   return [
     ...(peer.alive ? [`Drain it first, and wait until it has nothing to do.${still}`] : []),
     "It is removed for good: a machine that comes back joins with a new token. The control plane's keys are replaced, so take a new copy of the keyring for your backups.",
-    "Destroy its disk. Whoever has that can read all secrets as they are now: otherwise change those, too.",
+    "Destroy its disk, because all current secrets can be read from it. If you cannot, change the secrets, too.",
   ];
 }
