@@ -11,7 +11,7 @@ use warp::reply::Response;
 use super::convert::{self, Prepared};
 use super::{Detail, reply, ssh_keys};
 use crate::error::Problem;
-use crate::request::{Guard, Request, labels, missing};
+use crate::request::{Guard, Request, json_of, labels, missing};
 use crate::routes::endpoint::Answer;
 use crate::types::{Draft, FieldError, Fields};
 
@@ -41,10 +41,11 @@ pub(super) async fn put(kind: Kind, mut request: Request) -> Answer {
     request.query()?.finish()?;
     let name = request.name(0, kind)?;
     let guard = request.guard()?;
-    let body = request.json_value(bytes_max(kind, &request), None).await?;
+    let body = request.json_bytes(bytes_max(kind, &request)).await?;
     let mut tried = 0;
     loop {
-        let draft = read_named(kind, &name, body.clone())?;
+        // A second try is rare, so it parses the body again, and the first one needs no copy.
+        let draft = read_named(kind, &name, json_of(&body)?)?;
         let existing = present(&request, kind, &name);
         match replace(&request, kind, &name, draft, existing, guard, tried).await {
             Err(problem) if problem.is_version_moved() && guard == Guard::None && tried + 1 < TRIES_MAX => {
