@@ -262,9 +262,9 @@ const DETAILS_BYTES_MAX: usize = 64 << 10;
 /// The action as a run shows it, and the length of its standard input.
 fn details(action: &model::Action) -> (Action, Option<u64>) {
     let mut shown = Action::from(action);
-    let stdin_bytes = shown.of.take_input();
+    let stdin_bytes = shown.of.long_texts().take_input();
     let mut left = DETAILS_BYTES_MAX;
-    for text in shown.of.texts() {
+    for text in shown.of.long_texts().texts() {
         let Text::Inline(text) = text else { continue };
         let kept = text.floor_char_boundary(left);
         let more = text.len() - kept;

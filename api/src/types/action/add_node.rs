@@ -26,6 +26,8 @@ pub struct AddNodeAction {
     pub node_labels: BTreeMap<String, String>,
 }
 
+impl super::LongTexts for AddNodeAction {}
+
 impl From<AddNodeAction> for model::AddNodeAction {
     fn from(action: AddNodeAction) -> Self {
         let AddNodeAction { hostname_from, ssh_profile, jvms, node_labels } = action;

@@ -44,6 +44,12 @@ pub struct AnsibleAction {
     pub network: bool,
 }
 
+impl super::LongTexts for AnsibleAction {
+    fn texts(&mut self) -> Vec<&mut Text> {
+        vec![&mut self.playbook]
+    }
+}
+
 impl From<AnsibleAction> for model::AnsibleAction {
     fn from(action: AnsibleAction) -> Self {
         let AnsibleAction { files, tags, skip_tags, check, diff, network, .. } = action;

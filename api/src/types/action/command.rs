@@ -27,13 +27,13 @@ pub struct CommandAction {
     pub sudo: bool,
 }
 
-impl CommandAction {
-    pub(super) fn take_input(&mut self) -> Option<u64> {
+impl super::LongTexts for CommandAction {
+    fn take_input(&mut self) -> Option<u64> {
         let input = self.stdin.take_if(|input| matches!(input, Text::Inline(_)))?;
         if let Text::Inline(text) = input { Some(text.len() as u64) } else { None }
     }
 
-    pub(super) fn texts(&mut self) -> Vec<&mut Text> {
+    fn texts(&mut self) -> Vec<&mut Text> {
         std::iter::once(&mut self.script).chain(&mut self.args).chain(self.env.values_mut()).collect()
     }
 }

@@ -29,6 +29,8 @@ fn default_mode() -> String {
     "0644".to_string()
 }
 
+impl super::LongTexts for CopyAction {}
+
 impl From<CopyAction> for model::CopyAction {
     fn from(action: CopyAction) -> Self {
         let CopyAction { file, to, mode, owner, sudo } = action;

@@ -60,6 +60,8 @@ impl NodeStep {
     }
 }
 
+impl super::LongTexts for DeployNodeAction {}
+
 impl From<DeployNodeAction> for model::DeployNodeAction {
     fn from(action: DeployNodeAction) -> Self {
         let source = match (action.ec2_profile, action.provider) {

@@ -24,6 +24,12 @@ pub struct FabricAction {
     pub network: bool,
 }
 
+impl super::LongTexts for FabricAction {
+    fn texts(&mut self) -> Vec<&mut Text> {
+        vec![&mut self.fabfile]
+    }
+}
+
 impl From<FabricAction> for model::FabricAction {
     fn from(action: FabricAction) -> Self {
         let FabricAction { fabfile, tasks, files, network } = action;

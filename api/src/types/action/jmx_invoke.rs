@@ -27,6 +27,12 @@ pub struct JmxInvokeAction {
     pub signature: Vec<String>,
 }
 
+impl super::LongTexts for JmxInvokeAction {
+    fn texts(&mut self) -> Vec<&mut Text> {
+        self.args.iter_mut().collect()
+    }
+}
+
 impl From<JmxInvokeAction> for model::JmxInvokeAction {
     fn from(action: JmxInvokeAction) -> Self {
         let JmxInvokeAction { jvm, mbean, operation, args, signature } = action;

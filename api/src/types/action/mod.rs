@@ -73,38 +73,33 @@ pub enum ActionKind {
     RemoveNode(RemoveNodeAction),
 }
 
-impl ActionKind {
+/// The parts of an action that may be too long to show in a run.
+pub(super) trait LongTexts {
     /// Removes the standard input if it is part of the action, and returns its length in bytes.
-    pub(super) fn take_input(&mut self) -> Option<u64> {
-        match self {
-            ActionKind::Command(action) => action.take_input(),
-            ActionKind::Pause(_)
-            | ActionKind::JmxInvoke(_)
-            | ActionKind::Copy(_)
-            | ActionKind::Fabric(_)
-            | ActionKind::Puppet(_)
-            | ActionKind::Ansible(_)
-            | ActionKind::AddNode(_)
-            | ActionKind::DeployNode(_)
-            | ActionKind::RemoveNode(_)
-            | ActionKind::Terminal(_) => None,
-        }
+    fn take_input(&mut self) -> Option<u64> {
+        None
     }
 
-    /// All texts of the action that may be long.
-    pub(super) fn texts(&mut self) -> Vec<&mut Text> {
+    /// The other texts that may be long.
+    fn texts(&mut self) -> Vec<&mut Text> {
+        Vec::new()
+    }
+}
+
+impl ActionKind {
+    pub(super) fn long_texts(&mut self) -> &mut dyn LongTexts {
         match self {
-            ActionKind::Command(action) => action.texts(),
-            ActionKind::Pause(_)
-            | ActionKind::Copy(_)
-            | ActionKind::AddNode(_)
-            | ActionKind::DeployNode(_)
-            | ActionKind::RemoveNode(_)
-            | ActionKind::Terminal(_) => Vec::new(),
-            ActionKind::JmxInvoke(action) => action.args.iter_mut().collect(),
-            ActionKind::Fabric(action) => vec![&mut action.fabfile],
-            ActionKind::Puppet(action) => vec![&mut action.manifest],
-            ActionKind::Ansible(action) => vec![&mut action.playbook],
+            ActionKind::Command(action) => action,
+            ActionKind::Pause(action) => action,
+            ActionKind::JmxInvoke(action) => action,
+            ActionKind::Copy(action) => action,
+            ActionKind::Fabric(action) => action,
+            ActionKind::Puppet(action) => action,
+            ActionKind::Ansible(action) => action,
+            ActionKind::AddNode(action) => action,
+            ActionKind::Terminal(action) => action,
+            ActionKind::DeployNode(action) => action,
+            ActionKind::RemoveNode(action) => action,
         }
     }
 }

@@ -19,6 +19,8 @@ fn no_time() -> Span {
     Span::secs(0)
 }
 
+impl super::LongTexts for PauseAction {}
+
 impl From<PauseAction> for model::PauseAction {
     fn from(action: PauseAction) -> Self {
         model::PauseAction { time: action.time.into() }

@@ -43,6 +43,12 @@ fn yes() -> bool {
     true
 }
 
+impl super::LongTexts for PuppetAction {
+    fn texts(&mut self) -> Vec<&mut Text> {
+        vec![&mut self.manifest]
+    }
+}
+
 impl From<PuppetAction> for model::PuppetAction {
     fn from(action: PuppetAction) -> Self {
         let PuppetAction { manifest, modules, hiera, facts, noop, install, sudo } = action;

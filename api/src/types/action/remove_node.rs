@@ -40,6 +40,8 @@ pub enum Choose {
     Lowest(Name),
 }
 
+impl super::LongTexts for RemoveNodeAction {}
+
 impl From<RemoveNodeAction> for model::RemoveNodeAction {
     fn from(action: RemoveNodeAction) -> Self {
         model::RemoveNodeAction {

@@ -11,6 +11,8 @@ pub struct TerminalAction {
     pub command: Option<String>,
 }
 
+impl super::LongTexts for TerminalAction {}
+
 impl From<TerminalAction> for model::TerminalAction {
     fn from(action: TerminalAction) -> Self {
         model::TerminalAction { command: action.command }
