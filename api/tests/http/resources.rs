@@ -382,14 +382,14 @@ async fn older_contents_of_a_file_are_kept() {
         let put = fixture.put("/api/v1/files/motd", json!({"content": content})).await;
         assert!(put.status < 300);
     }
-    let client = fixture.client(ADMIN);
-    let versions = client.file_versions("motd").await.unwrap();
-    let numbers: Vec<u64> = versions.iter().map(|version| version.version).collect();
+    let versions = fixture.get("/api/v1/files/motd/versions").await.json();
+    let numbers: Vec<u64> =
+        versions["items"].as_array().unwrap().iter().map(|item| item["version"].as_u64().unwrap()).collect();
     assert_eq!(numbers, [1, 2, 3]);
-    assert_eq!(client.file_content("motd", Some(1)).await.unwrap(), b"one");
-    assert_eq!(client.file_content("motd", None).await.unwrap(), b"three");
-    assert_eq!(client.file_content("motd", Some(9)).await.unwrap_err().status(), Some(404));
-    assert_eq!(client.file_content("none", None).await.unwrap_err().status(), Some(404));
+    assert_eq!(fixture.get("/api/v1/files/motd/content?version=1").await.body, b"one");
+    assert_eq!(fixture.get("/api/v1/files/motd/content").await.body, b"three");
+    assert_eq!(fixture.get("/api/v1/files/motd/content?version=9").await.status, 404);
+    assert_eq!(fixture.get("/api/v1/files/none/content").await.status, 404);
 }
 
 #[tokio::test]
@@ -473,7 +473,7 @@ async fn contents_are_written_as_they_are() {
         let named = put(b"named").header("idempotency-key", "once").send().await.unwrap();
         assert_eq!((named.status().as_u16(), &named.headers()["etag"]), (204, &"\"3\"".parse().unwrap()));
     }
-    assert_eq!(fixture.client(ADMIN).file_content("state", None).await.unwrap(), b"named");
+    assert_eq!(fixture.get("/api/v1/files/state/content").await.body, b"named");
     let refused = fixture.request(Method::PUT, path, OPERATOR).body("no").send().await.unwrap();
     assert_eq!(refused.status().as_u16(), 403);
 }
@@ -496,7 +496,7 @@ async fn a_row_of_puts_is_answered_in_its_order() {
     let versions: Vec<_> = lines.iter().map(|line| line["version"].as_u64()).collect();
     assert_eq!(versions, [Some(1), Some(1), Some(2), None], "{text}");
     assert_eq!(lines[3]["status"], 400, "{text}");
-    assert_eq!(fixture.client(ADMIN).file_content("a", None).await.unwrap(), b"3");
+    assert_eq!(fixture.get("/api/v1/files/a/content").await.body, b"3");
 }
 
 #[tokio::test]

@@ -1,6 +1,7 @@
 use std::time::Duration;
 
 use futures::StreamExt;
+use futures::stream::BoxStream;
 use rscaler_api::client::{CheckFilter, Client, ITEMS_MAX, RunFilter, TaskFilter, Trust};
 use rscaler_api::context::Limits;
 use rscaler_api::types::{
@@ -267,6 +268,16 @@ async fn started(fixture: &Fixture, client: &Client) -> u64 {
     task
 }
 
+/// Requests a response that is streamed. The stream ends after its first error.
+async fn open(fixture: &Fixture, path: &str) -> BoxStream<'static, reqwest::Result<bytes::Bytes>> {
+    let response = fixture.request(reqwest::Method::GET, path, OPERATOR).send().await.unwrap();
+    assert_eq!(response.status(), 200);
+    let pieces = futures::stream::try_unfold(response, |mut response| async move {
+        response.chunk().await.map(|piece| piece.map(|piece| (piece, response)))
+    });
+    pieces.boxed()
+}
+
 /// The next item of a stream, with a time limit.
 async fn next<T>(stream: &mut (impl futures::Stream<Item = T> + Unpin)) -> Option<T> {
     tokio::time::timeout(PATIENCE, stream.next()).await.expect("the next piece, or the end, comes")
@@ -327,7 +338,7 @@ async fn output_is_followed_until_the_task_has_ended() {
     let task = started(&fixture, &client).await;
     print(&fixture, task, Written::Stdout, b"one\n").await;
     let mut chunks = client.follow(task, 0);
-    let mut text = client.follow_text(task).await.unwrap();
+    let mut text = open(&fixture, &format!("/api/v1/tasks/{task}/output?follow=true")).await;
     let first = next(&mut chunks).await.unwrap().unwrap();
     assert_eq!(first.chunks[0].text.as_deref(), Some("one\n"));
     assert_eq!(next(&mut text).await.unwrap().unwrap(), "one\n");
@@ -371,7 +382,7 @@ async fn a_shutdown_ends_what_is_followed() {
     let request = RunRequest { command: Some(Text::from("x")), ..Default::default() };
     let run = client.run_on_node("web01", &request).await.unwrap().run;
     let task = only_task(&fixture, run).await;
-    let mut text = client.follow_text(task).await.unwrap();
+    let mut text = open(&fixture, &format!("/api/v1/tasks/{task}/output?follow=true")).await;
     let begun = tokio::time::Instant::now();
     fixture.stop().await;
     assert!(begun.elapsed() < Duration::from_secs(5), "streams do not hold it up");

@@ -1,4 +1,4 @@
-//! Configuration objects, and the contents of files.
+//! Configuration objects.
 //!
 //! The document of an object is read into a [`Resource`](crate::types::Resource) of its kind, or into a
 //! [`Value`], which fits every kind.
@@ -11,8 +11,8 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::segment;
-use crate::client::{Call, Client, Error, ITEMS_MAX};
-use crate::types::{ApplyAnswer, ApplyOptions, FabricTasks, FileVersion, Kind};
+use crate::client::{Call, Client, Error};
+use crate::types::{ApplyAnswer, ApplyOptions, FabricTasks, Kind};
 
 impl Client {
     /// Objects of a kind in the order of their names, at most `most`. If there is a `selector`, only objects with
@@ -75,17 +75,6 @@ impl Client {
     /// The tasks of a Fabric script.
     pub async fn fabric_tasks(&self, file: &str) -> Result<FabricTasks, Error> {
         self.fetch(Call::get(format!("{}/tasks", object_path(Kind::File, file)))).await
-    }
-
-    /// The versions of a file that are kept, oldest first.
-    pub async fn file_versions(&self, name: &str) -> Result<Vec<FileVersion>, Error> {
-        self.read_list(Call::get(format!("{}/versions", object_path(Kind::File, name))), ITEMS_MAX).await
-    }
-
-    /// The content of a file, now or in an older version.
-    pub async fn file_content(&self, name: &str, version: Option<u64>) -> Result<Vec<u8>, Error> {
-        let call = Call::get(format!("{}/content", object_path(Kind::File, name)));
-        Ok(self.read(call.filter(&json!({"version": version}))?).await?.body)
     }
 }
 

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::objects::object_path;
 use super::segment;
-use crate::client::{ByteStream, Call, Client, Error, ITEMS_MAX};
+use crate::client::{Call, Client, Error, ITEMS_MAX};
 use crate::types::{
     Input, Kind, Name, Output, Run, RunRequest, RunStarted, Stream, Task, TaskFile, TerminalSession,
 };
@@ -123,11 +123,6 @@ impl Client {
     /// The output of a task as text, of one stream or of all. The text says where output is missing.
     pub async fn output_text(&self, task: u64, stream: Option<Stream>) -> Result<Vec<u8>, Error> {
         Ok(self.read(output_call(task).filter(&json!({"stream": stream}))?).await?.body)
-    }
-
-    /// Streams the output of a task as text until the task ends.
-    pub async fn follow_text(&self, task: u64) -> Result<ByteStream, Error> {
-        self.bytes(output_call(task).query("follow", true).streams()).await
     }
 
     /// The output of a task from sequence number `from` on, in chunks.
