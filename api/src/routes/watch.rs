@@ -15,7 +15,7 @@ use crate::auth::Access;
 use crate::changes::{Found, Ring};
 use crate::error::Problem;
 use crate::request::Request;
-use crate::types::{Changes, Kind};
+use crate::types::{Change, Changes, Kind};
 
 /// How many batches of changes are processed at once.
 const BATCHES_AT_ONCE: usize = 64;
@@ -45,6 +45,8 @@ const OTHER_KINDS: [&str; 14] = [
 ];
 /// These change all the time, so they are reported only to clients that ask for them by name.
 const ASKED_ONLY: [&str; 2] = ["samples", "output"];
+/// The maximum number of tasks in the parameter `output_of`.
+const OUTPUT_TASKS_MAX: usize = 100;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
@@ -61,6 +63,11 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
                 "kinds",
                 "Only these kinds of changes, separated by commas, such as `node,task`. `*`: all. Default: all except \
                  `samples` and `output`.",
+            )
+            .query(
+                "output_of",
+                "Report `output` of these tasks and of no others, whatever `kinds` says: at most 100 task numbers, \
+                 separated by commas.",
             )
             .header("Last-Event-ID", "Continue after the event with this id.")
             .answers_as(200, "A stream of events that does not end.", "text/event-stream")
@@ -102,9 +109,20 @@ impl Wanted {
     }
 }
 
+/// Reads the parameter `output_of`.
+fn parse_tasks(text: &str) -> Result<BTreeSet<u64>, Problem> {
+    let tasks: Option<BTreeSet<u64>> = text.split(',').map(|task| task.trim().parse().ok()).collect();
+    tasks.filter(|tasks| tasks.len() <= OUTPUT_TASKS_MAX).ok_or_else(|| {
+        Problem::malformed(format!(
+            "parameter `output_of`: give at most {OUTPUT_TASKS_MAX} task numbers, separated by commas"
+        ))
+    })
+}
+
 async fn follow(request: Request) -> Answer {
     let mut query = request.query()?;
     let wanted = Wanted::parse(query.text("kinds").as_deref())?;
+    let output_of = query.text("output_of").as_deref().map(parse_tasks).transpose()?;
     query.finish()?;
     let ring = Arc::clone(request.ctx.ring());
     let last = match request.headers.get("last-event-id") {
@@ -117,7 +135,7 @@ async fn follow(request: Request) -> Answer {
     let cursor = last.unwrap_or_else(|| ring.newest());
     let place = place(&request)?;
     let newest = ring.subscribe();
-    let watcher = Watcher { ring, newest, wanted, cursor, sent: 0, greeted: false };
+    let watcher = Watcher { ring, newest, wanted, output_of, cursor, sent: 0, greeted: false };
     let events = stream::unfold(watcher, |mut watcher| async move {
         let bytes = watcher.next().await?;
         Some((Ok(bytes), watcher))
@@ -129,6 +147,8 @@ struct Watcher {
     ring: Arc<Ring>,
     newest: watch::Receiver<u64>,
     wanted: Wanted,
+    /// The tasks whose output is reported. If this is `None`, `wanted` decides for all tasks.
+    output_of: Option<BTreeSet<u64>>,
     cursor: u64,
     /// How many changes of the first batch after `cursor` were already sent.
     sent: usize,
@@ -168,12 +188,18 @@ impl Watcher {
         }
     }
 
+    fn wants(&self, change: &Change) -> bool {
+        match &self.output_of {
+            Some(tasks) if change.kind == "output" => change.id.is_some_and(|task| tasks.contains(&task)),
+            _ => self.wanted.wants(&change.kind),
+        }
+    }
+
     /// Converts the wanted changes of these batches to events, until they reach the size of a piece.
     fn tell(&mut self, batches: &[Arc<Changes>]) -> Option<Vec<u8>> {
         let mut text = Vec::new();
         for batch in batches {
-            let mut wanted =
-                batch.changes.iter().filter(|change| self.wanted.wants(&change.kind)).skip(self.sent);
+            let mut wanted = batch.changes.iter().filter(|change| self.wants(change)).skip(self.sent);
             let changes: Vec<_> = wanted.by_ref().take(CHANGES_PER_EVENT).cloned().collect();
             let is_last = wanted.next().is_none();
             let count = changes.len();

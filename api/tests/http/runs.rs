@@ -354,6 +354,35 @@ async fn output_is_followed_until_the_task_has_ended() {
 }
 
 #[tokio::test]
+async fn a_watcher_of_one_task_is_not_told_of_the_output_of_others() {
+    let fixture = start().await;
+    fixture.seed().await;
+    let client = fixture.client(OPERATOR);
+    let (watched, other) = (started(&fixture, &client).await, started(&fixture, &client).await);
+    let change = |task: u64| format!(r#"{{"kind":"output","id":{task}}}"#);
+    for (query, has_other) in [
+        (format!("output_of={watched}"), false),
+        (format!("kinds=*&output_of={watched}"), false),
+        (format!("kinds=node&output_of={watched},{other}"), true),
+        ("kinds=output".to_string(), true),
+    ] {
+        let mut events = open(&fixture, &format!("/api/v1/watch?{query}")).await;
+        print(&fixture, other, Written::Stdout, b"first\n").await;
+        print(&fixture, watched, Written::Stdout, b"second\n").await;
+        let mut text = String::new();
+        while !text.contains(&change(watched)) {
+            text += &String::from_utf8_lossy(&next(&mut events).await.unwrap().unwrap());
+        }
+        assert_eq!(text.contains(&change(other)), has_other, "{query}: {text}");
+    }
+    let first = |count: u64| (1..=count).map(|task| task.to_string()).collect::<Vec<_>>().join(",");
+    drop(open(&fixture, &format!("/api/v1/watch?output_of={}", first(100))).await);
+    for wrong in [first(101), "web01".to_string()] {
+        assert_eq!(fixture.get(&format!("/api/v1/watch?output_of={wrong}")).await.status, 400);
+    }
+}
+
+#[tokio::test]
 async fn followed_output_goes_on_at_another_peer() {
     let first = start().await;
     first.seed().await;

@@ -69,6 +69,27 @@ it("goes on at another peer, but says that it stays while something typed would 
   vi.unstubAllEnvs();
 });
 
+it("asks only for the output of the tasks that are followed", async () => {
+  const { followOutput, start, stop } = await import("./live");
+  vi.useFakeTimers();
+  const asked: (string | null)[] = [];
+  vi.stubGlobal("fetch", (url: string, { signal }: { signal: AbortSignal }) => {
+    asked.push(new URL(url, "http://here").searchParams.get("output_of"));
+    return new Promise((_, reject) => signal.addEventListener("abort", reject));
+  });
+  start();
+  const [seven, eight, eightAgain] = [followOutput(7), followOutput(8), followOutput(8)];
+  await vi.advanceTimersByTimeAsync(0);
+  seven();
+  eight();
+  const nine = followOutput(9);
+  await vi.advanceTimersByTimeAsync(0);
+  expect(asked).toEqual([null, "7,8", "8,9"]);
+  eightAgain();
+  nine();
+  stop();
+});
+
 it("says why there is no stream, asks for one rarely, and stops with the session", async () => {
   const { currentLive, start, stop } = await import("./live");
   vi.useFakeTimers();

@@ -68,23 +68,20 @@ export function useUnsaved(dirty: boolean): void {
   useEffect(() => (dirty ? holdPage() : undefined), [dirty]);
 }
 
-/** How many terminals want to know of each new piece of output. */
-let followers = 0;
+/** The task of each terminal that wants to know of new output. */
+const followed: number[] = [];
+/** The API reports the output of at most this many tasks. Further terminals ask for theirs at intervals. */
+const FOLLOWED_MAX = 100;
 
-/** Asks for events about new output while `follows` is true. */
-export function useFollowing(follows: boolean): void {
-  useEffect(() => {
-    if (!follows) {
-      return;
-    }
-    followers += 1;
-    if (followers === 1) {
-      restart();
-    }
-    return () => {
-      followers -= 1;
-    };
-  }, [follows]);
+/** Asks for events about new output of a task. After the returned function is called, the next stream leaves them out. */
+export function followOutput(task: number): () => void {
+  if (!followed.includes(task)) {
+    restart();
+  }
+  followed.push(task);
+  return () => {
+    followed.splice(followed.indexOf(task), 1);
+  };
 }
 
 /** If the stream is silent for longer than this, it is broken: the peer sends a sign of life more often. */
@@ -172,8 +169,10 @@ function read(keys: unknown[][]): void {
 
 async function follow(signal: AbortSignal): Promise<void> {
   const usual = [...Object.keys(KINDS), "run", "task", "assignment", "host-keys", "session", "peer", "check"];
-  const kinds = [...usual, "trigger-state", "scaling", "machine", "event", ...(followers > 0 ? ["output"] : [])];
-  const response = await fetch(`/api/v1/watch?kinds=${kinds.join(",")}`, {
+  const kinds = [...usual, "trigger-state", "scaling", "machine", "event"];
+  const tasks = [...new Set(followed)].slice(0, FOLLOWED_MAX);
+  const output = tasks.length > 0 ? `&output_of=${tasks.join(",")}` : "";
+  const response = await fetch(`/api/v1/watch?kinds=${kinds.join(",")}${output}`, {
     signal,
     headers: last === null ? {} : { "last-event-id": last },
   });
@@ -192,6 +191,8 @@ async function follow(signal: AbortSignal): Promise<void> {
       read([[]]);
     }
   }
+  // If the stream is opened again before its first event, it continues from here.
+  last ??= response.headers.get("x-rscaler-applied");
   const parser = new SseParser();
   const text = new TextDecoder();
   const reader = response.body.getReader();

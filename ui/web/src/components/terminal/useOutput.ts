@@ -1,7 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
-import { useRef, useState } from "react";
+import { useEffect, useRef, useState } from "react";
 import { type Schemas, send } from "../../api/client";
-import { useFollowing } from "../../api/live";
+import { followOutput } from "../../api/live";
 import { OutputText } from "../../lib/output";
 import { hasEnded } from "../../lib/runs";
 
@@ -11,7 +11,8 @@ export type TaskOutput = ReturnType<typeof useOutput>;
 export function useOutput(task: Schemas["Task"]) {
   const text = useRef(new OutputText());
   const [, setTurn] = useState(0);
-  useFollowing(!hasEnded(task.state));
+  const isOver = hasEnded(task.state);
+  useEffect(() => (isOver ? undefined : followOutput(task.id)), [isOver, task.id]);
   const query = useQuery({
     queryKey: ["output", task.id],
     queryFn: async () => {
