@@ -17,6 +17,7 @@ fn main() {
         "package.json",
         "package-lock.json",
         "openapi.json",
+        "generate-kinds.js",
         "tsconfig.json",
         "vite.config.ts",
     ] {

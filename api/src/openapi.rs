@@ -53,7 +53,9 @@ pub fn describe() -> OpenApi {
         .description(Some(INTRODUCTION))
         .license(Some(license))
         .build();
-    OpenApiBuilder::new().info(info).paths(paths).components(Some(components)).build()
+    let mut description = OpenApiBuilder::new().info(info).paths(paths).components(Some(components)).build();
+    description.extensions = Some([("x-kinds", routes::describe_kinds())].into_iter().collect());
+    description
 }
 
 /// The OpenAPI description as JSON. It is generated once.

@@ -80,6 +80,7 @@ use crate::context::Context;
 use crate::error::Problem;
 use crate::request::RequestName;
 use endpoint::Endpoint;
+pub(crate) use resources::describe_kinds;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use {push::fuzz_pushed, puts::fuzz_puts, resources::fuzz_documents, samples::fuzz_queries};
 

@@ -1,7 +1,11 @@
-//! The list of kinds with their types of documents.
+//! The list of kinds with their types of documents and their names in the web UI.
+
+use std::borrow::Cow;
 
 use rscaler_raft::model::{Kind, Name, Object};
-use serde_json::Value;
+use serde::Serialize;
+use serde_json::{Value, json};
+use utoipa::ToSchema;
 
 use super::Detail;
 use crate::error::Problem;
@@ -17,31 +21,78 @@ pub(super) struct DocumentType {
     pub(super) endpoints: fn() -> Vec<Endpoint>,
     pub(super) read: fn(Value) -> Result<Draft<Fields>, Vec<FieldError>>,
     pub(super) render: fn(&Name, &Object, Detail) -> Result<Value, Problem>,
+    /// The name of its schema in the OpenAPI description.
+    schema: fn() -> Cow<'static, str>,
+    group: Group,
+    /// What one object is called within a sentence.
+    one: &'static str,
+    /// The heading of a list of objects.
+    title: &'static str,
+}
+
+/// The heading under which the web UI lists a kind.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+enum Group {
+    Monitoring,
+    Automation,
+    Connections,
+    Access,
 }
 
 impl DocumentType {
     pub(super) fn of(kind: Kind) -> DocumentType {
+        use Group::{Access, Automation, Connections, Monitoring};
         match kind {
-            Kind::Cluster => DocumentType::new::<Cluster>(),
-            Kind::Node => DocumentType::new::<Node>(),
-            Kind::SshProfile => DocumentType::new::<SshProfile>(),
-            Kind::JvmProfile => DocumentType::new::<JvmProfile>(),
-            Kind::Counter => DocumentType::new::<Counter>(),
-            Kind::Trigger => DocumentType::new::<Trigger>(),
-            Kind::Action => DocumentType::new::<Action>(),
-            Kind::File => DocumentType::new::<File>(),
-            Kind::Secret => DocumentType::new::<Secret>(),
-            Kind::User => DocumentType::new::<User>(),
-            Kind::Token => DocumentType::new::<Token>(),
-            Kind::MaintenanceWindow => DocumentType::new::<MaintenanceWindow>(),
-            Kind::Ec2Profile => DocumentType::new::<Ec2Profile>(),
-            Kind::ScalingPolicy => DocumentType::new::<ScalingPolicy>(),
+            Kind::Cluster => Self::new::<Cluster>(Monitoring, "cluster", "Clusters"),
+            Kind::Node => Self::new::<Node>(Monitoring, "host", "Hosts"),
+            Kind::SshProfile => Self::new::<SshProfile>(Connections, "SSH profile", "SSH profiles"),
+            Kind::JvmProfile => Self::new::<JvmProfile>(Connections, "JVM profile", "JVM profiles"),
+            Kind::Counter => Self::new::<Counter>(Monitoring, "counter", "Counters"),
+            Kind::Trigger => Self::new::<Trigger>(Automation, "trigger", "Triggers"),
+            Kind::Action => Self::new::<Action>(Automation, "action", "Actions"),
+            Kind::File => Self::new::<File>(Connections, "file", "Files"),
+            Kind::Secret => Self::new::<Secret>(Connections, "secret", "Secrets"),
+            Kind::User => Self::new::<User>(Access, "user", "Users"),
+            Kind::Token => Self::new::<Token>(Access, "token", "Tokens"),
+            Kind::MaintenanceWindow => {
+                Self::new::<MaintenanceWindow>(Automation, "maintenance window", "Maintenance windows")
+            }
+            Kind::Ec2Profile => Self::new::<Ec2Profile>(Connections, "EC2 profile", "EC2 profiles"),
+            Kind::ScalingPolicy => {
+                Self::new::<ScalingPolicy>(Automation, "scaling policy", "Scaling policies")
+            }
         }
     }
 
-    fn new<T: Document>() -> DocumentType {
-        DocumentType { endpoints: super::endpoints_of::<T>, read: read::<T>, render: render::<T> }
+    fn new<T: Document>(group: Group, one: &'static str, title: &'static str) -> DocumentType {
+        DocumentType {
+            endpoints: super::endpoints_of::<T>,
+            read: read::<T>,
+            render: render::<T>,
+            schema: <T as ToSchema>::name,
+            group,
+            one,
+            title,
+        }
     }
+}
+
+/// All kinds by group, for `x-kinds` in the OpenAPI description. The web UI generates its table of kinds from this.
+pub(crate) fn describe_kinds() -> Value {
+    let mut kinds = Kind::ALL;
+    kinds.sort_by_key(|kind| DocumentType::of(*kind).group);
+    let describe = |kind: Kind| {
+        let DocumentType { schema, group, one, title, .. } = DocumentType::of(kind);
+        json!({
+            "group": group,
+            "kind": kind.as_str(),
+            "one": one,
+            "path": kind.plural(),
+            "schema": schema(),
+            "title": title,
+        })
+    };
+    kinds.into_iter().map(describe).collect()
 }
 
 fn read<T: Document>(body: Value) -> Result<Draft<Fields>, Vec<FieldError>> {

@@ -24,6 +24,7 @@ use warp::reply::Reply as _;
 use convert::{Detail, render};
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use fuzz::fuzz_documents;
+pub(crate) use kinds::describe_kinds;
 pub(crate) use token::{derive_secret, token_text};
 pub(crate) use user::verify_password;
 pub(crate) use write::{TRIES_MAX, merge};

@@ -1,32 +1,8 @@
+import { KINDS } from "../../generated/kinds";
 import type { Schemas } from "./client";
 
 /** Kinds of configuration objects, with their names in paths, on the page and in the API's description. */
-export const KINDS = {
-  cluster: { path: "clusters", title: "Clusters", one: "cluster", schema: "Cluster" },
-  node: { path: "nodes", title: "Hosts", one: "host", schema: "Node" },
-  counter: { path: "counters", title: "Counters", one: "counter", schema: "Counter" },
-  trigger: { path: "triggers", title: "Triggers", one: "trigger", schema: "Trigger" },
-  action: { path: "actions", title: "Actions", one: "action", schema: "Action" },
-  "maintenance-window": {
-    path: "maintenance-windows",
-    title: "Maintenance windows",
-    one: "maintenance window",
-    schema: "MaintenanceWindow",
-  },
-  "scaling-policy": {
-    path: "scaling-policies",
-    title: "Scaling policies",
-    one: "scaling policy",
-    schema: "ScalingPolicy",
-  },
-  "ssh-profile": { path: "ssh-profiles", title: "SSH profiles", one: "SSH profile", schema: "SshProfile" },
-  "jvm-profile": { path: "jvm-profiles", title: "JVM profiles", one: "JVM profile", schema: "JvmProfile" },
-  "ec2-profile": { path: "ec2-profiles", title: "EC2 profiles", one: "EC2 profile", schema: "Ec2Profile" },
-  file: { path: "files", title: "Files", one: "file", schema: "File" },
-  secret: { path: "secrets", title: "Secrets", one: "secret", schema: "Secret" },
-  user: { path: "users", title: "Users", one: "user", schema: "User" },
-  token: { path: "tokens", title: "Tokens", one: "token", schema: "Token" },
-} as const;
+export { KINDS };
 
 export type Kind = keyof typeof KINDS;
 
@@ -49,22 +25,7 @@ export function writable(document: Document): Record<string, unknown> {
   return Object.fromEntries(Object.entries(document).filter(([key, value]) => !READ_ONLY.has(key) && value !== null));
 }
 
-export interface Objects {
-  cluster: Schemas["Cluster"];
-  node: Schemas["Node"];
-  counter: Schemas["Counter"];
-  trigger: Schemas["Trigger"];
-  action: Schemas["Action"];
-  "maintenance-window": Schemas["MaintenanceWindow"];
-  "scaling-policy": Schemas["ScalingPolicy"];
-  "ssh-profile": Schemas["SshProfile"];
-  "jvm-profile": Schemas["JvmProfile"];
-  "ec2-profile": Schemas["Ec2Profile"];
-  file: Schemas["File"];
-  secret: Schemas["Secret"];
-  user: Schemas["User"];
-  token: Schemas["Token"];
-}
+export type Objects = { [K in Kind]: Schemas[(typeof KINDS)[K]["schema"]] };
 
 export function kindOfPath(path: string | undefined): Kind | null {
   const found = Object.entries(KINDS).find(([, kind]) => kind.path === path);

@@ -8,12 +8,11 @@ import { countText } from "../../lib/value";
 import { ApplyButton } from "./Apply";
 import { isSession } from "./Objects";
 
-const GROUPS: { title: string; kinds: Kind[] }[] = [
-  { title: "Monitoring", kinds: ["cluster", "node", "counter"] },
-  { title: "Automation", kinds: ["trigger", "action", "scaling-policy", "maintenance-window"] },
-  { title: "Connections", kinds: ["ssh-profile", "jvm-profile", "ec2-profile", "file", "secret"] },
-  { title: "Access", kinds: ["user", "token"] },
-];
+const ALL = Object.keys(KINDS) as Kind[];
+const GROUPS = [...new Set(ALL.map((kind) => KINDS[kind].group))].map((title) => ({
+  title,
+  kinds: ALL.filter((kind) => KINDS[kind].group === title),
+}));
 
 export function Admin() {
   const may = useMay("admin");
