@@ -1,7 +1,6 @@
-import { type ReactNode, useEffect, useMemo, useRef, useState } from "react";
+import { type ReactNode, useMemo, useState } from "react";
 import type { Schemas } from "../../api/client";
 import { plainLine } from "../../lib/ansi";
-import { followsAfter, stayAtEnd } from "../../lib/follow";
 import type { OutputLine } from "../../lib/output";
 import { hasEnded, hostText } from "../../lib/runs";
 import { Trouble } from "../parts";
@@ -10,6 +9,7 @@ import { Results } from "./Results";
 import "./Terminal.css";
 import { Tools } from "./Tools";
 import type { TaskOutput } from "./useOutput";
+import { useScrollToEnd } from "./useScrollToEnd";
 
 /** At most this many lines are shown; the file that can be saved has all. */
 const LINES_MAX = 4000;
@@ -32,9 +32,6 @@ export function Terminal({
   /** What belongs right below the output. */
   children?: ReactNode;
 }) {
-  const place = useRef<HTMLDivElement>(null);
-  const [follow, setFollow] = useState(true);
-  const scrolled = useRef(0);
   const [own, setOwn] = useState("");
   const wanted = (own || search).toLowerCase();
   const count = lines.length;
@@ -43,14 +40,7 @@ export function Terminal({
     () => (wanted ? lines.filter((line) => plainLine(line.runs).toLowerCase().includes(wanted)).length : null),
     [wanted, lines, count],
   );
-  // biome-ignore lint/correctness/useExhaustiveDependencies: it scrolls when there is more
-  useEffect(() => {
-    if (follow && place.current) {
-      place.current.scrollTop = place.current.scrollHeight;
-    }
-  }, [count, follow, query.dataUpdatedAt]);
-  // All terminals of a row are as high as the highest, which changes when a question of another host is answered.
-  useEffect(() => (follow && place.current ? stayAtEnd(place.current) : undefined), [follow]);
+  const { place, follow, onScroll, resume } = useScrollToEnd(count, query.dataUpdatedAt);
   const canFollow = !follow && !hasEnded(task.state);
   return (
     <div className="term">
@@ -66,10 +56,7 @@ export function Terminal({
         tabIndex={0}
         role="log"
         aria-label={`Output on ${hostText(task)}`}
-        onScroll={(event) => {
-          setFollow(followsAfter(follow, scrolled.current, event.currentTarget));
-          scrolled.current = event.currentTarget.scrollTop;
-        }}
+        onScroll={onScroll}
       >
         <Lines lines={lines} search={wanted} />
         {count === 0 && query.data && (
@@ -81,7 +68,7 @@ export function Terminal({
         <footer className="row">
           {foot}
           {canFollow && (
-            <button type="button" className="linkish push" onClick={() => setFollow(true)}>
+            <button type="button" className="linkish push" onClick={resume}>
               Follow
             </button>
           )}

@@ -123,12 +123,54 @@ function AnswerForm({
   onDraft: (draft: Draft) => void;
   onAnswer: (tasks: ReturnType<typeof askingAlike>) => void;
 }) {
-  const { task, text, isSent } = shown;
-  const { question } = task;
+  const { task, isSent } = shown;
   const id = useId();
-  const input = useRef<HTMLInputElement>(null);
   const others = useQuery({ ...tasks({ run: String(task.run) }, 1000), enabled: !isSent }).data?.items ?? [];
   const alike = askingAlike(task, others);
+  const submit = (event: FormEvent) => {
+    event.preventDefault();
+    if (!isSent) {
+      onAnswer([task]);
+    }
+  };
+  return (
+    <form className="question" aria-label={`Question of ${hostText(task)}`} onSubmit={submit}>
+      <Asked shown={shown} input={id} />
+      <div className="row">
+        <AnswerField id={id} shown={shown} takesFocus={takesFocus} onDraft={onDraft} />
+        <Button
+          type="submit"
+          variant="filled"
+          loading={isSent}
+          onClick={(event) => event.detail > 1 && event.preventDefault()}
+        >
+          Answer
+        </Button>
+        {alike.length > 1 && (
+          // The second click of a double click could answer the next question.
+          <Button disabled={isSent} onClick={({ detail }) => detail < 2 && onAnswer(alike)}>
+            Answer for all {alike.length} waiting hosts
+          </Button>
+        )}
+      </div>
+    </form>
+  );
+}
+
+function AnswerField({
+  id,
+  shown,
+  takesFocus,
+  onDraft,
+}: {
+  id: string;
+  shown: ShownQuestion;
+  takesFocus: boolean;
+  onDraft: (draft: Draft) => void;
+}) {
+  const { task, text, isSent } = shown;
+  const { question } = task;
+  const input = useRef<HTMLInputElement>(null);
   // biome-ignore lint/correctness/useExhaustiveDependencies: once, when it appears
   useEffect(() => {
     if (takesFocus && document.activeElement === document.body) {
@@ -159,46 +201,19 @@ function AnswerForm({
     },
     onChange: () => onDraft({ task, text: input.current?.value ?? "" }),
   };
-  const submit = (event: FormEvent) => {
-    event.preventDefault();
-    if (!isSent) {
-      onAnswer([task]);
-    }
-  };
-  return (
-    <form className="question" aria-label={`Question of ${hostText(task)}`} onSubmit={submit}>
-      <Asked shown={shown} input={id} />
-      <div className="row">
-        {question.secret ? (
-          <PasswordInput
-            {...field}
-            autoComplete="new-password"
-            placeholder={question.default ? "leave it empty for the default" : undefined}
-          />
-        ) : (
-          <TextInput
-            {...field}
-            autoComplete="off"
-            spellCheck={false}
-            placeholder={question.default ? `empty means ${question.default}` : undefined}
-          />
-        )}
-        <Button
-          type="submit"
-          variant="filled"
-          loading={isSent}
-          onClick={(event) => event.detail > 1 && event.preventDefault()}
-        >
-          Answer
-        </Button>
-        {alike.length > 1 && (
-          // The second click of a double click could answer the next question.
-          <Button disabled={isSent} onClick={({ detail }) => detail < 2 && onAnswer(alike)}>
-            Answer for all {alike.length} waiting hosts
-          </Button>
-        )}
-      </div>
-    </form>
+  return question.secret ? (
+    <PasswordInput
+      {...field}
+      autoComplete="new-password"
+      placeholder={question.default ? "leave it empty for the default" : undefined}
+    />
+  ) : (
+    <TextInput
+      {...field}
+      autoComplete="off"
+      spellCheck={false}
+      placeholder={question.default ? `empty means ${question.default}` : undefined}
+    />
   );
 }
 
