@@ -90,6 +90,16 @@ test("host keys are shown, and forgotten after a question", async ({ page }) => 
   expect(events.items.length).toBeGreaterThan(0);
 });
 
+test("the tasks of a Fabric script are listed with their arguments and docstrings", async ({ page }) => {
+  const content = 'from fabric import task\n@task\ndef release(c, version, workers=4):\n    "Installs the shop."\n';
+  expect((await ask("PUT", "files/release.py", { content }, 0)).status).toBe(201);
+  await logIn(page, "ada", 0, "/admin/files/release.py");
+  await page.getByText("Fabric tasks").click();
+  const cells = page.getByRole("table", { name: "Fabric tasks" }).getByRole("cell");
+  await expect(cells).toHaveText(["release", "version, workers=4", "Installs the shop."]);
+  await shot(page, "fabric-tasks");
+});
+
 test("settings are refused where they are wrong, and kept where they are right", async ({ page, complaints }) => {
   await logIn(page, "ada", 0, "/admin/settings");
   const raw = page.getByLabel("Raw samples are kept for");

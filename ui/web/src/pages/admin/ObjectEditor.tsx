@@ -3,7 +3,9 @@ import { useMay } from "../../api/session";
 import { HostCauses } from "../../components/HostCauses";
 import { type Tab, Tabs } from "../../components/Tabs";
 import { Unsaved } from "../../components/Unsaved";
+import { mayBeFabfile } from "../../lib/fabfile";
 import { DeleteButton } from "./DeleteButton";
+import { FabricTasks } from "./FabricTasks";
 import { HostKeys } from "./HostKeys";
 import { NewToken } from "./NewToken";
 import { ObjectForm } from "./ObjectForm";
@@ -31,6 +33,7 @@ export function ObjectEditor({ edited, onDelete }: { edited: Edited; onDelete: (
     },
     { key: "yaml", text: "YAML" },
     ...(kind === "file" && saved ? [{ key: "versions", text: "Versions" }] : []),
+    ...(kind === "file" && mayBeFabfile(name, saved?.["content"]) ? [{ key: "tasks", text: "Fabric tasks" }] : []),
     ...(kind === "node" && saved ? [{ key: "keys", text: "Host keys" }] : []),
   ];
   return (
@@ -58,6 +61,7 @@ export function ObjectEditor({ edited, onDelete }: { edited: Edited; onDelete: (
       {view === "form" && kind === "ssh-profile" && saved && !isDirty && <ProfileTest profile={name} />}
       {view === "yaml" && <YamlEditor edited={edited} form={form} />}
       {view === "versions" && <Versions name={name} />}
+      {view === "tasks" && <FabricTasks name={name} version={saved?.version} />}
       {view === "keys" && <HostKeys name={name} />}
       <Unsaved dirty={isDirty} />
       <NewToken document={form.save.data} />
