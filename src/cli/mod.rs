@@ -34,6 +34,7 @@ mod scale;
 mod server;
 mod sessions;
 mod settings;
+mod sort;
 mod sources;
 mod ssh;
 mod status;

@@ -13,6 +13,7 @@ use super::confirm;
 use super::failure::{Done, Failure, field_of};
 use super::kind::{self, document};
 use super::output::{self, Format, cell, field, shortened};
+use super::sort;
 use super::sources::Sources;
 use super::values;
 
@@ -48,6 +49,9 @@ pub(crate) struct GetArgs {
     /// Only objects with these labels, such as `app=web,tier!=db,owner,!old`
     #[arg(short = 'l', long, value_name = "LABELS")]
     label: Option<String>,
+    /// Sort by this column of the table, such as `state` or `last-contact`. Default: by name
+    #[arg(long, value_name = "COLUMN", conflicts_with = "name")]
+    sort: Option<String>,
 }
 
 /// Options of `delete`.
@@ -131,12 +135,20 @@ pub(crate) async fn get(client: &Client, format: Format, args: GetArgs) -> Done 
             Format::Table | Format::Yaml => output::documents(&[document(args.kind, &object)]),
         };
     }
+    let column = args.sort.as_deref().map(|title| sort::column(args.kind, title)).transpose()?;
     let mut items: Vec<Value> = client.list(args.kind, args.label.as_deref(), ITEMS_MAX).await?;
+    let needs_states = args.kind == Kind::Node && (format == Format::Table || column.is_some());
+    if needs_states {
+        add_states(client, &mut items).await?;
+    }
+    if let Some(column) = column {
+        sort::by(column, &mut items);
+    }
     if format == Format::Table {
-        if args.kind == Kind::Node {
-            add_states(client, &mut items).await?;
-        }
         return output::items(format, &items, kind::columns(args.kind));
+    }
+    if needs_states {
+        remove_states(&mut items);
     }
     if args.kind == Kind::File {
         // A list of files is without their contents.
@@ -163,6 +175,13 @@ async fn add_states(client: &Client, nodes: &mut [Value]) -> Done {
         node["failure"] = json!(state.failure);
     }
     Ok(())
+}
+
+/// Removes the fields of [`add_states`], because `apply` would refuse them.
+fn remove_states(nodes: &mut [Value]) {
+    for fields in nodes.iter_mut().filter_map(Value::as_object_mut) {
+        fields.retain(|name, _| !["state", "last_contact", "failure"].contains(&name.as_str()));
+    }
 }
 
 fn with_kind(kind: Kind, mut object: Value) -> Value {

@@ -100,6 +100,10 @@ async fn documents_of_every_kind_go_round() {
     assert!(one.starts_with("kind: cluster\nname: web\n"), "{one}");
     let labelled = plane.cli_ok(&["get", "clusters", "-l", "app=shop"]);
     assert!(labelled.contains("web") && !labelled.contains("db"), "{labelled}");
+    plane.apply("{kind: node, name: web02, cluster: db, hostname: 10.0.0.12}");
+    let table = plane.cli_ok(&["get", "nodes", "--sort", "cluster"]);
+    assert!(table.find("web02").unwrap() < table.find("web01").unwrap(), "{table}");
+    plane.apply(&plane.cli_ok(&["get", "nodes", "--sort", "state", "-o", "yaml"]));
 }
 
 /// An editor that runs this shell script. `$1` is the edited file.

@@ -45,6 +45,7 @@ async fn the_cli_says_what_is_wrong_and_exits_as_documented() {
         (vec!["apply", "-f", "/does/not/exist"], 1, "/does/not/exist"),
         (vec!["get", "clusters", "nothing"], 1, "nothing"),
         (vec!["get", "planets"], 2, "planets"),
+        (vec!["get", "nodes", "--sort", "colour"], 2, "last-contact"),
         (vec!["frobnicate"], 2, "frobnicate"),
         (vec!["run", "--node", "nothing", "--", "true"], 1, "nothing"),
         (vec!["query", "load1", "--cluster", "web", "--since", "1week"], 2, "such as 90s, 5m, 1h30m or 7d"),
