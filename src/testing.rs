@@ -192,7 +192,7 @@ impl World {
             unit: String::new(),
             clusters: vec![ClusterSelector::All],
         };
-        self.put(counter, Spec::Counter(Box::new(spec))).await;
+        self.put(counter, Spec::Counter(Arc::new(spec))).await;
     }
 
     /// The samples of a counter on a node: (time, value).

@@ -100,7 +100,7 @@ pub(crate) fn all() -> Command {
     let mut changes = vec![
         put("web", Spec::Cluster(Cluster::default())),
         put("ops", Spec::SshProfile(Box::new(profile))),
-        put("load", Spec::Counter(Box::new(counter))),
+        put("load", Spec::Counter(Arc::new(counter))),
         put("tidy", Spec::Action(Arc::new(action(true)))),
     ];
     for nth in 0..NODES {

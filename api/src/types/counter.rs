@@ -1,4 +1,5 @@
 use std::fmt;
+use std::sync::Arc;
 
 use rscaler_raft::model::{self, ClusterSelector, Kind, Name, Spec};
 use serde::de::{self, MapAccess, Visitor};
@@ -252,7 +253,7 @@ impl Document for Counter {
     }
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
-        model::Counter::try_from(self).map(|counter| Fields::Ready(Spec::Counter(Box::new(counter))))
+        model::Counter::try_from(self).map(|counter| Fields::Ready(Spec::Counter(Arc::new(counter))))
     }
 
     fn show(counter: &model::Counter) -> Self {

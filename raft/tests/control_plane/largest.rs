@@ -110,7 +110,7 @@ fn largest(kind: Kind, more: usize) -> Spec {
                 transport: JvmTransport::Rmi,
             }))
         }),
-        Kind::Counter => Spec::Counter(Box::new(Counter {
+        Kind::Counter => Spec::Counter(Arc::new(Counter {
             source: CounterSource::Ssh(SshCounter {
                 script: Value::Inline("x".repeat((1 << 20) + more)),
                 parse: Parse::Number,

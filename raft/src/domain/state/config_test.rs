@@ -88,11 +88,11 @@ fn a_counter_is_not_taken_from_a_cluster_whose_trigger_reads_it() {
     driver.put("db", cluster());
     driver.put("busy", trigger(|_| ()));
     let Spec::Counter(mut elsewhere) = counter(10) else { unreachable!() };
-    elsewhere.clusters = vec![ClusterSelector::Named(name("db"))];
+    Arc::make_mut(&mut elsewhere).clusters = vec![ClusterSelector::Named(name("db"))];
     let refused = driver.refused("load1", Spec::Counter(elsewhere.clone()));
     assert_eq!(refused.kind, RejectionKind::Conflict);
     assert!(refused.message.contains("trigger `busy`"), "{refused}");
-    elsewhere.clusters = vec![ClusterSelector::All];
+    Arc::make_mut(&mut elsewhere).clusters = vec![ClusterSelector::All];
     driver.put("load1", Spec::Counter(elsewhere));
 }
 
@@ -276,6 +276,7 @@ fn fields_that_cannot_be_are_refused_with_their_pointer() {
     let refused = driver.refused("load2", zero.clone());
     assert_eq!(refused.fields[0].pointer, "/interval");
     if let Spec::Counter(counter) = &mut zero {
+        let counter = Arc::make_mut(counter);
         counter.interval = secs(1);
         counter.source = CounterSource::Ssh(SshCounter {
             script: Value::Inline("free -m".to_string()),

@@ -223,10 +223,11 @@ mod tests {
     fn a_counter_that_measures_something_else_is_forgotten_by_itself() {
         let (driver, entries) = change(|driver| {
             let Spec::Counter(mut other) = counter(10) else { unreachable!() };
-            other.source = crate::model::CounterSource::Ssh(crate::model::SshCounter {
-                script: crate::model::Value::Inline("nproc".to_string()),
-                parse: crate::model::Parse::Number,
-            });
+            std::sync::Arc::make_mut(&mut other).source =
+                crate::model::CounterSource::Ssh(crate::model::SshCounter {
+                    script: crate::model::Value::Inline("nproc".to_string()),
+                    parse: crate::model::Parse::Number,
+                });
             driver.put("load1", Spec::Counter(other));
         });
         assert!(entries > NODES / FORGOTTEN_MAX - 2, "{entries}");

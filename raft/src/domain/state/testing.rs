@@ -381,7 +381,7 @@ pub(crate) fn profile(jump: Option<&str>) -> Spec {
 
 /// A counter of cluster `web` whose samples are pushed.
 pub(crate) fn counter(interval: u64) -> Spec {
-    Spec::Counter(Box::new(Counter {
+    Spec::Counter(Arc::new(Counter {
         source: CounterSource::Push,
         interval: secs(interval),
         timeout: secs(5),

@@ -174,10 +174,10 @@ fn a_counter_that_measures_something_else_is_judged_anew() {
     let mut driver = watched(|t| t.hold = secs(20));
     now(&mut driver, 10, "web01", 5.0);
     let Spec::Counter(mut other) = counter(10) else { unreachable!() };
-    other.unit = "procs".to_string();
+    std::sync::Arc::make_mut(&mut other).unit = "procs".to_string();
     driver.put("load1", Spec::Counter(other.clone()));
     assert_eq!(driver.state.trigger_state(&name("busy")).unwrap().phase.as_str(), "pending");
-    other.source =
+    std::sync::Arc::make_mut(&mut other).source =
         CounterSource::Ssh(SshCounter { script: Value::Inline("nproc".to_string()), parse: Parse::Number });
     driver.put("load1", Spec::Counter(other));
     assert_eq!(driver.state.trigger_state(&name("busy")).unwrap().phase.as_str(), "ok");

@@ -531,7 +531,7 @@ impl Workload<'_> {
         let script = SshCounter { script: Value::Inline("nproc".to_string()), parse: Parse::Number };
         let others = self.counters(|name| {
             let Spec::Counter(mut other) = counter(30) else { unreachable!() };
-            other.source = CounterSource::Ssh(script.clone());
+            Arc::make_mut(&mut other).source = CounterSource::Ssh(script.clone());
             put(name, Spec::Counter(other))
         });
         self.configure("all counters measure something else", others);

@@ -412,7 +412,7 @@ fn sampled(from: u64, batches: u64) -> Vec<Entry> {
         let changes = vec![
             put("c", Spec::Cluster(Cluster::default())),
             put("n", Spec::Node(node)),
-            put("load", Spec::Counter(Box::new(counter))),
+            put("load", Spec::Counter(Arc::new(counter))),
         ];
         entry(index, Command::Configure(changes))
     };

@@ -290,7 +290,7 @@ variants!(pub(crate) specs: Spec {
         jump: Some(name("bastion")),
         sudo_password: Some(Credential::Sealed(sealed())),
     })),
-    Spec::Counter(_) => Spec::Counter(Box::new(Counter {
+    Spec::Counter(_) => Spec::Counter(Arc::new(Counter {
         source: sources().remove(0),
         interval: Duration::from_secs(10),
         timeout: Duration::from_millis(2500),

@@ -184,8 +184,8 @@ pub enum Spec {
     Node(Node),
     /// An SSH profile.
     SshProfile(Box<SshProfile>),
-    /// A counter.
-    Counter(Box<Counter>),
+    /// A counter. Shared, so that a write does not copy its script.
+    Counter(Arc<Counter>),
     /// A trigger.
     Trigger(Box<Trigger>),
     /// An action. Shared with the runs that execute it.
