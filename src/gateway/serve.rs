@@ -7,7 +7,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::io::BufReader;
 use tokio::net::{UnixListener, UnixStream};
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -20,9 +20,13 @@ use super::server::{self, Client, HostKey};
 use super::{Control, FindEndpoint};
 use crate::ssh::{Pool, Secret};
 
-/// The maximum number of connections of one gateway. Further ones wait.
+/// The maximum number of connections of one gateway that have shown the token. Further ones wait.
 const CONNECTIONS_MAX: usize = 128;
-/// How long a client may take for its first line.
+/// The maximum number of further connections that are accepted, to read their first line.
+const NEWCOMERS_MAX: usize = 256;
+/// How long a client may take for its first line if half of [`NEWCOMERS_MAX`] are there. So silent ones can't keep others out.
+const CROWDED_GREETING_TIMEOUT: Duration = Duration::from_millis(200);
+/// How long a client may take for its first line otherwise.
 const GREETING_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a client may take to exchange keys and log in, including the connection to the node.
 const LOGIN_TIMEOUT: Duration = Duration::from_secs(60);
@@ -46,35 +50,42 @@ impl Shared {
     /// Accepts clients until the gateway closes.
     pub(super) async fn listen(self: Arc<Self>, listener: UnixListener) {
         let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+        let newcomers = Arc::new(Semaphore::new(NEWCOMERS_MAX));
         let accept = async {
-            while let Ok(place) = Arc::clone(&places).acquire_owned().await {
+            while let Ok(newcomer) = Arc::clone(&newcomers).acquire_owned().await {
                 // An error is one of the connection, or there are too many open files.
                 let Ok((stream, _)) = listener.accept().await else {
                     sleep(Duration::from_millis(100)).await;
                     continue;
                 };
-                let this = Arc::clone(&self);
+                let (this, places) = (Arc::clone(&self), Arc::clone(&places));
                 self.futures.spawn(async move {
-                    this.closing.run_until_cancelled(this.serve(stream)).await;
-                    drop(place);
+                    this.closing.run_until_cancelled(this.serve(stream, newcomer, &places)).await;
                 });
             }
         };
         self.closing.run_until_cancelled(accept).await;
     }
 
-    async fn serve(self: &Arc<Self>, stream: UnixStream) {
+    async fn serve(self: &Arc<Self>, stream: UnixStream, newcomer: OwnedSemaphorePermit, places: &Semaphore) {
         let mut stream = BufReader::new(stream);
-        match timeout(GREETING_TIMEOUT, greeting::read(&mut stream, self.token.expose())).await {
-            Ok(Some(Purpose::Control)) => {
+        let is_crowded = newcomer.semaphore().available_permits() < NEWCOMERS_MAX / 2;
+        let limit = if is_crowded { CROWDED_GREETING_TIMEOUT } else { GREETING_TIMEOUT };
+        let Ok(Some(purpose)) = timeout(limit, greeting::read(&mut stream, self.token.expose())).await else {
+            debug!("a client of a gateway sent no valid first line");
+            return;
+        };
+        let _place = places.acquire().await;
+        drop(newcomer);
+        match purpose {
+            Purpose::Control => {
                 let _ = self.control.send(stream).await;
             }
-            Ok(Some(Purpose::Ssh(node))) => {
+            Purpose::Ssh(node) => {
                 if let Err(error) = self.serve_ssh(stream, &node).await {
                     debug!(%node, %error, "the connection of a gateway's client ended");
                 }
             }
-            Ok(None) | Err(_) => debug!("a client of a gateway sent no valid first line"),
         }
     }
 

@@ -88,6 +88,18 @@ async fn read_until(channel: &mut Channel<Msg>, end: &str) -> (String, Option<u3
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn clients_without_the_token_keep_nobody_out() {
+    let place = Place::start(Setup::default());
+    let mut silent = Vec::new();
+    for _ in 0..300 {
+        silent.push(UnixStream::connect(&place.gateway.path).await.unwrap());
+    }
+    let _client = place.dial(place.gateway.token.expose(), "control").await;
+    assert!(timeout(LIMIT, place.gateway.control()).await.unwrap().is_some());
+    silent[0].write_all(b"x").await.expect("the client was served before the first silent one timed out");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_gateway_relays_channels_that_do_not_disturb_each_other() {
     let place = Place::start(Setup { max_sessions: 2, ..Setup::default() });
     let client = place.log_in().await;
