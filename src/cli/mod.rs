@@ -186,12 +186,6 @@ enum Command {
         #[arg(last = true, required = true)]
         command: Vec<std::ffi::OsString>,
     },
-    /// Join stdin and stdout with the gateway of a task, which leads to a node. Started by OpenSSH
-    #[command(name = crate::gateway::openssh::COMMAND, hide = true)]
-    GatewayConnect {
-        /// The name of the node
-        node: String,
-    },
     /// Join stdin and stdout with an SSH server that leads to a node. Started by OpenSSH
     #[command(name = ssh::TUNNEL, hide = true)]
     Tunnel(ssh::TunnelArgs),
@@ -248,9 +242,6 @@ pub fn main() -> ExitCode {
     let cli = Cli::try_parse().unwrap_or_else(|error| with_hint(error).exit());
     if let Command::Confined { confinement, command } = &cli.command {
         return crate::confine::run(confinement, command);
-    }
-    if let Command::GatewayConnect { node } = &cli.command {
-        return crate::gateway::openssh::run(node);
     }
     if let Command::JvmWorker { libjvm } = &cli.command {
         return crate::jvm::run_worker(libjvm);
@@ -323,10 +314,7 @@ async fn dispatch(cli: Cli) -> Done {
     let Cli { at, format, command } = cli;
     let connect = || connection::open(&at);
     match command {
-        Command::Confined { .. }
-        | Command::GatewayConnect { .. }
-        | Command::JvmWorker { .. }
-        | Command::JvmShop { .. } => Ok(()),
+        Command::Confined { .. } | Command::JvmWorker { .. } | Command::JvmShop { .. } => Ok(()),
         Command::Server(args) => server::run(*args).await,
         Command::Demo(args) => run_demo(args, format).await,
         Command::Restore(args) => backup::restore(args).await,

@@ -19,7 +19,7 @@ mod channels;
 mod greeting;
 mod life;
 mod node;
-pub mod openssh;
+mod openssh;
 mod refusal;
 mod relay;
 mod serve;

@@ -7,7 +7,6 @@ use rscaler::gateway::{Gateway, Options};
 use rscaler::ssh::{Auth, Endpoint, HostKeyPolicy, MemoryHostKeys, Pool};
 
 use crate::hosts::{Host, Setup, user_name};
-use crate::plane::binary;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn ssh_and_scp_work_through_a_gateway() {
@@ -36,7 +35,7 @@ async fn ssh_and_scp_work_through_a_gateway() {
         allows_tcp: false,
     })
     .unwrap();
-    gateway.write_ssh_config(binary()).unwrap();
+    gateway.write_ssh_config("python3".as_ref()).unwrap();
     let run = async |script: &str| -> (Option<i32>, String, String) {
         let mut command = Command::new("bash");
         command.args(["-c", script]).current_dir(directory.path()).envs(gateway.env());

@@ -84,8 +84,8 @@ impl AnsibleExecutor {
         confine::give_away(&files.work()).map_err(|error| error.to_string())?;
         let gateway =
             open_gateway(files.path(), &self.targets, &self.pool).map_err(|error| error.to_string())?;
-        let rscaler = std::env::current_exe().map_err(|error| error.to_string())?;
-        let ssh_config = gateway.write_ssh_config(&rscaler).map_err(|error| error.to_string())?;
+        let interpreter = python::interpreter(&packages);
+        let ssh_config = gateway.write_ssh_config(&interpreter).map_err(|error| error.to_string())?;
         let job = self.job(action, work, &files, &ssh_config.display().to_string())?;
 
         let confinement = Confinement {
@@ -93,14 +93,12 @@ impl AnsibleExecutor {
                 files.files(),
                 packages.clone(),
                 runner.clone(),
-                rscaler,
                 ssh_config.with_file_name("known_hosts"),
                 ssh_config,
             ],
             write: vec![files.work()],
             offline: !action.network,
         };
-        let interpreter = python::interpreter(&packages);
         let mut command = confinement.command(confine::SELF.as_ref(), interpreter.as_os_str());
         command.arg("-uB").arg(runner.join("rscaler_ansible"));
         command.envs(gateway.env()).current_dir(files.work());
