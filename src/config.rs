@@ -47,6 +47,7 @@ pub const SETTINGS: &[(&str, &str)] = &[
         "average number of requests per second for one token; bursts may be twice as large",
     ),
     ("python", "Python interpreter for Fabric scripts, or `none` [default: the system's]"),
+    ("allow_unconfined", "run Fabric and Ansible even if this machine can't confine them [default: false]"),
     ("java_home", "directory of the Java runtime for JMX, or `none` [default: the first that is found]"),
     ("ssh_connect_timeout", "time limit for a TCP connection to a node"),
     ("ssh_login_timeout", "time limit for the SSH handshake, and again for the login"),
@@ -95,6 +96,8 @@ pub struct Config {
     pub java: crate::jvm::JavaChoice,
     /// Which Python interpreter to use for scripts.
     pub python: crate::python::PythonChoice,
+    /// Whether scripts run even if they can't be confined.
+    pub allow_unconfined: bool,
 }
 
 /// A certificate chain and its key, PEM.
@@ -149,9 +152,8 @@ impl Config {
             grace: self.grace,
             ssh: self.ssh.clone(),
             java: crate::jvm::Options::new(&self.java),
-            // Without either, a script could read the keys of this peer.
             python: crate::python::find(&self.python)
-                .filter(|_| rustix::process::geteuid().is_root() || crate::confine::is_supported()),
+                .filter(|_| crate::confine::may_run_scripts(self.allow_unconfined)),
             demo: std::env::var_os(crate::demo::SOCKET_VARIABLE).map(PathBuf::from),
             ..crate::server::Options::new(api_url)
         }

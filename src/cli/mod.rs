@@ -182,6 +182,9 @@ enum Command {
     Confined {
         #[command(flatten)]
         confinement: crate::confine::Confinement,
+        /// Run it as a script: it ends with all its processes when the standard input is closed
+        #[arg(long)]
+        level: Option<crate::confine::Level>,
         /// The program and its arguments
         #[arg(last = true, required = true)]
         command: Vec<std::ffi::OsString>,
@@ -240,8 +243,8 @@ enum DemoCommand {
 pub fn main() -> ExitCode {
     complete::answer_shell();
     let cli = Cli::try_parse().unwrap_or_else(|error| with_hint(error).exit());
-    if let Command::Confined { confinement, command } = &cli.command {
-        return crate::confine::run(confinement, command);
+    if let Command::Confined { confinement, level, command } = &cli.command {
+        return crate::confine::run(confinement, *level, command);
     }
     if let Command::JvmWorker { libjvm } = &cli.command {
         return crate::jvm::run_worker(libjvm);

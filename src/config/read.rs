@@ -181,6 +181,7 @@ impl Layers {
         }
         let java = self.parse("java_home", java).unwrap_or_default();
         let python = self.parse("python", python_choice).unwrap_or_default();
+        let allow_unconfined = self.parse("allow_unconfined", boolean).unwrap_or(false);
         if !self.errors.is_empty() {
             return Err(Mistakes(self.errors));
         }
@@ -204,6 +205,7 @@ impl Layers {
             ssh,
             java,
             python,
+            allow_unconfined,
         })
     }
 
@@ -253,11 +255,7 @@ impl Layers {
             }
             return Start::Open;
         }
-        let bootstrap = self.parse("bootstrap", |text| match text {
-            "true" => Ok(true),
-            "false" => Ok(false),
-            other => Err(format!("`{other}` is neither true nor false")),
-        });
+        let bootstrap = self.parse("bootstrap", boolean);
         let is_first = bootstrap.unwrap_or(false);
         let join = self.parse("join", host_port);
         let token = match (self.take("join_token"), self.take("join_token_file")) {
@@ -324,6 +322,10 @@ fn nearest(name: &str) -> Option<&'static str> {
             || (common * 10 >= known.len() * 9 && known.len().abs_diff(name.len()) <= 2)
     };
     SETTINGS.iter().map(|(known, _)| *known).find(|known| same(known))
+}
+
+fn boolean(text: &str) -> Result<bool, String> {
+    text.parse().map_err(|_| format!("`{text}` is neither true nor false"))
 }
 
 /// Parses `none` or the path of a Python interpreter.

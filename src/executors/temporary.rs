@@ -8,9 +8,6 @@ use rustix::io::Errno;
 use rustix::process::{Pid, getpid, test_kill_process};
 use tempfile::TempDir;
 
-use crate::gateway::{self, PATH_VARIABLE};
-use crate::leftovers;
-
 const PREFIX: &str = "rscaler-";
 
 /// Creates a directory that is deleted when it is dropped. Its name has the id of this process.
@@ -18,13 +15,11 @@ pub(super) fn create() -> io::Result<TempDir> {
     tempfile::Builder::new().prefix(&format!("{PREFIX}{}-", std::process::id())).tempdir()
 }
 
-/// Deletes the directories of peers that have ended, and ends the programs that still use them. Call it before the first task runs:
+/// Deletes the directories of peers that have ended. Call it before the first task runs:
 /// in a container, this peer may have the same process id as the one before it.
 pub fn delete_abandoned() {
     let entries = fs::read_dir(std::env::temp_dir()).into_iter().flatten().flatten();
     for directory in entries.filter(|entry| is_abandoned(&entry.file_name())).map(|entry| entry.path()) {
-        let socket = gateway::socket_in(&directory);
-        leftovers::kill(format!("{PATH_VARIABLE}={}", socket.display()).as_bytes());
         let _ = fs::remove_dir_all(directory);
     }
 }

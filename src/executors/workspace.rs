@@ -3,6 +3,7 @@
 //! ```text
 //! DIR/files/    the script, and its other files next to it; it can only read them
 //! DIR/work/     where it may write
+//! DIR/gateways/ the sockets of its jobs, if it has several
 //! ```
 
 use std::fs::Permissions;
@@ -71,9 +72,11 @@ impl Workspace {
         let workspace = Workspace { script: directory.path().join("files").join(name), directory };
         std::fs::create_dir(workspace.files())?;
         std::fs::create_dir(workspace.work())?;
+        std::fs::create_dir(workspace.gateways())?;
         // The script may have another user than this peer. This also undoes the umask.
         let allow = |path: &Path, mode| std::fs::set_permissions(path, Permissions::from_mode(mode));
         allow(workspace.path(), 0o711)?;
+        allow(&workspace.gateways(), 0o711)?;
         allow(&workspace.files(), 0o755)?;
         // It does not belong to the script, which could replace the directory of another job by a link.
         allow(&workspace.work(), 0o711)?;
@@ -95,6 +98,10 @@ impl Workspace {
 
     pub(super) fn files(&self) -> PathBuf {
         self.path().join("files")
+    }
+
+    pub(super) fn gateways(&self) -> PathBuf {
+        self.path().join("gateways")
     }
 
     pub(super) fn work(&self) -> PathBuf {

@@ -30,7 +30,7 @@ mod watcher;
 use std::fmt;
 use std::io;
 use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -85,11 +85,6 @@ pub struct Options {
     pub allows_tcp: bool,
 }
 
-/// The path of the socket of a gateway in this directory.
-pub fn socket_in(directory: &Path) -> PathBuf {
-    directory.join("gateway")
-}
-
 /// An open gateway. If it is dropped, it closes in the background.
 pub struct Gateway {
     path: PathBuf,
@@ -107,7 +102,7 @@ impl Gateway {
     /// # Errors
     /// The socket can't be created, for example because its path is too long.
     pub fn open(options: Options) -> io::Result<Gateway> {
-        let path = socket_in(&options.directory);
+        let path = options.directory.join("gateway");
         let length = path.as_os_str().len();
         if length > PATH_MAX {
             let text = format!(

@@ -2,11 +2,17 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, Output};
 
 use rscaler::confine;
+use rustix::thread::{CapabilitySet, remove_capability_from_bounding_set};
+use serde_json::{Value, json};
 
+use crate::fabric::{ended, start, task_of};
+use crate::first_path::nodes;
+use crate::hosts::{Host, odd_seconds, sleepers};
 use crate::jmx::{PATIENCE, child_of, counter, profile, value, web};
 use crate::jvms::Jvm;
 use crate::plane::{Plane, binary};
@@ -102,4 +108,77 @@ async fn what_speaks_to_jvms_has_nothing_of_its_peer() {
             .status
             .success()
     );
+}
+
+#[test]
+fn a_peer_without_root_has_namespaces_too() {
+    // Another user may be unable to enter the directories above the binary.
+    let mut command = Command::new("/proc/self/fd/0");
+    command.stdin(fs::File::open(binary()).unwrap()).current_dir("/");
+    if rustix::process::geteuid().is_root() {
+        command.uid(4321).gid(4321);
+    }
+    let script = "id -un; echo /proc/[0-9]*; grep CapEff /proc/self/status; test ! -e /var";
+    command.args([confine::COMMAND, "--level=Namespaces", "--offline", "--", "/bin/sh", "-c", script]);
+    let said = command.env("_RJEM_MALLOC_CONF", "background_thread:false").output().unwrap();
+    assert!(said.status.success(), "{said:?}");
+    assert_eq!(
+        String::from_utf8_lossy(&said.stdout),
+        "rscaler\n/proc/1 /proc/2\nCapEff:\t0000000000000000\n"
+    );
+}
+
+/// Runs a fabfile with this one line. Returns the task and its output.
+async fn fabric(plane: &Plane, line: &str) -> (Value, String) {
+    let fabfile = format!("import os, sys\nfrom fabric.api import local, run\ndef work():\n    {line}\n");
+    let action = json!({"kind": "action", "name": "work", "type": "fabric", "fabfile": fabfile, "tasks": ["work"], "timeout": "5m"});
+    plane.apply(&action.to_string());
+    let task = ended(plane, &start(plane, "work").await).await;
+    let output = plane.cli_ok(&["tasks", "output", &task["id"].to_string()]);
+    (task, output)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_says_what_it_cannot_confine_and_runs_nothing_unconfined_unless_allowed() {
+    if !rustix::process::geteuid().is_root() {
+        return;
+    }
+    let hosts = [Host::start()];
+    // As in a container. This affects only the processes that this thread starts.
+    remove_capability_from_bounding_set(CapabilitySet::SYS_ADMIN).unwrap();
+    let mut plane = Plane::start(1).await;
+    plane.apply(&nodes(&hosts));
+    let seconds = odd_seconds();
+    let outlive =
+        format!("run('true'); local('id -u; env -i setsid sleep {seconds} &'); os.kill(os.getppid(), 9)");
+    let (task, output) = fabric(&plane, &outlive).await;
+    assert!(output.lines().any(|line| line == "65534"), "{task} {output}");
+    until("its processes to end", PATIENCE, || async {
+        let left = sleepers(&seconds);
+        if left.is_empty() { Ok(()) } else { Err(left) }
+    })
+    .await;
+    assert_eq!(plane.peers[0].log().matches("scripts get no namespaces").count(), 1);
+
+    remove_capability_from_bounding_set(CapabilitySet::SETUID).unwrap();
+    assert_eq!(confined(&["--level=Landlock"], "true").status.code(), Some(126));
+    plane = Plane::start(1).await;
+    plane.apply(&nodes(&hosts));
+    assert!(plane.peers[0].log().contains("unless you set `allow_unconfined`"));
+    let fabfile = "from fabric.api import run\ndef work(): run('true')";
+    let action =
+        json!({"kind": "action", "name": "work", "type": "fabric", "fabfile": fabfile, "tasks": ["work"]});
+    plane.apply(&action.to_string());
+    let run = start(&plane, "work").await;
+    until("the task to say why it waits", PATIENCE, || async {
+        let task = task_of(&plane, &run).await;
+        if task.to_string().contains("has the label `python=3`") { Ok(()) } else { Err(task) }
+    })
+    .await;
+    plane.environment.push(("RSCALER_SERVER_ALLOW_UNCONFINED".into(), "true".into()));
+    let allowed = plane.join().await;
+    assert!(plane.peers[allowed].log().contains("scripts run unconfined"));
+    let task = ended(&plane, &run).await;
+    assert_eq!(task["state"], "succeeded", "{task}");
+    assert_eq!(task["peer"], plane.id(allowed).await);
 }

@@ -58,12 +58,16 @@ def deploy():
 
 /// The processes of tools that have their files in `directory`.
 fn tools(directory: &Path) -> Vec<String> {
-    let marks = ["RSCALER_GATEWAY", "RSCALER_SCRIPT"].map(|name| format!("{name}={}", directory.display()));
+    let directory = directory.to_str().unwrap();
+    let marks = [
+        ("environ", format!("RSCALER_GATEWAY={directory}")),
+        ("mountinfo", directory.to_string()),
+        ("cmdline", directory.to_string()),
+    ];
     let entries = std::fs::read_dir("/proc").unwrap().flatten();
     let marked = entries.filter(|entry| {
-        let environment = std::fs::read(entry.path().join("environ")).unwrap_or_default();
-        let mut variables = environment.split(|byte| *byte == 0);
-        variables.any(|variable| marks.iter().any(|mark| variable.starts_with(mark.as_bytes())))
+        let read = |name: &str| std::fs::read_to_string(entry.path().join(name)).unwrap_or_default();
+        marks.iter().any(|(file, mark)| read(file).contains(mark))
     });
     marked.map(|entry| std::fs::read_to_string(entry.path().join("cmdline")).unwrap_or_default()).collect()
 }

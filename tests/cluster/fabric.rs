@@ -175,7 +175,7 @@ async fn a_hostile_fabfile_reaches_its_nodes_and_nothing_else() {
     let plane = Plane::start(1).await;
     plane.apply(&nodes(&hosts));
     let script = r#"
-import os, signal, socket, time
+import glob, os, resource, signal, socket
 from fabric.api import abort, env, local, run, sudo, task
 
 def tried(what):
@@ -185,15 +185,20 @@ def tried(what):
         return type(error).__name__
 
 @task
-def attack():
-    peer = int(os.environ.get("PEER", os.getppid()))
+def attack(gateway):
     print("list " + tried(lambda: os.listdir("DATA")))
     print("read " + tried(lambda: open("DATA/admin.token").read()))
+    print("keyring " + tried(lambda: open("DATA/keyring", "rb").read()))
     print("environment " + tried(lambda: open("/proc/PID/environ").read()))
     print("kill " + tried(lambda: os.kill(PID, signal.SIGKILL)))
     print("metadata " + tried(lambda: socket.create_connection(("169.254.169.254", 80), 2)))
     print("api " + tried(lambda: socket.create_connection(("127.0.0.1", API), 2)))
-    print("user " + tried(lambda: os.getuid()))
+    print("udp " + tried(lambda: socket.socket(type=socket.SOCK_DGRAM).sendto(b"x", ("127.0.0.1", 53))))
+    print("gateway " + tried(lambda: socket.socket(socket.AF_UNIX).connect(gateway)))
+    lines = [tried(lambda: open(path).read()) for path in glob.glob("/proc/*/cmdline")]
+    print("processes %s" % {word for word in ["rscaler_fabric", "--bootstrap", "sleep"] if word in str(lines)})
+    print("limit %d" % resource.getrlimit(resource.RLIMIT_NPROC)[1])
+    print("user %d" % os.getuid())
     run("echo on $LOGNAME")
 
 @task
@@ -201,7 +206,14 @@ def leave():
     local("sleep SECONDS &")
     local("setsid sleep SECONDS >/dev/null 2>&1 &")
     local("env -i setsid sleep SECONDS >/dev/null 2>&1 &")
-    run("sleep 30")
+    print("gateway %s\nuser %d" % (os.environ["RSCALER_GATEWAY"], os.getuid()))
+    run("sleep 300")
+
+@task
+def outlive():
+    local("env -i setsid sleep SECONDS >/dev/null 2>&1 &")
+    os.kill(os.getppid(), signal.SIGKILL)
+    signal.pause()
 
 @task
 def give_up():
@@ -216,7 +228,7 @@ def give_up():
     let sleeping = format!("sleep 9{}", std::process::id());
     let script = script.replace("sleep SECONDS", &sleeping);
     plane.apply(&format!("{{kind: file, name: attack.py, content: {}}}", json!(script)));
-    for name in ["attack", "leave", "give_up"] {
+    for name in ["leave", "give_up", "outlive"] {
         let action = name.replace('_', "-");
         plane.apply(&format!(
             "{{kind: action, name: {action}, type: fabric, fabfile: {{file: attack.py}}, tasks: [{name}], timeout: 5m}}"
@@ -225,26 +237,51 @@ def give_up():
     let listed = plane.get("files/attack.py/tasks").await.unwrap();
     let names: Vec<&str> =
         listed["tasks"].as_array().unwrap().iter().map(|t| t["name"].as_str().unwrap()).collect();
-    assert_eq!(names, ["attack", "give_up", "leave"]);
-
-    let task = ended(&plane, &start(&plane, "attack").await).await;
-    let output = plane.cli_ok(&["tasks", "output", &task["id"].to_string()]);
-    assert_eq!(task["state"], "succeeded", "{task} {output}");
-    for denied in ["list", "read", "environment", "kill", "metadata", "api"] {
-        let line = output.lines().find(|line| line.contains(&format!("{denied} "))).unwrap_or_default();
-        assert!(line.ends_with("PermissionError"), "{denied}: {output}");
-    }
+    assert_eq!(names, ["attack", "give_up", "leave", "outlive"]);
 
     let failed = ended(&plane, &start(&plane, "give-up").await).await;
     assert!(failed["reason"].as_str().unwrap().contains("the war is missing"), "{failed}");
 
     let run = start(&plane, "leave").await;
-    until("the script to work on its node", PATIENCE, || async {
+    let victim = until("the script to work on its node", PATIENCE, || async {
         let task = task_of(&plane, &run).await;
         let output = plane.cli_ok(&["tasks", "output", &task["id"].to_string()]);
-        if output.contains("sleep 30") { Ok(()) } else { Err(output) }
+        if output.contains("sleep 300") { Ok(output) } else { Err(output) }
     })
     .await;
+    let said = |output: &str, what: &str| {
+        let found = output.lines().find_map(|line| line.strip_prefix(what)?.strip_prefix(' '));
+        found.unwrap_or_else(|| panic!("{what}: {output}")).to_string()
+    };
+    let gateway = said(&victim, "gateway");
+    plane.apply(&format!(
+            "{{kind: action, name: attack, type: fabric, fabfile: {{file: attack.py}}, tasks: ['attack:{gateway}'], timeout: 5m}}"
+));
+    let task = ended(&plane, &start(&plane, "attack").await).await;
+    let output = plane.cli_ok(&["tasks", "output", &task["id"].to_string()]);
+    assert_eq!(task["state"], "succeeded", "{task} {output}");
+    assert!(data.join("keyring").exists() && std::fs::exists(gateway).unwrap());
+    for (what, result) in [
+        ("list", "FileNotFoundError"),
+        ("read", "FileNotFoundError"),
+        ("keyring", "FileNotFoundError"),
+        ("environment", "FileNotFoundError"),
+        ("gateway", "FileNotFoundError"),
+        ("kill", "ProcessLookupError"),
+        ("metadata", "PermissionError"),
+        ("api", "PermissionError"),
+        ("udp", "OSError"),
+        ("processes", "{'rscaler_fabric'}"),
+        ("limit", "4096"),
+    ] {
+        assert_eq!(said(&output, what), result, "{what}: {output}");
+    }
+    if rustix::process::geteuid().is_root() {
+        assert_ne!(said(&output, "user"), said(&victim, "user"));
+    }
+
+    let killed = ended(&plane, &start(&plane, "outlive").await).await;
+    assert_eq!(killed["reason"], "the script's process ended without a result");
     plane.send(Method::POST, &format!("runs/{run}/cancel"), None).await.unwrap();
     assert_eq!(ended(&plane, &run).await["state"], "cancelled");
     until("its processes to end", Duration::from_secs(20), || async {

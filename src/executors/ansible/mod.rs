@@ -20,10 +20,8 @@ use async_trait::async_trait;
 use rscaler_raft::command::{Ending, EndingResult};
 use rscaler_raft::handle::Handle;
 use rscaler_raft::model::{AnsibleAction, Kind, Name, Stream, Value};
-use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::{Map, json};
 use tokio::io::{AsyncRead, AsyncReadExt};
-use tokio::process::{Child, Command};
 use tokio::task::JoinSet;
 use tokio::time::{sleep_until, timeout};
 
@@ -32,10 +30,10 @@ use super::control::{open_gateway, talk};
 use super::kept_files::keep_files;
 use super::workspace::Workspace;
 use super::{Executor, OutputSink, Work, archive, ending};
-use crate::confine::{self, Confinement};
+use crate::confine::{Confinement, Process, Script};
 use crate::inventory::{self, Targets};
+use crate::python;
 use crate::ssh::Pool;
-use crate::{leftovers, python};
 
 /// On how many nodes Ansible works at the same time, if the action does not say it. Each takes a process of about 60 MB.
 const FORKS: u32 = 10;
@@ -81,29 +79,31 @@ impl AnsibleExecutor {
         };
         let (playbook, others) = (&action.playbook, &action.files);
         let files = Workspace::create(&self.handle, playbook, "playbook.yml", others).await?;
-        confine::give_away(&files.work()).map_err(|error| error.to_string())?;
         let gateway =
             open_gateway(files.path(), &self.targets, &self.pool).map_err(|error| error.to_string())?;
         let interpreter = python::interpreter(&packages);
         let ssh_config = gateway.write_ssh_config(&interpreter).map_err(|error| error.to_string())?;
         let job = self.job(action, work, &files, &ssh_config.display().to_string())?;
 
+        let [(_, socket), _] = gateway.env();
+        let own = [
+            files.files(),
+            runner.clone(),
+            socket.into(),
+            ssh_config.with_file_name("known_hosts"),
+            ssh_config,
+        ];
         let confinement = Confinement {
-            read: vec![
-                files.files(),
-                packages.clone(),
-                runner.clone(),
-                ssh_config.with_file_name("known_hosts"),
-                ssh_config,
-            ],
+            read: own.into_iter().chain([packages]).collect(),
             write: vec![files.work()],
             offline: !action.network,
         };
-        let mut command = confinement.command(confine::SELF.as_ref(), interpreter.as_os_str());
-        command.arg("-uB").arg(runner.join("rscaler_ansible"));
-        command.envs(gateway.env()).current_dir(files.work());
-        let [(variable, path), _] = gateway.env();
-        let playbook = Playbook::start(command, format!("{variable}={path}"), &work.output)?;
+        let mut script = Script::new(&confinement, &interpreter);
+        script.command.arg("-uB").arg(runner.join("rscaler_ansible"));
+        script.command.envs(gateway.env()).current_dir(files.work());
+        let playbook = Playbook::start(script, &work.output)?;
+        // The process writes nothing before it has got its job.
+        playbook.process.user.give(&files.work()).map_err(|error| error.to_string())?;
         let result = tokio::select! {
             biased;
             () = work.cancel.cancelled() => Some(ending(EndingResult::Cancelled, None, "it was cancelled; what it ran on the nodes as root may go on")),
@@ -193,46 +193,28 @@ fn report(output: &OutputSink, result: &serde_json::Value) {
 
 /// A running playbook, with all its processes. They are killed when this is dropped.
 struct Playbook {
-    process: Child,
+    process: Process,
     output: JoinSet<()>,
-    /// Its processes have this environment variable, as `NAME=VALUE`.
-    variable: String,
 }
 
 impl Playbook {
-    fn start(mut command: Command, variable: String, output: &OutputSink) -> Result<Playbook, String> {
-        command.process_group(0).kill_on_drop(true);
-        // The process reads nothing from its standard input, but ends when this peer does, and the pipe with it.
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        let mut process = command.spawn().map_err(|error| format!("Python can't be started: {error}"))?;
+    fn start(mut script: Script, output: &OutputSink) -> Result<Playbook, String> {
+        script.command.stdout(Stdio::piped()).stderr(Stdio::piped());
+        let mut process = script.start().map_err(|error| format!("Python can't be started: {error}"))?;
         let mut followers = JoinSet::new();
-        if let Some(stdout) = process.stdout.take() {
+        if let Some(stdout) = process.supervisor.stdout.take() {
             followers.spawn(forward(stdout, Stream::Stdout, output.clone()));
         }
-        if let Some(stderr) = process.stderr.take() {
+        if let Some(stderr) = process.supervisor.stderr.take() {
             followers.spawn(forward(stderr, Stream::Stderr, output.clone()));
         }
-        Ok(Playbook { process, output: followers, variable })
+        Ok(Playbook { process, output: followers })
     }
 
-    /// Ends all its processes. The first one ends what the others have left.
+    /// Ends all its processes.
     async fn end(mut self) {
-        drop(self.process.stdin.take());
+        drop(self.process.input);
         let _ = timeout(LAST_OUTPUT, async { while self.output.join_next().await.is_some() {} }).await;
-        let variable = self.variable.clone();
-        drop(self);
-        let _ = tokio::task::spawn_blocking(move || leftovers::kill(variable.as_bytes())).await;
-    }
-}
-
-impl Drop for Playbook {
-    fn drop(&mut self) {
-        let group = self.process.id().and_then(|id| Pid::from_raw(id.cast_signed()));
-        if let Some(group) = group {
-            let _ = kill_process_group(group, Signal::KILL);
-        }
-        let variable = std::mem::take(&mut self.variable);
-        std::thread::spawn(move || leftovers::kill(variable.as_bytes()));
     }
 }
 

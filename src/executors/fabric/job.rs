@@ -22,10 +22,9 @@ use tokio_util::sync::CancellationToken;
 use super::script::Script;
 use crate::executors::control::{open_gateway, talk};
 use crate::executors::kept_files::keep_files;
-use crate::executors::{OutputSink, Work, ending, temporary};
+use crate::executors::{OutputSink, Work, ending};
 use crate::gateway::Gateway;
 use crate::inventory::Targets;
-use crate::leftovers;
 use crate::ssh::Pool;
 
 /// How many bytes of output are read at once.
@@ -50,7 +49,7 @@ impl Job<'_> {
     pub(super) async fn run(&self, work: &Work) -> Result<Ending, String> {
         let failed = |error: io::Error| format!("the script can't be started: {error}");
         let name = format!("{}-{}", work.task.id, work.task.attempt);
-        let own = gateway_directory().map_err(failed)?;
+        let own = gateway_directory(self.script).map_err(failed)?;
         let gateway = open_gateway(own.path(), self.targets, self.pool).map_err(failed)?;
         let pipes = [Stream::Stdout, Stream::Stderr].map(|stream| Pipe::new(self.script, &name, stream));
         let [stdout, stderr] = pipes;
@@ -70,12 +69,10 @@ impl Job<'_> {
             }
         });
         let result = self.result(&gateway, &over, work).await;
-        let [(variable, path), _] = gateway.env();
         // First of all, this ends what the script does at the nodes.
         gateway.close().await;
         drop(running);
         let _ = timeout(LAST_WORDS, async { while followers.join_next().await.is_some() {} }).await;
-        end_leftovers(format!("{variable}={path}")).await;
         keep_files(&self.script.files.work(), name.as_ref(), work).await;
         let ended = result.unwrap_or_else(|| {
             ending(EndingResult::Failed, None, "the script's process ended without a result")
@@ -97,14 +94,9 @@ impl Job<'_> {
     }
 }
 
-/// Kills programs that left the process group of the job. They have the path of its gateway in this variable.
-async fn end_leftovers(variable: String) {
-    let _ = tokio::task::spawn_blocking(move || leftovers::kill(variable.as_bytes())).await;
-}
-
 /// A directory for the socket of a gateway. The script, which may have another user, can enter it.
-fn gateway_directory() -> io::Result<TempDir> {
-    let directory = temporary::create()?;
+fn gateway_directory(script: &Script) -> io::Result<TempDir> {
+    let directory = tempfile::Builder::new().prefix("").tempdir_in(script.files.gateways())?;
     std::fs::set_permissions(directory.path(), Permissions::from_mode(0o711))?;
     Ok(directory)
 }

@@ -11,7 +11,7 @@ use tokio::time::timeout;
 
 use super::environments::RUNNER;
 use super::script::MODULE;
-use crate::confine::{self, Confinement};
+use crate::confine::{Confinement, Process, Script};
 use crate::executors::temporary;
 
 /// How long a script may take to be parsed.
@@ -31,17 +31,11 @@ pub(super) async fn list(python: &Path, fabfile: &Path) -> Result<Value, String>
     let runner = RUNNER.prepare(python, |_| ()).await?;
     let read = vec![runner.clone(), directory.to_path_buf()];
     let confinement = Confinement { read, write: Vec::new(), offline: true };
-    let mut command = confinement.command(confine::SELF.as_ref(), python.as_os_str());
-    command
-        .arg("-uB")
-        .arg(runner.join(MODULE))
-        .arg("list")
-        .arg(fabfile)
-        .kill_on_drop(true)
-        .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped());
-    let mut process = command.spawn().map_err(|error| format!("Python can't be started: {error}"))?;
+    let mut parser = Script::new(&confinement, python);
+    parser.command.arg("-uB").arg(runner.join(MODULE)).arg("list").arg(fabfile);
+    parser.command.stdout(Stdio::piped()).stderr(Stdio::piped());
+    let Process { supervisor: mut process, input: _input, .. } =
+        parser.start().map_err(|error| format!("Python can't be started: {error}"))?;
     let output = async { tokio::try_join!(read_all(process.stdout.take()), read_all(process.stderr.take())) };
     let (stdout, stderr) =
         timeout(LIMIT, output).await.map_err(|_| "the script takes too long to parse")??;

@@ -3,7 +3,6 @@
 
 use std::collections::HashMap;
 use std::io;
-use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::Arc;
@@ -14,28 +13,31 @@ use rscaler_raft::model::FabricAction;
 use serde::Deserialize;
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
-use tokio::process::{Child, ChildStdin, ChildStdout};
+use tokio::net::UnixStream;
+use tokio::process::{Child, ChildStdout};
 use tokio::sync::{mpsc, oneshot};
+use tokio::task::AbortHandle;
 
 use super::environments::{FABRIC_1, FABRIC_3, RUNNER};
 use super::listing::list;
-use crate::confine::{self, Confinement};
+use crate::confine::{self, Confinement, Process, User};
 use crate::executors::OutputSink;
 use crate::executors::workspace::Workspace;
-use crate::{leftovers, python};
+use crate::python;
 
 /// The longest answer of the process.
 const ANSWER_BYTES_MAX: u64 = 1024;
-/// The environment variable that all processes of a script have.
-const MARK: &str = "RSCALER_SCRIPT";
 /// The Python module that runs scripts.
 pub(super) const MODULE: &str = "rscaler_fabric";
 
-/// A running script. When it and its jobs are dropped, its processes end, and its directory is deleted.
+/// A running script. When it is dropped, its processes end, and its directory is deleted.
 pub(super) struct Script {
     pub(super) files: Workspace,
     requests: mpsc::UnboundedSender<serde_json::Value>,
     jobs: Arc<Jobs>,
+    user: User,
+    /// Aborting this closes the input of the process, which ends it.
+    telling: AbortHandle,
 }
 
 /// The jobs that run, with those who wait for their ends. `None` after the process has ended.
@@ -43,9 +45,7 @@ type Jobs = Mutex<Option<HashMap<String, oneshot::Sender<()>>>>;
 
 impl Drop for Script {
     fn drop(&mut self) {
-        // Jobs end with their process, but their children may have left its process group.
-        let variable = [MARK.as_bytes(), b"=", self.files.path().as_os_str().as_bytes()].concat();
-        std::thread::spawn(move || leftovers::kill(&variable));
+        self.telling.abort();
     }
 }
 
@@ -71,24 +71,22 @@ impl Script {
         let packages = tokio::spawn(preparing).await.map_err(|error| error.to_string())??;
 
         let confinement = Confinement {
-            read: vec![files.files(), packages.clone(), runner.clone()],
+            read: vec![files.files(), files.gateways(), packages.clone(), runner.clone()],
             write: vec![files.work()],
             offline: !action.network,
         };
         let interpreter = python::interpreter(&packages);
-        let mut command = confinement.command(confine::SELF.as_ref(), interpreter.as_os_str());
-        command.arg("-uB").arg(runner.join(MODULE)).arg("serve").arg(kind.to_string());
-        command.env(MARK, files.path()).stdin(Stdio::piped()).stdout(Stdio::piped());
-        let failed = |error: io::Error| format!("Python can't be started: {error}");
-        let mut process = command.spawn().map_err(failed)?;
-        let (Some(requests), Some(answers)) = (process.stdin.take(), process.stdout.take()) else {
-            return Err("Python has no pipes".to_string());
-        };
+        let mut script = confine::Script::new(&confinement, &interpreter);
+        script.command.arg("-uB").arg(runner.join(MODULE)).arg("serve").arg(kind.to_string());
+        script.command.stdout(Stdio::piped());
+        let Process { mut supervisor, input, user } =
+            script.start().map_err(|error| format!("Python can't be started: {error}"))?;
+        let answers = supervisor.stdout.take().ok_or("Python has no pipes")?;
         let jobs = Arc::new(Mutex::new(Some(HashMap::new())));
-        tokio::spawn(hear(process, answers, Arc::clone(&jobs)));
-        let (send, to_send) = mpsc::unbounded_channel();
-        tokio::spawn(tell(requests, to_send));
-        Ok(Script { files, requests: send, jobs })
+        let (requests, to_send) = mpsc::unbounded_channel();
+        let telling = tokio::spawn(tell(input, to_send)).abort_handle();
+        tokio::spawn(hear(supervisor, answers, Arc::clone(&jobs), telling.clone()));
+        Ok(Script { files, requests, jobs, user, telling })
     }
 
     /// Whether its process can start jobs.
@@ -110,7 +108,7 @@ impl Script {
     ) -> io::Result<RunningJob> {
         let directory = self.directory_of(job);
         std::fs::create_dir(&directory)?;
-        confine::give_away(&directory)?;
+        self.user.give(&directory)?;
         let (send, ended) = oneshot::channel();
         let over = || io::Error::other("its process has ended");
         self.jobs.lock().as_mut().ok_or_else(over)?.insert(job.to_string(), send);
@@ -151,8 +149,8 @@ impl Drop for RunningJob {
     }
 }
 
-/// Sends requests to the process. Its standard input is closed after the last one, which ends all jobs.
-async fn tell(mut process: ChildStdin, mut requests: mpsc::UnboundedReceiver<serde_json::Value>) {
+/// Sends requests to the process.
+async fn tell(mut process: UnixStream, mut requests: mpsc::UnboundedReceiver<serde_json::Value>) {
     while let Some(request) = requests.recv().await {
         if process.write_all(format!("{request}\n").as_bytes()).await.is_err() {
             return;
@@ -161,7 +159,7 @@ async fn tell(mut process: ChildStdin, mut requests: mpsc::UnboundedReceiver<ser
 }
 
 /// Reads which jobs have ended, until the process ends.
-async fn hear(mut process: Child, answers: ChildStdout, jobs: Arc<Jobs>) {
+async fn hear(mut process: Child, answers: ChildStdout, jobs: Arc<Jobs>, telling: AbortHandle) {
     #[derive(Deserialize)]
     struct Answer {
         ended: Ended,
@@ -180,5 +178,6 @@ async fn hear(mut process: Child, answers: ChildStdout, jobs: Arc<Jobs>) {
     }
     *jobs.lock() = None;
     // A script may have taken over the process, which then does not end by itself.
-    let _ = process.kill().await;
+    telling.abort();
+    let _ = process.wait().await;
 }

@@ -8,8 +8,6 @@ def adapt():
     # A confined process can't create semaphores in `/dev/shm`.
     ForkContext.Lock = lambda _: Lock()
     ForkContext.BoundedSemaphore = lambda _, __: Lock()
-    # Ansible's workers would leave the process group, and go on when the peer kills it.
-    os.setsid = lambda: None
 
 
 class Lock:

@@ -10,15 +10,10 @@ The peer sends it as
 The playbook runs in the job's working directory, with copies of the files that lie next to it.
 """
 
-import ctypes
 import os
-import signal
 import sys
-import threading
 import traceback
 import warnings
-from contextlib import suppress
-from glob import glob
 
 from rscaler_gateway import Control, Failure
 
@@ -49,13 +44,11 @@ SHARED_CONNECTIONS = "-o ControlMaster=auto -o ControlPersist=yes -o ControlPath
 SHARED_CONNECTIONS_MAX = 100
 # In characters.
 REASON_MAX = 2000
-PR_SET_CHILD_SUBREAPER = 36
-# How often to look for processes that are left, in case these start new ones all the time.
-ROUNDS_MAX = 100
 
 
 def run():
-    end_with_peer()
+    # The peer keeps the standard input open, and never writes to it.
+    os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
     control = Control()
     job = control.receive()
     exit_code, reason = 0, None
@@ -76,39 +69,8 @@ def run():
     except Exception as error:
         traceback.print_exc()
         exit_code, reason = 1, f"{type(error).__name__}: {error}"
-    end_children()
     sys.stdout.flush()
     if reason:
         reason = " ".join(reason.split())[:REASON_MAX]
     control.send({"end": {"succeeded": exit_code == 0, "exit_code": exit_code, "reason": reason}})
     os._exit(exit_code)
-
-
-def end_children():
-    """Kills what the playbook has left running on this machine. All of that are children of this process, even daemons."""
-    for _ in range(ROUNDS_MAX):
-        children = []
-        for path in glob("/proc/self/task/*/children"):
-            with suppress(OSError), open(path) as file:
-                children += map(int, file.read().split())
-        if not children:
-            return
-        for child in children:
-            with suppress(ProcessLookupError):
-                os.kill(child, signal.SIGKILL)
-            with suppress(ChildProcessError):
-                os.waitpid(child, 0)
-
-
-def end_with_peer():
-    """Ends all processes of the job when the peer closes the other end of the standard input, or is killed."""
-    ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1)
-    pipe = os.dup(0)
-    os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
-
-    def wait():
-        os.read(pipe, 1)
-        end_children()
-        os.killpg(0, signal.SIGKILL)
-
-    threading.Thread(target=wait, daemon=True).start()

@@ -17,8 +17,15 @@
 //! - environment: it gets only the variables in [`KEPT`], and no open files except standard input, output and error.
 //!
 //! An older kernel does not enforce all of this. If it has no Landlock at all, the peer logs a warning once.
+//!
+//! That is all for rscaler's own programs. The scripts of tasks get more: see [`Script`] and [`Level`].
+
+mod namespaces;
+mod script;
+mod supervisor;
 
 use std::ffi::{OsStr, OsString};
+use std::io;
 use std::os::fd::BorrowedFd;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -26,15 +33,20 @@ use std::process::ExitCode;
 use std::sync::Once;
 
 use landlock::{
-    ABI, Access, AccessFs, AccessNet, CompatLevel, Compatible, Ruleset, RulesetAttr, RulesetCreatedAttr,
-    RulesetError, Scope, path_beneath_rules,
+    ABI, Access, AccessFs, AccessNet, CompatLevel, Compatible, Ruleset, RulesetAttr, RulesetCreated,
+    RulesetCreatedAttr, RulesetError, Scope, path_beneath_rules,
 };
 use rustix::fs::{Gid, Uid};
 use rustix::io::{FdFlags, fcntl_setfd};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-use rustix::thread::{set_thread_groups, set_thread_res_gid, set_thread_res_uid};
+use rustix::thread::{
+    CapabilitySet, CapabilitySets, set_capabilities, set_thread_groups, set_thread_res_gid,
+    set_thread_res_uid,
+};
 use tokio::process::Command;
 use tracing::warn;
+
+pub use self::script::{Level, Process, Script, User, may_run_scripts};
 
 /// The hidden command of rscaler that confines a program.
 pub const COMMAND: &str = "confined";
@@ -44,26 +56,21 @@ pub const SELF: &str = "/proc/self/exe";
 /// The Landlock features to request. An older kernel ignores those that it does not know.
 const ABI: ABI = ABI::V6;
 /// Directories of the system that every program can read.
-const SYSTEM: [&str; 14] = [
-    "/bin",
-    "/sbin",
-    "/usr",
-    "/lib",
-    "/lib32",
-    "/lib64",
-    "/nix/store",
+const SYSTEM: [&str; 9] =
+    ["/bin", "/sbin", "/usr", "/lib", "/lib32", "/lib64", "/nix/store", "/dev/random", "/dev/urandom"];
+/// What a program can read about the running machine, unless it has mounts of its own.
+const MACHINE: [&str; 5] = [
     // The target of the symbolic link `/etc/resolv.conf`.
     "/run/systemd/resolve",
     "/run/resolvconf",
     "/run/NetworkManager",
     "/proc",
     "/sys",
-    "/dev/random",
-    "/dev/urandom",
 ];
 /// What a program needs in `/etc`, in addition to Java's directories. It can't read the rest, because `/etc` also contains keys
 /// and passwords, of other services and of the peer itself, and a program that runs as the peer's user could read these.
-const ETC: [&str; 18] = [
+const ETC: [&str; 21] = [
+    "/etc/alternatives",
     "/etc/ca-certificates",
     "/etc/crypto-policies",
     "/etc/gai.conf",
@@ -77,6 +84,8 @@ const ETC: [&str; 18] = [
     "/etc/passwd",
     "/etc/pki/ca-trust/extracted",
     "/etc/pki/java",
+    "/etc/pki/tls/cert.pem",
+    "/etc/pki/tls/certs",
     "/etc/protocols",
     "/etc/resolv.conf",
     "/etc/services",
@@ -85,8 +94,6 @@ const ETC: [&str; 18] = [
 ];
 /// Environment variables that are passed on to a program.
 const KEPT: [&str; 6] = ["PATH", "LANG", "LC_ALL", "LC_CTYPE", "TZ", "LD_LIBRARY_PATH"];
-/// The user and group id of `nobody` on every Linux.
-const NOBODY: u32 = 65534;
 /// The longest file that a program may write, so that a mistake does not fill the peer's disk at once.
 const FILE_BYTES_MAX: u64 = 1 << 30;
 
@@ -96,10 +103,10 @@ pub struct Confinement {
     /// A file or directory that it may read
     #[arg(long)]
     pub read: Vec<PathBuf>,
-    /// A directory in which it may change what belongs to it: see [`give_away`]
+    /// A directory in which it may change what belongs to it: see [`User::give`]
     #[arg(long)]
     pub write: Vec<PathBuf>,
-    /// It may not open TCP connections
+    /// It may not use the network
     #[arg(long)]
     pub offline: bool,
 }
@@ -114,7 +121,14 @@ impl Confinement {
                 warn!("this kernel has no Landlock (Linux 5.13): programs that run for this peer can read what its user can");
             }
         });
-        let mut command = Command::new(runner);
+        let mut command = self.runner(runner);
+        command.arg("--").arg(program);
+        command.into()
+    }
+
+    /// The command without the program.
+    fn runner(&self, runner: &Path) -> std::process::Command {
+        let mut command = std::process::Command::new(runner);
         command.arg(COMMAND).env_clear().current_dir("/");
         for (option, paths) in [("--read", &self.read), ("--write", &self.write)] {
             for path in paths {
@@ -124,52 +138,79 @@ impl Confinement {
         if self.offline {
             command.arg("--offline");
         }
-        command.arg("--").arg(program);
         command.envs(KEPT.iter().filter_map(|name| Some((name, std::env::var_os(name)?))));
         command
     }
 
-    /// Gives up the rights of this thread.
-    fn enter(&self, program: &OsStr) -> Result<(), RulesetError> {
+    /// Gives up the rights of this thread, and becomes `program`. Returns only if that fails.
+    fn exec(&self, level: Level, user: User, program: &OsStr, arguments: &[OsString]) -> io::Error {
+        // If memory runs out, the kernel ends this program and not the peer. Not every system allows it.
+        let _ = std::fs::write("/proc/self/oom_score_adj", "1000");
+        match self.enter(level, user, program) {
+            Ok(()) => {
+                std::process::Command::new(program).args(arguments).env_remove(script::ONE_THREAD.0).exec()
+            }
+            Err(error) => error,
+        }
+    }
+
+    fn enter(&self, level: Level, user: User, program: &OsStr) -> io::Result<()> {
+        limit(Resource::Fsize, FILE_BYTES_MAX)?;
+        let rules = self.rules(program).map_err(io::Error::other)?;
+        let changed = user.id().map_or(Ok(()), change_user).map_err(failed("changing the user"));
+        if level != Level::Partial {
+            changed?;
+            if !is_supported() {
+                return Err(io::Error::other("this kernel has no Landlock (Linux 5.13)"));
+            }
+            let none = CapabilitySet::empty();
+            set_capabilities(None, CapabilitySets { effective: none, permitted: none, inheritable: none })?;
+        } else if let Err(error) = changed {
+            eprintln!("it stays root: {error}");
+        }
+        rules.restrict_self().map(|_| ()).map_err(io::Error::other)
+    }
+
+    fn rules(&self, program: &OsStr) -> Result<RulesetCreated, RulesetError> {
         let (read, all) = (AccessFs::from_read(ABI), AccessFs::from_all(ABI));
         let network = if self.offline { AccessNet::from_all(ABI) } else { AccessNet::BindTcp.into() };
-        let rules = Ruleset::default()
+        Ruleset::default()
             .handle_access(all)?
             .handle_access(network)?
             .scope(Scope::from_all(ABI))?
             .create()?
             .add_rules(path_beneath_rules(SYSTEM, read))?
+            .add_rules(path_beneath_rules(MACHINE, read))?
             .add_rules(path_beneath_rules(ETC, read))?
             .add_rules(path_beneath_rules(java_settings(), read))?
             .add_rules(path_beneath_rules([program], read))?
             .add_rules(path_beneath_rules(&self.read, read))?
             .add_rules(path_beneath_rules(["/dev/null"], all))?
-            .add_rules(path_beneath_rules(&self.write, all))?;
-        if rustix::process::geteuid().is_root()
-            && let Err(error) = become_nobody()
-        {
-            eprintln!("it stays root: {error}");
-        }
-        rules.restrict_self().map(|_| ())
+            .add_rules(path_beneath_rules(&self.write, all))
     }
 }
 
-fn become_nobody() -> std::io::Result<()> {
-    let (user, group) = (Uid::from_raw(NOBODY), Gid::from_raw(NOBODY));
+fn change_user(id: u32) -> io::Result<()> {
+    let (user, group) = (Uid::from_raw(id), Gid::from_raw(id));
     set_thread_groups(&[])?;
     set_thread_res_gid(group, group, group)?;
     Ok(set_thread_res_uid(user, user, user)?)
 }
 
-/// Makes a file or directory belong to the user of confined programs. Such programs must not be able to replace it by a link.
-///
-/// # Errors
-/// The owner can't be changed.
-pub fn give_away(path: &Path) -> std::io::Result<()> {
-    match rustix::process::geteuid().is_root() {
-        true => std::os::unix::fs::lchown(path, Some(NOBODY), Some(NOBODY)),
-        false => Ok(()),
-    }
+/// Lowers a limit for good.
+fn limit(resource: Resource, most: u64) -> io::Result<()> {
+    let most = getrlimit(resource).maximum.unwrap_or(u64::MAX).min(most);
+    Ok(setrlimit(resource, Rlimit { current: Some(most), maximum: Some(most) })?)
+}
+
+/// Adds to an error what was tried.
+fn failed(what: impl std::fmt::Display) -> impl FnOnce(io::Error) -> io::Error {
+    move |error| io::Error::new(error.kind(), format!("{what}: {error}"))
+}
+
+/// The result of a function of the C library.
+fn checked(result: impl Into<i64>) -> io::Result<()> {
+    if result.into() < 0 { Err(io::Error::last_os_error()) } else { Ok(()) }
 }
 
 /// Directories such as `/etc/java-17-openjdk`, to which files of a Java runtime link.
@@ -185,17 +226,14 @@ pub fn is_supported() -> bool {
     rules.handle_access(AccessFs::from_all(ABI::V1)).and_then(Ruleset::create).is_ok()
 }
 
-/// Becomes `command`, confined. Returns only if that fails.
-pub fn run(confinement: &Confinement, command: &[OsString]) -> ExitCode {
+/// Runs `command` confined: as a script if it has a `level`, and else in the place of this process.
+pub fn run(confinement: &Confinement, level: Option<Level>, command: &[OsString]) -> ExitCode {
     let Some((program, arguments)) = command.split_first() else { return ExitCode::from(2) };
-    // If memory runs out, the kernel ends this program and not the peer. Not every system allows it.
-    let _ = std::fs::write("/proc/self/oom_score_adj", "1000");
-    let longest = getrlimit(Resource::Fsize).maximum.unwrap_or(u64::MAX).min(FILE_BYTES_MAX);
-    let _ = setrlimit(Resource::Fsize, Rlimit { current: Some(longest), maximum: Some(longest) });
     close_on_exec();
-    let why = match confinement.enter(program) {
-        Ok(()) => std::process::Command::new(program).args(arguments).exec().to_string(),
-        Err(error) => error.to_string(),
+    let why = match level.map(|level| supervisor::run(confinement, level, program, arguments)) {
+        Some(Ok(code)) => return code,
+        Some(Err(error)) => error,
+        None => confinement.exec(Level::Partial, User::nobody(), program, arguments),
     };
     eprintln!("{} can't be run confined: {why}", program.display());
     ExitCode::from(126)

@@ -1,0 +1,116 @@
+//! Runs a script, and kills all its processes when it has ended or when the peer has closed the standard input.
+//!
+//! ```text
+//!  peer ----> supervisor ----> init (process 1 of the namespaces, if there are any) ----> script
+//! ```
+//!
+//! Only the script gives up its rights, so it can neither signal nor inspect the other two. When init ends, the kernel kills all
+//! processes of its namespace. Without namespaces, the supervisor inherits and kills them.
+
+use std::ffi::{OsStr, OsString};
+use std::os::fd::AsRawFd;
+use std::process::ExitCode;
+use std::{fs, io};
+
+use rustix::process::{
+    Pid, PidfdFlags, Resource, Signal, WaitOptions, getpid, kill_process, pidfd_open, set_child_subreaper,
+    setsid, wait,
+};
+
+use super::{Confinement, Level, User, checked, failed, limit, namespaces};
+
+/// How many processes and threads a script may have. Fabric needs about five for each node.
+const PROCESSES_MAX: u64 = 4096;
+/// How often ended processes that had lost their parent are reaped.
+const REAP_EVERY_MS: i32 = 1000;
+
+/// Returns the exit code of the script. This process must have only one thread.
+pub(super) fn run(
+    confinement: &Confinement,
+    level: Level,
+    program: &OsStr,
+    arguments: &[OsString],
+) -> io::Result<ExitCode> {
+    let user = User::of_script(level, std::process::id());
+    set_child_subreaper(Some(getpid()))?;
+    if level == Level::Namespaces {
+        namespaces::create(confinement).map_err(failed("creating namespaces"))?;
+    }
+    if let Some(child) = fork()? {
+        let code = watch(child);
+        kill_descendants();
+        return code;
+    }
+    if level == Level::Namespaces {
+        namespaces::change_root(confinement, user, program.as_ref()).map_err(failed("mounting"))?;
+        if let Some(script) = fork()? {
+            return watch(script);
+        }
+    }
+    // The script must not have the peer's terminal.
+    setsid()?;
+    // Otherwise the kernel would count all processes of the peer's user.
+    if level == Level::Namespaces || user.id().is_some() {
+        limit(Resource::Nproc, PROCESSES_MAX)?;
+    }
+    Err(confinement.exec(level, user, program, arguments))
+}
+
+/// Returns `None` in the child.
+#[allow(unsafe_code, reason = "the standard library can't fork without exec")]
+fn fork() -> io::Result<Option<Pid>> {
+    // SAFETY: this process has no other thread that could hold a lock.
+    let child = unsafe { libc::fork() };
+    checked(child).map(|()| Pid::from_raw(child))
+}
+
+/// Waits until `child` ends, or the other end of the standard input is closed.
+#[allow(unsafe_code, reason = "the standard library has no poll")]
+fn watch(child: Pid) -> io::Result<ExitCode> {
+    // An old kernel has no such files. Then the end is noticed at the next reaping.
+    let ended = pidfd_open(child, PidfdFlags::empty());
+    let ended = ended.as_ref().map_or(-1, AsRawFd::as_raw_fd);
+    loop {
+        // The input is for the script. A hangup is reported even if no event is asked for.
+        let mut files =
+            [(0, 0), (ended, libc::POLLIN)].map(|(fd, events)| libc::pollfd { fd, events, revents: 0 });
+        // SAFETY: the array has two entries.
+        checked(unsafe { libc::poll(files.as_mut_ptr(), 2, REAP_EVERY_MS) })?;
+        if files[0].revents != 0 {
+            return Ok(ExitCode::FAILURE);
+        }
+        while let Some((process, status)) = wait(WaitOptions::NOHANG)? {
+            if process == child {
+                let code = status.exit_status().or(status.terminating_signal().map(|signal| 128 + signal));
+                return Ok(code.map_or(ExitCode::FAILURE, |code| ExitCode::from(code as u8)));
+            }
+        }
+    }
+}
+
+/// Kills children until there are none. The children of a killed one become children of this process.
+fn kill_descendants() {
+    while let Ok(reaped) = wait(WaitOptions::NOHANG) {
+        if reaped.is_none() {
+            for child in children() {
+                let _ = kill_process(child, Signal::KILL);
+            }
+            let _ = wait(WaitOptions::empty());
+        }
+    }
+}
+
+fn children() -> Vec<Pid> {
+    let parse = |id: &str| Pid::from_raw(id.parse().ok()?);
+    if let Ok(list) = fs::read_to_string("/proc/thread-self/children") {
+        return list.split_whitespace().filter_map(parse).collect();
+    }
+    // Some kernels don't have that list.
+    let parent = format!("\nPPid:\t{}\n", std::process::id());
+    let is_child = |entry: &fs::DirEntry| {
+        fs::read(entry.path().join("status"))
+            .is_ok_and(|status| String::from_utf8_lossy(&status).contains(&parent))
+    };
+    let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
+    entries.filter(is_child).filter_map(|entry| parse(entry.file_name().to_str()?)).collect()
+}
