@@ -23,7 +23,7 @@ use rscaler_raft::model::{AnsibleAction, Kind, Name, Stream, Value};
 use serde_json::{Map, json};
 use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::task::JoinSet;
-use tokio::time::{sleep_until, timeout};
+use tokio::time::{sleep, sleep_until, timeout};
 
 use self::environments::{ANSIBLE, RUNNER};
 use super::control::{open_gateway, talk};
@@ -101,7 +101,7 @@ impl AnsibleExecutor {
         let mut script = Script::new(&confinement, &interpreter);
         script.command.arg("-uB").arg(runner.join("rscaler_ansible"));
         script.command.envs(gateway.env()).current_dir(files.work());
-        let playbook = Playbook::start(script, &work.output)?;
+        let mut playbook = Playbook::start(script, &work.output)?;
         // The process writes nothing before it has got its job.
         playbook.process.user.give(&files.work()).map_err(|error| error.to_string())?;
         let result = tokio::select! {
@@ -109,6 +109,7 @@ impl AnsibleExecutor {
             () = work.cancel.cancelled() => Some(ending(EndingResult::Cancelled, None, "it was cancelled; what it ran on the nodes as root may go on")),
             () = sleep_until(work.deadline) => Some(ending(EndingResult::TimedOut, None, "it exceeded its timeout; what it ran on the nodes as root may go on")),
             ended = talk(&gateway, &job, work, |result| report(&work.output, &result)) => ended,
+            () = playbook.ended() => None,
         };
         // First of all, this ends what the playbook does at the nodes.
         gateway.close().await;
@@ -209,6 +210,12 @@ impl Playbook {
             followers.spawn(forward(stderr, Stream::Stderr, output.clone()));
         }
         Ok(Playbook { process, output: followers })
+    }
+
+    /// Returns when the process has ended, and its last messages have had time to arrive. It may never have reached its gateway.
+    async fn ended(&mut self) {
+        let _ = self.process.supervisor.wait().await;
+        sleep(LAST_OUTPUT).await;
     }
 
     /// Ends all its processes.
