@@ -46,7 +46,7 @@ pub const SETTINGS: &[(&str, &str)] = &[
         "requests_per_second",
         "average number of requests per second for one token; bursts may be twice as large",
     ),
-    ("python", "Python interpreter for Fabric scripts, or `none` [default: the system's]"),
+    ("python", "Python interpreter for Fabric and Ansible, or `none` [default: the system's]"),
     ("allow_unconfined", "run Fabric and Ansible even if this machine can't confine them [default: false]"),
     ("java_home", "directory of the Java runtime for JMX, or `none` [default: the first that is found]"),
     ("ssh_connect_timeout", "time limit for a TCP connection to a node"),
@@ -222,7 +222,7 @@ pub struct Flags {
     /// Directory of the Java runtime for JMX, or `none` [default: the first that is found]
     #[arg(long, value_name = "DIR")]
     pub java_home: Option<String>,
-    /// Python interpreter for Fabric scripts, or `none` [default: the system's]
+    /// Python interpreter for Fabric and Ansible, or `none` [default: the system's]
     #[arg(long, value_name = "PROGRAM")]
     pub python: Option<String>,
     /// How often this peer renews its session [default: 400ms]

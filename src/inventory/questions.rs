@@ -1,6 +1,5 @@
 //! Answers questions of other peers that only this peer can answer, for example because only it can reach a node or a JVM.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,6 +17,7 @@ use super::{JvmTargets, ReplicatedHostKeys, Targets, connection_test};
 use crate::executors::{Answer, Prompts, fabric};
 use crate::jvm::{Fault, FaultKind, Jvms, MbeanList};
 use crate::providers::Providers;
+use crate::python::Python;
 use crate::ssh::Secret;
 
 /// How many questions are answered at once.
@@ -30,7 +30,7 @@ struct Inner {
     handle: Handle,
     prompts: Prompts,
     /// Lists the tasks of scripts, if this peer has Python.
-    python: Option<PathBuf>,
+    python: Option<Python>,
     targets: Arc<Targets>,
     jvm_targets: Arc<JvmTargets>,
     jvms: Arc<Jvms>,
@@ -57,7 +57,7 @@ impl PeerAnswerer {
     pub fn new(
         handle: Handle,
         prompts: Prompts,
-        python: Option<PathBuf>,
+        python: Option<Python>,
         targets: Arc<Targets>,
         jvm_targets: Arc<JvmTargets>,
         jvms: Arc<Jvms>,
@@ -109,7 +109,7 @@ impl Inner {
     }
 
     async fn fabric_tasks(&self, file: &Name) -> ListedTasks {
-        let python = self.python.as_deref().ok_or("this peer has no Python")?;
+        let python = self.python.as_ref().ok_or("this peer has no Python")?;
         let script = super::bytes(&self.handle, &Value::File(file.clone()), |_| ());
         let script = script.map_err(|error| error.to_string())?;
         let listed = fabric::list_text(python, file.as_str(), &script).await?;

@@ -2,16 +2,18 @@
 //!
 //! An environment is made once for each peer, when the first task needs it. Its directory is named after everything that is in
 //! it, so a new version of rscaler makes a new one, and several peers of one machine share it. The packages are pinned, and pip
-//! verifies their hashes.
+//! verifies their hashes. If the operator has named an interpreter that has the tool already, nothing is installed.
 
 use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use ring::digest::{Context, SHA256};
+use serde::Deserialize;
 use tokio::process::Command;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, OnceCell};
 use tokio::time::timeout;
 
 /// How long the installation of packages may take.
@@ -20,6 +22,19 @@ const INSTALL_TIMEOUT: Duration = Duration::from_secs(600);
 const SAID_BYTES_MAX: usize = 600;
 /// Interpreters that confined programs can read. One in a home directory may be unreadable for them.
 const INTERPRETERS: [&str; 2] = ["/usr/bin/python3", "/usr/local/bin/python3"];
+
+/// Prints [`Facts`].
+const DESCRIBE: &str = "
+import json, os, sys
+names = [name for path in sys.path if os.path.isdir(path) for name in os.listdir(path)]
+print(json.dumps({
+    'executable': sys.executable,
+    'version': sys.version_info[:2],
+    'prefixes': sorted({sys.prefix, sys.exec_prefix, sys.base_prefix, sys.base_exec_prefix}),
+    'packages': [name.split('-')[0].lower() for name in names if name.endswith(('.dist-info', '.egg-info'))],
+}))";
+/// What an interpreter needs below its prefixes. A prefix such as `/opt/rscaler` may also contain the peer's data.
+const IN_PREFIX: [&str; 4] = ["bin", "lib", "lib64", "pyvenv.cfg"];
 
 /// Which Python interpreter to use.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -34,8 +49,8 @@ pub enum PythonChoice {
 }
 
 /// The Python interpreter of this peer, if there is one. Only checks files; starts no program.
-pub fn find(choice: &PythonChoice) -> Option<PathBuf> {
-    match choice {
+pub fn find(choice: &PythonChoice) -> Option<Python> {
+    let program = match choice {
         PythonChoice::None => None,
         PythonChoice::Program(program) => Some(program.clone()).filter(|program| program.is_file()),
         PythonChoice::Any => {
@@ -43,6 +58,83 @@ pub fn find(choice: &PythonChoice) -> Option<PathBuf> {
             let on_path: Vec<PathBuf> = std::env::split_paths(&path).map(|dir| dir.join("python3")).collect();
             INTERPRETERS.iter().map(PathBuf::from).chain(on_path).find(|program| program.is_file())
         }
+    };
+    Some(Python { program: program?, is_named: *choice != PythonChoice::Any, facts: Arc::default() })
+}
+
+/// The Python interpreter of a peer.
+#[derive(Clone, Debug)]
+pub struct Python {
+    program: PathBuf,
+    /// Whether the operator chose it. Only then are its own packages used.
+    is_named: bool,
+    facts: Arc<OnceCell<Facts>>,
+}
+
+/// What an interpreter says about itself.
+#[derive(Debug, Deserialize)]
+struct Facts {
+    executable: PathBuf,
+    version: (u8, u8),
+    prefixes: Vec<PathBuf>,
+    packages: Vec<String>,
+}
+
+/// An interpreter for a confined script.
+pub struct Runtime {
+    /// The program to start.
+    pub interpreter: PathBuf,
+    /// The files and directories that it must be able to read.
+    pub read: Vec<PathBuf>,
+}
+
+impl Python {
+    /// The interpreter as it is.
+    ///
+    /// # Errors
+    /// It does not work.
+    pub async fn runtime(&self) -> Result<Runtime, String> {
+        let facts = self.facts().await?;
+        let read = facts.prefixes.iter().flat_map(|prefix| IN_PREFIX.map(|name| prefix.join(name)));
+        Ok(Runtime { interpreter: facts.executable.clone(), read: read.collect() })
+    }
+
+    /// An interpreter that has the packages of `tool`.
+    ///
+    /// # Errors
+    /// Like [`Environment::prepare`].
+    pub async fn runtime_with(&self, tool: &Environment, note: impl FnOnce(&str)) -> Result<Runtime, String> {
+        let mut runtime = self.runtime().await?;
+        let packages = &self.facts().await?.packages;
+        if self.is_named && packages.iter().any(|package| tool.package == Some(package.as_str())) {
+            return Ok(runtime);
+        }
+        let directory = tool.prepare(self, note).await?;
+        runtime.interpreter = interpreter(&directory);
+        runtime.read.push(directory);
+        Ok(runtime)
+    }
+
+    /// Makes sure that the interpreter is new enough for a `tool`.
+    ///
+    /// # Errors
+    /// It is not, with what to do.
+    pub async fn check_version(&self, (major, minor): (u8, u8), tool: &str) -> Result<(), String> {
+        if self.facts().await?.version >= (major, minor) {
+            return Ok(());
+        }
+        Err(format!(
+            "{tool} needs Python {major}.{minor} or newer, which {} is not: set this peer's `python`, or choose other peers with `peer_labels`",
+            self.program.display()
+        ))
+    }
+
+    async fn facts(&self) -> Result<&Facts, String> {
+        let facts = self.facts.get_or_try_init(|| async {
+            let said = run(Command::new(&self.program).args(["-Ic", DESCRIBE])).await?;
+            serde_json::from_slice::<Facts>(&said).map_err(|error| error.to_string())
+        });
+        facts.await.map_err(|why| format!("{} does not work as Python 3: {why}", self.program.display()))
     }
 }
 
@@ -53,6 +145,8 @@ pub struct Environment {
     /// A requirements file of pip, with versions and hashes. If it is not empty, there is an interpreter with these packages:
     /// [`interpreter`].
     pub requirements: &'static str,
+    /// The package that needs the other requirements, spelled as in the name of its wheel.
+    pub package: Option<&'static str>,
     /// Modules of rscaler: path and content.
     pub modules: &'static [(&'static str, &'static str)],
     /// Only one task prepares it.
@@ -65,7 +159,9 @@ impl Environment {
     ///
     /// # Errors
     /// A text that says what is missing.
-    pub async fn prepare(&self, python: &Path, note: impl FnOnce(&str)) -> Result<PathBuf, String> {
+    pub async fn prepare(&self, python: &Python, note: impl FnOnce(&str)) -> Result<PathBuf, String> {
+        // An environment links to the path that it was made with. Other names of the interpreter share it.
+        let python = &python.facts().await?.executable.canonicalize().map_err(|error| error.to_string())?;
         let _turn = self.preparing.lock().await;
         let home = home().map_err(|error| error.to_string())?;
         let directory = home.join(format!("{}-{}", self.name, self.hash(python)));
@@ -89,8 +185,7 @@ impl Environment {
     fn hash(&self, python: &Path) -> String {
         let mut context = Context::new(&SHA256);
         let modules = self.modules.iter().flat_map(|(path, content)| [*path, *content]);
-        let interpreter = python.canonicalize().unwrap_or_else(|_| python.to_path_buf());
-        context.update(interpreter.as_os_str().as_encoded_bytes());
+        context.update(python.as_os_str().as_encoded_bytes());
         for part in modules.chain([self.requirements]) {
             context.update(&(part.len() as u64).to_le_bytes());
             context.update(part.as_bytes());
@@ -112,7 +207,7 @@ impl Environment {
             self.install_packages(python, directory).await?;
         }
         // Confined programs have another user.
-        run(Command::new("chmod").args(["-R", "a+rX"]).arg(directory)).await
+        run(Command::new("chmod").args(["-R", "a+rX"]).arg(directory)).await.map(drop)
     }
 
     async fn install_packages(&self, python: &Path, directory: &Path) -> Result<(), String> {
@@ -128,22 +223,8 @@ impl Environment {
         let mut pip = Command::new(interpreter(directory));
         pip.args(["-m", "pip", "install", "--quiet", "--no-input", "--disable-pip-version-check"]);
         pip.args(["--require-hashes", "--only-binary", ":all:", "--requirement"]).arg(&requirements);
-        run(&mut pip).await.map_err(|why| format!("pip can't install the packages: {why}"))
+        run(&mut pip).await.map(drop).map_err(|why| format!("pip can't install the packages: {why}"))
     }
-}
-
-/// Makes sure that an interpreter is new enough for a `tool`.
-///
-/// # Errors
-/// It is not, with what to do.
-pub async fn check_version(python: &Path, (major, minor): (u8, u8), tool: &str) -> Result<(), String> {
-    let check = format!("import sys; sys.exit(sys.version_info < ({major}, {minor}))");
-    run(Command::new(python).args(["-c", &check])).await.map_err(|_| {
-        format!(
-            "{tool} needs Python {major}.{minor} or newer, which {} is not: set this peer's `python`, or choose other peers with `peer_labels`",
-            python.display()
-        )
-    })
 }
 
 /// The interpreter in the directory of an environment with packages.
@@ -151,14 +232,14 @@ pub fn interpreter(environment: &Path) -> PathBuf {
     environment.join("bin/python")
 }
 
-/// Runs a program to its end. The error is the end of what it said.
-async fn run(command: &mut Command) -> Result<(), String> {
+/// Runs a program to its end, and returns its output. The error is the end of what it said.
+async fn run(command: &mut Command) -> Result<Vec<u8>, String> {
     let ended =
         timeout(INSTALL_TIMEOUT, command.kill_on_drop(true).stdin(std::process::Stdio::null()).output());
     let output =
         ended.await.map_err(|_| "it took too long".to_string())?.map_err(|error| error.to_string())?;
     if output.status.success() {
-        return Ok(());
+        return Ok(output.stdout);
     }
     let said =
         String::from_utf8_lossy(if output.stderr.is_empty() { &output.stdout } else { &output.stderr });

@@ -101,7 +101,7 @@ pub struct Options {
     /// The Java runtime for JMX.
     pub java: jvm::Options,
     /// The Python interpreter for scripts, if there is one.
-    pub python: Option<PathBuf>,
+    pub python: Option<python::Python>,
     /// The socket of the demo that this peer belongs to. The demo starts simulated hosts for it.
     pub demo: Option<PathBuf>,
 }

@@ -182,3 +182,30 @@ async fn a_peer_says_what_it_cannot_confine_and_runs_nothing_unconfined_unless_a
     assert_eq!(task["state"], "succeeded", "{task}");
     assert_eq!(task["peer"], plane.id(allowed).await);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_named_interpreter_that_has_the_tool_is_used_as_it_is() {
+    let hosts = [Host::start()];
+    let mut plane = Plane::start(1).await;
+    plane.apply(&nodes(&hosts));
+    let (task, output) = fabric(&plane, "print('prefix', sys.prefix)").await;
+    let prepared = output.lines().find_map(|line| line.strip_prefix("prefix "));
+    let prepared = prepared.unwrap_or_else(|| panic!("{task} {output}"));
+    // The copy has Fabric. It also claims to have Ansible, but ends as soon as it is started for a playbook.
+    let directory = tempfile::tempdir().unwrap();
+    let own = directory.path().join("own");
+    let copy = r#"umask 022; cp -a "$0" "$1"; touch "$1/private"; cd "$1"/lib/*/site-packages; mkdir ansible_core-2.19.dist-info
+        echo 'import os; "RSCALER_GATEWAY" in os.environ and os._exit(1)' >broken.pth"#;
+    assert!(Command::new("sh").args(["-ec", copy, prepared]).arg(&own).status().unwrap().success());
+
+    plane =
+        Plane::start_with(1, &[("RSCALER_SERVER_PYTHON", own.join("bin/python").to_str().unwrap())]).await;
+    plane.apply(&nodes(&hosts));
+    let (task, output) =
+        fabric(&plane, "run('true'); print(sys.prefix, os.path.exists(sys.prefix + '/private'))").await;
+    assert!(output.contains(&format!("{} False", own.display())), "{task} {output}");
+
+    plane.apply("{kind: action, name: play, type: ansible, playbook: '- hosts: all', timeout: 1h}");
+    let task = ended(&plane, &start(&plane, "play").await).await;
+    assert_eq!(task["reason"], "Ansible's process ended without a result");
+}

@@ -20,6 +20,7 @@ macro_rules! modules {
 pub(super) static RUNNER: Environment = Environment {
     name: "ansible-runner",
     requirements: "",
+    package: None,
     modules: modules!["__main__" "confinement" "connection" "inventory" "job" "playbook" "project" "questions" "report"],
     preparing: Mutex::const_new(()),
 };
@@ -27,6 +28,7 @@ pub(super) static RUNNER: Environment = Environment {
 pub(super) static ANSIBLE: Environment = Environment {
     name: "ansible",
     requirements: include_str!("python/requirements-ansible.txt"),
+    package: Some("ansible_core"),
     modules: &[],
     preparing: Mutex::const_new(()),
 };

@@ -11,7 +11,7 @@
 
 mod environments;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,7 +32,7 @@ use super::workspace::Workspace;
 use super::{Executor, OutputSink, Work, archive, ending};
 use crate::confine::{Confinement, Process, Script};
 use crate::inventory::{self, Targets};
-use crate::python;
+use crate::python::{Python, Runtime};
 use crate::ssh::Pool;
 
 /// On how many nodes Ansible works at the same time, if the action does not say it. Each takes a process of about 60 MB.
@@ -48,12 +48,12 @@ pub struct AnsibleExecutor {
     targets: Arc<Targets>,
     pool: Pool,
     /// The interpreter. `None` if this peer has none, and should not have got the task.
-    python: Option<PathBuf>,
+    python: Option<Python>,
 }
 
 impl AnsibleExecutor {
     /// Creates an executor that runs playbooks with the interpreter `python`.
-    pub fn new(handle: Handle, targets: Arc<Targets>, pool: Pool, python: Option<PathBuf>) -> Self {
+    pub fn new(handle: Handle, targets: Arc<Targets>, pool: Pool, python: Option<Python>) -> Self {
         AnsibleExecutor { handle, targets, pool, python }
     }
 
@@ -62,11 +62,11 @@ impl AnsibleExecutor {
         let output = work.output.clone();
         // This goes on if the task ends, so that the next one finds the packages.
         let preparing = tokio::spawn(async move {
-            python::check_version(&python, (3, 11), "Ansible").await?;
+            python.check_version((3, 11), "Ansible").await?;
             let runner = RUNNER.prepare(&python, |_| ()).await?;
-            Ok::<_, String>((runner, ANSIBLE.prepare(&python, |text| output.note(text)).await?))
+            Ok::<_, String>((runner, python.runtime_with(&ANSIBLE, |text| output.note(text)).await?))
         });
-        let (runner, packages) = tokio::select! {
+        let (runner, Runtime { interpreter, read }) = tokio::select! {
             biased;
             () = work.cancel.cancelled() => {
                 return Ok(ending(EndingResult::Cancelled, None, "it was cancelled before the playbook began"));
@@ -81,7 +81,6 @@ impl AnsibleExecutor {
         let files = Workspace::create(&self.handle, playbook, "playbook.yml", others).await?;
         let gateway =
             open_gateway(files.path(), &self.targets, &self.pool).map_err(|error| error.to_string())?;
-        let interpreter = python::interpreter(&packages);
         let ssh_config = gateway.write_ssh_config(&interpreter).map_err(|error| error.to_string())?;
         let job = self.job(action, work, &files, &ssh_config.display().to_string())?;
 
@@ -94,7 +93,7 @@ impl AnsibleExecutor {
             ssh_config,
         ];
         let confinement = Confinement {
-            read: own.into_iter().chain([packages]).collect(),
+            read: own.into_iter().chain(read).collect(),
             write: vec![files.work()],
             offline: !action.network,
         };

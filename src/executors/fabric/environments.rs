@@ -20,6 +20,7 @@ macro_rules! modules {
 pub(super) static RUNNER: Environment = Environment {
     name: "fabric-runner",
     requirements: "",
+    package: None,
     modules: modules!["__main__" "fabric1" "fabric3" "job" "listing" "namespace" "nodes" "profile" "results" "serve" "source" "syntax"],
     preparing: Mutex::const_new(()),
 };
@@ -27,6 +28,7 @@ pub(super) static RUNNER: Environment = Environment {
 pub(super) static FABRIC_1: Environment = Environment {
     name: "fabric1",
     requirements: include_str!("python/requirements-fabric1.txt"),
+    package: Some("fab_classic"),
     modules: &[],
     preparing: Mutex::const_new(()),
 };
@@ -34,6 +36,7 @@ pub(super) static FABRIC_1: Environment = Environment {
 pub(super) static FABRIC_3: Environment = Environment {
     name: "fabric3",
     requirements: include_str!("python/requirements-fabric3.txt"),
+    package: Some("fabric"),
     modules: &[],
     preparing: Mutex::const_new(()),
 };

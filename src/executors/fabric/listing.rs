@@ -13,6 +13,7 @@ use super::environments::RUNNER;
 use super::script::MODULE;
 use crate::confine::{Confinement, Process, Script};
 use crate::executors::temporary;
+use crate::python::{Python, Runtime};
 
 /// How long a script may take to be parsed.
 const LIMIT: Duration = Duration::from_secs(10);
@@ -26,12 +27,13 @@ const LISTED_BYTES_MAX: u64 = 1 << 20;
 ///
 /// # Errors
 /// The script has an error, or uses no Fabric.
-pub(super) async fn list(python: &Path, fabfile: &Path) -> Result<Value, String> {
+pub(super) async fn list(python: &Python, fabfile: &Path) -> Result<Value, String> {
     let directory = fabfile.parent().ok_or("the script has no directory")?;
     let runner = RUNNER.prepare(python, |_| ()).await?;
-    let read = vec![runner.clone(), directory.to_path_buf()];
+    let Runtime { interpreter, mut read } = python.runtime().await?;
+    read.extend([runner.clone(), directory.to_path_buf()]);
     let confinement = Confinement { read, write: Vec::new(), offline: true };
-    let mut parser = Script::new(&confinement, python);
+    let mut parser = Script::new(&confinement, &interpreter);
     parser.command.arg("-uB").arg(runner.join(MODULE)).arg("list").arg(fabfile);
     parser.command.stdout(Stdio::piped()).stderr(Stdio::piped());
     let Process { supervisor: mut process, input: _input, .. } =
@@ -67,7 +69,7 @@ async fn read_all(pipe: Option<impl AsyncRead + Unpin>) -> Result<Vec<u8>, Strin
 ///
 /// # Errors
 /// Like [`list`].
-pub async fn list_text(python: &Path, name: &str, script: &[u8]) -> Result<Value, String> {
+pub async fn list_text(python: &Python, name: &str, script: &[u8]) -> Result<Value, String> {
     let failed = |error: std::io::Error| error.to_string();
     let directory = temporary::create().map_err(failed)?;
     let file = directory.path().join(name);

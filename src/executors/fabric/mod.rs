@@ -17,7 +17,6 @@ mod listing;
 mod script;
 
 use std::collections::HashMap;
-use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 
 use async_trait::async_trait;
@@ -33,6 +32,7 @@ use self::job::Job;
 use self::script::Script;
 use super::{Executor, Work, ending};
 use crate::inventory::Targets;
+use crate::python::Python;
 use crate::ssh::Pool;
 
 pub use listing::list_text;
@@ -43,7 +43,7 @@ pub struct FabricExecutor {
     targets: Arc<Targets>,
     pool: Pool,
     /// The interpreter. `None` if this peer has none, and should not have got the task.
-    python: Option<PathBuf>,
+    python: Option<Python>,
     /// The scripts that run, by run and step. The tasks of a step share one.
     scripts: Mutex<HashMap<(RunId, u32), Weak<Started>>>,
 }
@@ -53,12 +53,12 @@ type Started = OnceCell<Result<Script, String>>;
 
 impl FabricExecutor {
     /// Creates an executor that runs scripts with the interpreter `python`.
-    pub fn new(handle: Handle, targets: Arc<Targets>, pool: Pool, python: Option<PathBuf>) -> Self {
+    pub fn new(handle: Handle, targets: Arc<Targets>, pool: Pool, python: Option<Python>) -> Self {
         FabricExecutor { handle, targets, pool, python, scripts: Mutex::default() }
     }
 
     async fn run(&self, node: &Name, action: &FabricAction, work: &Work) -> Result<Ending, String> {
-        let python = self.python.as_deref().ok_or("this peer has no Python")?;
+        let python = self.python.as_ref().ok_or("this peer has no Python")?;
         let shared = self.script(work);
         let starting = shared.get_or_init(|| Script::start(&self.handle, python, action, &work.output));
         let script = tokio::select! {

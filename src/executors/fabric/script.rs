@@ -23,7 +23,7 @@ use super::listing::list;
 use crate::confine::{self, Confinement, Process, User};
 use crate::executors::OutputSink;
 use crate::executors::workspace::Workspace;
-use crate::python;
+use crate::python::{Python, Runtime};
 
 /// The longest answer of the process.
 const ANSWER_BYTES_MAX: u64 = 1024;
@@ -56,7 +56,7 @@ impl Script {
     /// A text that says what is missing.
     pub(super) async fn start(
         handle: &Handle,
-        python: &Path,
+        python: &Python,
         action: &FabricAction,
         output: &OutputSink,
     ) -> Result<Script, String> {
@@ -65,17 +65,17 @@ impl Script {
         let kind = list(python, &files.script).await?["fabric"].as_u64().unwrap_or_default();
         let runner = RUNNER.prepare(python, |_| ()).await?;
         let packages = if kind == 1 { &FABRIC_1 } else { &FABRIC_3 };
-        let (interpreter, output) = (python.to_path_buf(), output.clone());
+        let (python, output) = (python.clone(), output.clone());
         // This goes on if the task ends, so that the next one finds the packages.
-        let preparing = async move { packages.prepare(&interpreter, |text| output.note(text)).await };
-        let packages = tokio::spawn(preparing).await.map_err(|error| error.to_string())??;
+        let preparing = async move { python.runtime_with(packages, |text| output.note(text)).await };
+        let Runtime { interpreter, read } =
+            tokio::spawn(preparing).await.map_err(|error| error.to_string())??;
 
         let confinement = Confinement {
-            read: vec![files.files(), files.gateways(), packages.clone(), runner.clone()],
+            read: [files.files(), files.gateways(), runner.clone()].into_iter().chain(read).collect(),
             write: vec![files.work()],
             offline: !action.network,
         };
-        let interpreter = python::interpreter(&packages);
         let mut script = confine::Script::new(&confinement, &interpreter);
         script.command.arg("-uB").arg(runner.join(MODULE)).arg("serve").arg(kind.to_string());
         script.command.stdout(Stdio::piped());
