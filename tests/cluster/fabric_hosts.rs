@@ -65,10 +65,22 @@ def migrate():
     run('echo migrated')
     execute(restart)
 ";
+const SOME_1: &str = "
+from fabric.api import hosts, run
+@hosts(HOSTS)
+def deploy():
+    run('touch $RSCALER_DIR/deployed')
+";
+const SOME_3: &str = "
+from fabric import task
+@task(hosts=HOSTS)
+def deploy(c):
+    c.run('touch $RSCALER_DIR/deployed')
+";
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_task_with_runs_once_runs_once_for_all_hosts() {
-    let (plane, _hosts) = with_action(ONCE, &["migrate"]).await;
+async fn a_task_runs_once_or_on_some_hosts_as_its_decorators_say() {
+    let (plane, hosts) = with_action(ONCE, &["migrate"]).await;
     let (succeeded, text) = run(&plane);
     assert!(succeeded, "{text}");
     assert_eq!(text.matches("out: migrated").count(), 1, "{text}");
@@ -76,6 +88,27 @@ async fn a_task_with_runs_once_runs_once_for_all_hosts() {
     for host in ["web00", "web01", "web02"] {
         assert_eq!(text.matches(&format!("out: restarted {host}")).count(), 1, "{text}");
     }
+
+    let run_on = |script: &str, named: &[&str]| {
+        let fabfile = script.replace("HOSTS", &json!(named).to_string());
+        let action = json!({"kind": "action", "name": "work", "type": "fabric", "fabfile": fabfile, "tasks": ["deploy"]});
+        plane.apply(&action.to_string());
+        run(&plane)
+    };
+    let other_port = format!("{}:1", hosts[0].address());
+    let with_user = format!("{}@web01:22", hosts[1].user());
+    for script in [SOME_1, SOME_3] {
+        let (succeeded, text) = run_on(script, &[&other_port, &with_user, hosts[2].address()]);
+        assert!(succeeded, "{text}");
+        let deployed = hosts.each_ref().map(|host| std::fs::remove_file(host.dir().join("deployed")).is_ok());
+        assert_eq!(deployed, [false, true, true], "{text}");
+
+        let (succeeded, text) = run_on(script, &["www.example.org"]);
+        let why = "no task is for a host of this step: `deploy` is only for www.example.org";
+        assert!(!succeeded && text.contains(why), "{text}");
+    }
+    let (succeeded, text) = run_on(SOME_3, &["stranger@web01"]);
+    assert!(!succeeded && text.contains("not as `stranger`"), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -21,7 +21,7 @@ pub(super) static RUNNER: Environment = Environment {
     name: "fabric-runner",
     requirements: "",
     package: None,
-    modules: modules!["__main__" "fabric1" "fabric3" "job" "listing" "namespace" "nodes" "profile" "results" "serve" "source" "syntax"],
+    modules: modules!["__main__" "fabric1" "fabric3" "job" "listing" "namespace" "nodes" "profile" "results" "serve" "source" "step" "syntax"],
     preparing: Mutex::const_new(()),
 };
 /// For scripts of Fabric 1.

@@ -81,7 +81,7 @@ impl FabricExecutor {
             "fabfile": script.files.script,
             "tasks": action.tasks,
             "host": node,
-            "step_hosts": self.step_hosts(&work.task),
+            "step_nodes": self.step_nodes(&work.task),
             "user": endpoint.user,
             "sudo_password": password.as_ref().map(|password| password.expose()),
             "parallel": false,
@@ -89,14 +89,26 @@ impl FabricExecutor {
         Job { script, request, targets: &self.targets, pool: &self.pool }.run(work).await
     }
 
-    /// The nodes of the task's step if it is the first task of the step. Else only the first node, because there may be thousands.
-    fn step_hosts(&self, task: &Task) -> Vec<Name> {
+    /// The nodes of the task's step if it is the first task of the step. Else only the first node and its own, because there may be
+    /// thousands.
+    fn step_nodes(&self, task: &Task) -> Vec<serde_json::Value> {
         self.handle.read(|state| {
             let step = state.run(task.run).and_then(|run| run.steps.get(task.step as usize));
             let tasks = step.into_iter().flat_map(|step| step.tasks.iter());
             let is_first = step.is_some_and(|step| step.tasks.first == task.id);
-            let tasks = tasks.take(if is_first { usize::MAX } else { 1 });
-            tasks.filter_map(|task| state.task(task)?.node.clone()).collect()
+            let tasks =
+                tasks.take(if is_first { usize::MAX } else { 1 }).chain((!is_first).then_some(task.id));
+            let describe = |name: Name| {
+                let node = state.node(&name);
+                let profile = node.and_then(|node| state.ssh_profile(node.ssh_profile.as_ref()?));
+                json!({
+                    "name": name,
+                    "hostname": node.map(|node| &node.hostname),
+                    "port": node.and_then(|node| node.port).or(profile.map(|profile| profile.port)),
+                    "user": profile.map(|profile| &profile.user),
+                })
+            };
+            tasks.filter_map(|task| state.task(task)?.node.clone()).map(describe).collect()
         })
     }
 

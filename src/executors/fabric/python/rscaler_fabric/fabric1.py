@@ -22,6 +22,7 @@ from rscaler_gateway import Failure
 
 from .profile import HostPassword, ProfileUser
 from .results import Results
+from .step import Step
 
 FABRIC_PROMPT = operations.prompt
 FABRIC_RUNS_ONCE = decorators.runs_once
@@ -57,21 +58,26 @@ def run(job, ask):
     for name, *_ in calls:
         if not crawl(name, state.commands):
             raise Failure(f"{os.path.basename(job['fabfile'])} has no task `{name}`")
+    step = Step(job)
     if hosts and all(getattr(crawl(name, state.commands), "is_once", False) for name, *_ in calls):
         # As with `fab --hosts`: once for all hosts, and not for each.
-        hosts = job["step_hosts"]
-        if job["host"] != hosts[0]:
+        hosts = step.names
+        if not step.is_first:
             print(f"[{job['host']}] `{'`, `'.join(job['tasks'])}` runs once for all hosts: see {hosts[0]}")
             return
         state.env.hosts = list(hosts)
+    skipped = []
     for name, arguments, options, named_hosts, roles, excluded in calls:
         if not (named_hosts or roles):
+            # An earlier task may have set the roles.
             own_hosts = hosts_of(crawl(name, state.commands))
-            named_hosts = [host for host in hosts if not own_hosts or host in own_hosts]
+            named_hosts = step.select(name, own_hosts, hosts)
             if hosts and not named_hosts:
-                print(f"[{hosts[0]}] `{name}` is only for {', '.join(own_hosts)}")
+                skipped.append((name, own_hosts))
                 continue
         api.execute(name, *arguments, hosts=named_hosts, roles=roles, exclude_hosts=excluded, **options)
+    if len(skipped) == len(calls):
+        step.require_work(skipped)
 
 
 def runs_once(function):
@@ -85,10 +91,12 @@ def hosts_of(task):
     """The hosts that a task names with `@hosts` or `@roles`."""
     hosts = list(getattr(task, "hosts", None) or [])
     for role in getattr(task, "roles", None) or []:
-        named = state.env.roledefs.get(role, [])
+        if role not in state.env.roledefs:
+            raise Failure(f"`env.roledefs` has no role `{role}`")
+        named = state.env.roledefs[role]
         named = named.get("hosts", []) if isinstance(named, dict) else named
         hosts += named() if callable(named) else named
-    return hosts
+    return [network.parse_host_string(host.strip()) for host in hosts]
 
 
 def failure(message):

@@ -14,6 +14,7 @@ import invoke
 del sys.modules["unittest.mock"]
 
 from fabric import Config, Connection
+from fabric.connection import derive_shorthand
 from fabric.exceptions import GroupException
 from fabric.executor import Executor
 from fabric.main import program
@@ -26,6 +27,7 @@ from paramiko import SSHException
 from rscaler_gateway import Failure
 
 from .profile import HostPassword
+from .step import Step
 
 FABRIC_DEFAULTS = Config.global_defaults
 FABRIC_SUDO = Context._sudo
@@ -49,7 +51,7 @@ def run(job, ask):
     # This isn't a file. So local commands run without a terminal, even with `pty=True`: a confined process can't open one.
     sys.stdin = io.StringIO()
 
-    Executor.expand_calls = expand_calls
+    Executor.expand_calls = partialmethod(expand_calls, Step(job))
     directory, name = os.path.split(job["fabfile"])
     command = ["fab", "--search-root", directory, "--collection", os.path.splitext(name)[0]]
     if job["host"]:
@@ -71,19 +73,22 @@ def run(job, ask):
         raise
 
 
-def expand_calls(executor, calls, apply_hosts=True):
+def expand_calls(executor, step, calls, apply_hosts=True):
     """Leaves out tasks that are for other hosts, since `--hosts` replaces the hosts that they name."""
     host = executor.core[0].args.hosts.value
     if apply_hosts and host:
-        calls = [call for call in calls if is_for(executor, call, host)]
+        tasks = [(call.name, hosts_of(executor, call)) for call in calls]
+        step.require_work(tasks)
+        calls = [call for call, task in zip(calls, tasks) if step.select(*task, [host])]
     return FABRIC_EXPAND(executor, calls, apply_hosts)
 
 
-def is_for(executor, call, host):
-    own = [options["host"] for options in executor.normalize_hosts(getattr(call, "hosts", None) or [])]
-    if own and host not in own:
-        print(f"[{host}] `{call.name}` is only for {', '.join(own)}")
-    return not own or host in own
+def hosts_of(executor, call):
+    """The hosts that a task names with `@task(hosts=...)`."""
+    return [
+        {part: value or options.get(part) for part, value in derive_shorthand(options["host"]).items()}
+        for options in executor.normalize_hosts(getattr(call, "hosts", None) or [])
+    ]
 
 
 def sudo(context, own_host, runner, command, **options):

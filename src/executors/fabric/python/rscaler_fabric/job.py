@@ -1,10 +1,10 @@
 """Runs one job: tasks of a fabfile, usually for one host.
 
 The peer sends it as `{"fabfile": "/dir/deploy.py", "tasks": ["deploy:version=2.5"], "host": "web01", "user": "deploy",
-"sudo_password": null, "parallel": false, "step_hosts": ["web01", "web02"]}`. The tasks are written as on the command line of
-`fab`. If `host` is null, the fabfile's own hosts and roles apply. `user` is the login user of the host's SSH profile, or null if
-there is no single host. Each host of a step has its own job. The job of the first one gets all of them as `step_hosts`, and the
-others only get the first one.
+"sudo_password": null, "parallel": false, "step_nodes": [{"name": "web01", "hostname": "10.0.1.11", "port": 22, "user": "deploy"}]}`.
+The tasks are written as on the command line of `fab`. If `host` is null, the fabfile's own hosts and roles apply. `user` is the login
+user of the host's SSH profile, or null if there is no single host. Each host of a step has its own job. The job of the first one gets
+all of them as `step_nodes`, and the others only get the first one and their own.
 
 The job's working directory is its own. What it fetches stays there, besides links to the files of the fabfile's directory.
 """
