@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rscaler_raft::command::{Ending, EndingResult};
+use rscaler_raft::model::Name;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt};
@@ -41,6 +42,22 @@ pub(super) fn open_gateway(directory: &Path, targets: &Arc<Targets>, pool: &Pool
         endpoint: Arc::new(move |node: &str| targets.endpoint_of(node)),
         allows_tcp: false,
     })
+}
+
+/// Closes the gateway of a script that has this result. If the script was interrupted, its commands at the nodes are ended first,
+/// and the reason says at which nodes that failed.
+pub(super) async fn close_gateway(gateway: Gateway, targets: &Targets, result: Option<&mut Ending>) {
+    if let Some(ended) = result
+        && matches!(ended.result, EndingResult::Cancelled | EndingResult::TimedOut)
+    {
+        let failed = gateway.end_programs(|node| targets.sudo_password(&Name::new(node).ok()?).ok()?).await;
+        if let [first, others @ ..] = &failed[..] {
+            let more = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
+            *ended.reason.get_or_insert_default() +=
+                &format!("; its commands may still run on {first}{more}");
+        }
+    }
+    gateway.close().await;
 }
 
 /// Sends the job, answers questions, passes results to `take`, and returns how the job ended. `None` if the stream ends before that.

@@ -6,18 +6,23 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use tokio_util::task::task_tracker::TaskTrackerToken;
 
 /// Tells all channels of a gateway when they must end, and knows when they were last used.
 pub(super) struct Life {
     closing: CancellationToken,
     why: OnceLock<String>,
     last_use: Mutex<Instant>,
+    holds: TaskTracker,
 }
 
 impl Life {
     /// It ends when `closing` is cancelled.
     pub(super) fn new(closing: CancellationToken) -> Life {
-        Life { closing, why: OnceLock::new(), last_use: Mutex::new(Instant::now()) }
+        let holds = TaskTracker::new();
+        holds.close();
+        Life { closing, holds, why: OnceLock::new(), last_use: Mutex::new(Instant::now()) }
     }
 
     /// Ends everything. People read `why` in their terminals.
@@ -28,6 +33,16 @@ impl Life {
 
     pub(super) async fn ended(&self) {
         self.closing.cancelled().await;
+    }
+
+    /// Keeps the channels open at the nodes after the end, until the result is dropped. They pass nothing on in that time.
+    pub(super) fn hold(&self) -> TaskTrackerToken {
+        self.holds.token()
+    }
+
+    /// Waits until there is no [`Life::hold`].
+    pub(super) async fn released(&self) {
+        self.holds.wait().await;
     }
 
     pub(super) fn why(&self) -> &str {

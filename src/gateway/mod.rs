@@ -34,6 +34,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::join_all;
 use tokio::io::BufReader;
 use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::{Semaphore, mpsc};
@@ -91,6 +92,7 @@ pub struct Gateway {
     token: Secret,
     host_key: Arc<HostKey>,
     control: tokio::sync::Mutex<mpsc::Receiver<Control>>,
+    shared: Arc<Shared>,
     futures: TaskTracker,
     /// Tells all futures to end.
     _closing: DropGuard,
@@ -136,9 +138,9 @@ impl Gateway {
             futures: futures.clone(),
             closing: closing.clone(),
         });
-        futures.spawn(shared.listen(listener));
+        futures.spawn(Arc::clone(&shared).listen(listener));
         let control = tokio::sync::Mutex::new(control);
-        Ok(Gateway { path, token, host_key, control, futures, _closing: closing.drop_guard() })
+        Ok(Gateway { path, token, host_key, control, shared, futures, _closing: closing.drop_guard() })
     }
 
     /// The environment variables that the program needs.
@@ -150,6 +152,24 @@ impl Gateway {
     /// Waits until the program opens its control stream. If it opens another one, that waits for the next call.
     pub async fn control(&self) -> Option<Control> {
         self.control.lock().await.recv().await
+    }
+
+    /// Shuts out all clients, and ends the programs that they run at the nodes, with all their processes. `sudo_password` gets the
+    /// name of a node. Returns the nodes at which something may still run.
+    pub async fn end_programs(&self, sudo_password: impl Fn(&str) -> Option<Secret>) -> Vec<String> {
+        // If a channel were closed first, its shell could end, and the shell's children could not be found any more.
+        let _hold = self.shared.channels.life.hold();
+        self.shared.closing.cancel();
+        let nodes = self.shared.nodes.lock().clone();
+        let mut endings = Vec::new();
+        for (name, node) in nodes {
+            let Some(node) = node.upgrade() else { continue };
+            let password = sudo_password(&name);
+            endings.push(async move { (!node.end_programs(password.as_ref()).await).then_some(name) });
+        }
+        let mut failed: Vec<String> = join_all(endings).await.into_iter().flatten().collect();
+        failed.sort();
+        failed
     }
 
     /// Closes the gateway and all its connections. Programs that it runs at the nodes are told to end, if the node allows that. So

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::join_all;
 use parking_lot::Mutex;
 use russh::client::Msg;
 use russh::{ChannelReadHalf, ChannelWriteHalf, Sig};
@@ -10,7 +11,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{sleep, timeout};
 
 use super::ANY_USER;
-use crate::ssh::{ChannelTarget, Connection, Endpoint, Error, Pool};
+use crate::ssh::{ChannelTarget, Connection, Endpoint, Error, Pool, Secret};
 
 /// The maximum number of connections to one node. Each channel gets one for itself, because a channel that is not read blocks its
 /// whole connection. Most programs use one channel at a time, and so one connection.
@@ -118,6 +119,18 @@ impl Node {
         }
     }
 
+    /// Ends the programs of all connections that have open channels. Returns whether all have ended.
+    pub(super) async fn end_programs(&self, sudo_password: Option<&Secret>) -> bool {
+        let mut busy = Vec::new();
+        for place in &self.places {
+            if Arc::strong_count(&place.channels) > 1 {
+                busy.extend(place.connection.lock().await.clone());
+            }
+        }
+        let ended = join_all(busy.iter().map(|connection| connection.end_programs(sudo_password))).await;
+        !ended.contains(&false)
+    }
+
     fn least_used(&self) -> (usize, Arc<()>) {
         // Locked until the place is taken, so that two callers get different ones.
         let usable = self.usable.lock();
@@ -142,18 +155,19 @@ impl Node {
 impl NodeChannel {
     /// Closes the channel. A program with a terminal gets SIGHUP, one without gets SIGPIPE when it writes.
     pub(super) async fn close(self) {
-        self.end(None).await;
+        self.end(None, async {}).await;
     }
 
-    /// Sends SIGTERM to the program and closes the channel. sshd does not pass the signal on if the user is root.
-    pub(super) async fn terminate(self) {
-        self.end(Some(Sig::TERM)).await;
+    /// Waits for `turn`, sends SIGTERM to the program and closes the channel. sshd does not pass the signal on if the user is root.
+    pub(super) async fn terminate(self, turn: impl Future<Output = ()>) {
+        self.end(Some(Sig::TERM), turn).await;
     }
 
-    async fn end(self, signal: Option<Sig>) {
+    async fn end(self, signal: Option<Sig>, turn: impl Future<Output = ()>) {
         let NodeChannel { output, input, _place, _alone, _connection } = self;
         // If nobody reads the output, the connection stands still, and nothing more can be sent.
         drop(output);
+        turn.await;
         let ending = async {
             if let Some(signal) = signal {
                 input.signal(signal).await?;

@@ -100,7 +100,7 @@ pub(super) async fn relay(
         End::Node | End::Lost => {}
         // As without a gateway: scripts start a program and leave, without waiting for it.
         End::Client | End::Unread | End::Refused(_) => node.close().await,
-        End::Gateway => node.terminate().await,
+        End::Gateway => node.terminate(all.life.released()).await,
     }
     let _ = timeout(END_TIMEOUT, say_goodbye(client, &end, all.life.why())).await;
 }

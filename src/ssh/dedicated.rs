@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use russh::client::Msg;
-use russh::{Channel, ChannelOpenFailure};
+use russh::{Channel, ChannelMsg, ChannelOpenFailure};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
@@ -15,9 +15,13 @@ use super::connection::{Connection, Inner};
 use super::endpoint::Endpoint;
 use super::error::Error;
 use super::pool::Pool;
+use super::quote;
+use super::secret::Secret;
 
 /// How long the server may take to open a channel. It may first have to connect to another host.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long `end_programs.sh` may take.
+const END_TIMEOUT: Duration = Duration::from_secs(7);
 
 /// What a channel leads to.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -84,6 +88,27 @@ impl Connection {
             Ok(Err(_)) => Err(self.inner.unreachable("the connection was closed")),
             Err(_) => Err(self.inner.took_too_long("opening a channel (nothing was started)", OPEN_TIMEOUT)),
         }
+    }
+
+    /// Ends the programs that run on a dedicated connection, with all their processes. SSH's own signals can't do that: sshd ignores
+    /// them for root, and they don't reach what runs with sudo.
+    ///
+    /// Returns whether all have ended. This needs Linux on the node, and a free session.
+    pub async fn end_programs(&self, sudo_password: Option<&Secret>) -> bool {
+        let password = quote::word(sudo_password.map_or("", |password| password.expose()));
+        let script = format!("password={password}\n{}", include_str!("end_programs.sh"));
+        let ran = timeout(END_TIMEOUT, async {
+            let mut channel = self.open_channel(ChannelTarget::Session).await.ok()??;
+            channel.exec(false, "exec sh -s").await.ok()?;
+            channel.data_bytes(script).await.ok()?;
+            channel.eof().await.ok()?;
+            loop {
+                if let ChannelMsg::ExitStatus { exit_status } = channel.wait().await? {
+                    return Some(exit_status);
+                }
+            }
+        });
+        ran.await == Ok(Some(0))
     }
 }
 

@@ -151,6 +151,7 @@ async fn a_playbook_logs_in_once_at_each_host_and_leaves_no_connection() {
     assert_eq!(shared_connections().lines().count(), 3);
     plane.send(Method::POST, &format!("runs/{run}/cancel"), None).await.unwrap();
     assert_eq!(ended(&plane, &run).await["state"], "cancelled");
+    assert_eq!(sleepers(&seconds), [0; 0]);
     none_is_left().await;
 }
 

@@ -6,7 +6,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::first_path::nodes;
-use crate::hosts::{Host, OWN_PASSWORD, Setup, node, profile, secret};
+use crate::hosts::{Host, OWN_PASSWORD, Setup, node, odd_seconds, profile, secret, sleepers};
 use crate::plane::Plane;
 use crate::wait::until;
 
@@ -36,6 +36,16 @@ pub(crate) async fn ended(plane: &Plane, run: &Value) -> Value {
         if task["finished"].is_string() { Ok(task) } else { Err(task) }
     })
     .await
+}
+
+/// The tasks of a run when it has ended.
+pub(crate) async fn all_ended(plane: &Plane, run: &Value) -> Vec<Value> {
+    until("the run to end", PATIENCE, || async {
+        let run = plane.get(&format!("runs/{run}")).await.unwrap();
+        if run["finished"].is_string() { Ok(()) } else { Err(run) }
+    })
+    .await;
+    plane.get(&format!("tasks?run={run}")).await.unwrap()["items"].as_array().unwrap().clone()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -117,9 +127,17 @@ def who(c):
     other.sudo('id -un')
     other.sudo('id -un')
 ";
+/// Starts a service, and then three processes that ignore polite signals: an orphan, one with its own session, and a child.
+const STUBBORN: &str = r#"
+from fabric.api import run, sudo
+def serve():
+    run('nohup sleep SERVICE >/dev/null 2>&1 &', pty=False)
+def stay():
+    sudo("trap '' TERM HUP; (sleep COMMAND &); setsid sleep COMMAND & sleep COMMAND; true")
+"#;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_sudo_password_of_a_host_goes_to_no_other() {
+async fn the_sudo_password_of_a_host_goes_to_no_other_and_ends_cancelled_commands() {
     let host = || Host::with_own_user(Setup::default(), "ALL=(ALL:ALL) ALL");
     let (Some((first, user)), Some((second, _))) = (host(), host()) else { return };
     let plane = Plane::start(1).await;
@@ -148,6 +166,27 @@ async fn the_sudo_password_of_a_host_goes_to_no_other() {
         assert_eq!(output.matches("root").count(), 3, "{output}");
         assert!(!output.contains(OWN_PASSWORD), "{output}");
     }
+
+    plane.apply(&(profile("root", "root", "key: {secret: key}") + &node("web02", &second, "root")));
+    let (service, command) = (odd_seconds(), odd_seconds());
+    let script = STUBBORN.replace("SERVICE", &service).replace("COMMAND", &command);
+    for (name, tasks) in [("serve", json!(["serve"])), ("stay", json!(["serve", "stay"]))] {
+        let action =
+            json!({"kind": "action", "name": name, "type": "fabric", "fabfile": script, "tasks": tasks});
+        plane.apply(&action.to_string());
+    }
+    plane.cli_ok(&["run", "--cluster", "web", "--action", "serve"]);
+    let run = start(&plane, "stay").await;
+    let running = || [sleepers(&service).len(), sleepers(&command).len()];
+    until("both hosts to work", PATIENCE, || async {
+        if running() == [4, 6] { Ok(()) } else { Err(running()) }
+    })
+    .await;
+    plane.send(Method::POST, &format!("runs/{run}/cancel"), None).await.unwrap();
+    for task in all_ended(&plane, &run).await {
+        assert_eq!(task["reason"], "it was cancelled, and its script was ended", "{task}");
+    }
+    assert_eq!(running(), [4, 0]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

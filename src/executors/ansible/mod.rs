@@ -26,7 +26,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, sleep_until, timeout};
 
 use self::environments::{ANSIBLE, RUNNER};
-use super::control::{open_gateway, talk};
+use super::control::{close_gateway, open_gateway, talk};
 use super::kept_files::keep_files;
 use super::workspace::Workspace;
 use super::{Executor, OutputSink, Work, archive, ending};
@@ -103,15 +103,15 @@ impl AnsibleExecutor {
         let mut playbook = Playbook::start(script, &work.output)?;
         // The process writes nothing before it has got its job.
         playbook.process.user.give(&files.work()).map_err(|error| error.to_string())?;
-        let result = tokio::select! {
+        let mut result = tokio::select! {
             biased;
-            () = work.cancel.cancelled() => Some(ending(EndingResult::Cancelled, None, "it was cancelled; what it ran on the nodes as root may go on")),
-            () = sleep_until(work.deadline) => Some(ending(EndingResult::TimedOut, None, "it exceeded its timeout; what it ran on the nodes as root may go on")),
+            () = work.cancel.cancelled() => Some(ending(EndingResult::Cancelled, None, "it was cancelled")),
+            () = sleep_until(work.deadline) => Some(ending(EndingResult::TimedOut, None, "it exceeded its timeout")),
             ended = talk(&gateway, &job, work, |result| report(&work.output, &result)) => ended,
             () = playbook.ended() => None,
         };
         // First of all, this ends what the playbook does at the nodes.
-        gateway.close().await;
+        close_gateway(gateway, &self.targets, result.as_mut()).await;
         playbook.end().await;
         keep_files(files.path(), Path::new(FETCHED), work).await;
         let unknown = || ending(EndingResult::Failed, None, "Ansible's process ended without a result");

@@ -20,7 +20,7 @@ use tokio::time::{sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::script::Script;
-use crate::executors::control::{open_gateway, talk};
+use crate::executors::control::{close_gateway, open_gateway, talk};
 use crate::executors::kept_files::keep_files;
 use crate::executors::{OutputSink, Work, ending};
 use crate::gateway::Gateway;
@@ -68,10 +68,9 @@ impl Job<'_> {
                 over.cancel();
             }
         });
-        let result = self.result(&gateway, &over, work).await;
-        // First of all, this ends what the script does at the nodes.
-        gateway.close().await;
-        drop(running);
+        let mut result = self.result(&gateway, &over, work).await;
+        // The gateway begins to close first, while it still knows what the script does at the nodes.
+        futures::join!(close_gateway(gateway, self.targets, result.as_mut()), async { drop(running) });
         let _ = timeout(LAST_WORDS, async { while followers.join_next().await.is_some() {} }).await;
         keep_files(&self.script.files.work(), name.as_ref(), work).await;
         let ended = result.unwrap_or_else(|| {
@@ -85,8 +84,8 @@ impl Job<'_> {
         let mut talk = pin!(talk(gateway, &self.request, work, |_| ()));
         tokio::select! {
             biased;
-            () = work.cancel.cancelled() => Some(ending(EndingResult::Cancelled, None, "it was cancelled, and its script was ended; what it ran on the node as root may go on")),
-            () = sleep_until(work.deadline) => Some(ending(EndingResult::TimedOut, None, "it exceeded its timeout, and its script was ended; what it ran on the node as root may go on")),
+            () = work.cancel.cancelled() => Some(ending(EndingResult::Cancelled, None, "it was cancelled, and its script was ended")),
+            () = sleep_until(work.deadline) => Some(ending(EndingResult::TimedOut, None, "it exceeded its timeout, and its script was ended")),
             told = &mut talk => told,
             // The result may still be on its way. If the process failed early, there is none.
             () = over.cancelled() => timeout(LAST_WORDS, talk).await.ok().flatten(),
