@@ -115,6 +115,32 @@ async fn rich_fabfiles_run_unchanged() {
     assert_eq!(read("www/index.html"), "<h1>hello</h1>\n");
     let fetched = plane.cli_ok(&["tasks", "files", &task["id"].to_string(), "fetched/web01/version"]);
     assert_eq!(fetched.trim(), "2.5");
+
+    // A package of modules, for each Fabric.
+    std::fs::create_dir(plane.path("fabfile")).unwrap();
+    plane.apply("{kind: file, name: fabfile.tar.gz, content: no archive}");
+    plane.apply(&action("package", json!({"fabfile": {"file": "fabfile.tar.gz"}, "tasks": ["greet"]})));
+    for (first, second) in [
+        (
+            "from fabfile.web import greet",
+            "from fabric.api import run\ndef greet(to=6): run(f'expr {to} + 1000')",
+        ),
+        (
+            "from .web import greet",
+            "from fabric import task\n@task\ndef greet(c, to=6): c.run(f'expr {to} + 1000')",
+        ),
+    ] {
+        std::fs::write(plane.path("fabfile/__init__.py"), first).unwrap();
+        std::fs::write(plane.path("fabfile/web.py"), second).unwrap();
+        let tar = Command::new("tar").args(["-cz", "fabfile"]).current_dir(plane.path("")).output().unwrap();
+        let file =
+            json!({"kind": "file", "name": "fabfile.tar.gz", "content_base64": STANDARD.encode(tar.stdout)});
+        plane.apply(&file.to_string());
+        let listed = plane.cli_ok(&["files", "tasks", "fabfile.tar.gz"]);
+        assert!(listed.contains("greet") && listed.contains("[to=6]"), "{listed}");
+        let (task, output) = run(&plane, "package", &[]).await;
+        assert!(task["state"] == "succeeded" && output.contains("1006"), "{task} {output}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -78,5 +78,5 @@ pub async fn list_text(python: &Python, name: &str, script: &[u8]) -> Result<Val
     for (path, mode) in [(directory.path(), 0o755), (&*file, 0o644)] {
         std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode)).map_err(failed)?;
     }
-    list(python, &file).await
+    list(python, &super::package::unpacked(&file).await?).await
 }

@@ -14,6 +14,7 @@
 mod environments;
 mod job;
 mod listing;
+mod package;
 mod script;
 
 use std::collections::HashMap;

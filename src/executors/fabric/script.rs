@@ -61,7 +61,8 @@ impl Script {
         output: &OutputSink,
     ) -> Result<Script, String> {
         let files = Workspace::create(handle, &action.fabfile, "fabfile.py", &action.files).await?;
-        let files = files.unpack(&action.files, output).await?;
+        let mut files = files.unpack(&action.files, output).await?;
+        files.script = super::package::unpacked(&files.script).await?;
         let kind = list(python, &files.script).await?["fabric"].as_u64().unwrap_or_default();
         let runner = RUNNER.prepare(python, |_| ()).await?;
         let packages = if kind == 1 { &FABRIC_1 } else { &FABRIC_3 };

@@ -5,6 +5,7 @@ Imported files are read too if they are in the fabfile's directory. Tasks that t
 
 import ast
 import json
+import os
 
 from .namespace import FUNCTION, Collection, Module, collect_3, dashed, task_options
 from .source import Reader
@@ -13,9 +14,9 @@ from .syntax import explain
 
 def print_tasks(path):
     """Prints `{"fabric": 1, "tasks": [{"name", "aliases", "doc", "arguments": [{"name", "default"}]}]}`, or what is wrong."""
-    reader = Reader()
+    reader = Reader(os.path.dirname(path))
     try:
-        module = reader.read(path)
+        module = reader.read(f"{path}/__init__.py" if os.path.isdir(path) else path)
     except (SyntaxError, ValueError) as error:
         result = explain(error, path)
     except (MemoryError, RecursionError):

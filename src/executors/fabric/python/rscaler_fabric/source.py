@@ -14,7 +14,9 @@ runners task transfer""".split()
 class Reader:
     """Reads a fabfile and the files in its directory that it imports."""
 
-    def __init__(self):
+    def __init__(self, root):
+        # The directory in which Python finds the fabfile, and other absolute imports.
+        self.root = root
         # Which Fabric each file is for: see `find_fabrics`. The fabfile comes first.
         self.fabrics = []
         self.modules = {}
@@ -58,10 +60,11 @@ class Reader:
                 names[member.asname or member.name] = members.get(member.name) or self.find(directory, path)
 
     def find(self, directory, name):
-        path = os.path.join(directory, *filter(None, name.split(".")))
-        for file in f"{path}.py", f"{path}/__init__.py":
-            if os.path.isfile(file):
-                return self.read(file)
+        for start in directory, self.root:
+            path = os.path.join(start, *filter(None, name.split(".")))
+            for file in f"{path}.py", f"{path}/__init__.py":
+                if os.path.isfile(file):
+                    return self.read(file)
 
 
 def find_fabrics(tree):
