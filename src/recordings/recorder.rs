@@ -13,6 +13,9 @@ use super::asciicast::{Header, Recorder};
 use crate::executors::{Terminal, Terminals};
 use crate::gateway::{Program, ProgramWatcher, Size, Watcher};
 
+/// The size with which a shell without a terminal is replayed.
+const DEFAULT_SIZE: Size = Size { columns: 80, rows: 24 };
+
 /// Records one connection of a person.
 pub struct VisitRecorder {
     terminals: Arc<Terminals>,
@@ -52,13 +55,20 @@ impl Watcher for VisitRecorder {
                 }
             }
         });
-        let recorder = terminal.map(|size| {
+        let size = terminal.or((*program == Program::Shell).then_some(DEFAULT_SIZE));
+        let recorder = size.map(|size| {
             let (recorder, first) =
                 Recorder::begin(&Header { size, started: wall_clock().0 / 1000, command, title: None });
             run.output.write(Stream::Recording, first.as_bytes());
             recorder
         });
-        Ok(Box::new(RecordedProgram { run, recorder, begun: Instant::now(), _over: over.drop_guard() }))
+        Ok(Box::new(RecordedProgram {
+            run,
+            recorder,
+            has_terminal: terminal.is_some(),
+            begun: Instant::now(),
+            _over: over.drop_guard(),
+        }))
     }
 
     async fn ended(&self) -> String {
@@ -69,8 +79,9 @@ impl Watcher for VisitRecorder {
 
 struct RecordedProgram {
     run: Terminal,
-    /// `None` if the program has no terminal. Its output may be large, and not for people.
+    /// `None` for a command without a terminal. Its output may be large, and not for people.
     recorder: Option<Recorder>,
+    has_terminal: bool,
     begun: Instant,
     _over: DropGuard,
 }
@@ -86,7 +97,14 @@ impl RecordedProgram {
 impl ProgramWatcher for RecordedProgram {
     fn output(&mut self, bytes: &[u8]) {
         let at = self.begun.elapsed();
-        let line = self.recorder.as_mut().and_then(|recorder| recorder.output(at, bytes));
+        let Some(recorder) = &mut self.recorder else { return };
+        let line = if self.has_terminal {
+            recorder.output(at, bytes)
+        } else {
+            // Players expect the carriage returns that a terminal adds.
+            let lines: Vec<&[u8]> = bytes.split(|byte| *byte == b'\n').collect();
+            recorder.output(at, &lines.join(&b"\r\n"[..]))
+        };
         self.write(line);
     }
 

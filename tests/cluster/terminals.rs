@@ -4,7 +4,8 @@ use std::process::{Command, Output};
 
 use crate::first_path::nodes;
 use crate::hosts::{Host, Setup};
-use crate::plane::{Plane, binary};
+use crate::plane::{Plane, STARTING, binary};
+use crate::wait::until;
 
 fn said(output: &Output) -> (Option<i32>, String, String) {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).replace('\r', "");
@@ -65,6 +66,20 @@ async fn people_use_hosts_without_a_key_through_a_peer() {
     let user = host.user();
     let other = format!("rscaler: web00 is reached as `{user}`, not as `deploy`\n");
     assert_eq!(ssh("deploy@web00.rscaler"), (Some(255), String::new(), other));
+
+    let shell = |line: &str| {
+        let mut shell = Command::new("sh");
+        shell.args(["-ec", line]).current_dir(path(""));
+        said(&shell.env("RSCALER_API", &api).env("RSCALER_TOKEN", &plane.token).output().unwrap())
+    };
+    // A shell without a terminal is recorded, too.
+    assert_eq!(shell("echo 'seq 41 42' | ssh -F config -T web00.rscaler").0, Some(0));
+    let session = plane.cli_json(&["sessions", "list"])[0]["id"].to_string();
+    until("the recording", STARTING, || async {
+        let played = plane.cli(&["sessions", "play", &session, "--speed", "100"]);
+        if String::from_utf8_lossy(&played.stdout).contains("41\r\n42\r\n") { Ok(()) } else { Err(played) }
+    })
+    .await;
 
     // Each failure is one line.
     let viewer = plane.cli_json(&["token", "create", "eve", "--role", "viewer"])["token"].clone();
