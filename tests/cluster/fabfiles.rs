@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use rustix::fs::{FlockOperation, flock};
 use serde_json::{Value, json};
 
 use crate::fabric::{asking, ended, start, task_of};
@@ -35,7 +36,7 @@ async fn run(plane: &Plane, action: &str, answers: &[(&str, &str)]) -> (Value, S
         .await;
         assert!(task["question"]["text"].as_str().unwrap_or_default().starts_with(question), "{task}");
         last = task["question"]["number"].clone();
-        plane.post(&format!("tasks/{}/input", task["id"]), json!({ "text": answer })).await.unwrap();
+        plane.cli_ok(&["tasks", "answer", &task["id"].to_string(), answer]);
     }
     let task = ended(plane, &run).await;
     let output = plane.cli_ok(&["tasks", "output", &task["id"].to_string()]);
@@ -116,6 +117,11 @@ async fn rich_fabfiles_run_unchanged() {
     let fetched = plane.cli_ok(&["tasks", "files", &task["id"].to_string(), "fetched/web01/version"]);
     assert_eq!(fetched.trim(), "2.5");
 
+    let old = include_str!("../fixtures/fabfiles/python2.py");
+    plane.apply(&action("old", json!({"fabfile": old, "tasks": ["restart"]})));
+    let (task, _) = run(&plane, "old", &[]).await;
+    assert_eq!(task["reason"], "line 5: Python 2 syntax: `print` without parentheses");
+
     // A package of modules, for each Fabric.
     std::fs::create_dir(plane.path("fabfile")).unwrap();
     plane.apply("{kind: file, name: fabfile.tar.gz, content: no archive}");
@@ -144,16 +150,29 @@ async fn rich_fabfiles_run_unchanged() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_hundred_nodes_behind_one_sshd_all_run_a_fabfile() {
+async fn a_hundred_nodes_behind_one_sshd_run_a_fabfile_at_the_same_time() {
     const NODES: usize = 100;
     let hosts = [Host::start_as(Setup { max_sessions: 10, ..Setup::default() })];
-    let plane = Plane::start(1).await;
+    let plane = Plane::start_with(1, &[("RSCALER_SERVER_TASKS_MAX", "200")]).await;
     let more = (1..NODES).map(|number| node(&format!("web{number:02}"), &hosts[0], "ops"));
     plane.apply(&(nodes(&hosts) + &more.collect::<String>()));
-    let script = "from fabric.api import env, run\ndef greet():\n    run('echo hello %s' % env.host)";
+    // No command ends before all have begun.
+    let gate = std::fs::File::create(hosts[0].dir().join("gate")).unwrap();
+    flock(&gate, FlockOperation::LockExclusive).unwrap();
+    let script = "
+from fabric.api import env, run
+def greet():
+    run('cd $RSCALER_DIR; echo >>begun; flock -s gate echo hello %s' % env.host, shell=False)
+";
     plane.apply(&action("greet", json!({"fabfile": script, "tasks": ["greet"]})));
     let began = Instant::now();
     let run = start(&plane, "greet").await;
+    until("all commands to run", PATIENCE, || async {
+        let begun = hosts[0].read("begun").unwrap_or_default().lines().count();
+        if begun == NODES { Ok(()) } else { Err(begun) }
+    })
+    .await;
+    drop(gate);
     let ended = until("the run to end", PATIENCE, || async {
         let run = plane.get(&format!("runs/{run}")).await.unwrap();
         if run["finished"].is_string() { Ok(run) } else { Err(run) }
@@ -164,7 +183,7 @@ async fn a_hundred_nodes_behind_one_sshd_all_run_a_fabfile() {
     assert_eq!(ended["steps"][0]["ended"], NODES, "{ended}");
     let last = task_of(&plane, &run).await;
     let output = plane.cli_ok(&["tasks", "output", &last["id"].to_string()]);
-    assert!(output.contains(&format!("hello {}", last["node"].as_str().unwrap())), "{output}");
+    assert!(output.contains(&format!("out: hello {}", last["node"].as_str().unwrap())), "{output}");
 }
 
 /// Attacks the gateway of its own task.

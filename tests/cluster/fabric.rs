@@ -68,6 +68,8 @@ content: |
 ---
 {kind: action, name: deploy, type: fabric, fabfile: {file: deploy.py}, tasks: ["deploy:shop"], timeout: 5m}
 ---
+{kind: action, name: hurried, type: fabric, fabfile: {file: deploy.py}, tasks: ["deploy:shop"], timeout: 10s}
+---
 kind: action
 name: modern
 type: fabric
@@ -88,6 +90,7 @@ timeout: 5m
     let asking = asking(&plane, &run).await;
     assert_eq!(asking["question"]["text"], "Which version?", "{asking}");
     assert_eq!(asking["question"]["default"], "1.0");
+    let unanswered = start(&plane, "hurried").await;
     let path = format!("tasks/{}/input", asking["id"]);
     // Every peer can pass the answer on.
     let other = usize::from(asking["peer"] == 1);
@@ -106,6 +109,10 @@ timeout: 5m
     assert_eq!((&failed["state"], &failed["exit_code"]), (&json!("failed"), &json!(3)), "{failed} {output}");
     assert!(output.contains("hello from"), "{output}");
     assert!(output.contains("only for db01") && !output.contains("migrated"), "{output}");
+
+    let task = ended(&plane, &unanswered).await;
+    assert_eq!((&task["state"], &task["question"]), (&json!("failed"), &Value::Null), "{task}");
+    assert_eq!(task["reason"], "nobody answered in time: Which version?");
 }
 
 /// Uses sudo on its own host, and twice on another one.

@@ -9,7 +9,7 @@ use rscaler::ssh::{Auth, Endpoint, HostKeyPolicy, MemoryHostKeys, Pool};
 use crate::hosts::{Host, Setup, user_name};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ssh_and_scp_work_through_a_gateway() {
+async fn ssh_scp_and_rsync_work_through_a_gateway() {
     let config = vec!["Subsystem sftp internal-sftp".into()];
     let host = Host::start_as(Setup { config, ..Setup::default() });
     let endpoint = |port| {
@@ -61,6 +61,11 @@ async fn ssh_and_scp_work_through_a_gateway() {
     let files = "set -e; head -c 60M /dev/urandom >big; scp='scp -q -o RekeyLimit=20M -F ssh_config'
         $scp big web01:$PWD/there; $scp -O web01:$PWD/there back; cmp big back";
     assert_eq!(run(files).await, (Some(0), String::new(), String::new()));
+
+    let rsync = "set -e; mkdir site; head -c 1M big >site/page; export RSYNC_RSH='ssh -F ssh_config'
+        rsync -a site/ web01:$PWD/copy; echo more >>site/page; rsync -a site/ web01:$PWD/copy
+        rsync -a web01:$PWD/copy/ fetched; diff -r site fetched";
+    assert_eq!(run(rsync).await, (Some(0), String::new(), String::new()));
 
     for (target, why) in [
         ("web02", "rscaler: there is no node `web02`"),

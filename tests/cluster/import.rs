@@ -3,10 +3,11 @@
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
+use crate::hosts::{Host, Setup, node, profile, secret};
 use crate::plane::Plane;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_configuration_of_pyscaler_can_be_applied() {
+async fn the_configuration_of_pyscaler_can_be_applied_and_its_fabfile_runs() {
     let plane = Plane::start(1).await;
     let fixture = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/pyscaler");
     let fleet = plane.path("fleet.yaml");
@@ -28,4 +29,18 @@ async fn the_configuration_of_pyscaler_can_be_applied() {
     let applied = plane.cli_ok(&["apply", "-f", fleet.to_str().unwrap()]);
     assert_eq!(applied.lines().filter(|line| line.ends_with(" created")).count(), 26, "{applied}");
     assert!(plane.cli_ok(&["get", "file", "deploy.py"]).contains("def fetch(version):"));
+
+    let Some((host, user)) = Host::with_own_user(Setup::default(), "ALL=(ALL:ALL) NOPASSWD: ALL") else {
+        return;
+    };
+    let documents = [
+        "---\nkind: cluster\nname: web\n".to_string(),
+        secret("id_rsa", &host.private_key()),
+        profile("own", &user.name, "key: {secret: id_rsa}"),
+        node("web01", &host, "own"),
+    ];
+    plane.apply(&documents.concat());
+    plane.cli_ok(&["run", "--cluster", "web", "--action", "deployshop"]);
+    let read = |file: &str| std::fs::read_to_string(user.home.join("webapps").join(file)).unwrap();
+    assert_eq!([read("shop.war"), read("restarted")], ["shop 2.5 beta\n", "root\n"]);
 }
