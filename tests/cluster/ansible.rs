@@ -84,12 +84,15 @@ async fn a_playbook_runs_on_all_hosts_and_asks_once() {
     assert_eq!(changed.len(), 2, "{results:?}");
     assert!(changed.iter().all(|(_, status)| *status == "changed"), "{results:?}");
 
-    // A second time, Ansible only looks, and finds nothing to change. One host can't be reached.
-    let check = json!({"kind": "action", "name": "look", "type": "ansible", "playbook": "
+    // A second time, Ansible only looks, and shows what it would change. One host can't be reached.
+    let check = json!({"kind": "action", "name": "look", "type": "ansible", "check": true, "diff": true,
+                       "variables": {"base": base}, "playbook": "
 - hosts: all
   gather_facts: false
   tasks:
     - {name: greet, command: echo hello, changed_when: false}
+    - name: upgrade
+      lineinfile: {path: '{{ base }}/{{ inventory_hostname }}/conf/app.conf', regexp: ^version, line: version = 3.0}
 "});
     plane.apply(&check.to_string());
     plane.apply("{kind: node, name: gone, cluster: web, hostname: 127.0.0.1, port: 1, ssh_profile: ops}");
@@ -102,6 +105,15 @@ async fn a_playbook_runs_on_all_hosts_and_asks_once() {
     assert_eq!(task["state"], "failed");
     let reason = task["reason"].as_str().unwrap();
     assert!(reason.starts_with("1 of 3 hosts failed. gone: greet: "), "{reason}");
+    let results = self::results(&plane, &task);
+    for host in ["web00", "web01"] {
+        let result =
+            results.iter().find(|result| result["node"] == host && result["subject"] == "upgrade").unwrap();
+        assert_eq!(result["status"], "changed", "{result}");
+        assert!(result["diff"].as_str().unwrap().contains("-version = 2.5\n+version = 3.0"), "{result}");
+        let kept = std::fs::read_to_string(base.join(host).join("conf/app.conf")).unwrap();
+        assert!(kept.contains("version = 2.5"), "{kept}");
+    }
 }
 
 /// The SSH clients that keep a connection for further commands of a playbook, as `pgrep` prints them.
@@ -120,7 +132,8 @@ async fn a_playbook_logs_in_once_at_each_host_and_leaves_no_connection() {
         (1..=6).map(|number| format!("    - {{name: greet {number}, command: echo hello}}\n")).collect();
     let play = format!("- hosts: all\n  gather_facts: false\n  tasks:\n{greet}");
     let stay = format!("{play}    - {{name: stay, command: sleep {seconds}}}\n");
-    for (name, playbook) in [("greet", play), ("stay", stay)] {
+    let broken = include_str!("../fixtures/ansible/broken.yml").to_string();
+    for (name, playbook) in [("greet", play), ("broken", broken), ("stay", stay)] {
         let action = json!({"kind": "action", "name": name, "type": "ansible", "playbook": playbook});
         plane.apply(&action.to_string());
     }
@@ -140,6 +153,13 @@ async fn a_playbook_logs_in_once_at_each_host_and_leaves_no_connection() {
     assert_eq!(task["state"], "succeeded", "{task}");
     assert_eq!(results(&plane, &task).len(), 18);
     assert_eq!(logins(), before.map(|count| count + 1));
+    none_is_left().await;
+
+    let task = ended(&plane, &start(&plane, "broken").await).await;
+    assert_eq!(task["reason"], "2 of 3 hosts failed. web01: some items fail: 5: exit code 1");
+    let failed = results(&plane, &task).into_iter().filter(|result| result["status"] == "failed");
+    let messages: Vec<_> = failed.map(|result| result["message"].clone()).collect();
+    assert_eq!(messages, ["exit code 3: no space left", "5: exit code 1"]);
     none_is_left().await;
 
     let run = start(&plane, "stay").await;
