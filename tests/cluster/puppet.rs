@@ -1,10 +1,15 @@
 //! Puppet manifests are applied to hosts, and the result is true.
 
+use std::path::Path;
+use std::process::Command;
 use std::time::Duration;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
 use crate::ansible::results;
+use crate::fabric::{all_ended, start};
 use crate::first_path::nodes;
 use crate::hosts::Host;
 use crate::plane::Plane;
@@ -12,12 +17,12 @@ use crate::wait::until;
 
 const PATIENCE: Duration = Duration::from_secs(300);
 
-/// Applies a manifest, and returns the task and its output.
+/// Applies a manifest to `web00`, and returns the task and its output.
 async fn apply(plane: &Plane, name: &str, options: Value) -> (Value, String) {
     let mut action = json!({"kind": "action", "name": name, "type": "puppet", "sudo": false});
     action.as_object_mut().unwrap().extend(options.as_object().unwrap().clone());
     plane.apply(&action.to_string());
-    let run = plane.post("clusters/web/run", json!({ "action": name })).await.unwrap()["run"].clone();
+    let run = plane.post("nodes/web00/run", json!({ "action": name })).await.unwrap()["run"].clone();
     let task = until("puppet to end", PATIENCE, || async {
         let task = plane.get(&format!("tasks?run={run}")).await.unwrap()["items"][0].clone();
         if task["finished"].is_string() { Ok(task) } else { Err(task) }
@@ -29,7 +34,7 @@ async fn apply(plane: &Plane, name: &str, options: Value) -> (Value, String) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_manifest_is_applied_and_its_failures_are_told() {
-    let hosts = [Host::start()];
+    let hosts = [Host::start(), Host::start()];
     let plane = Plane::start(1).await;
     plane.apply(&nodes(&hosts));
     let file = plane.path("motd");
@@ -56,4 +61,57 @@ async fn a_manifest_is_applied_and_its_failures_are_told() {
     let (task, _) = apply(&plane, "broken", json!({"manifest": "file { 'x' content => }"})).await;
     let reason = task["reason"].as_str().unwrap();
     assert!(reason.starts_with("Nothing was changed: ") && reason.contains("manifest.pp:1"), "{reason}");
+
+    apply_a_site(&plane, &hosts).await;
+}
+
+/// Applies a manifest with a module and Hiera data to both hosts, and again to the first one.
+async fn apply_a_site(plane: &Plane, hosts: &[Host; 2]) {
+    let fixtures = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/puppet");
+    let module = Command::new("tar").args(["-cz", "-C", fixtures, "banner"]).output().unwrap().stdout;
+    let site = json!({"kind": "action", "name": "site", "type": "puppet", "sudo": false, "timeout": "5m",
+                      "manifest": include_str!("../fixtures/puppet/site.pp"),
+                      "modules": ["banner.tar.gz"], "hiera": "common.yaml", "facts": {"role": "web"}});
+    let documents = json!([
+        {"kind": "file", "name": "banner.tar.gz", "content_base64": STANDARD.encode(module)},
+        {"kind": "file", "name": "common.yaml", "content": include_str!("../fixtures/puppet/common.yaml")},
+        site,
+    ]);
+    plane.post("apply", documents).await.unwrap();
+    for host in hosts {
+        host.write("role", "spare\n");
+        host.write("password", "old\n");
+    }
+    let output = |task: &Value| plane.cli_ok(&["tasks", "output", &task["id"].to_string()]);
+
+    // Both hosts are this machine, so their runs must not overlap.
+    let run = start(plane, "site").await;
+    until("one run to wait for the other", PATIENCE, || async {
+        let tasks = plane.get(&format!("tasks?run={run}")).await.unwrap();
+        let said: String = tasks["items"].as_array().unwrap().iter().map(output).collect();
+        let begun = hosts.iter().filter_map(|host| host.read("begun")).count();
+        assert!(begun < 2 && tasks["items"][0]["finished"].is_null(), "{said}");
+        if begun == 1 && said.contains("Waiting for another run") { Ok(()) } else { Err(said) }
+    })
+    .await;
+    hosts.iter().for_each(|host| host.write("go", ""));
+    for task in all_ended(plane, &run).await {
+        let (output, results) = (output(&task), results(plane, &task));
+        assert_eq!(task["state"], "succeeded", "{output}");
+        let mut diffs = results.iter().filter_map(|result| result["diff"].as_str());
+        assert!(diffs.any(|diff| diff.contains("-spare\n+web")), "{results:?}");
+        assert!(!format!("{output} {results:?}").contains("s3cret"), "{output} {results:?}");
+    }
+
+    let (task, output) = apply(plane, "site", site).await;
+    assert_eq!(task["state"], "succeeded", "{output}");
+    assert_eq!(results(plane, &task), [json!({"subject": "resources", "status": "unchanged", "count": 5})]);
+    for host in hosts {
+        let made = ["banner", "password", "reloads"].map(|file| host.read(file).unwrap());
+        assert_eq!(made, ["Hello from Hiera, from a fact of the module\n", "s3cret-Word\n", "reloaded\n"]);
+        let module = host.read("begun").unwrap();
+        let directory = module.strip_suffix("/modules/banner\n").unwrap();
+        assert!(!Path::new(directory).exists(), "{directory} is left");
+        assert!(!host.dir().join("home/.puppet").exists());
+    }
 }
