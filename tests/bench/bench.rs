@@ -35,13 +35,14 @@ mod steady;
 mod stream;
 mod table;
 mod tasks;
+mod terminal;
 mod tools;
 mod writes;
 
 use table::Table;
 
 /// All measurements, in the order of the table.
-const ROWS: [(&str, &str); 13] = [
+const ROWS: [(&str, &str); 14] = [
     ("A", "small replicated writes"),
     ("failover", "kill -9 of the leader to the next acknowledged write"),
     ("steady", "idle, and with every core busy: 10 minutes"),
@@ -51,6 +52,7 @@ const ROWS: [(&str, &str); 13] = [
     ("F", "tasks"),
     ("fabric", "a Fabric script on 20 hosts, and `fab` alone"),
     ("ansible", "a playbook on 20 hosts, and `ansible-playbook` alone"),
+    ("terminal", "from a keystroke to its echo, and with `ssh` alone"),
     ("H", "from a sample to the command it sets off"),
     ("scale", "from a sample to a new instance, and to its service"),
     ("I", "memory, start with a long log"),
@@ -160,6 +162,9 @@ async fn main() {
     }
     if asked.wants("ansible") {
         tools::ansible(&asked, &mut table).await;
+    }
+    if asked.wants("terminal") {
+        terminal::measure(&asked, &mut table).await;
     }
     if asked.wants("H") {
         reaction::measure(&asked, &mut table).await;

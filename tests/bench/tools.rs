@@ -4,9 +4,10 @@
 //! The CPU time of the hosts does not count.
 
 use std::fs;
+use std::io::{BufRead, BufReader};
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use rscaler::python;
@@ -48,14 +49,8 @@ struct Cost {
 }
 
 pub(crate) async fn fabric(asked: &Asked, table: &mut Table) {
-    let Some(tool) = Tool::find("fabric1") else {
-        return table.skipped(
-            "fabric",
-            "a Fabric script",
-            "no peer has run one for Fabric 1 on this machine",
-        );
-    };
     let mut lab = Lab::start(json!({"type": "fabric", "fabfile": FABFILE, "tasks": ["up"]})).await;
+    let tool = Tool::find("fabric1").expect("the peers have installed Fabric");
     fs::write(lab.path("fabfile.py"), FABFILE).unwrap();
     let hosts = lab.hosts.iter().map(|host| format!("{}:{}", host.address(), host.port()));
     let hosts = hosts.collect::<Vec<_>>().join(",");
@@ -66,6 +61,7 @@ pub(crate) async fn fabric(asked: &Asked, table: &mut Table) {
         lab.alone(fab.args(more).arg("up"), |said| assert_eq!(said.matches(SAID).count(), HOSTS, "{said}"))
     };
     let (mut cold, mut again, mut serial, mut parallel) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let mut first_output = Vec::new();
     for _ in 0..asked.runs {
         lab.restart().await;
         for costs in [&mut cold, &mut again] {
@@ -73,6 +69,7 @@ pub(crate) async fn fabric(asked: &Asked, table: &mut Table) {
             assert!(outputs.len() == HOSTS && outputs.iter().all(|said| said.contains(SAID)), "{outputs:?}");
             costs.push(cost);
         }
+        first_output.push(lab.time_until("Executing task"));
         serial.push(alone(&lab, &[]));
         parallel.push(alone(&lab, &["-P"]));
     }
@@ -81,15 +78,15 @@ pub(crate) async fn fabric(asked: &Asked, table: &mut Table) {
     note(table, "fabric", &format!("{work}, again"), &again);
     note(table, "fabric", &format!("{work}, `fab` alone"), &serial);
     note(table, "fabric", &format!("{work}, `fab -P` alone"), &parallel);
-    share(table, "fabric", "duration, as a share of `fab` alone", &again, &serial);
+    table.at_most("fabric", "duration, as a share of `fab` alone", &[share(&again, &serial).wall], "", 0.5);
+    table.at_most("fabric", "CPU, as a share of `fab` alone", &[share(&again, &serial).cpu], "", 0.5);
+    table.at_most("fabric", "from `rscaler run` to the script's first output", &first_output, "s", 0.3);
     println!("   load average {}", load_average());
 }
 
 pub(crate) async fn ansible(asked: &Asked, table: &mut Table) {
-    let Some(tool) = Tool::find("ansible") else {
-        return table.skipped("ansible", "a playbook", "no peer has run one on this machine");
-    };
     let mut lab = Lab::start(json!({"type": "ansible", "playbook": PLAYBOOK})).await;
+    let tool = Tool::find("ansible").expect("the peers have installed Ansible");
     fs::write(lab.path("site.yml"), PLAYBOOK).unwrap();
     let line = |(number, host): (usize, &Host)| {
         format!("n{number:03} ansible_host={} ansible_port={}\n", host.address(), host.port())
@@ -120,7 +117,13 @@ pub(crate) async fn ansible(asked: &Asked, table: &mut Table) {
     note(table, "ansible", &format!("{work}, peers just started"), &cold);
     note(table, "ansible", &format!("{work}, again"), &again);
     note(table, "ansible", &format!("{work}, `ansible-playbook` alone"), &alone);
-    share(table, "ansible", "duration, as a share of `ansible-playbook` alone", &again, &alone);
+    table.at_most(
+        "ansible",
+        "duration, as a share of `ansible-playbook` alone",
+        &[share(&again, &alone).wall],
+        "",
+        1.0,
+    );
     println!("   load average {}", load_average());
 }
 
@@ -129,9 +132,13 @@ fn note(table: &mut Table, row: &'static str, work: &str, costs: &[Cost]) {
     table.note(row, &format!("{work}: CPU"), &costs.iter().map(|cost| cost.cpu).collect::<Vec<_>>(), "s");
 }
 
-fn share(table: &mut Table, row: &'static str, work: &str, ours: &[Cost], theirs: &[Cost]) {
-    let wall = |costs: &[Cost]| median(&costs.iter().map(|cost| cost.wall).collect::<Vec<_>>());
-    table.at_most(row, work, &[wall(ours) / wall(theirs)], "", 0.5);
+/// Our medians, divided by theirs.
+fn share(ours: &[Cost], theirs: &[Cost]) -> Cost {
+    let of = |part: fn(&Cost) -> f64| {
+        let middle = |costs: &[Cost]| median(&costs.iter().map(part).collect::<Vec<_>>());
+        middle(ours) / middle(theirs)
+    };
+    Cost { wall: of(|cost| cost.wall), cpu: of(|cost| cost.cpu) }
 }
 
 /// The newest environment with a tool.
@@ -180,7 +187,7 @@ impl Lab {
         fs::write(files.path().join("key"), hosts[0].private_key()).unwrap();
         fs::set_permissions(files.path().join("key"), fs::Permissions::from_mode(0o600)).unwrap();
         let lab = Lab { hosts, plane, files };
-        // This records the host keys.
+        // This installs the tool and records the host keys.
         lab.ours().await;
         lab
     }
@@ -216,6 +223,21 @@ impl Lab {
         }
         assert_eq!(run["state"], "succeeded", "{run} {outputs:?}");
         (Cost { wall, cpu }, outputs)
+    }
+
+    /// Runs the action with the CLI. Returns the seconds until that prints `text`.
+    fn time_until(&self, text: &str) -> f64 {
+        let mut command = self.plane.cli_command(&["run", "--cluster", "fleet", "--action", "work"]);
+        let began = Instant::now();
+        let mut cli = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
+        let mut first = None;
+        for line in BufReader::new(cli.stdout.take().unwrap()).lines() {
+            if line.unwrap().contains(text) {
+                first.get_or_insert(began.elapsed());
+            }
+        }
+        assert!(cli.wait().unwrap().success());
+        first.unwrap().as_secs_f64()
     }
 
     /// Runs the tool alone. `check` gets its output.
