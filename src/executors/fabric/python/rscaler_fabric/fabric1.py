@@ -26,6 +26,8 @@ from .step import Step
 
 FABRIC_PROMPT = operations.prompt
 FABRIC_RUNS_ONCE = decorators.runs_once
+# How often Fabric looks for errors of its threads while a command runs, in seconds.
+CHECK_EVERY = 0.5
 FAILED_COMMAND = re.compile(r"\w+\(\) received nonzero return code (\d+) while executing!\s+Requested: (.*?)\nExecuted: ", re.S)
 
 
@@ -38,6 +40,7 @@ def run(job, ask):
     ForkContext.Queue = lambda _: Results()
     # Fabric passes this on to commands, and its end, too. So it never ends.
     sys.stdin = os.fdopen(os.pipe()[0])
+    operations.input_loop = partial(pass_input, sys.stdin)
 
     hosts = [job["host"]] if job["host"] else []
     state.env.update(
@@ -78,6 +81,14 @@ def run(job, ask):
         api.execute(name, *arguments, hosts=named_hosts, roles=roles, exclude_hosts=excluded, **options)
     if len(skipped) == len(calls):
         step.require_work(skipped)
+
+
+def pass_input(empty_input, channel, file, has_terminal):
+    """Fabric looks for input and for the command's end 100 times a second. With 100 hosts, that takes all of the peer's CPU."""
+    if file is empty_input:
+        channel.exit_status_ready = partial(channel.status_event.wait, CHECK_EVERY)
+    else:
+        io.input_loop(channel, file, has_terminal)
 
 
 def runs_once(function):
