@@ -168,6 +168,8 @@ def greet():
     let began = Instant::now();
     let run = start(&plane, "greet").await;
     until("all commands to run", PATIENCE, || async {
+        let failed = plane.get(&format!("tasks?run={run}&state=failed&limit=1")).await.unwrap();
+        assert_eq!(failed["items"], json!([]));
         let begun = hosts[0].read("begun").unwrap_or_default().lines().count();
         if begun == NODES { Ok(()) } else { Err(begun) }
     })
