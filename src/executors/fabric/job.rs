@@ -125,12 +125,15 @@ impl Pipe {
             let read = tokio::select! {
                 biased;
                 read = pipe.read(&mut buffer) => read,
-                () = over.cancelled() => break,
+                // The runtime may not have noticed the last output yet, so ask the pipe itself. This fails if it is empty.
+                () = over.cancelled() => rustix::io::read(&pipe, &mut buffer[..]).map_err(io::Error::from),
             };
             match read {
                 Ok(count @ 1..) => output.write(stream, &buffer[..count]),
                 _ => break,
             }
+            // Another job of the script could write to the pipe forever.
+            tokio::task::coop::consume_budget().await;
         }
         let _ = std::fs::remove_file(path);
     }
