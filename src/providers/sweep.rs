@@ -111,6 +111,10 @@ impl Sweeper {
                 continue;
             };
             match provider.look(instance).await {
+                // The profile has the credentials of another account now.
+                Ok(Sight::Missing) if self.handle.read(|state| state.is_reached(node)) => {
+                    warn!(%node, "the provider does not know its machine, but the node still answers");
+                }
                 Ok(Sight::Missing) => missing.push((node, instance)),
                 Ok(sight) => {
                     is_any_known = true;
@@ -238,6 +242,7 @@ mod tests {
             failures: 0,
             not_before: Elapsed(0),
             unreachable: None,
+            unreached_by: Default::default(),
             impaired: false,
             replace: None,
         };

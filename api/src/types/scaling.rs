@@ -119,7 +119,7 @@ pub struct Machine {
     pub details: String,
     /// The run that makes or removes it.
     pub run: Option<u64>,
-    /// Why another machine is to take its place: `unreachable`, `impaired` or `renewed`.
+    /// Why another machine is to take its place: `unreachable`, `impaired`, `renewed` or `surplus`.
     pub replaced_because: Option<ReplaceReason>,
 }
 
@@ -154,11 +154,13 @@ pub enum ReplaceReason {
     Impaired,
     /// All machines of the cluster are renewed.
     Renewed,
+    /// It was made to replace another machine, which stays after all.
+    Surplus,
 }
 
 same_variants! {
     MachineStage { Reserved, Requested, Started, Reachable, Configured, InService, Leaving }
-    ReplaceReason { Unreachable, Impaired, Renewed }
+    ReplaceReason { Unreachable, Impaired, Renewed, Surplus }
 }
 
 impl Machine {

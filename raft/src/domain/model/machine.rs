@@ -1,8 +1,10 @@
 //! Machines: what stands behind the nodes that the control plane makes itself.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
-use super::{Capabilities, Elapsed, Name, RunId, Timestamp};
+use super::{Capabilities, Elapsed, Name, PeerId, RunId, Timestamp};
 
 /// A machine that the control plane has made for a node, or is making. Stored under the node's name, which is reserved with
 /// it before the machine exists.
@@ -40,6 +42,8 @@ pub struct Machine {
     pub not_before: Elapsed,
     /// Since when no peer has reached its node.
     pub unreachable: Option<Timestamp>,
+    /// The peers that got no answer at all since then; at most [`Machine::WITNESSES`].
+    pub unreached_by: BTreeSet<PeerId>,
     /// Whether its provider reports that it does not work.
     pub impaired: bool,
     /// Why another machine is to take its place. It is removed once there are enough others.
@@ -49,6 +53,13 @@ pub struct Machine {
 impl Machine {
     /// The longest token, id and description, in bytes.
     pub const TEXT_BYTES_MAX: usize = 256;
+    /// How many peers must get no answer from a machine before it is replaced, if there are that many.
+    pub const WITNESSES: usize = 2;
+
+    /// Whether its provider or a peer finds that it does not work.
+    pub fn is_failing(&self) -> bool {
+        self.impaired || self.unreachable.is_some()
+    }
 }
 
 /// Where a machine comes from.
@@ -98,6 +109,8 @@ pub enum ReplaceReason {
     Impaired,
     /// A person renews all machines of the cluster.
     Renewed,
+    /// It was made to replace another machine, which stays after all.
+    Surplus,
 }
 
 /// What a task reports about the machine of its node.

@@ -1,19 +1,41 @@
 //! Replaces machines that fail. A machine is first marked, so that it no longer counts and its cluster gets another one. It is
 //! removed when that one is in service. If it recovers before, it loses its mark.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::State;
 use super::tasks::shorten;
 use crate::command::{MachineSeen, MachineState, Outcome, Reply};
 use crate::model::{
-    Actor, EventKind, MachineStage, Name, PeerId, RemovePart, ReplaceReason, Scaling, ScalingPolicy,
+    Actor, EventKind, FailureKind, Machine, MachineStage, Name, RemovePart, ReplaceReason, Scaling,
+    ScalingPolicy,
 };
 
-type Reach = BTreeMap<PeerId, (usize, bool)>;
-
 impl State {
+    /// Whether the checks of a node show that it answers.
+    pub fn is_reached(&self, node: &Name) -> bool {
+        !self.has_unreachable_check(node) && self.checks_of(node).any(|(_, check)| check.failure.is_none())
+    }
+
+    /// Notes since when a node can't be reached and by whom, if the control plane has made its machine.
+    pub(super) fn note_reachability(&mut self, node: &Name, failure: Option<FailureKind>) {
+        let Some(machine) = self.machines.get(node) else { return };
+        let now = self.globals.clock.wall;
+        let since = self.has_unreachable_check(node).then(|| machine.unreachable.unwrap_or(now));
+        let mut peers = machine.unreached_by.clone();
+        // A host that refuses the login does answer. Its profile is probably wrong, and a new machine would not help.
+        let answers = matches!(failure, None | Some(FailureKind::Authentication | FailureKind::HostKey));
+        if since.is_none() || answers {
+            peers.clear();
+        } else if failure == Some(FailureKind::Unreachable) && peers.len() < Machine::WITNESSES {
+            peers.extend(self.assignment(node).map(|assignment| assignment.peer));
+        }
+        if (since, &peers) != (machine.unreachable, &machine.unreached_by) {
+            self.change_machine(node, |machine| (machine.unreachable, machine.unreached_by) = (since, peers));
+        }
+    }
+
     /// Marks machines that fail: at most a quarter of a cluster at once, because many failures usually have one cause that passes.
     pub(super) fn mark_failing(&mut self, cluster: &Name, policy: &ScalingPolicy) {
         let now = self.globals.clock.wall;
@@ -22,52 +44,68 @@ impl State {
             self.machines_of(cluster).filter(|(_, machine)| machine.stage == MachineStage::InService);
         let machines: Vec<_> = machines.map(|(node, machine)| (node.clone(), Arc::clone(machine))).collect();
         let marks = machines.iter().filter_map(|(_, machine)| machine.replace);
-        let marked = marks.filter(|reason| *reason != ReplaceReason::Renewed).count();
-        let mut left = ((size.serving + size.replaced) as usize / 4).max(1).saturating_sub(marked);
-        let mut reach = None;
+        let marked = marks
+            .filter(|reason| matches!(reason, ReplaceReason::Unreachable | ReplaceReason::Impaired))
+            .count();
+        let in_service = (size.serving + size.replaced) as usize;
+        let mut left = (in_service / 4).max(1).saturating_sub(marked);
+        // If none of several nodes answers, it is probably the control plane that is cut off.
+        let is_blind = in_service > 1 && !self.nodes_of(cluster).any(|node| self.is_reached(node));
+        let mut kept = Vec::new();
         for (node, machine) in machines {
             if let Some(reason) = machine.replace {
-                let has_recovered = match reason {
-                    ReplaceReason::Unreachable => machine.unreachable.is_none(),
+                let stays = match reason {
+                    ReplaceReason::Unreachable => machine.unreached_by.is_empty(),
                     ReplaceReason::Impaired => !machine.impaired,
-                    ReplaceReason::Renewed => false,
+                    ReplaceReason::Renewed | ReplaceReason::Surplus => false,
                 };
-                if has_recovered || self.is_protected(&node) {
-                    self.change_machine(&node, |machine| machine.replace = None);
+                if stays || self.is_protected(&node) {
+                    kept.push(node);
                 }
             } else if left > 0 && !self.is_protected(&node) {
                 let lost = machine.unreachable.zip(policy.replace_unreachable);
+                let is_lost = lost.is_some_and(|(since, after)| now.since(since) >= after);
                 if machine.impaired {
                     left -= 1;
                     self.replace(&node, ReplaceReason::Impaired, "is replaced: it does not work");
-                } else if lost.is_some_and(|(since, after)| now.since(since) >= after)
-                    && !self.is_blind_for(&node, reach.get_or_insert_with(|| self.reach_of_peers()))
-                {
+                } else if is_lost && self.confirm_silence(&node, &machine) && !is_blind {
                     left -= 1;
                     self.replace(&node, ReplaceReason::Unreachable, "is replaced: no peer can reach it");
                 }
             }
         }
+        self.keep_machines(cluster, &kept);
     }
 
-    /// For each peer that reads counters: of how many nodes, and whether it reaches any of them.
-    fn reach_of_peers(&self) -> Reach {
-        let mut peers = Reach::new();
-        for (node, assignment) in self.assignments() {
-            let (nodes, reaches_any) = peers.entry(assignment.peer).or_default();
-            *nodes += 1;
-            *reaches_any = *reaches_any || !self.has_unreachable_check(node);
+    /// Whether enough peers got no answer from a node. If only one has tried, that one may be cut off: the node goes to another.
+    fn confirm_silence(&mut self, node: &Name, machine: &Machine) -> bool {
+        let has_tried = |peer| machine.unreached_by.contains(&peer);
+        machine.unreached_by.len() >= Machine::WITNESSES
+            || self.assignment(node).is_some_and(|assignment| has_tried(assignment.peer))
+                && !self.assign_to_another_peer(node)
+    }
+
+    /// Takes the marks from these machines. Those that were made to replace them, which are the newest, leave instead.
+    pub(super) fn keep_machines(&mut self, cluster: &Name, nodes: &[Name]) {
+        if nodes.is_empty() {
+            return;
         }
-        peers
-    }
-
-    /// Whether it is probably the peer of an unreachable node that is cut off: it reaches none of its other nodes. If it has no
-    /// others, those of the other peers tell.
-    fn is_blind_for(&self, node: &Name, peers: &Reach) -> bool {
-        match self.assignment(node).and_then(|assignment| peers.get(&assignment.peer)) {
-            None => true,
-            Some((1, _)) => peers.len() > 1 && !peers.values().any(|(_, reaches_any)| *reaches_any),
-            Some((_, reaches_any)) => !reaches_any,
+        let others = self.machines_of(cluster).filter(|(node, machine)| {
+            machine.replace.is_none() && machine.stage != MachineStage::Leaving && !self.is_protected(node)
+        });
+        let mut others: Vec<_> = others.map(|(node, machine)| (machine.made_by, node.clone())).collect();
+        others.sort();
+        for node in nodes {
+            self.change_machine(node, |machine| machine.replace = None);
+        }
+        let sent_back = self
+            .machines_of(cluster)
+            .filter(|(_, machine)| machine.replace.is_some() && machine.stage < MachineStage::InService);
+        let desired = self.scaling.get(cluster).map_or(u32::MAX, |row| row.desired);
+        let surplus = (self.size_of(cluster).staying().saturating_sub(desired) as usize)
+            .saturating_sub(sent_back.count());
+        for (_, node) in others.iter().rev().take(surplus.min(nodes.len())) {
+            self.replace(node, ReplaceReason::Surplus, "leaves again: the node that it was to replace stays");
         }
     }
 
@@ -85,7 +123,7 @@ impl State {
         for (node, reason) in replaced.collect::<Vec<_>>() {
             let part = match reason {
                 ReplaceReason::Renewed if is_gated => continue,
-                ReplaceReason::Renewed => RemovePart::LeaveService,
+                ReplaceReason::Renewed | ReplaceReason::Surplus => RemovePart::LeaveService,
                 // Nothing can be run there any more.
                 ReplaceReason::Unreachable | ReplaceReason::Impaired => RemovePart::Terminate,
             };

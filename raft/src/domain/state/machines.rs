@@ -175,6 +175,7 @@ impl State {
                 failures: 0,
                 not_before: Elapsed(0),
                 unreachable: None,
+                unreached_by: Default::default(),
                 impaired: false,
                 replace: None,
             };
@@ -386,17 +387,6 @@ impl State {
         for node in self.machines.iter().map(|(node, _)| node.clone()).collect::<Vec<_>>() {
             self.put_machine(&node, None);
         }
-    }
-
-    /// Notes since when a node can't be reached, if the control plane has made its machine.
-    pub(super) fn note_reachability(&mut self, node: &Name) {
-        let Some(machine) = self.machines.get(node) else { return };
-        let is_unreachable = self.has_unreachable_check(node);
-        if is_unreachable == machine.unreachable.is_some() {
-            return;
-        }
-        let now = self.globals.clock.wall;
-        self.change_machine(node, |machine| machine.unreachable = is_unreachable.then_some(now));
     }
 }
 

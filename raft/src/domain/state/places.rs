@@ -234,10 +234,13 @@ impl State {
         Ok(())
     }
 
-    /// The node of a cluster that leaves next. Machines that are being replaced come first.
+    /// The node of a cluster that leaves next. Machines that fail come first. Those that are being replaced leave anyway.
     pub(super) fn choose_leaving(&self, cluster: &Name, choose: &Choose, without: &[Name]) -> Option<Name> {
         let machines = self.machines_of(cluster).filter(|(node, machine)| {
-            machine.stage == MachineStage::InService && !self.is_protected(node) && !without.contains(*node)
+            machine.stage == MachineStage::InService
+                && machine.replace.is_none()
+                && !self.is_protected(node)
+                && !without.contains(*node)
         });
         let now = self.globals.clock.wall;
         // The smallest key leaves first. Equal ones leave in the order of their age and then of their names.
@@ -253,7 +256,7 @@ impl State {
                     -((now - age).rem_euclid(HOUR_MS) as f64)
                 }
             };
-            (machine.replace.is_none(), order, age)
+            (!machine.is_failing(), order, age)
         };
         let first = machines.min_by(|one, other| {
             let ((one_stays, one_order, one_age), (stays, order, age)) = (key(one), key(other));

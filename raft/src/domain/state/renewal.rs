@@ -2,7 +2,7 @@
 
 use super::State;
 use crate::command::{Outcome, Rejection, RenewalChange, Reply};
-use crate::model::{Actor, EventKind, MachineStage, Name, Renewal, ReplaceReason, RunId};
+use crate::model::{Actor, EventKind, MachineStage, Name, Renewal, ReplaceReason, RunId, ScalingRule};
 
 impl State {
     /// The machines that the renewal of a cluster has still to replace, oldest first.
@@ -16,8 +16,8 @@ impl State {
         old.into_iter().map(|(node, _)| node).collect()
     }
 
-    /// The health gate of a renewal: a new machine that has not served for the policy's `warm_up` yet, or that fails. While there
-    /// is one, no old machine is removed.
+    /// The health gate of a renewal: a new machine that has not served for the policy's `warm_up` yet, that fails, or that has no
+    /// samples for a rule. While there is one, no old machine is removed.
     pub fn renewal_waits_for(&self, cluster: &Name) -> Option<&Name> {
         let renewal = self.scaling.get(cluster)?.renewal?;
         let (_, policy) = self.policy_of(cluster)?;
@@ -25,7 +25,10 @@ impl State {
             machine.made_by >= renewal.before && machine.stage == MachineStage::InService
         });
         let unproven = new.find(|(node, machine)| {
-            !self.is_warm(node, policy) || machine.impaired || machine.unreachable.is_some()
+            let mut measures = policy.rules.iter().filter_map(ScalingRule::measure);
+            !self.is_warm(node, policy)
+                || machine.is_failing()
+                || measures.any(|measure| self.value_on(measure, node).is_none())
         });
         unproven.map(|(node, _)| node)
     }
@@ -54,7 +57,12 @@ impl State {
         let before = RunId(newest.unwrap_or_default() + 1);
         let current = self.scaling.get(cluster).and_then(|row| row.renewal);
         let renewal = match (change, current) {
-            (RenewalChange::Start { batch }, _) => {
+            (RenewalChange::Start { .. }, Some(_)) => {
+                return Err(Rejection::conflict(format!(
+                    "the machines of cluster `{cluster}` are being renewed already: cancel that first"
+                )));
+            }
+            (RenewalChange::Start { batch }, None) => {
                 Some(Renewal { before, undoes: None, batch: batch.max(1), paused: false })
             }
             (_, None) => {
@@ -72,28 +80,15 @@ impl State {
             }
         };
         self.change_scaling(cluster, |row| row.renewal = renewal);
-        if let (RenewalChange::Cancel | RenewalChange::Undo, Some(ended)) = (change, current) {
-            self.keep_old_machines(cluster, ended);
+        if matches!(change, RenewalChange::Cancel | RenewalChange::Undo) {
+            let marked = self.machines_of(cluster).filter(|(_, machine)| {
+                machine.replace == Some(ReplaceReason::Renewed) && machine.stage == MachineStage::InService
+            });
+            let marked: Vec<Name> = marked.map(|(node, _)| node.clone()).collect();
+            self.keep_machines(cluster, &marked);
         }
         self.scale(cluster);
         self.dispatch();
         Ok(Reply::Done)
-    }
-
-    /// Takes back the present batch of a renewal: its old machines stay, and those that were made to replace them leave instead.
-    fn keep_old_machines(&mut self, cluster: &Name, ended: Renewal) {
-        let staying = self.machines_of(cluster).filter(|(_, machine)| machine.stage != MachineStage::Leaving);
-        let mut machines: Vec<_> =
-            staying.map(|(node, machine)| (machine.made_by, node.clone(), machine.replace)).collect();
-        machines.sort_by_key(|(made_by, ..)| std::cmp::Reverse(*made_by));
-        for (_, node, _) in machines.iter().filter(|(.., mark)| *mark == Some(ReplaceReason::Renewed)) {
-            self.change_machine(node, |machine| machine.replace = None);
-        }
-        let desired = self.scaling.get(cluster).map_or(u32::MAX, |row| row.desired);
-        let surplus = self.size_of(cluster).staying().saturating_sub(desired);
-        let new = machines.iter().filter(|(made_by, _, mark)| *made_by >= ended.before && mark.is_none());
-        for (_, node, _) in new.take(surplus as usize) {
-            self.replace(node, ReplaceReason::Renewed, "leaves again: the renewal was ended");
-        }
     }
 }

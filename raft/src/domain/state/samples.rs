@@ -226,7 +226,7 @@ impl State {
             self.record(Actor::System, EventKind::NodeReachability(node.clone()), message);
         }
         self.checks.insert(key, status);
-        self.note_reachability(node);
+        self.note_reachability(node, report.failure.as_ref().map(|(kind, _)| *kind));
         if was_unreachable && !unreachable && !self.has_unreachable_check(node) {
             let message = format!("node `{node}` is collected again");
             self.record(Actor::System, EventKind::NodeReachability(node.clone()), message);

@@ -96,7 +96,7 @@ impl State {
     }
 
     /// The value of a counter on a node, over all its series there that have fresh samples.
-    fn value_on(&self, measure: &ScalingMeasure, node: &Name) -> Option<f64> {
+    pub(super) fn value_on(&self, measure: &ScalingMeasure, node: &Name) -> Option<f64> {
         let now = self.globals.clock.wall;
         let interval = self.counter(&measure.counter)?.interval;
         let is_meant = |id: &SeriesId| match &measure.instance {
@@ -444,17 +444,28 @@ impl State {
             row.scheduled = after.rules.iter().map(|rule| last(rule).or(Some(now))).collect();
             (row.holding, row.low) = (Vec::new(), None);
         }
-        // The bounds that a schedule has set stay as long as a schedule has them.
-        let (mut has_min, mut has_max) = (false, false);
-        for rule in &after.rules {
-            if let ScalingRule::Schedule { min, max, .. } = rule {
-                has_min |= *min == row.min;
-                has_max |= *max == row.max;
-            }
-        }
-        (row.min, row.max) = (row.min.filter(|_| has_min), row.max.filter(|_| has_max));
+        row.min = edited_bound(row.min, &old, &after.rules, |(min, _)| min);
+        row.max = edited_bound(row.max, &old, &after.rules, |(_, max)| max);
         self.scaling.insert(after.cluster.clone(), row);
     }
+}
+
+/// What becomes of a bound that a schedule has set when the rules are edited. It follows the schedule with the same times, or else
+/// stays as long as any schedule has it. `pick` takes the bound from a schedule's `min` and `max`.
+fn edited_bound(
+    set: Option<u32>,
+    old: &[ScalingRule],
+    new: &[ScalingRule],
+    pick: impl Fn((Option<u32>, Option<u32>)) -> Option<u32>,
+) -> Option<u32> {
+    let bound = |rule: &ScalingRule| match rule {
+        ScalingRule::Schedule { cron, min, max, .. } => Some((cron.clone(), pick((*min, *max))?)),
+        _ => None,
+    };
+    let (cron, set) = old.iter().filter_map(bound).find(|(_, bound)| Some(*bound) == set)?;
+    let new = || new.iter().filter_map(bound);
+    let found = new().find(|(times, _)| *times == cron).or_else(|| new().find(|(_, bound)| *bound == set));
+    found.map(|(_, bound)| bound)
 }
 
 /// Combines values in their order.

@@ -1,5 +1,6 @@
 //! Random histories of a cluster that scales: its load changes, peers die at any point of their work, leaders change, machines fail to
-//! start or disappear. It never has more nodes than its policy allows, it grows once in a cooldown, and in the end there is exactly one
+//! start, break or disappear, and people renew them.
+//! It never has more nodes than its policy allows, it grows once in a cooldown, and in the end there is exactly one
 //! instance for each node, and none besides.
 //!
 //! `HISTORIES=100000 cargo test --release --package rscaler-raft random_histories` tries more of them.
@@ -12,7 +13,7 @@ use rand::{Rng, SeedableRng};
 
 use super::scaling_test::{DEMO, deploy, policy};
 use super::testing::*;
-use crate::command::{Command, EndingResult, MachineSeen, MachineState, Progress};
+use crate::command::{Command, EndingResult, MachineSeen, MachineState, Progress, RenewalChange};
 use crate::model::*;
 
 const PEERS: u64 = 3;
@@ -164,6 +165,12 @@ impl World {
     }
 
     fn disturb(&mut self) {
+        if self.chance(self.trouble) {
+            let start = RenewalChange::Start { batch: self.random.random_range(1..4) };
+            let change = [start, RenewalChange::Cancel, RenewalChange::Undo][self.random.random_range(0..3)];
+            // It is refused if it does not fit.
+            let _ = self.driver.apply(Command::Renew { cluster: name("web"), change });
+        }
         if self.chance(10) {
             self.load = self.random.random_range(0.1..20.0);
         }
@@ -190,18 +197,18 @@ impl World {
         }
     }
 
-    /// Reports machines that are gone.
+    /// Reports machines that are gone, and some as impaired until the next time.
     fn sweep(&mut self) {
         let machines = self.driver.state.machines();
         let seen = machines.filter_map(|(node, machine)| {
             let instance = machine.instance.clone()?;
-            let reason = "terminated".to_string();
-            (!self.instances[&instance]).then(|| MachineSeen {
-                node: node.clone(),
-                instance,
-                state: MachineState::Gone,
-                reason,
-            })
+            let reason = String::new();
+            let state = match (self.instances[&instance], self.random.random_range(0..50) < self.trouble) {
+                (false, _) => MachineState::Gone,
+                (true, true) => MachineState::Impaired,
+                (true, false) => MachineState::Recovered,
+            };
+            Some(MachineSeen { node: node.clone(), instance, state, reason })
         });
         let seen: Vec<_> = seen.collect();
         self.driver.apply(Command::SeeMachines(seen)).unwrap();
@@ -238,7 +245,11 @@ impl World {
         let running: Vec<&String> =
             self.instances.iter().filter(|(_, runs)| **runs).map(|(token, _)| token).collect();
         let size = state.size_of(&name("web"));
-        known == running && size.serving == wanted && size.coming + size.leaving + size.replaced == 0
+        let is_renewed = state.scaling(&name("web")).unwrap().renewal.is_none();
+        is_renewed
+            && known == running
+            && size.serving == wanted
+            && size.coming + size.leaving + size.replaced == 0
     }
 }
 

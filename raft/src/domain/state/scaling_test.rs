@@ -268,10 +268,7 @@ fn a_machine_that_is_gone_is_replaced() {
 
 #[test]
 fn all_machines_are_renewed_one_after_the_other_while_the_cluster_keeps_its_size() {
-    let mut driver = driver();
-    driver.put("web", policy(|policy| policy.min = 3));
-    driver.pass(1_000);
-    work(&mut driver);
+    let mut driver = serving(3, |_| ());
     let before: Vec<Timestamp> = driver.state.machines().map(|(_, machine)| machine.created).collect();
     driver.pass(5_000);
     driver.apply(Command::Renew { cluster: name("web"), change: RenewalChange::Start { batch: 1 } }).unwrap();
@@ -292,10 +289,7 @@ fn all_machines_are_renewed_one_after_the_other_while_the_cluster_keeps_its_size
 
 #[test]
 fn a_renewal_that_is_undone_replaces_only_the_machines_that_it_has_made() {
-    let mut driver = driver();
-    driver.put("web", policy(|policy| policy.min = 3));
-    driver.pass(1_000);
-    work(&mut driver);
+    let mut driver = serving(3, |_| ());
     let created = |driver: &Driver| -> Vec<Timestamp> {
         driver.state.machines().map(|(_, machine)| machine.created).collect()
     };
@@ -587,9 +581,9 @@ fn a_quarter_of_impaired_machines_is_replaced_at_once_and_none_that_recovers() {
     assert_eq!(marked(&driver), ["web-1", "web-2"]);
     assert_eq!(open(&driver).len(), 2);
     driver.apply(see(MachineState::Recovered)).unwrap();
-    assert!(marked(&driver).is_empty());
+    assert_eq!(marked(&driver), ["web-10", "web-9"]);
     settle(&mut driver, 5);
-    assert_eq!(nodes(&driver).len(), 8);
+    assert_eq!(nodes(&driver), all);
 }
 
 #[test]
@@ -686,6 +680,10 @@ fn the_bounds_of_a_schedule_stay_if_other_rules_change() {
     driver.put("web", policy(|policy| policy.rules.push(schedule)));
     let row = driver.state.scaling(&name("web")).unwrap();
     assert_eq!((row.min, row.scheduled[1]), (Some(4), Some(at)));
+    let (cron, time_zone) = ("0 7 * * *".to_string(), "UTC".to_string());
+    let raised = ScalingRule::Schedule { cron, time_zone, min: Some(5), max: None, desired: None };
+    driver.put("web", policy(|policy| policy.rules.push(raised)));
+    assert_eq!(driver.state.scaling(&name("web")).unwrap().min, Some(5));
     driver.put("web", policy(|_| ()));
     assert_eq!(driver.state.scaling(&name("web")).unwrap().min, None);
 }
@@ -705,4 +703,53 @@ fn the_node_that_leaves_is_chosen_as_the_action_says() {
     let chosen =
         ways.map(|choose| driver.state.choose_leaving(&name("web"), &choose, &[]).unwrap().to_string());
     assert_eq!(chosen, ["web-1", "web-2", "web-3", "web-4"]);
+}
+
+#[test]
+fn a_machine_is_replaced_only_if_a_second_peer_gets_no_answer_either() {
+    for (second, is_replaced) in
+        [(None, false), (Some(FailureKind::Authentication), false), (Some(FailureKind::Unreachable), true)]
+    {
+        let mut driver = serving(2, |_| ());
+        driver.admit(2);
+        driver.open(2, 2);
+        check(&mut driver, "web-2", None);
+        check(&mut driver, "web-1", Some(FailureKind::Unreachable));
+        let peer = |driver: &Driver| driver.state.assignment(&name("web-1")).unwrap().peer;
+        let first = peer(&driver);
+        driver.pass(90_000);
+        assert!(peer(&driver) != first && marked(&driver).is_empty());
+        check(&mut driver, "web-1", second);
+        driver.pass(2_000);
+        assert_eq!(marked(&driver) == ["web-1"], is_replaced, "{second:?}");
+    }
+}
+
+#[test]
+fn neither_shrinking_nor_a_second_renewal_trades_good_machines_for_broken_ones() {
+    let mut driver = serving(1, |policy| (policy.warm_up, policy.replace_unreachable) = (secs(30), None));
+    set_desired(&mut driver, 3);
+    settle(&mut driver, 1);
+    let start = Command::Renew { cluster: name("web"), change: RenewalChange::Start { batch: 2 } };
+    driver.apply(start.clone()).unwrap();
+    settle(&mut driver, 1);
+    for node in ["web-4", "web-5"] {
+        check(&mut driver, node, Some(FailureKind::Unreachable));
+    }
+    assert_eq!(driver.apply(start).unwrap_err().kind, RejectionKind::Conflict);
+    set_desired(&mut driver, 2);
+    settle(&mut driver, 60);
+    assert_eq!(nodes(&driver), ["web-1", "web-2", "web-3", "web-5"]);
+}
+
+#[test]
+fn a_renewal_waits_until_a_new_machine_has_samples_for_the_rules() {
+    let mut driver = serving(1, |_| ());
+    driver.put("web", policy(|_| ()));
+    driver.apply(Command::Renew { cluster: name("web"), change: RenewalChange::Start { batch: 1 } }).unwrap();
+    settle(&mut driver, 20);
+    assert_eq!(nodes(&driver), ["web-1", "web-2"]);
+    load(&mut driver, 10, 1.0);
+    work(&mut driver);
+    assert_eq!(nodes(&driver), ["web-2"]);
 }

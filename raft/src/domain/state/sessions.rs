@@ -201,19 +201,36 @@ impl State {
             self.notify(Notice::Assignment(node));
         }
         for (node, peer) in spread::moves(groups.into_values().collect()) {
-            self.globals.next_assignment += 1;
-            self.globals_changed.set();
-            match peer {
-                Some(peer) => {
-                    let epoch = self.globals.next_assignment;
-                    self.assignments.insert(node.clone(), Assignment { peer, epoch });
-                }
-                None => {
-                    self.assignments.remove(&node);
-                }
-            }
-            self.notify(Notice::Assignment(node));
+            self.assign_node(node, peer);
         }
+    }
+
+    /// Lets another peer collect a node. Returns false if no other one can.
+    pub(super) fn assign_to_another_peer(&mut self, node: &Name) -> bool {
+        let Some((spec, present)) = self.node(node).zip(self.assignment(node)) else { return false };
+        let mut working = self.working_sessions();
+        working.retain(|(_, session)| session.capabilities.takes(Capabilities::SSH));
+        let able = able(&working, |(_, session)| &session.capabilities, &self.needs_of_node(spec));
+        let other = able.into_iter().map(|(peer, _)| *peer).find(|peer| *peer != present.peer);
+        if other.is_some() {
+            self.assign_node(node.clone(), other);
+        }
+        other.is_some()
+    }
+
+    fn assign_node(&mut self, node: Name, peer: Option<PeerId>) {
+        self.globals.next_assignment += 1;
+        self.globals_changed.set();
+        match peer {
+            Some(peer) => {
+                let epoch = self.globals.next_assignment;
+                self.assignments.insert(node.clone(), Assignment { peer, epoch });
+            }
+            None => {
+                self.assignments.remove(&node);
+            }
+        }
+        self.notify(Notice::Assignment(node));
     }
 
     /// Live sessions by peer.

@@ -419,6 +419,7 @@ variants!(pub(crate) replace_reasons: ReplaceReason {
     ReplaceReason::Unreachable => ReplaceReason::Unreachable,
     ReplaceReason::Impaired => ReplaceReason::Impaired,
     ReplaceReason::Renewed => ReplaceReason::Renewed,
+    ReplaceReason::Surplus => ReplaceReason::Surplus,
 });
 
 pub(crate) fn machine() -> Machine {
@@ -436,6 +437,7 @@ pub(crate) fn machine() -> Machine {
         failures: 1,
         not_before: Elapsed(300),
         unreachable: Some(Timestamp(3)),
+        unreached_by: [PeerId(2)].into(),
         impaired: true,
         replace: Some(ReplaceReason::Renewed),
     }

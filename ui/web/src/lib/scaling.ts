@@ -57,6 +57,7 @@ export function replacedText({ replaced_because: reason }: Machine): string | nu
     unreachable: "replaced, because no peer reaches it",
     impaired: "replaced, because its provider reports a fault",
     renewed: "replaced, because all machines are renewed",
+    surplus: "leaves again, because the machine that it was to replace stays",
   };
   return reason ? words[reason] : null;
 }
