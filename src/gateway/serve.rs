@@ -1,6 +1,5 @@
 //! Accepts the clients of a gateway, and connects each with what it asks for.
 
-use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -37,8 +36,8 @@ pub(super) struct Shared {
     pub(super) host_key: Arc<HostKey>,
     pub(super) pool: Pool,
     pub(super) endpoint: Arc<FindEndpoint>,
-    /// Those that clients are logged in to.
-    pub(super) nodes: Mutex<HashMap<String, Weak<Node>>>,
+    /// Those that clients are logged in to, with their names. A node is there twice if its settings have changed meanwhile.
+    pub(super) nodes: Mutex<Vec<(String, Weak<Node>)>>,
     pub(super) control: mpsc::Sender<Control>,
     pub(super) places: Arc<Semaphore>,
     pub(super) channels: Arc<Channels>,
@@ -120,12 +119,12 @@ impl Shared {
         check_user(&endpoint, name, user)?;
         let node = {
             let mut nodes = self.nodes.lock();
-            nodes.retain(|_, node| node.strong_count() > 0);
-            let known = nodes.get(name).and_then(Weak::upgrade);
+            nodes.retain(|(_, node)| node.strong_count() > 0);
+            let known = nodes.iter().rfind(|(known, _)| known == name).and_then(|(_, node)| node.upgrade());
             let known = known.filter(|node| Arc::ptr_eq(&node.endpoint, &endpoint));
             known.unwrap_or_else(|| {
                 let node = Arc::new(Node::new(endpoint, self.pool.clone()));
-                nodes.insert(name.to_owned(), Arc::downgrade(&node));
+                nodes.push((name.to_owned(), Arc::downgrade(&node)));
                 node
             })
         };
