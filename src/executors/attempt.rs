@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, instrument};
 
-use super::output::{Allowance, Batch};
+use super::output::{Allowance, Batch, FIRST_LINGER, LINGER};
 use super::report::{Reporter, Reports, Verdict};
 use super::{Asker, Executors, OutputSink, Prompts, Work, ending};
 use crate::lease::Lease;
@@ -158,14 +158,15 @@ impl AttemptRunner {
     /// Runs the executor, forwards its output, and makes sure that it ends.
     async fn carry_out(&self, work: &Work) -> Ending {
         let mut execution = std::pin::pin!(self.executors.execute(work));
-        let mut pump = std::pin::pin!(self.pump(&work.output));
+        let sending = tokio::sync::Mutex::new(());
+        let mut pump = std::pin::pin!(self.pump(&work.output, &sending));
         let mut end_by = work.deadline + OVERTIME;
         let mut asked: Option<EndingResult> = None;
         let mut stops = false;
-        loop {
+        let ended = loop {
             tokio::select! {
                 biased;
-                ending = &mut execution => return self.judge(asked, ending),
+                ending = &mut execution => break self.judge(asked, ending),
                 () = self.signals.stop.cancelled(), if !stops => {
                     stops = true;
                     work.cancel.cancel();
@@ -180,11 +181,18 @@ impl AttemptRunner {
                 }
                 () = sleep_until(end_by) => {
                     let result = asked.unwrap_or(EndingResult::TimedOut);
-                    return ending(result, None, "it did not end in time when it was told to, and may still run");
+                    break ending(result, None, "it did not end in time when it was told to, and may still run");
                 }
                 () = &mut pump => {}
             }
+        };
+        // A batch that still waits for room among the reports would be lost with the pump.
+        tokio::select! {
+            biased;
+            _ = sending.lock() => {}
+            () = &mut pump => {}
         }
+        ended
     }
 
     /// The result of a task that ended. If the task was cancelled because the peer stops, its result is unknown.
@@ -200,13 +208,17 @@ impl AttemptRunner {
     }
 
     /// Forwards output as it arrives. Never returns: if a report is not accepted, it waits until it is dropped.
-    async fn pump(&self, output: &OutputSink) {
+    async fn pump(&self, output: &OutputSink, sending: &tokio::sync::Mutex<()>) {
+        let mut linger = FIRST_LINGER;
         let mut allowance = Allowance::new(Instant::now());
         loop {
-            output.ready().await;
+            output.ready(std::mem::replace(&mut linger, LINGER)).await;
+            let turn = sending.lock().await;
             let Some(batch) = output.take() else { continue };
             let next = allowance.spend(batch.cost(), Instant::now());
-            if self.report(self.output_of(batch)).await != Verdict::Taken {
+            let verdict = self.report(self.output_of(batch)).await;
+            drop(turn);
+            if verdict != Verdict::Taken {
                 return std::future::pending().await;
             }
             sleep_until(next).await;

@@ -25,7 +25,9 @@ const BATCH_BYTES: usize = 32 << 10;
 /// The maximum number of bytes in one report.
 const BATCH_BYTES_MAX: usize = 256 << 10;
 /// How long the first byte waits for more.
-const LINGER: Duration = Duration::from_millis(200);
+pub(super) const LINGER: Duration = Duration::from_millis(200);
+/// The same for the first output of an attempt, for which a person may be waiting.
+pub(super) const FIRST_LINGER: Duration = Duration::from_millis(20);
 /// How many bytes an attempt may send at once, and then per second. The log keeps 4 MiB of a task's output. Output that is
 /// faster than this for long would be cut there anyway, but only after every peer has written it to disk.
 const BURST_BYTES: f64 = 6.0 * 1024.0 * 1024.0;
@@ -140,12 +142,12 @@ impl OutputSink {
         self.shared.changed.notify_one();
     }
 
-    /// Waits until a batch should be sent: enough bytes wait, or the first has waited long enough. Cancel safe.
-    pub(super) async fn ready(&self) {
+    /// Waits until a batch should be sent: enough bytes wait, or the first has waited for `linger`. Cancel safe.
+    pub(super) async fn ready(&self, linger: Duration) {
         while self.shared.buffer.lock().is_empty() {
             self.shared.changed.notified().await;
         }
-        let until = Instant::now() + LINGER;
+        let until = Instant::now() + linger;
         while self.shared.buffer.lock().bytes < BATCH_BYTES {
             if timeout_at(until, self.shared.changed.notified()).await.is_err() {
                 return;
