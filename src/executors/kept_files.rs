@@ -66,7 +66,8 @@ fn find(directory: &Path) -> Vec<PathBuf> {
     let is_real = std::fs::symlink_metadata(directory).is_ok_and(|known| known.is_dir());
     let mut directories = if is_real { vec![directory.to_path_buf()] } else { Vec::new() };
     while let Some(next) = directories.pop() {
-        let mut entries: Vec<_> = std::fs::read_dir(&next).into_iter().flatten().flatten().collect();
+        let mut entries: Vec<_> =
+            std::fs::read_dir(&next).into_iter().flatten().flatten().take(LOOKED_AT_MAX).collect();
         entries.sort_by_key(std::fs::DirEntry::file_name);
         for entry in entries {
             looked_at += 1;

@@ -2,17 +2,57 @@
 //! on this machine does it.
 
 use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
 use std::{fs, io};
 
 use rustix::io::Errno;
-use rustix::process::{Pid, getpid, test_kill_process};
-use tempfile::TempDir;
+use rustix::process::{Pid, geteuid, getpid, test_kill_process};
+use tracing::warn;
 
 const PREFIX: &str = "rscaler-";
 
-/// Creates a directory that is deleted when it is dropped. Its name has the id of this process.
-pub(super) fn create() -> io::Result<TempDir> {
-    tempfile::Builder::new().prefix(&format!("{PREFIX}{}-", std::process::id())).tempdir()
+/// A directory that is deleted in the background when this is dropped.
+pub(super) struct Directory(PathBuf);
+
+impl Directory {
+    pub(super) fn path(&self) -> &Path {
+        &self.0
+    }
+}
+
+impl Drop for Directory {
+    fn drop(&mut self) {
+        let path = std::mem::take(&mut self.0);
+        if let Err(error) = std::thread::Builder::new().spawn(move || delete(&path)) {
+            warn!(%error, "a temporary directory stays until the next start");
+        }
+    }
+}
+
+/// Creates a directory whose name has the id of this process.
+pub(super) fn create() -> io::Result<Directory> {
+    let prefix = format!("{PREFIX}{}-", std::process::id());
+    Ok(Directory(tempfile::Builder::new().prefix(&prefix).tempdir()?.keep()))
+}
+
+/// Deletes what a script has left. The standard library does that recursively, so a deep tree would overflow this peer's stack.
+fn delete(directory: &Path) {
+    let run = |program: &str, arguments: &[&str]| {
+        let mut command = Command::new(program);
+        command.args(arguments).arg(directory).stdin(Stdio::null()).stderr(Stdio::null());
+        command.status().is_ok_and(|status| status.success())
+    };
+    if run("rm", &["-rf", "--"]) {
+        return;
+    }
+    // The script may have made a directory read-only, or was still writing when it was killed.
+    if !geteuid().is_root() && !directory.is_symlink() {
+        run("chmod", &["-R", "--", "u+rwX"]);
+    }
+    if !run("rm", &["-rf", "--"]) {
+        warn!(directory = %directory.display(), "a temporary directory could not be deleted");
+    }
 }
 
 /// Deletes the directories of peers that have ended. Call it before the first task runs:
@@ -20,7 +60,7 @@ pub(super) fn create() -> io::Result<TempDir> {
 pub fn delete_abandoned() {
     let entries = fs::read_dir(std::env::temp_dir()).into_iter().flatten().flatten();
     for directory in entries.filter(|entry| is_abandoned(&entry.file_name())).map(|entry| entry.path()) {
-        let _ = fs::remove_dir_all(directory);
+        delete(&directory);
     }
 }
 
@@ -34,7 +74,24 @@ fn is_abandoned(name: &OsStr) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use rustix::fs::{Mode, OFlags, fchmod, mkdirat, openat};
+
     use super::*;
+
+    #[test]
+    fn a_tree_is_deleted_however_deep_and_protected_it_is() -> io::Result<()> {
+        let directory = create()?;
+        let mut deepest = fs::File::open(directory.path())?;
+        for _ in 0..19_000 {
+            mkdirat(&deepest, "d", Mode::RWXU)?;
+            fchmod(&deepest, Mode::RUSR | Mode::XUSR)?;
+            deepest = openat(&deepest, "d", OFlags::RDONLY, Mode::empty())?.into();
+        }
+        drop(deepest);
+        delete(directory.path());
+        assert!(!directory.path().exists());
+        Ok(())
+    }
 
     #[test]
     fn only_directories_of_peers_that_have_ended_are_abandoned() {

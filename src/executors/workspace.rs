@@ -12,14 +12,13 @@ use std::path::{Path, PathBuf};
 
 use rscaler_raft::handle::Handle;
 use rscaler_raft::model::{Name, Value};
-use tempfile::TempDir;
 
 use super::{OutputSink, archive, temporary};
 use crate::inventory;
 
 /// Is deleted when it is dropped.
 pub(super) struct Workspace {
-    directory: TempDir,
+    directory: temporary::Directory,
     /// The path of the script.
     pub(super) script: PathBuf,
 }
