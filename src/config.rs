@@ -153,7 +153,7 @@ impl Config {
             ssh: self.ssh.clone(),
             java: crate::jvm::Options::new(&self.java),
             python: crate::python::find(&self.python)
-                .filter(|_| crate::confine::may_run_scripts(self.allow_unconfined)),
+                .filter(|_| crate::confine::may_run_scripts(&self.data_dir, self.allow_unconfined)),
             demo: std::env::var_os(crate::demo::SOCKET_VARIABLE).map(PathBuf::from),
             ..crate::server::Options::new(api_url)
         }

@@ -11,7 +11,7 @@ use rustix::process::geteuid;
 use tokio::process::{Child, Command};
 use tracing::warn;
 
-use super::{Confinement, SELF};
+use super::{Confinement, SELF, SYSTEM};
 
 /// The variable that keeps jemalloc from starting a thread. A process with threads can't create a user namespace.
 pub(super) const ONE_THREAD: (&str, &str) = ("_RJEM_MALLOC_CONF", "background_thread:false");
@@ -64,7 +64,13 @@ impl Level {
 }
 
 /// Whether this peer takes tasks with scripts. Logs what their confinement lacks on this machine, so call it once.
-pub fn may_run_scripts(allow_unconfined: bool) -> bool {
+pub fn may_run_scripts(data_dir: &Path, allow_unconfined: bool) -> bool {
+    // Scripts have the peer's own user then, so the permissions of the directory don't protect it.
+    if !geteuid().is_root() && is_visible(data_dir) {
+        warn!(data_dir = %data_dir.display(), "scripts could read the data directory among the system's files: move it, for example to /var/lib/rscaler. \
+            Until then this peer takes Fabric and Ansible tasks only with `allow_unconfined`");
+        return allow_unconfined;
+    }
     let (level, why) = &*BEST;
     match level {
         Level::Namespaces => {}
@@ -80,6 +86,16 @@ pub fn may_run_scripts(allow_unconfined: bool) -> bool {
         }
     }
     true
+}
+
+/// Whether a directory, which may not exist yet, is below one that every script can read.
+fn is_visible(directory: &Path) -> bool {
+    let directory = std::path::absolute(directory).unwrap_or_default();
+    let real = directory.ancestors().find_map(|path| path.canonicalize().ok()).unwrap_or_default();
+    SYSTEM
+        .iter()
+        .filter_map(|system| Path::new(system).canonicalize().ok())
+        .any(|system| real.starts_with(system))
 }
 
 /// The user of a confined program. It is the peer's own unless the peer is root.
@@ -154,4 +170,19 @@ pub struct Process {
     pub input: tokio::net::UnixStream,
     /// The user that the script runs as.
     pub user: User,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_data_directory_among_the_system_files_is_noticed_even_behind_a_link() -> io::Result<()> {
+        let own = tempfile::tempdir()?;
+        std::os::unix::fs::symlink("/usr/share", own.path().join("link"))?;
+        assert!(is_visible("/usr/local/var/rscaler".as_ref()));
+        assert!(is_visible(&own.path().join("link/new")));
+        assert!(!is_visible(&own.path().join("new")));
+        Ok(())
+    }
 }
