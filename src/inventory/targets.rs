@@ -115,7 +115,28 @@ impl Targets {
     /// There is no such node, or it can't be reached over SSH.
     pub fn endpoint_of(&self, node: &str) -> Result<Arc<Endpoint>, String> {
         let name = Name::new(node).map_err(|_| format!("there is no node `{node}`"))?;
+        if let Some(why) = self.unsuited(&name) {
+            return Err(why);
+        }
         self.endpoint(&name).map_err(|error| error.to_string())
+    }
+
+    /// Some nodes can only be reached from peers with certain labels. If this peer lacks them, returns what to do instead.
+    pub fn unsuited(&self, node: &Name) -> Option<String> {
+        self.handle.read(|state| {
+            let labels = &state.node(node)?.peer_labels;
+            let suits = |peer| {
+                state.session(peer).is_some_and(|session| session.capabilities.count(labels) == labels.len())
+            };
+            if labels.is_empty() || suits(self.handle.local()) {
+                return None;
+            }
+            let others = state.sessions().map(|(peer, _)| peer).filter(|peer| suits(*peer));
+            let others: Vec<_> = others.filter_map(|peer| Some(state.peer(peer)?.name.clone())).collect();
+            let others = if others.is_empty() { "none is running".to_owned() } else { others.join(", ") };
+            let labels = labels.iter().cloned().collect::<Vec<_>>().join(", ");
+            Some(format!("{node} can only be reached through a peer with {labels} ({others})"))
+        })
     }
 
     /// The endpoint that `node` would have with this `document`, and its sudo password.

@@ -128,3 +128,19 @@ async fn the_first_host_key_is_recorded_for_the_node_and_wins() {
     assert!(keys.recorded(&direct.path()).await.unwrap().is_empty());
     assert!(keys.record_first(&direct.path(), "x").await.is_err(), "no node is reached so");
 }
+
+#[tokio::test]
+async fn a_script_reaches_no_node_whose_labels_its_peer_lacks() {
+    let world = crate::testing::World::start().await;
+    let node = Node {
+        cluster: name("web"),
+        hostname: "10.0.0.1".to_string(),
+        port: None,
+        ssh_profile: None,
+        jvms: Vec::new(),
+        peer_labels: ["net=dmz".to_string()].into(),
+    };
+    world.put("dmz1", Spec::Node(node)).await;
+    let refused = world.targets.endpoint_of("dmz1").err().unwrap_or_default();
+    assert!(refused.contains("through a peer with net=dmz"), "{refused}");
+}

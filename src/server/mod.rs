@@ -190,12 +190,7 @@ impl Running {
         services.start_plain("jvms", async move { kept.run().await });
 
         let terminals = Arc::new(Terminals::new(handle.clone(), lease.clone()));
-        let access = node_access::Access::new(
-            handle.clone(),
-            Arc::clone(&targets),
-            pool.clone(),
-            Arc::clone(&terminals),
-        );
+        let access = node_access::Access::new(Arc::clone(&targets), pool.clone(), Arc::clone(&terminals));
         services.start("api", api.serve(Arc::new(access), stops.requests.clone()));
 
         let capabilities = Capabilities {

@@ -7,8 +7,6 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use rscaler_api::node_access::{Duplex, NodeAccess, NodeSession, NotConnected, TerminalInput, Visitor};
 use rscaler_api::types::{TerminalEnd, TerminalSize};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::Name;
 use tokio::sync::mpsc;
 use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
@@ -21,38 +19,14 @@ use crate::ssh::{Error, Pool};
 
 /// Connects to nodes from this peer.
 pub(super) struct Access {
-    handle: Handle,
     targets: Arc<Targets>,
     visits: Visits,
     terminals: Arc<Terminals>,
 }
 
 impl Access {
-    pub(super) fn new(
-        handle: Handle,
-        targets: Arc<Targets>,
-        pool: Pool,
-        terminals: Arc<Terminals>,
-    ) -> Access {
-        Access { handle, targets, visits: Visits::new(pool), terminals }
-    }
-
-    /// Some nodes can only be reached from peers with certain labels. If this peer lacks them, returns what to do instead.
-    fn unsuited(&self, node: &Name) -> Option<String> {
-        self.handle.read(|state| {
-            let labels = &state.node(node)?.peer_labels;
-            let suits = |peer| {
-                state.session(peer).is_some_and(|session| session.capabilities.count(labels) == labels.len())
-            };
-            if labels.is_empty() || suits(self.handle.local()) {
-                return None;
-            }
-            let others = state.sessions().map(|(peer, _)| peer).filter(|peer| suits(*peer));
-            let others: Vec<_> = others.filter_map(|peer| Some(state.peer(peer)?.name.clone())).collect();
-            let others = if others.is_empty() { "none is running".to_owned() } else { others.join(", ") };
-            let labels = labels.iter().cloned().collect::<Vec<_>>().join(", ");
-            Some(format!("{node} can only be reached through a peer with {labels} ({others})"))
-        })
+    pub(super) fn new(targets: Arc<Targets>, pool: Pool, terminals: Arc<Terminals>) -> Access {
+        Access { targets, visits: Visits::new(pool), terminals }
     }
 }
 
@@ -65,7 +39,7 @@ impl NodeAccess for Access {
         if let Some(user) = &visitor.user {
             check_user(&endpoint, node.as_str(), user).map_err(NotConnected::Anywhere)?;
         }
-        if let Some(why) = self.unsuited(node) {
+        if let Some(why) = self.targets.unsuited(node) {
             return Err(NotConnected::Here(why));
         }
         let recorder = VisitRecorder::new(Arc::clone(&self.terminals), visitor.clone());
