@@ -55,7 +55,7 @@ enum ScaleCommand {
         /// How many at once
         #[arg(long, default_value_t = 1)]
         batch: u32,
-        /// Stop after the machines that are being replaced now
+        /// Remove no further old machine
         #[arg(long, group = "change")]
         pause: bool,
         /// Continue after a pause

@@ -295,7 +295,7 @@ pub enum RenewalStep {
     /// Begin to replace all machines.
     #[default]
     Start,
-    /// Stop after those that are being replaced now.
+    /// Remove no further old machine.
     Pause,
     /// Continue.
     Resume,

@@ -12,7 +12,7 @@ pub enum RenewalChange {
         /// How many at once.
         batch: u32,
     },
-    /// Stops after the machines that are being replaced now.
+    /// Removes no further old machine.
     Pause,
     /// Continues after a pause.
     Resume,

@@ -119,7 +119,10 @@ impl State {
         let replaced = self.machines_of(cluster).filter_map(|(node, machine)| {
             (machine.stage == MachineStage::InService).then_some((node.clone(), machine.replace?))
         });
-        let (mut begun, is_gated) = (false, self.renewal_waits_for(cluster).is_some());
+        let renewal = self.scaling.get(cluster).and_then(|row| row.renewal);
+        let is_gated =
+            renewal.is_some_and(|renewal| renewal.paused) || self.renewal_waits_for(cluster).is_some();
+        let mut begun = false;
         for (node, reason) in replaced.collect::<Vec<_>>() {
             let part = match reason {
                 ReplaceReason::Renewed if is_gated => continue,

@@ -612,7 +612,11 @@ fn a_renewal_keeps_the_old_machine_until_the_new_one_has_warmed_up_and_works() {
     settle(&mut driver, 60);
     assert_eq!(driver.state.renewal_waits_for(&name("web")), Some(&name("web-2")));
     assert_eq!(nodes(&driver), ["web-1", "web-2"]);
+    driver.apply(Command::Renew { cluster: name("web"), change: RenewalChange::Pause }).unwrap();
     check(&mut driver, "web-2", None);
+    settle(&mut driver, 2);
+    assert_eq!(nodes(&driver), ["web-1", "web-2"], "it is paused");
+    driver.apply(Command::Renew { cluster: name("web"), change: RenewalChange::Resume }).unwrap();
     settle(&mut driver, 2);
     assert_eq!(nodes(&driver), ["web-2"]);
 }
