@@ -276,7 +276,7 @@ async fn each_decision_leads_to_one_instance_if_peers_die_after_calls_to_the_clo
 #[tokio::test(flavor = "multi_thread")]
 async fn each_decision_leads_to_one_instance_if_peers_die_between_stages_and_the_cloud_is_difficult() {
     let mut world = World::start(3).await;
-    let waits = json!({"kind": "action", "name": "waits", "type": "command", "timeout": "5m", "on_executor_loss": "retry",
+    let waits = json!({"kind": "action", "name": "waits", "type": "command", "timeout": "5m",
                        "script": "until [ -e \"$RSCALER_DIR/go\" ]; do sleep 0.2; done"});
     world.plane.apply(&waits.to_string());
     eprintln!("its peer dies while a machine shows no host keys yet, and while it is set up");

@@ -12,7 +12,7 @@ use crate::decide::scale;
 use crate::limits::STEPS_MAX;
 use crate::model::{
     Action, ActionKind, Cause, Choose, DeployNodeAction, DeployPart, Kind, Machine, MachineSource,
-    MachineStage, Name, OnFailure, RemoveNodeAction, RemovePart, Scope, Target, Timestamp,
+    MachineStage, Name, OnExecutorLoss, OnFailure, RemoveNodeAction, RemovePart, Scope, Target, Timestamp,
 };
 
 /// An hour in ms, for [`Choose::BillingHour`].
@@ -76,7 +76,10 @@ impl State {
         };
         steps.push(step.part(part(DeployPart::Launch), &at, false));
         for action in &deploy.steps {
-            steps.push(self.plan_named(action, &at, OnFailure::Stop)?.inner());
+            let named = self.plan_named(action, &at, OnFailure::Stop)?;
+            // The machine does not serve yet. If the step can't be run twice, it fails, and only then the machine is deleted.
+            let repeated = Action { on_executor_loss: OnExecutorLoss::Retry, ..(**named.action()).clone() };
+            steps.push(named.part(Arc::new(repeated), &at, true));
         }
         steps.push(step.part(part(DeployPart::EnterService), &at, true));
         Ok(())
