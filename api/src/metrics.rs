@@ -61,6 +61,7 @@ struct Inner {
     peers: Level,
     open_tasks: Level,
     nodes_unassigned: Level,
+    nodes_missing: Level,
     series: Level,
     series_max: Level,
     series_memory: Level,
@@ -117,6 +118,10 @@ impl Metrics {
             peers: level("peers", "Peers that were admitted"),
             open_tasks: level("tasks_open", "Tasks that have not ended"),
             nodes_unassigned: level("nodes_unassigned", "Nodes with an SSH profile that no peer collects"),
+            nodes_missing: level(
+                "scaling_nodes_missing",
+                "Nodes that scaled clusters should have in service and do not",
+            ),
             series: level("series", "Series of samples"),
             series_max: level("series_max", "Maximum number of series"),
             series_memory: level("series_memory_bytes", "Memory used by series, as counted for its limit"),
@@ -190,6 +195,10 @@ impl Metrics {
                 })
                 .count();
             inner.nodes_unassigned.set(level(unassigned));
+            let missing = state.objects_of(Kind::Cluster).filter_map(|(cluster, _)| {
+                Some(state.scaling(cluster)?.desired.saturating_sub(state.size_of(cluster).serving))
+            });
+            inner.nodes_missing.set(missing.map(i64::from).sum());
             inner.clock_ahead.set(state.clock_error(leadership.local).unwrap_or(0) / 1000);
         });
         let (mut series, mut next) = handle.read(|state| state.series().begin_status());

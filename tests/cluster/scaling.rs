@@ -315,7 +315,17 @@ async fn each_decision_leads_to_one_instance_if_peers_die_between_stages_and_the
 
     eprintln!("all machines are renewed");
     let old = world.expected().await;
-    world.plane.cli_ok(&["scale", "replace", "web", "--batch", "3"]);
+    let follower = (world.plane.leader().await + 1) % 3;
+    let api = format!("http://{}", world.plane.peers[follower].api);
+    let said = world.plane.cli_ok(&["--api", &api, "scale", "replace", "web", "--batch", "3"]);
+    assert!(said.contains("3 left to replace"), "{said}");
+    world.plane.get("peers?consistency=linearizable").await.unwrap();
+    assert!(
+        world
+            .plane
+            .cli_ok(&["events", "--by", "token/admin"])
+            .contains("renewal of cluster `web` was started")
+    );
     world.settled(3).await;
     assert!(world.expected().await.iter().all(|new| !old.contains(new)));
     world.assert_consistent("after the renewal").await;
@@ -348,6 +358,7 @@ async fn a_lost_instance_is_replaced_and_a_failed_one_leaves_nothing() {
         world.plane.apply(&action.to_string());
         let said = world.fail_to_deploy("bad").await;
         assert!(said.contains(expected), "{said}");
+        assert_eq!(said.contains("could not log in yet"), ssh_profile == "closed", "{said}");
     }
 
     eprintln!("an instance is taken away, as spot instances are");

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rscaler_raft::command::{Command, RenewalChange};
 use rscaler_raft::decide::scale;
-use rscaler_raft::model::{Kind, Name};
+use rscaler_raft::model::{Counter, CounterSource, Kind, Name, ScalingPolicy};
 use rscaler_raft::state::State;
 use utoipa::openapi::Required;
 use warp::http::StatusCode;
@@ -93,6 +93,8 @@ async fn renew(mut request: Request) -> Answer {
 
 async fn changed(request: &Request, cluster: Name, command: Command) -> Answer {
     request.submit(0, command).await?;
+    // This peer may not have applied the change yet. If it can't catch up, the change is made all the same.
+    let _ = request.ctx.handle().linearize().await;
     let found = request.ctx.handle().read(|state| report(state, &cluster));
     reply::json(StatusCode::ACCEPTED, &found.ok_or_else(|| missing(Kind::Cluster, &cluster))?)
 }
@@ -130,6 +132,7 @@ fn report(state: &State, cluster: &Name) -> Option<ClusterScaling> {
     let clock = state.clock();
     let retry = clock.wall + row.not_before.since(clock.elapsed);
     (shown.explanation, shown.cooldown_until) = explain_scaling(size, &row, &verdict, retry);
+    shown.explanation += &warnings(state, policy);
     let failure = row.failure.as_ref().filter(|_| size.staying() < row.desired);
     shown.failed_run = failure.and_then(|failure| failure.run).map(|run| run.0);
     let (min, max) = scale::bounds(policy, &row);
@@ -146,4 +149,24 @@ fn report(state: &State, cluster: &Name) -> Option<ClusterScaling> {
     });
     shown.decisions = row.decisions.iter().rev().map(Into::into).collect();
     Some(shown)
+}
+
+/// Sentences about what the numbers of a cluster hide, each after a space.
+fn warnings(state: &State, policy: &ScalingPolicy) -> String {
+    let machines = state.machines_of(&policy.cluster);
+    let mut failing = machines.filter(|(node, machine)| machine.is_failing() && state.is_in_service(node));
+    let mut text = match (failing.next(), failing.count()) {
+        (None, _) => String::new(),
+        (Some((node, _)), 0) => format!(" Node `{node}` does not work or can't be reached."),
+        (Some((node, _)), more) => format!(" Node `{node}` and {more} more do not work or can't be reached."),
+    };
+    let mut counters = state.objects_of(Kind::Counter).filter_map(|(_, object)| object.spec.get::<Counter>());
+    let logs_in = |counter: &Counter| {
+        matches!(counter.source, CounterSource::Ssh(_))
+            && counter.clusters.iter().any(|selector| selector.covers(&policy.cluster))
+    };
+    if policy.replace_unreachable.is_some() && !counters.any(logs_in) {
+        text += " `replace_unreachable` has no effect until the cluster has a counter of type ssh.";
+    }
+    text
 }

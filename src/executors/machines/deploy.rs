@@ -123,11 +123,16 @@ impl MachineExecutor {
     }
 
     async fn log_in(&self, node: &Name, work: &Work) -> Result<Connection, String> {
+        let mut last = String::new();
         loop {
             let endpoint = self.targets.endpoint(node).map_err(|error| error.to_string())?;
             match self.pool.dedicated(&endpoint).await {
                 Ok(connection) => return Ok(connection),
                 Err(error) => {
+                    if error.to_string() != last {
+                        last = error.to_string();
+                        work.output.note(&format!("could not log in yet: {last}"));
+                    }
                     pause(work, LOGIN_PAUSE).await.map_err(|why| format!("{why}: {error}"))?;
                 }
             }

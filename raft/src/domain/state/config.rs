@@ -355,7 +355,7 @@ impl State {
         let mut machines = self.machines().filter_map(|(node, machine)| Some((node, made_with(machine)?)));
         match machines.find(|(_, profile)| gone.contains(profile)) {
             Some((node, (kind, profile))) => Err(Rejection::conflict(format!(
-                "the machine of node `{node}` was made with {kind} `{profile}`, and is deleted with it: remove the node first"
+                "the machine of node `{node}` was made with {kind} `{profile}`, which is needed to delete it: remove the node first"
             ))),
             None => Ok(()),
         }

@@ -468,7 +468,7 @@ impl State {
                 self.open_terminal(origin, node, command.as_deref(), *peer, *session)
             }
             Command::SetDesired { cluster, nodes } => self.set_desired(origin, cluster, *nodes),
-            Command::Renew { cluster, change } => self.change_renewal(cluster, *change),
+            Command::Renew { cluster, change } => self.change_renewal(origin, cluster, *change),
             Command::ScheduleScaling { cluster, version, rule, at } => {
                 self.apply_schedule(cluster, *version, *rule, *at)
             }

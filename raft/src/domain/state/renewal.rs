@@ -2,7 +2,9 @@
 
 use super::State;
 use crate::command::{Outcome, Rejection, RenewalChange, Reply};
-use crate::model::{Actor, EventKind, MachineStage, Name, Renewal, ReplaceReason, RunId, ScalingRule};
+use crate::model::{
+    Actor, EventKind, MachineStage, Name, Origin, Renewal, ReplaceReason, RunId, ScalingRule,
+};
 
 impl State {
     /// The machines that the renewal of a cluster has still to replace, oldest first.
@@ -51,7 +53,12 @@ impl State {
         }
     }
 
-    pub(super) fn change_renewal(&mut self, cluster: &Name, change: RenewalChange) -> Outcome {
+    pub(super) fn change_renewal(
+        &mut self,
+        origin: &Origin,
+        cluster: &Name,
+        change: RenewalChange,
+    ) -> Outcome {
         self.acting_policy(cluster)?;
         let newest = self.machines_of(cluster).map(|(_, machine)| machine.made_by.0).max();
         let before = RunId(newest.unwrap_or_default() + 1);
@@ -80,6 +87,15 @@ impl State {
             }
         };
         self.change_scaling(cluster, |row| row.renewal = renewal);
+        let what = match change {
+            RenewalChange::Start { .. } => "was started",
+            RenewalChange::Pause => "was paused",
+            RenewalChange::Resume => "was resumed",
+            RenewalChange::Cancel => "was cancelled",
+            RenewalChange::Undo => "is being undone",
+        };
+        let message = format!("the renewal of cluster `{cluster}` {what}");
+        self.record(origin.clone(), EventKind::Scaled(cluster.clone()), message);
         if matches!(change, RenewalChange::Cancel | RenewalChange::Undo) {
             let marked = self.machines_of(cluster).filter(|(_, machine)| {
                 machine.replace == Some(ReplaceReason::Renewed) && machine.stage == MachineStage::InService

@@ -334,7 +334,8 @@ impl State {
             let message = format!("scaling-policy `{name}` allows {min} to {max} nodes");
             return Err(Rejection::new(RejectionKind::Invalid, message));
         }
-        let mut row = Scaling { low: None, ..row };
+        // The person may have mended why new nodes failed, and should not have to wait for the next try.
+        let mut row = Scaling { low: None, not_before: Elapsed(0), ..row };
         let by = match &origin.actor {
             Actor::User(user) => format!("user `{user}` asked for it"),
             Actor::Token(token) => format!("token `{token}` asked for it"),

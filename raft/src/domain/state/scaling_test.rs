@@ -757,3 +757,14 @@ fn a_renewal_waits_until_a_new_machine_has_samples_for_the_rules() {
     work(&mut driver);
     assert_eq!(nodes(&driver), ["web-2"]);
 }
+
+#[test]
+fn a_person_need_not_wait_for_the_next_try() {
+    let mut driver = serving(0, |_| ());
+    set_desired(&mut driver, 1);
+    driver.carry_out(open(&driver)[0].0, EndingResult::Failed);
+    driver.pass(2_000);
+    assert!(open(&driver).is_empty());
+    set_desired(&mut driver, 1);
+    assert_eq!(open(&driver).len(), 1);
+}
