@@ -255,3 +255,33 @@ test("who is logged out by an admin is told so", async ({ page, browser, complai
   await theirs.context().close();
   await logOut(page, /ada/);
 });
+
+test("a cluster's size is typed freely, and shrinking asks first", async ({ page }) => {
+  // The hosts were made by hand and the cluster does not grow, so nothing is asked of EC2.
+  const documents = [
+    {
+      kind: "ec2-profile",
+      name: "none",
+      region: "eu-west-1",
+      image_id: "ami-12c6146b",
+      instance_type: "t3.small",
+      endpoint_url: "http://127.0.0.1:1",
+      credentials: '{"access_key_id": "test", "secret_access_key": "test"}',
+    },
+    { kind: "action", name: "grow", type: "deploy-node", ec2_profile: "none", ssh_profile: "ops" },
+    { kind: "scaling-policy", name: "web", cluster: "web", min: 1, max: 9, deploy: "grow" },
+  ];
+  expect((await ask("POST", "apply", documents, 0)).status).toBe(200);
+  await logIn(page, "otto", 0, "/clusters/web?view=scaling");
+  const size = page.getByLabel("How many hosts web should have");
+  await size.fill("20");
+  await expect(page.getByRole("button", { name: "Only 1 to 9" })).toBeDisabled();
+  for (const key of ["Backspace", "Backspace", "2", "Enter"]) {
+    await size.press(key);
+  }
+  const dialog = page.getByRole("dialog", { name: "Shrink web to 2 hosts?" });
+  await expect(dialog).toContainText("deleted with their disks");
+  await shot(page, "shrink");
+  await dialog.getByRole("button", { name: /^Remove/ }).click();
+  await expect(page.locator(".feed")).toContainText("→ 2 user otto asked for it");
+});

@@ -9,6 +9,7 @@ import {
   resizeText,
   ruleText,
   type Scaling,
+  shrinkWarnings,
   wantText,
 } from "./scaling";
 
@@ -76,4 +77,10 @@ it("tells the advice of a forecast from what rules want", () => {
   expect(inputsText(inputs)).toBe("avg of load1 near 2: 3 hosts · forecast: 5 hosts (advice)");
   expect(peakOf([2, 5, 5].map((nodes, at) => ({ nodes, at: `${at}` })))?.at).toBe("1");
   expect(peakOf([])).toBeUndefined();
+});
+
+it("warns that the rules will undo a change by hand", () => {
+  const rules = [{ rule: "", nodes: 4, no_data: false }];
+  expect(shrinkWarnings(rules, 2)[1]).toMatch(/want 4 hosts, so it will grow again/);
+  expect(shrinkWarnings(rules, 4)).toHaveLength(1);
 });

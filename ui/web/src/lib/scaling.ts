@@ -103,11 +103,14 @@ export function ruleText(rule: Rule, units: Record<string, string> = {}): string
 }
 
 /** How many hosts a rule wants. */
-export function wantText({ nodes, advice, no_data }: Omit<Schemas["RuleWant"], "rule">): string {
+export function wantText(
+  { nodes, advice, no_data }: Omit<Schemas["RuleWant"], "rule">,
+  otherwise = "no change",
+): string {
   if (typeof advice === "number") {
     return `${plural(advice, "host")} (advice)`;
   }
-  return no_data ? "no data" : typeof nodes === "number" ? plural(nodes, "host") : "no change";
+  return no_data ? "no data" : typeof nodes === "number" ? plural(nodes, "host") : otherwise;
 }
 
 /** What each rule wanted when a decision was made. */
@@ -136,6 +139,13 @@ export function thresholdOf(rule: Measuring, unit: string): Threshold {
 /** What a change of the desired number does: `Add 2 hosts`. */
 export function resizeText(from: number, to: number): string {
   return to === from ? "Change" : `${to > from ? "Add" : "Remove"} ${plural(Math.abs(to - from), "host")}`;
+}
+
+/** What a person should know before a cluster shrinks by hand to `to` hosts. */
+export function shrinkWarnings(rules: Scaling["rules"], to: number): string[] {
+  const wanted = Math.max(...rules.map(({ nodes }) => nodes ?? 0));
+  const regrows = `The rules want ${plural(wanted, "host")}, so it will grow again. To prevent that, lower the policy's Max.`;
+  return ["The machines that leave are deleted with their disks.", ...(wanted > to ? [regrows] : [])];
 }
 
 /** How far the renewal of all machines has come; `null` if there is none. */

@@ -18,7 +18,7 @@ const COLUMNS: Column<Schemas["FabricTask"]>[] = [
 ];
 
 function argumentText(argument: Schemas["FabricArgument"]): string {
-  return argument.default ? `${argument.name}=${argument.default}` : argument.name;
+  return typeof argument.default === "string" ? `${argument.name}=${argument.default || '""'}` : argument.name;
 }
 
 /** The tasks of a stored Fabric script. They are read again when the file gets a new `version`. */

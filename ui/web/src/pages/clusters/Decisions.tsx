@@ -26,7 +26,7 @@ export function Decisions({ items }: { items: Schemas["ScalingDecision"][] }) {
             {inputs.length > 0 && (
               <>
                 <br />
-                <span className="quiet small">Wanted by {inputsText(inputs)}</span>
+                <span className="quiet small">Rules at that time: {inputsText(inputs)}</span>
               </>
             )}
           </p>

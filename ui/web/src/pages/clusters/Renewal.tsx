@@ -6,6 +6,7 @@ import { client } from "../../api/queries";
 import { renew, scaling as scalingOf } from "../../api/scaling";
 import { useMay } from "../../api/session";
 import { sayProblem } from "../../app/toast";
+import { Confirm } from "../../components/Confirm";
 import { renewalText, type Scaling } from "../../lib/scaling";
 
 /** Replaces all machines of a cluster by new ones, or shows how far that has come. */
@@ -42,7 +43,6 @@ export function Renewal({ scaling }: { scaling: Scaling }) {
   const next = renewal.paused ? "resume" : "pause";
   return (
     <div className="row">
-      <span role="status">{renewalText(scaling)}</span>
       {mayRenew && (
         <>
           <Button loading={change.isPending} onClick={() => change.mutate({ change: next, batch: renewal.batch })}>
@@ -56,38 +56,44 @@ export function Renewal({ scaling }: { scaling: Scaling }) {
             Cancel the renewal
           </Button>
           {!renewal.undoing && (
-            <Button
-              disabled={change.isPending}
-              title="Also replaces the machines that it has made. Restore the EC2 profile first"
-              onClick={() => change.mutate({ change: "undo", batch: renewal.batch })}
-            >
-              Undo
-            </Button>
+            <Undo onYes={() => change.mutateAsync({ change: "undo", batch: renewal.batch }).catch(() => null)} />
           )}
         </>
       )}
+      <span role="status">{renewalText(scaling)}</span>
     </div>
   );
 }
 
+function Undo({ onYes }: { onYes: () => Promise<unknown> }) {
+  const [isAsking, setAsking] = useState(false);
+  return (
+    <>
+      <Button onClick={() => setAsking(true)}>Undo</Button>
+      <Confirm
+        open={isAsking}
+        title="Undo the renewal?"
+        text="The machines that it has made are replaced and deleted. Restore the EC2 profile first: otherwise the next ones are the same."
+        verb="Undo the renewal"
+        onClose={() => setAsking(false)}
+        onYes={onYes}
+      />
+    </>
+  );
+}
+
 function Start({ isBusy, onStart }: { isBusy: boolean; onStart: (batch: number) => void }) {
-  const [batch, setBatch] = useState(1);
+  const [batch, setBatch] = useState<number | string>(1);
   return (
     <form
       className="stack"
       onSubmit={(event) => {
         event.preventDefault();
-        onStart(batch);
+        onStart(Number(batch));
       }}
     >
       <p>Each machine is replaced by a new one, and removed only when the new one has warmed up and works.</p>
-      <NumberInput
-        label="How many at a time"
-        min={1}
-        allowDecimal={false}
-        value={batch}
-        onChange={(next) => setBatch(Math.max(1, Number(next) || 1))}
-      />
+      <NumberInput label="How many at a time" min={1} allowDecimal={false} value={batch} required onChange={setBatch} />
       <div>
         <Button type="submit" variant="filled" loading={isBusy}>
           Renew all machines

@@ -26,7 +26,11 @@ export function Rules({ policy, wants }: { policy: Schemas["ScalingPolicy"]; wan
           number: true,
           cell: ({ rule, want }) => valueText(want?.value, "counter" in rule ? units[rule.counter] : ""),
         },
-        { title: "Wants", tight: true, cell: ({ want }) => want && wantText(want) },
+        {
+          title: "Wants",
+          tight: true,
+          cell: ({ rule, want }) => want && wantText(want, rule.type === "forecast" ? "no history yet" : undefined),
+        },
       ]}
     />
   );

@@ -26,8 +26,8 @@ export function Scaling({ name }: { name: string }) {
         return (
           <div className="scaling">
             {now.policy ? <Size scaling={now} /> : <NoPolicy cluster={name} />}
-            {changing.length > 0 && <Machines title="Being added or removed" items={changing} />}
             {policy && <SizeGraph scaling={now} policy={policy} />}
+            {changing.length > 0 && <Machines title="Being added or removed" items={changing} />}
             {policy && (
               <div className="columns">
                 <Section title="Decisions">

@@ -7,8 +7,9 @@ import { resize, scaling as scalingOf } from "../../api/scaling";
 import { useMay } from "../../api/session";
 import { useNow } from "../../app/prefs";
 import { sayProblem } from "../../app/toast";
+import { Confirm } from "../../components/Confirm";
 import { Badge, When, Words } from "../../components/parts";
-import { peakOf, resizeText, type Scaling } from "../../lib/scaling";
+import { peakOf, resizeText, type Scaling, shrinkWarnings } from "../../lib/scaling";
 import { plural } from "../../lib/value";
 import { Renewal } from "./Renewal";
 
@@ -65,11 +66,14 @@ export function Size({ scaling }: { scaling: Scaling }) {
   );
 }
 
-/** Changes the desired number. The button says what that does. */
-function Resize({ scaling: { cluster, desired, min, max } }: { scaling: Scaling }) {
-  const [typed, setTyped] = useState<number | null>(null);
+/** Changes the desired number. The button says what that does, and asks before machines are deleted. */
+function Resize({ scaling }: { scaling: Scaling }) {
+  const { cluster, desired, min, max } = scaling;
+  const [typed, setTyped] = useState<number | string | null>(null);
+  const [isAsking, setAsking] = useState(false);
   const now = desired ?? 0;
-  const wanted = typed ?? now;
+  const wanted = typeof typed === "number" ? typed : now;
+  const isAllowed = wanted === now || (wanted >= (min ?? 0) && wanted <= (max ?? wanted));
   const change = useMutation({
     mutationFn: () => resize(cluster, wanted),
     onSuccess: (next) => {
@@ -83,7 +87,11 @@ function Resize({ scaling: { cluster, desired, min, max } }: { scaling: Scaling 
       className="row"
       onSubmit={(event) => {
         event.preventDefault();
-        change.mutate();
+        if (wanted < now) {
+          setAsking(true);
+        } else {
+          change.mutate();
+        }
       }}
     >
       <NumberInput
@@ -92,13 +100,23 @@ function Resize({ scaling: { cluster, desired, min, max } }: { scaling: Scaling 
         aria-label={`How many hosts ${cluster} should have`}
         min={min ?? 0}
         {...(typeof max === "number" ? { max } : {})}
+        clampBehavior="none"
         allowDecimal={false}
-        value={wanted}
-        onChange={(next) => setTyped(typeof next === "number" ? next : null)}
+        error={!isAllowed}
+        value={typed ?? now}
+        onChange={setTyped}
       />
-      <Button type="submit" loading={change.isPending} disabled={wanted === now}>
-        {resizeText(now, wanted)}
+      <Button type="submit" loading={change.isPending} disabled={wanted === now || !isAllowed}>
+        {isAllowed ? resizeText(now, wanted) : `Only ${min} to ${max}`}
       </Button>
+      <Confirm
+        open={isAsking}
+        title={`Shrink ${cluster} to ${plural(wanted, "host")}?`}
+        text={shrinkWarnings(scaling.rules, wanted)}
+        verb={resizeText(now, wanted)}
+        onClose={() => setAsking(false)}
+        onYes={() => change.mutateAsync().catch(() => null)}
+      />
     </form>
   );
 }
