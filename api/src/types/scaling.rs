@@ -242,7 +242,11 @@ pub(crate) fn explain(
             Some(at.into()),
         ),
         Some(Held::ShrinksAt(at)) => {
-            (format!("It needs only {}, and shrinks if that stays so.", nodes(wanted)), Some(at.into()))
+            let to = verdict.low.map_or(wanted, |(_, most)| most);
+            (
+                format!("It needs only {}, and shrinks to {to} if that stays so.", nodes(wanted)),
+                Some(at.into()),
+            )
         }
         Some(Held::Min(min)) => {
             (format!("It needs only {}, but must have at least {min}.", nodes(wanted)), None)

@@ -165,11 +165,16 @@ impl Verdict {
 
     /// The record for people, if the number of nodes changes.
     pub fn decision(&self, situation: &Situation<'_>) -> Option<ScalingDecision> {
+        let mut reason = explain(situation, self.reason?);
+        let wanted = self.wants.iter().filter_map(|want| want.nodes()).max();
+        if self.reason == Some(Reason::Calm) && wanted.is_some_and(|wanted| wanted < self.desired) {
+            reason += &format!("; it needed up to {} in that time", self.desired);
+        }
         Some(ScalingDecision {
             at: situation.now,
             from: situation.row.desired,
             to: self.desired,
-            reason: explain(situation, self.reason?),
+            reason,
             inputs: self.inputs(situation),
             dry_run: situation.policy.dry_run,
         })

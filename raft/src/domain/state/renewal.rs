@@ -45,11 +45,14 @@ impl State {
         let old: Vec<Name> = self.left_to_renew(cluster).into_iter().cloned().collect();
         if old.is_empty() {
             self.change_scaling(cluster, |row| row.renewal = None);
-            let message = format!("all machines of cluster `{cluster}` are renewed");
+            let message = format!(
+                "the renewal of cluster `{cluster}` is {}",
+                if renewal.undoes.is_some() { "undone" } else { "finished" }
+            );
             self.record(Actor::System, EventKind::Scaled(cluster.clone()), message);
         }
         for node in old.into_iter().take(renewal.batch as usize) {
-            self.replace(&node, ReplaceReason::Renewed, "is renewed");
+            self.replace(&node, ReplaceReason::Renewed, "is being replaced by a new one");
         }
     }
 

@@ -137,7 +137,7 @@ class Report
 
     words = { 'pending' => 'would change' }
     parts = counts.reject { |_, count| count.zero? }.map { |state, count| "#{count} #{words.fetch(state, state)}" }
-    "#{total} resources: #{parts.join(', ')}"
+    "#{total} #{total == 1 ? 'resource' : 'resources'}: #{parts.join(', ')}"
   end
 
   def finish(status, summary, counts = {})
