@@ -12,6 +12,8 @@ const FIXED: &str = include_str!("seed.yaml");
 
 /// The cluster of all simulated hosts.
 pub(super) const CLUSTER: &str = "web";
+/// The cluster that grows and shrinks by itself.
+pub(super) const SCALED_CLUSTER: &str = "shop";
 /// The counter for the trigger's condition.
 pub(super) const LOAD: &str = "load1";
 /// The action with a Fabric script.

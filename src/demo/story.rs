@@ -9,7 +9,7 @@ use rscaler_api::types::{
 use rscaler_raft::model;
 
 use super::screen::{Line, Tag};
-use super::seed::LOAD;
+use super::seed::{LOAD, SCALED_CLUSTER};
 use super::view::{Ended, View};
 
 /// The period over which the sample rate is computed.
@@ -40,6 +40,7 @@ pub(super) struct Story {
     /// The time of each view in ms, and the number of new samples in it.
     counts: VecDeque<(i64, usize)>,
     loads: BTreeMap<String, f64>,
+    scaled: Option<(u32, f64)>,
 }
 
 impl Story {
@@ -52,6 +53,7 @@ impl Story {
         lines.extend(self.tell_leader(view));
         lines.extend(self.tell_gaps(view));
         self.count(view);
+        self.scaled = view.scaled;
         self.begun = true;
         lines
     }
@@ -64,7 +66,10 @@ impl Story {
         let leader = self.leader().filter(|name| running.contains(name));
         let leader = leader.map_or_else(|| "no leader".to_owned(), |name| format!("{name} leads"));
         let rate = self.rate().map_or_else(String::new, |rate| format!(" · {rate:.0} samples/s"));
-        format!("{alive} of {all} peers, {leader}{rate} · {LOAD}{}", self.loads_in_words())
+        let scaled = self
+            .scaled
+            .map_or_else(String::new, |(hosts, load)| format!("  {SCALED_CLUSTER} {hosts} × {load:.2}"));
+        format!("{alive} of {all} peers, {leader}{rate} · {LOAD}{}{scaled}", self.loads_in_words())
     }
 
     /// The last known load of each node.
@@ -151,7 +156,9 @@ impl Story {
             EventType::PeerJoined => (Tag::Peer, format!("{peer} was admitted")),
             EventType::PeerRemoved => (Tag::Peer, format!("{peer} was removed")),
             EventType::PeerChanged => (Tag::Peer, message),
-            EventType::NodeReachability | EventType::HostKey => (Tag::Node, message),
+            EventType::NodeReachability | EventType::HostKey | EventType::Machine | EventType::Scaled => {
+                (Tag::Node, message)
+            }
             _ => (Tag::Demo, format!("{message}, by {}", event.actor)),
         };
         // The backticks around names and the prefix, which repeats the tag, are not needed here.

@@ -23,6 +23,7 @@ fn peer(id: u64, role: &str, term: u64, alive: bool) -> Peer {
 /// A view in which nothing happens, at this second.
 fn view(second: i64) -> View {
     View {
+        scaled: None,
         at: time(second).parse().unwrap(),
         peers: vec![peer(1, "leader", 1, true), peer(2, "voter", 1, true), peer(3, "voter", 1, true)],
         series: Vec::new(),

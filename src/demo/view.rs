@@ -10,7 +10,7 @@ use rscaler_api::types::{
 };
 use tokio::time::timeout;
 
-use super::seed::CLUSTER;
+use super::seed::{CLUSTER, SCALED_CLUSTER};
 
 /// How long it may take to read a view from one peer. After that, the next peer is tried.
 const LOOK_TIMEOUT: Duration = Duration::from_secs(4);
@@ -37,6 +37,8 @@ pub(super) struct View {
     pub(super) peers: Vec<Peer>,
     /// All series of the demo's cluster.
     pub(super) series: Vec<SeriesInfo>,
+    /// The number of hosts of the scaled cluster, and what its first rule measures.
+    pub(super) scaled: Option<(u32, f64)>,
     /// The triggers with their states.
     pub(super) triggers: Vec<(Resource<Trigger>, TriggerState)>,
     /// New events since the previous view, oldest first.
@@ -106,13 +108,16 @@ async fn look_at(client: &Client, seen: Option<u64>) -> anyhow::Result<(View, Op
     let (events, newest) = new_events(client, seen).await.context("could not ask for events")?;
     let series = client.series(Some(CLUSTER), ITEMS_MAX).await.context("could not ask for series")?;
     let triggers = triggers(client).await.context("could not ask for triggers")?;
+    // The user may have deleted it.
+    let scaling = client.scaling(SCALED_CLUSTER).await.ok();
+    let scaled = scaling.and_then(|scaling| Some((scaling.actual, scaling.rules.first()?.value?)));
     let finished =
         events.iter().filter(|event| event.kind == EventType::RunFinished).filter_map(|event| event.run);
     let mut ended = BTreeMap::new();
     for id in finished.take(RUNS_MAX) {
         ended.insert(id, ended_run(client, id).await.context("could not ask for a run")?);
     }
-    Ok((View { at, peers, series, triggers, events, ended }, newest))
+    Ok((View { at, peers, series, scaled, triggers, events, ended }, newest))
 }
 
 /// Returns the events after `seen`, oldest first, and the id of the newest event. The API lists the newest event first.
