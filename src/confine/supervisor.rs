@@ -8,7 +8,7 @@
 //! processes of its namespace. Without namespaces, the supervisor inherits and kills them.
 
 use std::ffi::{OsStr, OsString};
-use std::os::fd::AsRawFd;
+use std::os::fd::{AsRawFd, RawFd};
 use std::process::ExitCode;
 use std::{fs, io};
 
@@ -23,6 +23,7 @@ use super::{Confinement, Level, User, checked, failed, limit, namespaces};
 const PROCESSES_MAX: u64 = 4096;
 /// How often ended processes that had lost their parent are reaped.
 const REAP_EVERY_MS: i32 = 1000;
+const STDIN: RawFd = 0;
 
 /// Returns the exit code of the script. This process must have only one thread.
 pub(super) fn run(
@@ -37,14 +38,17 @@ pub(super) fn run(
         namespaces::create(confinement).map_err(failed("creating namespaces"))?;
     }
     if let Some(child) = fork()? {
-        let code = watch(child);
+        // If there is an init, that watches the input.
+        let code = watch(child, (level != Level::Namespaces).then_some(STDIN));
         kill_descendants();
         return code;
     }
     if level == Level::Namespaces {
         namespaces::change_root(confinement, user, program.as_ref()).map_err(failed("mounting"))?;
         if let Some(script) = fork()? {
-            return watch(script);
+            let code = watch(script, Some(STDIN));
+            kill_namespace();
+            return code;
         }
     }
     // The script must not have the peer's terminal.
@@ -64,16 +68,19 @@ fn fork() -> io::Result<Option<Pid>> {
     checked(child).map(|()| Pid::from_raw(child))
 }
 
-/// Waits until `child` ends, or the other end of the standard input is closed.
+/// Waits until `child` ends, or the other end of `input` is closed.
 #[allow(unsafe_code, reason = "the standard library has no poll")]
-fn watch(child: Pid) -> io::Result<ExitCode> {
+fn watch(child: Pid, input: Option<RawFd>) -> io::Result<ExitCode> {
     // An old kernel has no such files. Then the end is noticed at the next reaping.
     let ended = pidfd_open(child, PidfdFlags::empty());
     let ended = ended.as_ref().map_or(-1, AsRawFd::as_raw_fd);
     loop {
         // The input is for the script. A hangup is reported even if no event is asked for.
-        let mut files =
-            [(0, 0), (ended, libc::POLLIN)].map(|(fd, events)| libc::pollfd { fd, events, revents: 0 });
+        let mut files = [(input.unwrap_or(-1), 0), (ended, libc::POLLIN)].map(|(fd, events)| libc::pollfd {
+            fd,
+            events,
+            revents: 0,
+        });
         // SAFETY: the array has two entries.
         checked(unsafe { libc::poll(files.as_mut_ptr(), 2, REAP_EVERY_MS) })?;
         if files[0].revents != 0 {
@@ -85,6 +92,17 @@ fn watch(child: Pid) -> io::Result<ExitCode> {
                 return Ok(code.map_or(ExitCode::FAILURE, |code| ExitCode::from(code as u8)));
             }
         }
+    }
+}
+
+/// Kills all other processes of this init's namespace, and waits for them. The kernel would kill them, too, but then their CPU
+/// time would count for nobody.
+#[allow(unsafe_code, reason = "the standard library can't signal all processes")]
+fn kill_namespace() {
+    if getpid().is_init() {
+        // SAFETY: it takes no pointers.
+        unsafe { libc::kill(-1, libc::SIGKILL) };
+        while wait(WaitOptions::empty()).is_ok() {}
     }
 }
 
