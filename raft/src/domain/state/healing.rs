@@ -98,14 +98,21 @@ impl State {
         for node in nodes {
             self.change_machine(node, |machine| machine.replace = None);
         }
-        let sent_back = self
-            .machines_of(cluster)
-            .filter(|(_, machine)| machine.replace.is_some() && machine.stage < MachineStage::InService);
         let desired = self.scaling.get(cluster).map_or(u32::MAX, |row| row.desired);
-        let surplus = (self.size_of(cluster).staying().saturating_sub(desired) as usize)
-            .saturating_sub(sent_back.count());
+        let surplus = self.size_of(cluster).staying().saturating_sub(desired) as usize;
         for (_, node) in others.iter().rev().take(surplus.min(nodes.len())) {
             self.replace(node, ReplaceReason::Surplus, "leaves again: the node that it was to replace stays");
+        }
+    }
+
+    /// Keeps machines that were to leave again if the cluster lacks some, instead of launching further ones.
+    pub(super) fn use_surplus(&mut self, cluster: &Name, desired: u32) {
+        let missing = desired.saturating_sub(self.size_of(cluster).staying());
+        let surplus = self.machines_of(cluster).filter(|(_, machine)| {
+            machine.replace == Some(ReplaceReason::Surplus) && machine.stage != MachineStage::Leaving
+        });
+        for node in surplus.take(missing as usize).map(|(node, _)| node.clone()).collect::<Vec<_>>() {
+            self.change_machine(&node, |machine| machine.replace = None);
         }
     }
 

@@ -30,6 +30,8 @@ pub struct ClusterSize {
     pub serving: u32,
     /// On their way into service.
     pub coming: u32,
+    /// The part of `coming` that will leave again, because the machines that they were to replace stay.
+    pub surplus: u32,
     /// Still in service, but another machine is to take their place.
     pub replaced: u32,
     /// On their way out.
@@ -41,7 +43,7 @@ pub struct ClusterSize {
 impl ClusterSize {
     /// The nodes that the cluster has, or will have soon.
     pub fn staying(self) -> u32 {
-        self.serving + self.coming
+        self.serving + self.coming - self.surplus
     }
 }
 
@@ -76,7 +78,10 @@ impl State {
                     size.leaving += 1;
                     size.stuck += u32::from(machine.failures > 0);
                 }
-                _ => size.coming += 1,
+                _ => {
+                    size.coming += 1;
+                    size.surplus += u32::from(machine.replace.is_some());
+                }
             }
         }
         size.serving += u32::try_from(nodes.saturating_sub(with_machine)).unwrap_or(u32::MAX);

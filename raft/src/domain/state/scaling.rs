@@ -228,6 +228,7 @@ impl State {
         self.mark_failing(cluster, policy);
         self.renew_some(cluster);
         let Some(row) = self.scaling.get(cluster).map(Arc::clone) else { return false };
+        self.use_surplus(cluster, row.desired);
         let size = self.size_of(cluster);
         let now = self.globals.clock.elapsed;
         let missing = row.desired.saturating_sub(size.staying());

@@ -219,6 +219,8 @@ impl World {
         let state = &self.driver.state;
         let size = state.size_of(&name("web"));
         assert!(size.staying() <= MAX, "{size:?}");
+        // Besides these, there are at most one batch of a renewal and a quarter that fails.
+        assert!(size.serving + size.coming + size.replaced <= MAX + 3 + 2, "{size:?}");
         let row = state.scaling(&name("web")).unwrap();
         assert!((MIN..=MAX).contains(&row.desired), "{row:?}");
         if row.shrunk != self.shrunk {
