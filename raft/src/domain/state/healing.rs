@@ -15,17 +15,18 @@ use crate::model::{
 impl State {
     /// Whether the checks of a node show that it answers.
     pub fn is_reached(&self, node: &Name) -> bool {
-        !self.has_unreachable_check(node) && self.checks_of(node).any(|(_, check)| check.failure.is_none())
+        !self.has_unreachable_check(node)
+            && self.checks_of(node).any(|(_, check)| is_answer(check.failure.as_ref().map(|(kind, _)| *kind)))
     }
 
     /// Notes since when a node can't be reached and by whom, if the control plane has made its machine.
     pub(super) fn note_reachability(&mut self, node: &Name, failure: Option<FailureKind>) {
         let Some(machine) = self.machines.get(node) else { return };
         let now = self.globals.clock.wall;
-        let since = self.has_unreachable_check(node).then(|| machine.unreachable.unwrap_or(now));
+        let answers = is_answer(failure);
+        let since = machine.unreachable.filter(|_| !answers).unwrap_or(now);
+        let since = self.has_unreachable_check(node).then_some(since);
         let mut peers = machine.unreached_by.clone();
-        // A host that refuses the login does answer. Its profile is probably wrong, and a new machine would not help.
-        let answers = matches!(failure, None | Some(FailureKind::Authentication | FailureKind::HostKey));
         if since.is_none() || answers {
             peers.clear();
         } else if failure == Some(FailureKind::Unreachable) && peers.len() < Machine::WITNESSES {
@@ -68,7 +69,12 @@ impl State {
                 if machine.impaired {
                     left -= 1;
                     self.replace(&node, ReplaceReason::Impaired, "is replaced: it does not work");
-                } else if is_lost && self.confirm_silence(&node, &machine) && !is_blind {
+                } else if is_blind {
+                    // This time does not count, so that all nodes can answer before one is replaced when the network is back.
+                    if lost.is_some_and(|(since, after)| now.since(since) >= after / 4) {
+                        self.change_machine(&node, |machine| machine.unreachable = Some(now));
+                    }
+                } else if is_lost && self.confirm_silence(&node, &machine) {
                     left -= 1;
                     self.replace(&node, ReplaceReason::Unreachable, "is replaced: no peer can reach it");
                 }
@@ -182,4 +188,11 @@ impl State {
         self.dispatch();
         Ok(Reply::Done)
     }
+}
+
+/// Whether this result of a check has come from the host. A refused login has: the profile is probably wrong, and a new machine
+/// would not help.
+fn is_answer(failure: Option<FailureKind>) -> bool {
+    use FailureKind::{Authentication, Exit, HostKey, Parse, Partly, TooMuchOutput};
+    matches!(failure, None | Some(Authentication | HostKey | Exit | Parse | Partly | TooMuchOutput))
 }

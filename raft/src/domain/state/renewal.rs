@@ -26,11 +26,17 @@ impl State {
         let mut new = self.machines_of(cluster).filter(|(_, machine)| {
             machine.made_by >= renewal.before && machine.stage == MachineStage::InService
         });
+        // A counter that no old machine has, such as one that is pushed for another node, says nothing about the new ones.
+        let old = self.left_to_renew(cluster);
+        let mut measures: Vec<_> = policy.rules.iter().filter_map(ScalingRule::measure).collect();
+        measures.retain(|measure| {
+            old.iter()
+                .any(|node| !self.series.of_counter_on(measure.counter.as_str(), node.as_str()).is_empty())
+        });
         let unproven = new.find(|(node, machine)| {
-            let mut measures = policy.rules.iter().filter_map(ScalingRule::measure);
             !self.is_warm(node, policy)
                 || machine.is_failing()
-                || measures.any(|measure| self.value_on(measure, node).is_none())
+                || measures.iter().any(|measure| self.value_on(measure, node).is_none())
         });
         unproven.map(|(node, _)| node)
     }

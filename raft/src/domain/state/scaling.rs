@@ -452,8 +452,8 @@ impl State {
     }
 }
 
-/// What becomes of a bound that a schedule has set when the rules are edited. It follows the schedule with the same times, or else
-/// stays as long as any schedule has it. `pick` takes the bound from a schedule's `min` and `max`.
+/// What becomes of a bound that a schedule has set when the rules are edited. It stays as long as any schedule has it, and else
+/// follows the schedule with the same times. `pick` takes the bound from a schedule's `min` and `max`.
 fn edited_bound(
     set: Option<u32>,
     old: &[ScalingRule],
@@ -461,13 +461,18 @@ fn edited_bound(
     pick: impl Fn((Option<u32>, Option<u32>)) -> Option<u32>,
 ) -> Option<u32> {
     let bound = |rule: &ScalingRule| match rule {
-        ScalingRule::Schedule { cron, min, max, .. } => Some((cron.clone(), pick((*min, *max))?)),
+        ScalingRule::Schedule { cron, time_zone, min, max, .. } => {
+            Some(((cron.clone(), time_zone.clone()), pick((*min, *max))?))
+        }
         _ => None,
     };
-    let (cron, set) = old.iter().filter_map(bound).find(|(_, bound)| Some(*bound) == set)?;
     let new = || new.iter().filter_map(bound);
-    let found = new().find(|(times, _)| *times == cron).or_else(|| new().find(|(_, bound)| *bound == set));
-    found.map(|(_, bound)| bound)
+    if new().any(|(_, bound)| Some(bound) == set) {
+        return set;
+    }
+    let setters: Vec<_> = old.iter().filter_map(bound).filter(|(_, bound)| Some(*bound) == set).collect();
+    // If several could have set it, the greatest one removes no node by mistake.
+    new().filter(|(times, _)| setters.iter().any(|(old, _)| old == times)).map(|(_, bound)| bound).max()
 }
 
 /// Combines values in their order.

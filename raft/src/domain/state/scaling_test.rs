@@ -269,6 +269,8 @@ fn a_machine_that_is_gone_is_replaced() {
 #[test]
 fn all_machines_are_renewed_one_after_the_other_while_the_cluster_keeps_its_size() {
     let mut driver = serving(3, |_| ());
+    // No machine has samples for its rule.
+    driver.put("web", policy(|policy| policy.min = 3));
     let before: Vec<Timestamp> = driver.state.machines().map(|(_, machine)| machine.created).collect();
     driver.pass(5_000);
     driver.apply(Command::Renew { cluster: name("web"), change: RenewalChange::Start { batch: 1 } }).unwrap();
@@ -594,8 +596,10 @@ fn an_unreachable_machine_is_replaced_unless_the_control_plane_reaches_none() {
     }
     driver.pass(120_000);
     assert!(marked(&driver).is_empty());
-    check(&mut driver, "web-3", None);
-    driver.pass(2_000);
+    check(&mut driver, "web-3", Some(FailureKind::Partly));
+    driver.pass(40_000);
+    assert!(marked(&driver).is_empty(), "the others get time to answer, too");
+    driver.pass(22_000);
     assert_eq!(marked(&driver), ["web-1"], "one after the other");
     check(&mut driver, "web-2", None);
     settle(&mut driver, 3);
@@ -750,6 +754,7 @@ fn neither_shrinking_nor_a_second_renewal_trades_good_machines_for_broken_ones()
 fn a_renewal_waits_until_a_new_machine_has_samples_for_the_rules() {
     let mut driver = serving(1, |_| ());
     driver.put("web", policy(|_| ()));
+    load(&mut driver, 10, 1.0);
     driver.apply(Command::Renew { cluster: name("web"), change: RenewalChange::Start { batch: 1 } }).unwrap();
     settle(&mut driver, 20);
     assert_eq!(nodes(&driver), ["web-1", "web-2"]);
@@ -767,4 +772,36 @@ fn a_person_need_not_wait_for_the_next_try() {
     assert!(open(&driver).is_empty());
     set_desired(&mut driver, 1);
     assert_eq!(open(&driver).len(), 1);
+}
+
+#[test]
+fn only_the_time_since_the_last_answer_counts_as_unreachable() {
+    let mut driver = serving(1, |_| ());
+    for _ in 0..3 {
+        driver.pass(50_000);
+        check(&mut driver, "web-1", Some(FailureKind::Authentication));
+    }
+    check(&mut driver, "web-1", Some(FailureKind::Unreachable));
+    driver.pass(50_000);
+    assert!(marked(&driver).is_empty());
+    driver.pass(12_000);
+    assert_eq!(marked(&driver), ["web-1"]);
+}
+
+#[test]
+fn editing_the_weekend_does_not_change_the_bound_of_a_weekday() {
+    let rules = |weekend| {
+        [("0 0 * * 6", weekend), ("0 0 * * 1", 10)].map(|(cron, max)| ScalingRule::Schedule {
+            cron: cron.to_string(),
+            time_zone: "UTC".to_string(),
+            min: None,
+            max: Some(max),
+            desired: None,
+        })
+    };
+    let mut driver = serving(1, |policy| policy.rules = rules(10).into());
+    let at = driver.state.clock().wall;
+    driver.apply(Command::ScheduleScaling { cluster: name("web"), version: 1, rule: 1, at }).unwrap();
+    driver.put("web", policy(|policy| policy.rules = rules(3).into()));
+    assert_eq!(driver.state.scaling(&name("web")).unwrap().max, Some(10));
 }

@@ -209,9 +209,10 @@ impl State {
     pub(super) fn assign_to_another_peer(&mut self, node: &Name) -> bool {
         let Some((spec, present)) = self.node(node).zip(self.assignment(node)) else { return false };
         let mut working = self.working_sessions();
-        working.retain(|(_, session)| session.capabilities.takes(Capabilities::SSH));
+        working
+            .retain(|(peer, session)| *peer != present.peer && session.capabilities.takes(Capabilities::SSH));
         let able = able(&working, |(_, session)| &session.capabilities, &self.needs_of_node(spec));
-        let other = able.into_iter().map(|(peer, _)| *peer).find(|peer| *peer != present.peer);
+        let other = able.first().map(|(peer, _)| *peer);
         if other.is_some() {
             self.assign_node(node.clone(), other);
         }
