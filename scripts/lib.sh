@@ -114,7 +114,7 @@ install_test_tools() {
 }
 
 deny() {
-    cargo deny --all-features --config .deny.toml check "$@"
+    cargo deny --all-features check "$@"
 }
 
 # Checks dependencies for known vulnerabilities, if the database of advisories can be downloaded.
