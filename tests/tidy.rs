@@ -69,7 +69,7 @@ fn one_module_each_names_what_has_to_go_through_it() {
         ("bincode::", &["raft/src/codec.rs"]),
         ("raft_log::", &["raft/src/engine/store/wal"]),
         ("sled::", &["raft/src/engine/store/"]),
-        ("openraft::", &["raft/src/engine/consensus/"]),
+        ("openraft::", &["raft/src/engine/consensus/", "raft/src/testing/golden/consensus.rs"]),
         // Responses that don't end are counted, and end when the caller loses its rights.
         ("reply::stream(", &["api/src/routes/stream.rs"]),
         ("sse::reply(", &["api/src/routes/stream.rs"]),
@@ -149,9 +149,7 @@ fn modules_of_the_control_plane_know_only_those_below_them() {
         let place = path.strip_prefix("raft/src/")?;
         let place = ["domain/", "engine/"].iter().find_map(|half| place.strip_prefix(half)).unwrap_or(place);
         let module = place.split(['/', '.']).next().unwrap();
-        let is_for_tests =
-            ["testing", "test", "fuzz", "golden", "workload"].iter().any(|part| path.contains(part));
-        if is_for_tests || ["lib", "mod"].contains(&module) {
+        if path.contains("test") || ["lib", "mod"].contains(&module) {
             return None;
         }
         let Some(own) = level(module) else { return Some("is missing in RAFT_MODULES".to_string()) };

@@ -24,8 +24,10 @@ mod execute;
 mod expire;
 mod form;
 #[cfg(any(test, feature = "fuzz"))]
+#[path = "../../testing/fuzz/series.rs"]
 pub(crate) mod fuzz;
 #[cfg(test)]
+#[path = "../../testing/golden/series.rs"]
 pub(crate) mod golden;
 mod head;
 mod jobs;

@@ -32,8 +32,10 @@ mod files;
 mod firing;
 mod forget;
 #[cfg(any(test, feature = "fuzz"))]
+#[path = "../../testing/fuzz/state.rs"]
 pub(crate) mod fuzz;
 #[cfg(test)]
+#[path = "../../testing/golden/state.rs"]
 pub(crate) mod golden;
 mod healing;
 mod history;
@@ -99,11 +101,13 @@ mod shares_test;
 #[cfg(test)]
 mod tasks_test;
 #[cfg(any(test, feature = "fuzz", feature = "bench"))]
+#[path = "../../testing/driver.rs"]
 pub(crate) mod testing;
 #[cfg(test)]
 mod triggers_test;
 #[cfg(any(test, feature = "bench"))]
 #[doc(hidden)]
+#[path = "../../testing/workload.rs"]
 pub mod workload;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -12,8 +12,10 @@ mod due;
 mod engine;
 mod forward;
 #[cfg(any(test, feature = "fuzz"))]
+#[path = "../../testing/fuzz/consensus.rs"]
 pub(crate) mod fuzz;
 #[cfg(test)]
+#[path = "../../testing/golden/consensus.rs"]
 pub(crate) mod golden;
 mod interface;
 mod leadership;

@@ -20,8 +20,10 @@ mod error;
 mod fatal;
 mod files;
 #[cfg(any(test, feature = "fuzz"))]
+#[path = "../../testing/fuzz/store.rs"]
 pub(crate) mod fuzz;
 #[cfg(test)]
+#[path = "../../testing/golden/store.rs"]
 pub(crate) mod golden;
 mod log;
 mod membership;

@@ -6,6 +6,9 @@
 //! it, because a fuzzer can't guess a checksum.
 #![allow(clippy::unwrap_used, missing_docs)]
 
+#[cfg(test)]
+mod seeds;
+
 use std::io::Cursor;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -160,12 +163,11 @@ fn certificates(data: &[u8]) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::fuzz_seeds;
 
     #[test]
     fn what_fuzzers_begin_with_and_what_they_found_harms_nobody() {
         if std::env::var_os("UPDATE_SEEDS").is_some() {
-            for (target, name, bytes) in fuzz_seeds::all() {
+            for (target, name, bytes) in super::seeds::all() {
                 let path = seeds().join(target);
                 std::fs::create_dir_all(&path).unwrap();
                 std::fs::write(path.join(name), bytes).unwrap();
