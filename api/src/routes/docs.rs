@@ -1,7 +1,5 @@
 //! Serves the OpenAPI description and the embedded UI.
 
-use warp::Filter;
-use warp::filters::BoxedFilter;
 use warp::http::{HeaderMap, HeaderValue, header};
 use warp::reply::Response;
 
@@ -61,18 +59,7 @@ async fn style(request: Request) -> Answer {
 
 /// Serves the files of the UI. If a browser asks for an unknown path, it gets the start page, because the UI has its
 /// own routes.
-pub(crate) fn assets(ctx: Context) -> BoxedFilter<(Response,)> {
-    warp::get()
-        .and(warp::path::full())
-        .and(warp::header::headers_cloned())
-        .and_then(move |path: warp::path::FullPath, headers: HeaderMap| {
-            let found = asset(&ctx, path.as_str(), &headers);
-            async move { found.ok_or_else(warp::reject::not_found) }
-        })
-        .boxed()
-}
-
-fn asset(ctx: &Context, path: &str, headers: &HeaderMap) -> Option<Response> {
+pub(super) fn asset(ctx: &Context, path: &str, headers: &HeaderMap) -> Option<Response> {
     let path = path.trim_start_matches('/');
     if path == "api" || path.starts_with("api/") {
         return None;

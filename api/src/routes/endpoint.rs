@@ -1,11 +1,8 @@
 //! An endpoint: its path and method, who may call it, its description, and its handler.
 //!
-//! Path, method, role, parameters and bodies are defined once; the warp filter and the OpenAPI description are both
-//! generated from that. The filters reject requests only because of their path or method. All other errors are normal
-//! responses, so that warp cannot replace one error with another.
+//! Path, method, role, parameters and bodies are defined once. The router and the OpenAPI description are both built from that.
 
 use std::future::Future;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,15 +17,13 @@ use utoipa::openapi::schema::{ObjectBuilder, Schema, Type};
 use utoipa::openapi::security::SecurityRequirement;
 use utoipa::openapi::{Ref, RefOr, Required};
 use utoipa::{PartialSchema, ToSchema};
-use warp::Filter;
-use warp::filters::BoxedFilter;
 use warp::http::{HeaderMap, HeaderValue, Method};
 use warp::reply::Response;
 
 use crate::auth::{self, Access};
 use crate::context::Context;
 use crate::error::Problem;
-use crate::request::{Query, Request, RequestName, body_stream};
+use crate::request::{Query, Request, RequestName};
 use crate::types;
 
 /// The result of a handler.
@@ -262,57 +257,11 @@ impl Endpoint {
         }
         responses.insert(status.to_string(), response.into());
     }
-
-    /// The warp filter. The first `skip` segments of the path have already been matched.
-    pub(crate) fn filter(self: Arc<Self>, ctx: Context, skip: usize) -> BoxedFilter<(Response,)> {
-        let method = match self.method {
-            Method::POST => warp::post().boxed(),
-            Method::PUT => warp::put().boxed(),
-            Method::PATCH => warp::patch().boxed(),
-            Method::DELETE => warp::delete().boxed(),
-            _ => warp::get().boxed(),
-        };
-        let query = warp::query::raw().or(warp::any().map(String::new)).unify();
-        segments(&self.path, skip)
-            .and(method)
-            .and(warp::path::full())
-            .and(query)
-            .and(warp::header::headers_cloned())
-            .and(warp::ext::optional::<SocketAddr>())
-            .and(warp::ext::optional::<RequestName>())
-            .and(warp::body::stream().map(body_stream))
-            .then(
-                move |params,
-                      path: warp::path::FullPath,
-                      query,
-                      headers,
-                      address: Option<SocketAddr>,
-                      name: Option<RequestName>,
-                      body| {
-                    let request = Request {
-                        ctx: ctx.clone(),
-                        method: self.method.clone(),
-                        path: path.as_str().to_string(),
-                        params,
-                        query,
-                        headers,
-                        body: Some(body),
-                        room: None,
-                        caller: None,
-                        access: self.access,
-                        address: address.map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |address| address.ip()),
-                        body_digest: [0; 32],
-                    };
-                    answer(Arc::clone(&self), request, name)
-                },
-            )
-            .boxed()
-    }
 }
 
 /// Authenticates and authorizes the caller, waits for the requested consistency, and runs the handler with a time
 /// limit.
-async fn answer(endpoint: Arc<Endpoint>, mut request: Request, name: Option<RequestName>) -> Response {
+pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Option<RequestName>) -> Response {
     let ctx = request.ctx.clone();
     let reads = endpoint.method == Method::GET;
     let patience = endpoint.patience.unwrap_or(ctx.limits().request_timeout);
@@ -417,25 +366,6 @@ fn parameter_schema(name: &str, place: ParameterIn) -> ObjectBuilder {
         (_, "If-Match") => text().pattern(Some(r#"^(\*|(W/)?"[0-9]{1,18}")$"#)),
         _ => text(),
     }
-}
-
-/// Matches all segments of the template after the first `skip`, up to the end of the path.
-fn segments(template: &str, skip: usize) -> BoxedFilter<(Vec<String>,)> {
-    let mut filter = warp::any().map(Vec::new).boxed();
-    for segment in template.split('/').filter(|segment| !segment.is_empty()).skip(skip) {
-        filter = if segment.starts_with('{') {
-            filter
-                .and(warp::path::param::<String>())
-                .map(|mut params: Vec<String>, param| {
-                    params.push(param);
-                    params
-                })
-                .boxed()
-        } else {
-            filter.and(warp::path(segment.to_string())).boxed()
-        };
-    }
-    filter.and(warp::path::end()).boxed()
 }
 
 fn tag(path: &str) -> String {
