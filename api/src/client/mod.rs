@@ -30,7 +30,7 @@ pub use calls::{CheckFilter, EventFilter, RunFilter, TaskFilter};
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use stream::fuzz_events;
 pub use stream::{ByteStream, FollowedOutput, WatchEvent, WatchStream};
-pub use trust::{Trust, fingerprint_text, parse_fingerprint};
+pub use trust::Trust;
 
 use crate::error::Problem;
 use crate::routes::endpoint::APPLIED;

@@ -23,32 +23,8 @@ pub enum Trust {
     Authority(Vec<u8>),
     /// The same, but every certificate must be for the host that is connected to, also one that is listed itself.
     Named(Vec<u8>),
-    /// The certificate with this SHA-256 fingerprint, for any host. For the self-signed certificate of a peer.
-    Fingerprint([u8; 32]),
     /// Every certificate. Anybody on the way to the peer can read and change everything.
     Insecure,
-}
-
-/// A fingerprint in pairs of hex digits with colons between them.
-pub fn fingerprint_text(fingerprint: &[u8; 32]) -> String {
-    let pairs: Vec<String> = fingerprint.iter().map(|byte| format!("{byte:02X}")).collect();
-    pairs.join(":")
-}
-
-/// Reads a fingerprint: 64 hex digits, with or without colons.
-pub fn parse_fingerprint(text: &str) -> Option<[u8; 32]> {
-    let text = text.trim();
-    let text = text.strip_prefix("sha256:").or_else(|| text.strip_prefix("SHA256:")).unwrap_or(text);
-    let digits: Vec<u32> =
-        text.chars().filter(|c| *c != ':').map(|c| c.to_digit(16)).collect::<Option<Vec<u32>>>()?;
-    if digits.len() != 64 {
-        return None;
-    }
-    let mut out = [0; 32];
-    for (byte, pair) in out.iter_mut().zip(digits.chunks(2)) {
-        *byte = u8::try_from(pair[0] * 16 + pair[1]).ok()?;
-    }
-    Some(out)
 }
 
 impl Trust {
@@ -65,7 +41,6 @@ impl Trust {
             Trust::System => Judge::System(OnceLock::new()),
             Trust::Authority(pem) => authority(pem, Names::Any, &provider)?,
             Trust::Named(pem) => authority(pem, Names::Right, &provider)?,
-            Trust::Fingerprint(wanted) => Judge::Fingerprint(*wanted),
             Trust::Insecure => Judge::Nobody,
         };
         let verifier = Arc::new(Verifier { provider, judge });
@@ -112,7 +87,6 @@ enum Judge {
         listed: Vec<CertificateDer<'static>>,
         names: Names,
     },
-    Fingerprint([u8; 32]),
     Nobody,
 }
 
@@ -155,14 +129,6 @@ impl ServerCertVerifier for Verifier {
                         Ok(ServerCertVerified::assertion())
                     }
                     judged => judged,
-                }
-            }
-            Judge::Fingerprint(wanted) => {
-                let found = ring::digest::digest(&ring::digest::SHA256, end_entity);
-                if found.as_ref() == wanted {
-                    Ok(ServerCertVerified::assertion())
-                } else {
-                    Err(CertificateError::ApplicationVerificationFailure.into())
                 }
             }
             Judge::Nobody => Ok(ServerCertVerified::assertion()),
@@ -208,21 +174,6 @@ fn is_out_of_date(why: &CertificateError) -> bool {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-
-    #[test]
-    fn fingerprints_read_back_as_they_are_shown() {
-        let fingerprint = std::array::from_fn(|at| u8::try_from(at * 7).unwrap());
-        let text = fingerprint_text(&fingerprint);
-        assert!(text.starts_with("00:07:0E:"), "{text}");
-        assert_eq!(parse_fingerprint(&text), Some(fingerprint));
-        assert_eq!(
-            parse_fingerprint(&format!("sha256:{}", text.replace(':', "").to_lowercase())),
-            Some(fingerprint)
-        );
-        for bad in ["", "00:11", "zz", &format!("{text}:00")] {
-            assert_eq!(parse_fingerprint(bad), None, "{bad}");
-        }
-    }
 
     #[test]
     fn a_file_without_a_certificate_is_refused() {

@@ -62,7 +62,7 @@ impl std::fmt::Debug for Certificate {
 }
 
 impl Certificate {
-    /// Creates a self-signed certificate for these host names and IP addresses. Clients trust it by its fingerprint.
+    /// Creates a self-signed certificate for these host names and IP addresses. Clients trust it if they have a copy.
     ///
     /// # Errors
     /// [`Error::Name`], [`Error::Making`].
@@ -104,18 +104,6 @@ impl Certificate {
         jiff::Timestamp::from_second(own.validity().not_after.timestamp())
             .map_err(|error| unreadable(error.to_string()))
     }
-
-    /// SHA-256 of the peer's own certificate, for `Trust::Fingerprint` of the client.
-    ///
-    /// # Errors
-    /// [`Error::Pem`].
-    pub fn fingerprint(&self) -> Result<[u8; 32], Error> {
-        let chain = read_chain(&self.certificate_pem)?;
-        let digest = ring::digest::digest(&ring::digest::SHA256, &chain[0]);
-        let mut out = [0; 32];
-        out.copy_from_slice(digest.as_ref());
-        Ok(out)
-    }
 }
 
 fn read_chain(pem: &str) -> Result<Vec<CertificateDer<'static>>, Error> {
@@ -154,7 +142,6 @@ mod tests {
         let names = ["localhost".to_string(), "127.0.0.1".to_string(), "::1".to_string()];
         let certificate = Certificate::self_signed(&names).unwrap();
         assert!(server_config(&certificate).is_ok());
-        assert_ne!(certificate.fingerprint().unwrap(), [0; 32]);
         assert!(certificate.ends().unwrap() > jiff::Timestamp::now());
         assert!(names.iter().all(|name| certificate.is_for(name)) && !certificate.is_for("10.0.0.5"));
         assert_eq!(format!("{certificate:?}"), "Certificate(***)");

@@ -31,15 +31,11 @@ fn client(address: std::net::SocketAddr, trust: Trust) -> Client {
 }
 
 #[tokio::test]
-async fn a_peers_own_certificate_is_trusted_by_its_file_or_fingerprint() {
+async fn a_peers_own_certificate_is_trusted_by_its_file() {
     let fixture = start().await;
     let certificate = own();
     let (address, _shutdown) = secure(&fixture, &certificate).await;
-    for trust in [
-        Trust::Authority(certificate.certificate_pem.clone().into_bytes()),
-        Trust::Fingerprint(certificate.fingerprint().unwrap()),
-        Trust::Insecure,
-    ] {
+    for trust in [Trust::Authority(certificate.certificate_pem.clone().into_bytes()), Trust::Insecure] {
         assert_eq!(client(address, trust).whoami().await.unwrap().actor, "token/admin");
     }
     // A connection that was upgraded passes on small pieces at once.
@@ -59,11 +55,7 @@ async fn another_certificate_is_not_trusted() {
     let fixture = start().await;
     let (address, _shutdown) = secure(&fixture, &own()).await;
     let other = own();
-    for trust in [
-        Trust::System,
-        Trust::Authority(other.certificate_pem.clone().into_bytes()),
-        Trust::Fingerprint(other.fingerprint().unwrap()),
-    ] {
+    for trust in [Trust::System, Trust::Authority(other.certificate_pem.clone().into_bytes())] {
         let error = client(address, trust.clone()).whoami().await.unwrap_err();
         assert!(matches!(error, Error::Untrusted(_)), "{trust:?}: {error}");
     }
