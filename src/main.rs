@@ -1,4 +1,4 @@
-//! The binary: parses arguments and hands over to [`rscaler::cli`].
+//! The binary: parses arguments and hands over to [`rscaler::main`].
 
 #[cfg(feature = "jemalloc")]
 mod allocator;
@@ -6,5 +6,5 @@ mod allocator;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    rscaler::cli::main()
+    rscaler::main()
 }

@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicU32;
 use std::time::Duration;
 
 use rscaler_raft::command::{Ending, EndingResult, Progress};
-use rscaler_raft::model::{OutputChunk, Task, TaskId};
+use rscaler_raft::model::{ActionKind, OutputChunk, Task, TaskId};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
@@ -13,7 +13,7 @@ use tracing::{debug, info, instrument};
 
 use super::output::{Allowance, Batch, FIRST_LINGER, LINGER};
 use super::report::{Reporter, Reports, Verdict};
-use super::{Asker, Executors, OutputSink, Prompts, Work, ending};
+use super::{Asker, Executor, OutputSink, Prompts, Work, ending};
 use crate::lease::Lease;
 use crate::metrics::Metrics;
 
@@ -44,7 +44,7 @@ pub(super) struct AttemptRunner {
     pub(super) task: Arc<Task>,
     pub(super) action: Arc<rscaler_raft::model::Action>,
     pub(super) session: u64,
-    pub(super) executors: Executors,
+    pub(super) executor: Arc<dyn Executor<ActionKind>>,
     pub(super) reporter: Reporter,
     pub(super) prompts: Prompts,
     pub(super) lease: Lease,
@@ -157,7 +157,7 @@ impl AttemptRunner {
 
     /// Runs the executor, forwards its output, and makes sure that it ends.
     async fn carry_out(&self, work: &Work) -> Ending {
-        let mut execution = std::pin::pin!(self.executors.execute(work));
+        let mut execution = std::pin::pin!(self.executor.execute(&work.action.kind, work));
         let sending = tokio::sync::Mutex::new(());
         let mut pump = std::pin::pin!(self.pump(&work.output, &sending));
         let mut end_by = work.deadline + OVERTIME;

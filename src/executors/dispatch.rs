@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rscaler_raft::command::{EndingResult, Progress};
 use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Action, Task, TaskId, TaskState};
+use rscaler_raft::model::{Action, ActionKind, Task, TaskId, TaskState};
 use rscaler_raft::shared_state::Committed;
 use rscaler_raft::state::{Notice, State};
 use tokio::sync::Semaphore;
@@ -16,7 +16,7 @@ use tracing::{error, info};
 
 use super::attempt::{AttemptRunner, Signals};
 use super::report::{ReportLoop, Reporter, reporter};
-use super::{Executors, Prompts, ending};
+use super::{Executor, Prompts, ending};
 use crate::lease::Lease;
 use crate::metrics::Metrics;
 
@@ -34,7 +34,7 @@ pub struct Options {
 pub struct Dispatcher {
     handle: Handle,
     lease: Lease,
-    executors: Executors,
+    executor: Arc<dyn Executor<ActionKind>>,
     metrics: Arc<Metrics>,
     reporter: Reporter,
     prompts: Prompts,
@@ -64,7 +64,7 @@ impl Dispatcher {
     pub fn new(
         handle: Handle,
         lease: Lease,
-        executors: Executors,
+        executor: Arc<dyn Executor<ActionKind>>,
         options: &Options,
         metrics: Arc<Metrics>,
     ) -> Dispatcher {
@@ -72,7 +72,7 @@ impl Dispatcher {
         Dispatcher {
             handle,
             lease,
-            executors,
+            executor,
             metrics,
             reporter,
             prompts: options.prompts.clone(),
@@ -231,7 +231,7 @@ impl Dispatcher {
         info!(task = id.0, attempt = seen.task.attempt, "task taken");
         self.known.insert(id, known);
         let attempt = AttemptRunner {
-            executors: self.executors.clone(),
+            executor: Arc::clone(&self.executor),
             task: seen.task,
             action,
             session,

@@ -10,7 +10,6 @@ use rscaler_raft::model::{
 
 use tokio::time::sleep;
 
-use super::command::CommandExecutor;
 use super::*;
 use crate::ssh::testing::{Setup, Sshd, is_alive};
 use crate::testing::{World, command, name, until};
@@ -22,42 +21,32 @@ pub(super) struct Dispatching {
     task: tokio::task::JoinHandle<()>,
 }
 
-struct Nobody;
-
-#[async_trait]
-impl<A: Sync> Executor<A> for Nobody {
-    async fn execute(&self, _action: &A, _work: &Work) -> Ending {
-        unreachable!("there is neither a JVM nor Python here")
-    }
+fn terminals(world: &World) -> Arc<Terminals> {
+    Arc::new(Terminals::new(world.handle.clone(), world.lease.clone()))
 }
 
-fn dispatcher(world: &World, terminal: Arc<dyn Executor<TerminalAction>>) -> Dispatcher {
-    let executor = CommandExecutor::new(world.handle.clone(), Arc::clone(&world.targets), world.pool.clone());
-    Dispatcher::new(
-        world.handle.clone(),
-        world.lease.clone(),
-        Executors {
-            command: Arc::new(executor),
-            pause: Arc::new(PauseExecutor),
-            jmx_invoke: Arc::new(Nobody),
-            fabric: Arc::new(Nobody),
-            puppet: Arc::new(Nobody),
-            ansible: Arc::new(Nobody),
-            add_node: Arc::new(Nobody),
-            terminal,
-            deploy_node: Arc::new(Nobody),
-            remove_node: Arc::new(Nobody),
-        },
-        &Options { tasks_max: 8, ..Options::default() },
-        Arc::clone(&world.metrics),
-    )
+fn dispatcher(world: &World, terminals: Arc<Terminals>) -> Dispatcher {
+    let (jvm_targets, jvms) = world.jvms();
+    let executors = Executors::new(Context {
+        handle: world.handle.clone(),
+        targets: Arc::clone(&world.targets),
+        pool: world.pool.clone(),
+        jvm_targets,
+        jvms,
+        python: None,
+        providers: Arc::new(Providers::new(world.handle.clone(), String::new(), None)),
+        terminals,
+    });
+    let options = Options { tasks_max: 8, ..Options::default() };
+    let metrics = Arc::clone(&world.metrics);
+    Dispatcher::new(world.handle.clone(), world.lease.clone(), Arc::new(executors), &options, metrics)
 }
 
 fn dispatch(world: &World) -> Dispatching {
-    dispatch_with(world, Arc::new(Nobody))
+    dispatch_with(world, terminals(world))
 }
 
-pub(super) fn dispatch_with(world: &World, terminal: Arc<dyn Executor<TerminalAction>>) -> Dispatching {
+pub(super) fn dispatch_with(world: &World, terminal: Arc<Terminals>) -> Dispatching {
     let (drain, stop) = (CancellationToken::new(), CancellationToken::new());
     let task = tokio::spawn(dispatcher(world, terminal).run(drain.clone(), stop.clone()));
     Dispatching { drain, stop, task }
@@ -431,7 +420,7 @@ async fn a_draining_peer_hands_back_what_has_not_begun() {
     world.close_session(true).await;
     let drain = CancellationToken::new();
     drain.cancel();
-    dispatcher(&world, Arc::new(Nobody)).run(drain, CancellationToken::new()).await;
+    dispatcher(&world, terminals(&world)).run(drain, CancellationToken::new()).await;
     let handed_back = world.task(task);
     assert_eq!(handed_back.state, TaskState::Queued);
     assert_eq!((handed_back.history.len(), handed_back.history[0].started), (1, None));

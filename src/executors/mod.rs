@@ -12,14 +12,14 @@
 //! when it applies the reports. Nothing runs before the control plane has accepted `Started`, and everything stops when the
 //! lease is over.
 //!
-//! For a new kind of action, add an [`Executor`], a field of [`Executors`] (which `server::run` and `tests/sim/work.rs`
-//! fill in), and a line in its `execute`. If a command can do the work, as in `copy.rs`, build that command instead.
+//! For a new kind of action, add an [`Executor`] and its lines in [`Executors`]. If a command can do the work, as in `copy.rs`,
+//! build that command instead.
 
 mod add_node;
-pub mod ansible;
+mod ansible;
 mod archive;
 mod attempt;
-pub mod command;
+mod command;
 mod control;
 mod copy;
 mod data_lines;
@@ -41,19 +41,18 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use rscaler_raft::command::{Ending, EndingResult};
-use rscaler_raft::model::{
-    Action, ActionKind, AddNodeAction, AnsibleAction, CommandAction, DeployNodeAction, FabricAction,
-    JmxInvokeAction, PauseAction, PuppetAction, RemoveNodeAction, Task, TerminalAction,
-};
+use rscaler_raft::handle::Handle;
+use rscaler_raft::model::{Action, ActionKind, Task};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-pub use add_node::AddNodeExecutor;
-pub use ansible::AnsibleExecutor;
+use crate::inventory::{JvmTargets, Targets};
+use crate::jvm::Jvms;
+use crate::providers::Providers;
+use crate::python::Python;
+use crate::ssh::Pool;
+
 pub use dispatch::{Dispatcher, Options};
-pub use fabric::FabricExecutor;
-pub use jmx_invoke::JmxInvokeExecutor;
-pub use machines::MachineExecutor;
 pub use output::OutputSink;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use output::fuzz_output;
@@ -89,45 +88,64 @@ pub struct Work {
     pub deadline: Instant,
 }
 
-/// The executors of this peer, one for each kind of action.
-#[derive(Clone)]
+/// The parts of a peer that executors work with.
+pub struct Context {
+    pub handle: Handle,
+    pub targets: Arc<Targets>,
+    pub pool: Pool,
+    pub jvm_targets: Arc<JvmTargets>,
+    pub jvms: Arc<Jvms>,
+    pub python: Option<Python>,
+    pub providers: Arc<Providers>,
+    pub terminals: Arc<Terminals>,
+}
+
+/// Carries out any action, with the executor of its kind.
 pub struct Executors {
-    /// For [`ActionKind::Command`].
-    pub command: Arc<dyn Executor<CommandAction>>,
-    /// For [`ActionKind::Pause`].
-    pub pause: Arc<dyn Executor<PauseAction>>,
-    /// For [`ActionKind::JmxInvoke`].
-    pub jmx_invoke: Arc<dyn Executor<JmxInvokeAction>>,
-    /// For [`ActionKind::Fabric`].
-    pub fabric: Arc<dyn Executor<FabricAction>>,
-    /// For [`ActionKind::Puppet`].
-    pub puppet: Arc<dyn Executor<PuppetAction>>,
-    /// For [`ActionKind::Ansible`].
-    pub ansible: Arc<dyn Executor<AnsibleAction>>,
-    /// For [`ActionKind::AddNode`].
-    pub add_node: Arc<dyn Executor<AddNodeAction>>,
-    /// For [`ActionKind::Terminal`].
-    pub terminal: Arc<dyn Executor<TerminalAction>>,
-    /// For [`ActionKind::DeployNode`].
-    pub deploy_node: Arc<dyn Executor<DeployNodeAction>>,
-    /// For [`ActionKind::RemoveNode`].
-    pub remove_node: Arc<dyn Executor<RemoveNodeAction>>,
+    command: command::CommandExecutor,
+    jmx_invoke: jmx_invoke::JmxInvokeExecutor,
+    fabric: fabric::FabricExecutor,
+    ansible: ansible::AnsibleExecutor,
+    add_node: add_node::AddNodeExecutor,
+    machines: machines::MachineExecutor,
+    terminals: Arc<Terminals>,
 }
 
 impl Executors {
-    async fn execute(&self, work: &Work) -> Ending {
-        match &work.action.kind {
+    pub fn new(context: Context) -> Executors {
+        let Context { handle, targets, pool, jvm_targets, jvms, python, providers, terminals } = context;
+        Executors {
+            command: command::CommandExecutor::new(handle.clone(), targets.clone(), pool.clone()),
+            jmx_invoke: jmx_invoke::JmxInvokeExecutor::new(handle.clone(), jvm_targets, jvms),
+            fabric: fabric::FabricExecutor::new(
+                handle.clone(),
+                targets.clone(),
+                pool.clone(),
+                python.clone(),
+            ),
+            ansible: ansible::AnsibleExecutor::new(handle.clone(), targets.clone(), pool.clone(), python),
+            add_node: add_node::AddNodeExecutor::new(handle.clone(), targets.clone(), pool.clone()),
+            machines: machines::MachineExecutor::new(handle, targets, pool, providers),
+            terminals,
+        }
+    }
+}
+
+#[async_trait]
+impl Executor<ActionKind> for Executors {
+    async fn execute(&self, action: &ActionKind, work: &Work) -> Ending {
+        match action {
             ActionKind::Command(action) => self.command.execute(action, work).await,
-            ActionKind::Pause(action) => self.pause.execute(action, work).await,
+            ActionKind::Pause(action) => PauseExecutor.execute(action, work).await,
             ActionKind::JmxInvoke(action) => self.jmx_invoke.execute(action, work).await,
+            ActionKind::Copy(action) => self.command.execute(&copy::command(action, &work.task), work).await,
             ActionKind::Fabric(action) => self.fabric.execute(action, work).await,
-            ActionKind::Puppet(action) => self.puppet.execute(action, work).await,
+            ActionKind::Puppet(action) => self.command.execute(action, work).await,
             ActionKind::Ansible(action) => self.ansible.execute(action, work).await,
             ActionKind::AddNode(action) => self.add_node.execute(action, work).await,
-            ActionKind::Terminal(action) => self.terminal.execute(action, work).await,
-            ActionKind::DeployNode(action) => self.deploy_node.execute(action, work).await,
-            ActionKind::RemoveNode(action) => self.remove_node.execute(action, work).await,
-            ActionKind::Copy(action) => self.command.execute(&copy::command(action, &work.task), work).await,
+            ActionKind::Terminal(action) => self.terminals.execute(action, work).await,
+            ActionKind::DeployNode(action) => self.machines.execute(action, work).await,
+            ActionKind::RemoveNode(action) => self.machines.execute(action, work).await,
         }
     }
 }

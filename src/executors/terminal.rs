@@ -131,7 +131,7 @@ mod tests {
         let host = Sshd::start(Setup::default());
         world.add_host("web01", &host).await;
         let terminals = Arc::new(Terminals::new(world.handle.clone(), world.lease.clone()));
-        let _dispatching = dispatch_with(&world, Arc::clone(&terminals) as _);
+        let _dispatching = dispatch_with(&world, Arc::clone(&terminals));
         let node = name("web01");
         let open = || terminals.open(Actor::User(name("ana")).into(), &node, None);
         let first = open().await.unwrap();

@@ -28,11 +28,7 @@ use self::services::Services;
 use self::session::Session;
 use self::shutdown::Stops;
 use crate::collectors::{self, Collectors};
-use crate::executors::command::CommandExecutor;
-use crate::executors::{
-    self, AddNodeExecutor, AnsibleExecutor, Dispatcher, Executors, FabricExecutor, JmxInvokeExecutor,
-    MachineExecutor, PauseExecutor, Prompts, Terminals,
-};
+use crate::executors::{self, Dispatcher, Executors, Prompts, Terminals};
 use crate::inventory::{JvmTargets, PeerAnswerer, ReplicatedHostKeys, Targets};
 use crate::jvm::{self, Jvms};
 use crate::lease;
@@ -225,35 +221,21 @@ impl Running {
         );
         services.start_plain("collectors", collectors.run(stops.collection.clone()));
 
-        let python = options.python;
-        let fabric = FabricExecutor::new(handle.clone(), Arc::clone(&targets), pool.clone(), python.clone());
-        let ansible = AnsibleExecutor::new(handle.clone(), Arc::clone(&targets), pool.clone(), python);
-        let add_node = AddNodeExecutor::new(handle.clone(), Arc::clone(&targets), pool.clone());
         let sweeper = Sweeper::new(handle.clone(), Arc::clone(&providers));
         services.start_plain("sweeper", sweeper.run(stops.collection.clone()));
-        let machines = MachineExecutor::new(handle.clone(), Arc::clone(&targets), pool.clone(), providers);
-        let machines = Arc::new(machines);
-        let command = Arc::new(CommandExecutor::new(handle.clone(), targets, pool.clone()));
-        let jmx_invoke = Arc::new(JmxInvokeExecutor::new(handle.clone(), jvm_targets, jvms));
+
+        let executors = Executors::new(executors::Context {
+            handle: handle.clone(),
+            targets,
+            pool: pool.clone(),
+            jvm_targets,
+            jvms,
+            python: options.python,
+            providers,
+            terminals,
+        });
         let bounds = executors::Options { tasks_max: options.tasks_max, prompts };
-        let dispatcher = Dispatcher::new(
-            handle.clone(),
-            lease,
-            Executors {
-                puppet: Arc::clone(&command) as _,
-                command,
-                pause: Arc::new(PauseExecutor),
-                jmx_invoke,
-                fabric: Arc::new(fabric),
-                ansible: Arc::new(ansible),
-                add_node: Arc::new(add_node),
-                terminal: terminals,
-                deploy_node: Arc::clone(&machines) as _,
-                remove_node: machines,
-            },
-            &bounds,
-            Arc::clone(&metrics),
-        );
+        let dispatcher = Dispatcher::new(handle.clone(), lease, Arc::new(executors), &bounds, metrics);
         services.start_plain("executors", dispatcher.run(stops.drain.clone(), stops.attempts.clone()));
 
         let kept = pool.clone();

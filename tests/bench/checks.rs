@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 use std::{env, fs};
 
-use rscaler::ssh::{
+use rscaler::for_tests::ssh::{
     Auth, CheckEnd, CheckLimits, CheckOutput, Endpoint, HostKeyPolicy, MemoryHostKeys, Options, Pool, Urgency,
 };
 use sshd::{Setup, Sshd, user_name};

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
-use rscaler::jvm::{Address, Agent, JavaChoice, Jvms, Options, Route, java};
-use rscaler::ssh::{MemoryHostKeys, Pool};
+use rscaler::for_tests::jvm::{Address, Agent, JavaChoice, Jvms, Options, Route, java};
+use rscaler::for_tests::ssh::{MemoryHostKeys, Pool};
 
 use crate::Asked;
 use crate::jvms::{Door, Jvm};
@@ -86,7 +86,8 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     for _ in 0..asked.runs {
         let (java, supervisor) = java(options.clone());
         let running = tokio::spawn(supervisor.run());
-        let pool = Pool::new(rscaler::ssh::Options::default(), Arc::new(MemoryHostKeys::default()));
+        let pool =
+            Pool::new(rscaler::for_tests::ssh::Options::default(), Arc::new(MemoryHostKeys::default()));
         let jvms = Jvms::new(java.clone(), pool);
         for _ in 0..POLLS / 10 {
             poll(&jvms, &five).await;

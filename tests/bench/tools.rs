@@ -10,7 +10,7 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use rscaler::python;
+use rscaler::for_tests::python;
 use serde_json::{Value, json};
 
 use crate::Asked;

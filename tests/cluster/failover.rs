@@ -99,7 +99,7 @@ async fn a_peer_that_is_asked_to_stop_hands_over_and_ends_well() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_leaders_log_says_once_that_a_peer_is_gone_and_once_that_it_is_back() {
-    let filter = rscaler::telemetry::DEFAULT_FILTER;
+    let filter = rscaler::for_tests::server::DEFAULT_FILTER;
     let mut plane = Plane::start_with(3, &[("RSCALER_SERVER_LOG", filter)]).await;
     let leader = plane.leader().await;
     let gone = (leader + 1) % 3;

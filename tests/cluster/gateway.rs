@@ -3,8 +3,8 @@
 use std::process::{Command, Output};
 use std::sync::Arc;
 
-use rscaler::gateway::{Gateway, Options};
-use rscaler::ssh::{Auth, Endpoint, HostKeyPolicy, MemoryHostKeys, Pool};
+use rscaler::for_tests::gateway::{Gateway, Options};
+use rscaler::for_tests::ssh::{Auth, Endpoint, HostKeyPolicy, MemoryHostKeys, Pool};
 
 use crate::hosts::{Host, Setup, user_name};
 

@@ -4,7 +4,7 @@
 use std::cell::Cell;
 use std::time::Duration;
 
-use rscaler::lease::Moment;
+use rscaler::for_tests::server::Moment;
 use rscaler_raft::model::Timestamp;
 
 /// The time at which the simulation starts, in ms since the Unix epoch. An arbitrary day.

@@ -7,15 +7,11 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
-use rscaler::executors::{self, Dispatcher, Executor, Executors, PauseExecutor, Work};
-use rscaler::lease::lease_by;
-use rscaler::metrics::Metrics;
-use rscaler::scheduler::WallClock;
-use rscaler::server::leadership;
-use rscaler::server::session::{self, Session};
+use rscaler::for_tests::executors::{self, Dispatcher, Executor, PauseExecutor, Work};
+use rscaler::for_tests::server::{Metrics, Session, SessionOptions, WallClock, lead, lease_by};
 use rscaler_raft::command::{Ending, EndingResult};
 use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Capabilities, TaskId};
+use rscaler_raft::model::{ActionKind, Capabilities, TaskId};
 use tokio_util::sync::CancellationToken;
 
 use super::{clock, trace};
@@ -28,11 +24,11 @@ pub(crate) struct Stops {
     pub(crate) stop: CancellationToken,
 }
 
-/// Starts the session, the leader's loops and the executors, like [`rscaler::server`].
+/// Starts the session, the leader's loops and the executors, as a peer does.
 pub(crate) fn start(handle: &Handle, ledger: &Arc<Ledger>) -> Stops {
     let stops = Stops { drain: CancellationToken::new(), stop: CancellationToken::new() };
     let (keeper, lease) = lease_by(clock::moment);
-    let options = session::Options {
+    let options = SessionOptions {
         renew_every: Duration::from_millis(400),
         capabilities: Capabilities {
             work: ["ssh".to_string()].into(),
@@ -44,28 +40,11 @@ pub(crate) fn start(handle: &Handle, ledger: &Arc<Ledger>) -> Stops {
     let wall: WallClock = clock::wall;
     let session = Session::new(handle.clone(), options, keeper, wall);
     tokio::spawn(session.run(stops.drain.clone(), stops.stop.clone()));
-    tokio::spawn(leadership::run(handle.clone(), wall, stops.stop.clone()));
+    tokio::spawn(lead(handle.clone(), wall, stops.stop.clone()));
     let simulated = Arc::new(SimExecutor { peer: handle.local().0, ledger: Arc::clone(ledger) });
     let bounds = executors::Options { tasks_max: TASKS_MAX, ..Default::default() };
     let metrics = Arc::new(Metrics::default());
-    let dispatcher = Dispatcher::new(
-        handle.clone(),
-        lease,
-        Executors {
-            command: Arc::clone(&simulated) as _,
-            pause: Arc::new(PauseExecutor),
-            jmx_invoke: Arc::clone(&simulated) as _,
-            fabric: Arc::clone(&simulated) as _,
-            puppet: Arc::clone(&simulated) as _,
-            ansible: Arc::clone(&simulated) as _,
-            add_node: Arc::clone(&simulated) as _,
-            terminal: Arc::clone(&simulated) as _,
-            deploy_node: Arc::clone(&simulated) as _,
-            remove_node: simulated,
-        },
-        &bounds,
-        metrics,
-    );
+    let dispatcher = Dispatcher::new(handle.clone(), lease, simulated, &bounds, metrics);
     tokio::spawn(dispatcher.run(stops.drain.clone(), stops.stop.clone()));
     stops
 }
@@ -184,8 +163,11 @@ impl Drop for Going<'_> {
 }
 
 #[async_trait]
-impl<A: Sync> Executor<A> for SimExecutor {
-    async fn execute(&self, _action: &A, work: &Work) -> Ending {
+impl Executor<ActionKind> for SimExecutor {
+    async fn execute(&self, action: &ActionKind, work: &Work) -> Ending {
+        if let ActionKind::Pause(pause) = action {
+            return PauseExecutor.execute(pause, work).await;
+        }
         let task = work.task.id;
         let nth = self.ledger.begin(task, self.peer, work.task.attempt);
         let mut going = Going { ledger: &self.ledger, task, nth, is_done: false };

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use std::fs;
 use std::time::Duration;
 
-use rscaler::jvm::WORKER_COMMAND;
+use rscaler::for_tests::jvm::WORKER_COMMAND;
 
 use super::ATTRIBUTES;
 use crate::jvms::Jvm;
