@@ -263,7 +263,7 @@ pub(crate) async fn authenticate(
     Ok(caller)
 }
 
-/// Identifies the caller.
+/// Finds the caller from the request's credentials. Malformed credentials count as a wrong token for rate limiting.
 pub(crate) async fn identify(
     ctx: &Context,
     method: &Method,

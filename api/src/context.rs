@@ -197,7 +197,7 @@ impl Context {
         }
     }
 
-    /// The control plane.
+    /// Reads the replicated state and submits commands to it.
     pub fn handle(&self) -> &Handle {
         &self.inner.handle
     }

@@ -29,7 +29,7 @@ use warp::reply::{Reply, Response};
 
 use crate::types::FieldError;
 
-/// An error response.
+/// The JSON body of a failed request. Programs should check `code`; `detail` is for people.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema, thiserror::Error)]
 #[error("{detail}")]
 pub struct Problem {
@@ -39,7 +39,7 @@ pub struct Problem {
     /// The name of the HTTP status, such as `Not Found`.
     #[serde(default)]
     pub title: String,
-    /// The HTTP status.
+    /// The status code of the response, such as 404.
     pub status: u16,
     /// What is wrong, and how to correct it.
     #[serde(default)]

@@ -13,7 +13,7 @@ use crate::types::{TerminalEnd, TerminalSize};
 pub struct Visitor {
     /// The node, which exists.
     pub node: Name,
-    /// The caller.
+    /// The user or token that connects, and the address of the client.
     pub origin: Origin,
     /// The name with which the caller's SSH client logs in, if it says so.
     pub user: Option<String>,
@@ -47,9 +47,9 @@ pub trait NodeAccess: Send + Sync + 'static {
 /// What a person does in a terminal.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum TerminalInput {
-    /// Types this.
+    /// Keyboard input, as raw bytes.
     Bytes(Bytes),
-    /// Changes its size.
+    /// The terminal window has a new size.
     Resize(TerminalSize),
 }
 

@@ -97,7 +97,7 @@ impl Query {
     }
 }
 
-/// Decodes percent-encoding.
+/// Decodes percent-encoding, and `+` as a space.
 pub(crate) fn unescape(text: &str) -> Result<String, Problem> {
     let malformed = || Problem::malformed("the URL has invalid percent-encoding");
     let bytes = text.as_bytes();

@@ -30,7 +30,6 @@ pub(crate) type BodyStream = Pin<Box<dyn Stream<Item = Result<Bytes, warp::Error
 
 /// The largest body of a request without a token, such as a login.
 const ANONYMOUS_BYTES_MAX: usize = 16 << 10;
-/// Maximum length of an `Idempotency-Key`.
 const KEY_BYTES_MAX: usize = 255;
 
 /// A request that was routed and authenticated.
@@ -59,7 +58,6 @@ pub(crate) struct Seed(pub(crate) [u8; 32]);
 /// The precondition of a write, from the headers `If-Match` and `If-None-Match`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Guard {
-    /// No precondition.
     None,
     /// `If-Match: "3"`
     Version(u64),
@@ -121,7 +119,7 @@ impl Request {
         }
     }
 
-    /// A path parameter.
+    /// The path parameter at `index`, counted from 0. Empty if the route has fewer parameters.
     pub(crate) fn param(&self, index: usize) -> &str {
         self.params.get(index).map_or("", String::as_str)
     }
@@ -144,7 +142,6 @@ impl Request {
         })
     }
 
-    /// The query string.
     pub(crate) fn query(&self) -> Result<Query, Problem> {
         Query::parse(&self.query)
     }

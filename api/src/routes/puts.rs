@@ -62,7 +62,6 @@ async fn puts(mut request: Request) -> Answer {
     Ok(place.answer(Form::Replies, Box::pin(lines)))
 }
 
-/// One open request.
 struct Session {
     ctx: Context,
     origin: Origin,

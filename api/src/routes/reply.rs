@@ -10,7 +10,6 @@ use crate::error::Problem;
 use crate::request::Query;
 use crate::types::List;
 
-/// A JSON response.
 pub(crate) fn json(status: StatusCode, body: &impl Serialize) -> Answer {
     let body = serde_json::to_vec(body).map_err(|error| Problem::internal(&error))?;
     let mut response = body.into_response();
@@ -63,7 +62,6 @@ pub(crate) fn located(mut response: Response, location: &str) -> Response {
     response
 }
 
-/// A response without a body.
 pub(crate) fn no_content() -> Answer {
     let mut response = warp::reply().into_response();
     *response.status_mut() = StatusCode::NO_CONTENT;

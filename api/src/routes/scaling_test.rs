@@ -26,7 +26,7 @@ const HOUR_MS: i64 = 3_600_000;
 /// How many sizes are returned at most.
 const SIZES_MAX: usize = 360;
 
-/// What is known about the past of a cluster.
+/// The recorded history of a cluster.
 struct Setting {
     policy: ScalingPolicy,
     nodes: Vec<String>,

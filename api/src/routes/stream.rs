@@ -51,7 +51,7 @@ impl Form {
         }
     }
 
-    /// What is still sent if the stream is ended for this reason.
+    /// The last data to send if the stream is ended for this reason.
     fn last(self, why: Problem) -> Vec<Result<Bytes, StreamError>> {
         match self {
             Form::Events => {

@@ -33,7 +33,6 @@ const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 /// The first byte of every TLS connection: a handshake record.
 const TLS_FIRST_BYTE: u8 = 0x16;
 
-/// An accepted connection.
 pub(super) struct Connection<S> {
     pub(super) service: S,
     pub(super) ctx: Context,

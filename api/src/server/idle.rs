@@ -70,7 +70,7 @@ impl Idle {
     }
 }
 
-/// One open connection.
+/// Tracks whether one open connection is busy or idle.
 pub(super) struct Presence {
     idle: Idle,
     whose: IpAddr,

@@ -20,7 +20,7 @@ pub enum Error {
     Pem {
         /// `certificate` or `private key`.
         what: &'static str,
-        /// What is wrong with it.
+        /// Describes why the PEM text can't be used.
         why: String,
     },
     /// The key does not belong to the certificate.

@@ -27,7 +27,7 @@ pub struct ApplyAnswer {
 pub struct Applied {
     /// The kind of the object, such as `node`.
     pub kind: String,
-    /// The name of the object.
+    /// With `kind`, identifies the object.
     pub name: String,
     /// `created`, `updated`, `unchanged` or `deleted`.
     pub effect: String,

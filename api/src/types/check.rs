@@ -7,10 +7,10 @@ use super::Time;
 /// The result of the last reading of a counter on a node. It explains why the counter's series have data or have none.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Check {
-    /// The node.
+    /// The name of the node on which the counter is read.
     #[schema(value_type = String)]
     pub node: Name,
-    /// The counter.
+    /// The name of the counter that is read.
     #[schema(value_type = String)]
     pub counter: Name,
     /// Whether the last reading produced samples.
@@ -53,9 +53,9 @@ pub struct CheckFailure {
 pub struct CheckOutput {
     /// When the reading that printed this was due.
     pub at: Time,
-    /// Standard output.
+    /// The first 4 KiB that the script wrote to standard output.
     pub stdout: String,
-    /// Standard error.
+    /// The first 4 KiB that the script wrote to standard error.
     pub stderr: String,
     /// The exit code; absent if the script was killed by a signal or timed out.
     pub exit_code: Option<i32>,

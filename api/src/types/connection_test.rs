@@ -16,9 +16,9 @@ pub struct ConnectionTest {
 /// One step of a connection test.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct ConnectionStep {
-    /// Which step.
+    /// The part of the connection that this step tested.
     pub step: ConnectionStage,
-    /// Whether it succeeded.
+    /// Whether the step succeeded. If not, `detail` has the reason.
     pub ok: bool,
     /// What was found, or why the step failed.
     pub detail: String,
@@ -61,7 +61,7 @@ pub enum ConnectionStage {
 pub struct ConnectionQuestion {
     /// The name of the node. The node need not exist.
     pub node: Name,
-    /// The node's document.
+    /// The node's settings to test, which need not be stored yet.
     pub document: super::Node,
     /// How long the whole test may take, in ms.
     pub limit_ms: u32,

@@ -24,23 +24,23 @@ pub struct Ec2Finding {
     pub detail: String,
 }
 
-/// Running instances.
+/// The running EC2 instances that have a given tag.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Ec2Running {
     /// All that have the tag.
     pub instances: Vec<Ec2Instance>,
 }
 
-/// A running instance.
+/// A running EC2 instance, with the data that is needed to add it as a node.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Ec2Instance {
-    /// Its id.
+    /// The instance id, such as `i-0123456789abcdef0`.
     pub instance: String,
     /// The host name or address at which peers reach it.
     pub hostname: String,
-    /// Its type and zone.
+    /// The instance type and availability zone, such as `t3.small, eu-west-1a`.
     pub details: String,
-    /// Its tags.
+    /// The EC2 tags of the instance, as values by key.
     pub tags: BTreeMap<String, String>,
 }
 

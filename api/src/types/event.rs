@@ -8,9 +8,9 @@ use super::Time;
 /// events are kept; the oldest ones of the user or trigger with the most events are deleted first.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Event {
-    /// The number of the event.
+    /// The number of the event. Later events have greater numbers.
     pub id: u64,
-    /// When it happened.
+    /// When it happened, by the control plane's clock.
     pub at: Time,
     /// Who caused it: `user/NAME`, `token/NAME`, `peer/ID`, or `system` for the control plane itself.
     pub actor: String,
@@ -18,7 +18,7 @@ pub struct Event {
     /// the control plane did itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
-    /// What happened.
+    /// The type of the event, for programs. `message` is for people.
     #[serde(rename = "type")]
     pub kind: EventType,
     /// A sentence that describes the event.
@@ -47,7 +47,7 @@ pub struct Event {
 /// A sample that made a trigger fire, or a value that was computed over the cluster.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Evidence {
-    /// The counter.
+    /// The name of the counter whose value was compared.
     pub counter: String,
     /// The node. Empty for a value over the cluster; `counter` is then the counter of the `avg`, `min`, `max`, `sum` or
     /// `count` that was compared.
@@ -87,7 +87,7 @@ pub(crate) fn actor_text(actor: &Actor) -> String {
     }
 }
 
-/// What happened.
+/// The type of an event.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum EventType {
@@ -97,15 +97,15 @@ pub enum EventType {
     Updated,
     /// An object was deleted.
     Deleted,
-    /// A trigger fired.
+    /// A trigger fired. `evidence` has the samples that caused it.
     TriggerFired,
     /// A trigger did not fire because of a maintenance window.
     TriggerSilenced,
     /// A trigger that had fired recovered.
     TriggerRecovered,
-    /// A run began.
+    /// A run began. `run` has its number.
     RunStarted,
-    /// A run ended.
+    /// A run succeeded, failed or was cancelled. `run` has its number.
     RunFinished,
     /// The peer that ran a task stopped before the task ended.
     TaskLost,
@@ -129,9 +129,9 @@ pub enum EventType {
     ClockSetBack,
     /// The keys that seal secrets are being replaced, or were replaced.
     KeysChanged,
-    /// Somebody logged in.
+    /// Somebody logged in. `actor` says who.
     LoggedIn,
-    /// Somebody logged out.
+    /// Somebody logged out. `actor` says who.
     LoggedOut,
     /// A login was refused.
     LoginFailed,

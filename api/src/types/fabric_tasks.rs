@@ -13,15 +13,15 @@ pub struct FabricTasks {
 /// A task of a Fabric script.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct FabricTask {
-    /// The name of the task.
+    /// The name under which the task is run. A task in a collection has its prefix, such as `db.migrate`.
     pub name: String,
-    /// Its other names.
+    /// Other names under which the task can be run.
     #[serde(default)]
     pub aliases: Vec<String>,
-    /// Its documentation.
+    /// The docstring of the task's function, if it has one.
     #[serde(default)]
     pub doc: Option<String>,
-    /// Its arguments.
+    /// The arguments that the task takes on the command line, in the order of its function's parameters.
     #[serde(default)]
     pub arguments: Vec<FabricArgument>,
 }
@@ -29,7 +29,7 @@ pub struct FabricTask {
 /// An argument of a task.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct FabricArgument {
-    /// The name of the argument.
+    /// The name under which the argument is given on the command line.
     pub name: String,
     /// Its default, as it is written in the script; absent if the argument is required.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -79,7 +79,7 @@ impl Document for File {
 /// A stored version of a file: the present one or an older one.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct FileVersion {
-    /// The version number.
+    /// The version that the file had with this content. A newer version has a greater number.
     pub version: u64,
     /// When this version was written.
     pub at: Time,

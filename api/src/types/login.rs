@@ -33,7 +33,7 @@ pub struct LoginAnswer {
     pub token: String,
     /// When the token expires.
     pub expires: Time,
-    /// The role of the token.
+    /// The role that decides what the token may do.
     pub role: Role,
 }
 
@@ -48,7 +48,7 @@ impl std::fmt::Debug for LoginAnswer {
 pub struct Identity {
     /// `user/NAME` or `token/NAME`.
     pub actor: String,
-    /// The role of the caller.
+    /// The role that decides what the caller may do.
     pub role: Role,
     /// When the token expires; absent if it never does.
     pub expires: Option<Time>,
@@ -83,12 +83,12 @@ impl std::fmt::Debug for NewSession {
     }
 }
 
-/// A browser session.
+/// The login of a browser: its user or token, its role and when it expires.
 #[derive(Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Session {
     /// `user/NAME` or `token/NAME`.
     pub actor: String,
-    /// The role of the session.
+    /// The role that decides what the session may do.
     pub role: Role,
     /// When the session expires; absent if it never does.
     pub expires: Option<Time>,

@@ -18,7 +18,7 @@ pub struct MaintenanceWindow {
     pub node: Option<Name>,
     /// When it begins, such as `2026-02-03T04:05:06Z`.
     pub from: Time,
-    /// When it ends.
+    /// When it ends; must be after `from`. Triggers can fire again from this time on.
     pub to: Time,
     /// The reason, for others to read.
     #[serde(default, skip_serializing_if = "String::is_empty")]

@@ -15,7 +15,7 @@ pub struct Mbeans {
     pub next: Option<String>,
 }
 
-/// An MBean.
+/// A managed bean: an object that a JVM exposes through JMX.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Mbean {
     /// The object name, such as `java.lang:type=Memory`.
@@ -35,7 +35,7 @@ pub struct Mbean {
 /// An attribute of an MBean.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct MbeanAttribute {
-    /// The name of the attribute.
+    /// The name by which a counter refers to the attribute, such as `HeapMemoryUsage`.
     pub name: String,
     /// The Java type, such as `long` or `javax.management.openmbean.CompositeData`.
     #[serde(rename = "type")]
@@ -59,7 +59,7 @@ pub struct MbeanAttribute {
 /// An operation of an MBean.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct MbeanOperation {
-    /// The name of the operation.
+    /// The name by which the operation is invoked, such as `gc`.
     pub name: String,
     /// The Java type of the result.
     pub returns: String,

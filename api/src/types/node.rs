@@ -6,7 +6,7 @@ use utoipa::ToSchema;
 
 use super::{Document, FieldError, Fields, Filter};
 
-/// A managed host.
+/// A host that rscaler monitors and runs actions on. It belongs to exactly one cluster.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Node {

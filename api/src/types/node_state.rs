@@ -7,7 +7,7 @@ use super::{CheckFailure, Time};
 /// The health of a node, judged by the last reading of each of its counters.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct NodeState {
-    /// The node.
+    /// The name of the node whose health this is.
     #[schema(value_type = String)]
     pub node: Name,
     /// `ok`: all counters can be read; `failing`: some cannot; `unreachable`: none can, because the host does not

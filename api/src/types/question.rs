@@ -9,7 +9,7 @@ use super::{ConnectionQuestion, FabricTasks, JvmQuestion};
 pub struct PeerQuestion {
     /// The format version: [`PeerQuestion::VERSION`].
     pub version: u32,
-    /// The question itself.
+    /// The kind of question, with its parameters.
     pub about: Subject,
 }
 
@@ -27,7 +27,7 @@ pub struct TaskInput {
     pub question: u32,
     /// The answer, which may be a password.
     pub text: String,
-    /// Who answered.
+    /// The caller who answered, such as `user/ana`.
     pub by: String,
 }
 

@@ -34,7 +34,7 @@ pub trait Document: Serialize + DeserializeOwned + ToSchema + Send + Sync + 'sta
     /// The filters that lists of this kind have in addition to labels.
     const FILTERS: &'static [Filter<Self::Content>] = &[];
 
-    /// The replicated form.
+    /// The type in which the replicated state stores this kind.
     type Content: ObjectContent;
 
     /// Reads the fields strictly.
@@ -297,9 +297,9 @@ impl From<command::FieldError> for FieldError {
 pub struct Draft<T> {
     /// Its name, if the document has one.
     pub name: Option<Name>,
-    /// Its labels.
+    /// The document's `labels`; empty if it has none.
     pub labels: BTreeMap<String, String>,
-    /// Its description.
+    /// The document's `description`; empty if it has none.
     pub description: String,
     /// The fields of its kind.
     pub spec: T,

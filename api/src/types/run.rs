@@ -70,7 +70,7 @@ pub struct Invoke {
     /// The object name of the MBean.
     #[schema(example = "java.lang:type=Memory")]
     pub mbean: String,
-    /// The name of the operation.
+    /// The operation to invoke, without arguments or parentheses, such as `gc`.
     #[schema(example = "gc")]
     pub operation: String,
     /// The Java types of the arguments, such as `int`. Needed only if the MBean has several operations of this name
@@ -89,9 +89,9 @@ pub struct RunStarted {
 /// One execution of one or more steps, such as those of a trigger.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Run {
-    /// The number of the run.
+    /// The number of the run. Later runs have greater numbers.
     pub id: u64,
-    /// The state of the run.
+    /// `running` until the run has ended; then its result.
     pub state: RunState,
     /// Why it was started.
     pub cause: Cause,
@@ -107,7 +107,7 @@ pub struct Run {
     pub current: u32,
     /// How many of its tasks wait for a person to answer a question.
     pub asking: u32,
-    /// Why the run failed.
+    /// Why the run failed; absent if it has not failed.
     pub reason: Option<String>,
     /// Whether somebody asked to cancel the run.
     pub cancel_requested: bool,
@@ -115,7 +115,7 @@ pub struct Run {
     pub retry_of: Option<u64>,
     /// When it was created.
     pub created: Time,
-    /// When it ended.
+    /// When the run ended; absent while it is running.
     pub finished: Option<Time>,
 }
 
@@ -144,7 +144,7 @@ pub enum RunState {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum StepState {
-    /// Not started.
+    /// The run has not reached this step yet.
     Waiting,
     /// Some of its tasks have not ended.
     Running,
@@ -152,7 +152,7 @@ pub enum StepState {
     Succeeded,
     /// At least one of its tasks did not succeed, or there was no node to run on.
     Failed,
-    /// It was not run.
+    /// The step was not run, because an earlier step failed or the run was cancelled.
     Skipped,
     /// Somebody cancelled the run.
     Cancelled,
@@ -217,7 +217,7 @@ pub struct RunStep {
     pub nodes: Vec<Name>,
     /// Whether the following steps run if this one fails.
     pub on_failure: OnFailure,
-    /// The state of the step.
+    /// `waiting` until the run reaches this step.
     pub state: StepState,
     /// The numbers of its tasks, one task per node. Empty until the step starts.
     pub tasks: Vec<u64>,

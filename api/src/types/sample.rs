@@ -5,18 +5,18 @@ use utoipa::ToSchema;
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Agg {
-    /// The average.
+    /// The arithmetic mean of the samples.
     #[default]
     Avg,
     /// The smallest value.
     Min,
     /// The largest value.
     Max,
-    /// The sum.
+    /// All values added up.
     Sum,
     /// The number of samples.
     Count,
-    /// The newest value.
+    /// The value of the sample with the latest time.
     Last,
     /// The growth per second, like `rate()` in Prometheus: a value that falls counts as a restart from zero. If a step
     /// has only one sample, the growth since the sample before it.
@@ -72,7 +72,7 @@ pub struct RolledUp {
 /// The samples of one series.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct SeriesPoints {
-    /// The counter.
+    /// The name of the counter that the samples belong to.
     pub counter: String,
     /// The node; absent if several series were combined with `across`.
     pub node: Option<String>,
@@ -90,9 +90,9 @@ pub struct SeriesPoints {
 /// A series: the values of one counter at one place.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct SeriesInfo {
-    /// The counter.
+    /// The name of the counter that the series belongs to.
     pub counter: String,
-    /// The node.
+    /// The name of the node on which the values are measured.
     pub node: String,
     /// The JVM, if the series belongs to one.
     pub jvm: Option<String>,
@@ -121,11 +121,11 @@ pub struct Sample {
     /// When it was measured, in ms since the Unix epoch. Default: now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub t: Option<i64>,
-    /// The value.
+    /// The measured value, in the unit of the counter.
     pub v: f64,
 }
 
-/// Samples to store.
+/// A batch of samples for counters of type `push`.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Pushed {

@@ -209,7 +209,7 @@ impl ToSchema for Time {}
 /// A text, given directly (`"..."`) or as a reference to a secret (`{secret: NAME}`) or a file (`{file: NAME}`).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Text {
-    /// The text itself.
+    /// Text that is written directly in the document.
     Inline(String),
     /// The value of a secret.
     Secret(Name),

@@ -10,10 +10,10 @@ use super::{Span, Time};
 /// How many nodes a cluster has and should have, and why.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct ClusterScaling {
-    /// The cluster.
+    /// The name of the cluster that this status describes.
     #[schema(value_type = String)]
     pub cluster: Name,
-    /// Its scaling policy.
+    /// The name of the cluster's scaling policy; absent if it has none.
     #[schema(value_type = Option<String>)]
     pub policy: Option<Name>,
     /// How many nodes it should have. Absent without a policy.
@@ -90,7 +90,7 @@ pub struct ScalingDecision {
     pub from: u32,
     /// The number of nodes from then on.
     pub to: u32,
-    /// The reason.
+    /// Why the number of nodes was changed, as text for people.
     pub reason: String,
     /// What each rule measured and wanted at that time. Empty if a person or a schedule has decided.
     pub inputs: Vec<RuleWant>,
@@ -101,12 +101,12 @@ pub struct ScalingDecision {
 /// A machine that rscaler has made for a node.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Machine {
-    /// The node.
+    /// The name of the machine's node. The name is reserved before the node exists.
     #[schema(value_type = String)]
     pub node: Name,
-    /// How far it has come.
+    /// The stage that the machine has reached, from `reserved` to `leaving`.
     pub stage: MachineStage,
-    /// Since when.
+    /// When the machine entered this stage.
     pub since: Time,
     /// When its place in the cluster was reserved.
     pub created: Time,
@@ -132,7 +132,7 @@ pub enum MachineStage {
     Reserved,
     /// The provider was asked to make it.
     Requested,
-    /// It runs.
+    /// The machine runs and has an address, but no peer has logged in yet.
     Started,
     /// A peer has logged in.
     Reachable,
@@ -301,7 +301,7 @@ pub enum RenewalStep {
     Start,
     /// Remove no further old machine.
     Pause,
-    /// Continue.
+    /// Continue a paused renewal.
     Resume,
     /// End it. Machines that are not replaced yet stay.
     Cancel,
@@ -320,7 +320,7 @@ pub struct TestScaling {
 /// What a scaling policy would have done.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct ScalingTest {
-    /// The policy.
+    /// The name of the scaling policy that was tested.
     #[schema(value_type = String)]
     pub policy: Name,
     /// The time of the first sample that was used.

@@ -76,7 +76,7 @@ fn warm_up() -> Span {
 pub enum ScalingRule {
     /// Keeps the value of a counter for each node near a target.
     Target {
-        /// The counter.
+        /// The name of the counter to keep near `value`.
         #[schema(value_type = String, example = "load1")]
         counter: Name,
         /// If the counter has several values for a node: the one that counts. Empty: all of them.
@@ -92,7 +92,7 @@ pub enum ScalingRule {
     },
     /// Adds or removes nodes while a condition holds.
     Step {
-        /// The counter.
+        /// The name of the counter to compare with `threshold`.
         #[schema(value_type = String, example = "queue")]
         counter: Name,
         /// If the counter has several values for a node: the one that counts. Empty: all of them.
@@ -163,9 +163,9 @@ fn utc() -> String {
 /// A number of nodes, or a share of the present ones such as `50%`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Amount {
-    /// This many nodes.
+    /// A fixed number of nodes, written as a number such as `2`.
     Nodes(u32),
-    /// This share.
+    /// A percentage of the current nodes, written as a string such as `"50%"`.
     Percent(u32),
 }
 

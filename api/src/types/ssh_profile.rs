@@ -94,7 +94,7 @@ pub enum HostKeyPolicy {
     Strict,
     /// If no key is recorded yet, the first one is accepted and recorded.
     AcceptNew,
-    /// Only these keys.
+    /// Only the listed keys, in OpenSSH's public key format.
     Pinned(Vec<String>),
 }
 

@@ -10,9 +10,9 @@ use super::variants::same_variants;
 /// The work of one step on one node.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Task {
-    /// The number of the task.
+    /// The number of the task, unique across all runs.
     pub id: u64,
-    /// The run it belongs to.
+    /// The number of the run that the task belongs to.
     pub run: u64,
     /// The index of its step in the run, counted from 0.
     pub step: u32,
@@ -28,7 +28,7 @@ pub struct Task {
     /// The node it runs on; absent if it needs none, such as a pause.
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
-    /// The state of the task.
+    /// Whether the task waits, runs or has ended, and with which result.
     pub state: TaskState,
     /// The peer that runs it, or ran its last attempt.
     pub peer: Option<u64>,
@@ -57,7 +57,7 @@ pub struct Task {
     pub created: Time,
     /// When the present or last attempt started.
     pub started: Option<Time>,
-    /// When it ended.
+    /// When the task ended; absent until then.
     pub finished: Option<Time>,
 }
 
@@ -66,7 +66,7 @@ pub struct Task {
 pub struct Question {
     /// The number of the question. No other question of the task has it.
     pub number: u32,
-    /// The question.
+    /// The prompt to show to the person who answers.
     pub text: String,
     /// The answer if you give an empty one.
     pub default: Option<String>,
@@ -111,9 +111,9 @@ pub enum TaskState {
     Assigned,
     /// A peer runs it.
     Running,
-    /// It succeeded.
+    /// The last attempt succeeded.
     Succeeded,
-    /// It failed.
+    /// The last attempt failed, and the task is not retried.
     Failed,
     /// Somebody cancelled it, or too many other tasks of its step had failed.
     Cancelled,
@@ -159,11 +159,11 @@ same_variants! {
 pub struct Attempt {
     /// The number of the attempt, counted from 1.
     pub attempt: u32,
-    /// The peer that ran it.
+    /// The number of the peer that had the task in this attempt.
     pub peer: u64,
     /// When it started; absent if it never did.
     pub started: Option<Time>,
-    /// When it ended.
+    /// When the attempt ended, by the control plane's clock.
     pub finished: Time,
     /// The result of the attempt.
     pub state: TaskState,
@@ -224,7 +224,7 @@ impl OutputChunk {
 /// The output of a task, or a part of it. With `follow`, each line of the answer is one of these.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Output {
-    /// The number of the task.
+    /// The number of the task that wrote this output.
     pub task: u64,
     /// The state of the task.
     pub state: TaskState,

@@ -9,7 +9,7 @@ use super::Time;
 pub struct TerminalSession {
     /// The number of the session. It is also the number of a run: cancel that to end the session.
     pub id: u64,
-    /// The node.
+    /// The name of the node that the person connected to.
     #[schema(value_type = String)]
     pub node: Name,
     /// Who opened it, such as `user/ana`.
@@ -35,8 +35,8 @@ pub struct TerminalSession {
 /// A file that a task has left behind, such as one that a script fetched from its node.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct TaskFile {
-    /// Its name.
+    /// The file's name, or its path in the task's directory.
     pub name: String,
-    /// Its size.
+    /// The size of the file in bytes, at most 8 MiB.
     pub bytes: u64,
 }

@@ -55,7 +55,7 @@ impl Document for Token {
 /// When a token expires: a time, such as `"2026-02-03T04:05:06Z"`, or a duration after its creation, such as `"90d"`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Expiry {
-    /// At this time.
+    /// The token expires at this fixed time.
     At(Time),
     /// This long after the token was created.
     After(Span),

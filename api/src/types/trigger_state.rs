@@ -39,10 +39,10 @@ same_variants! {
 /// The state of a trigger.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct TriggerState {
-    /// The trigger.
+    /// The name of the trigger whose state this is.
     #[schema(value_type = String)]
     pub trigger: Name,
-    /// Whether the trigger is enabled.
+    /// False if the trigger is disabled and therefore does not fire.
     pub enabled: bool,
     /// The most urgent state of its subjects.
     pub state: Standing,
@@ -103,7 +103,7 @@ pub struct TriggerSubject {
     pub condition: Option<u8>,
     /// Whether it watches for missing samples (`no_data: {fire_after: ...}`).
     pub no_data: bool,
-    /// The present state.
+    /// The state of this subject alone. The trigger shows the most urgent state of all its subjects.
     pub state: Standing,
     /// Since when it is in this state, by the times of the samples. For `no-data`: the time of the last sample. Absent
     /// for `ok` and `waiting`.
@@ -141,7 +141,7 @@ pub struct TestTrigger {
 /// The times at which a trigger would have fired.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct TriggerTest {
-    /// The trigger.
+    /// The name of the trigger that was tested.
     #[schema(value_type = String)]
     pub trigger: Name,
     /// The start of the tested time range.

@@ -19,7 +19,7 @@ pub enum Role {
     Viewer,
     /// Also run and cancel commands, actions and triggers, browse JVMs, and push samples.
     Operator,
-    /// Everything.
+    /// Also change the configuration and manage the control plane.
     Admin,
 }
 

@@ -9,11 +9,11 @@ pub struct Changes {
     /// The log index up to which changes are reported; also the id of the event. An answer whose header
     /// `X-Rscaler-Applied` is at least this number contains these changes.
     pub index: u64,
-    /// The changes.
+    /// At most 1024 changes. Empty in an event `reset`.
     pub changes: Vec<Change>,
 }
 
-/// Something that changed.
+/// Identifies an item that changed. It does not contain the new content: read the item to get that.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Change {
     /// What changed: a kind of configuration object, such as `node`, or `run`, `task`, `output`, `assignment`,

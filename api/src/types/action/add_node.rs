@@ -16,11 +16,11 @@ pub struct AddNodeAction {
     /// The SSH profile of the node.
     #[schema(value_type = String)]
     pub ssh_profile: Name,
-    /// The profiles of its JVMs.
+    /// The names of the JVM profiles that the new node gets.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub jvms: Vec<Name>,
-    /// The labels of the node.
+    /// The labels that the new node gets.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schema(example = json!({"role": "web"}))]
     pub node_labels: BTreeMap<String, String>,

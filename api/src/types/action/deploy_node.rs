@@ -20,7 +20,7 @@ pub struct DeployNodeAction {
     /// The SSH profile of the node.
     #[schema(value_type = String)]
     pub ssh_profile: Name,
-    /// The profiles of its JVMs.
+    /// The names of the JVM profiles that the new node gets.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub jvms: Vec<Name>,

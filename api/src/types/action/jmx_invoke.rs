@@ -18,7 +18,7 @@ pub struct JmxInvokeAction {
     /// The operation to call, such as `gc`.
     #[schema(example = "gc")]
     pub operation: String,
-    /// The arguments of the operation.
+    /// The arguments, in order. Each is converted to the Java type that the operation takes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub args: Vec<Text>,
     /// The types of the arguments, such as `int` or `java.lang.String`. Needed only if the MBean has several operations of this name with

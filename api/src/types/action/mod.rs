@@ -226,7 +226,7 @@ impl Default for Retry {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum RetryOn {
-    /// The attempt failed.
+    /// The attempt ended in the state `failed`.
     Failed,
     /// The attempt took too long.
     TimedOut,

@@ -4,7 +4,7 @@ use utoipa::ToSchema;
 
 use crate::types::Span;
 
-/// Waits for some time.
+/// Delays the next step of the run by a fixed time. It needs no node.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PauseAction {
