@@ -57,7 +57,7 @@ pub enum Command {
     Checks(CheckBatch),
     /// Opens a session for a peer, which is then given work.
     OpenSession {
-        /// The peer.
+        /// The peer that asks for work.
         peer: PeerId,
         /// Identifies the session. The upper half is a random number that the peer's process chose when it started, the
         /// lower half one that it chose for this session.
@@ -71,35 +71,35 @@ pub enum Command {
     },
     /// Renews a peer's session, so that it does not expire.
     RenewSession {
-        /// The peer.
+        /// The owner of the session.
         peer: PeerId,
-        /// The session's epoch.
+        /// The epoch from [`Reply::Session`].
         epoch: u64,
         /// The peer's wall clock.
         wall: Timestamp,
     },
     /// Ends a peer's session, or stops new work for it, because the peer is shutting down.
     CloseSession {
-        /// The peer.
+        /// The owner of the session.
         peer: PeerId,
-        /// The session's epoch.
+        /// The epoch from [`Reply::Session`].
         epoch: u64,
         /// If true, the peer gets no new work but finishes what it has. If false, the session ends and its work goes to
         /// other peers.
         draining: bool,
     },
-    /// Starts a run.
+    /// Starts a run of the given steps. The reply is [`Reply::Run`].
     StartRun(StartRun),
     /// Starts a run of a trigger's steps, as if it had fired.
     ExecuteTrigger {
-        /// The trigger.
+        /// The trigger whose steps are run.
         trigger: Name,
         /// The node for steps with [`Target::Node`] or [`Target::FiringNode`].
         node: Option<Name>,
     },
     /// Cancels a run and its tasks.
     CancelRun(RunId),
-    /// Cancels a task.
+    /// Cancels a single task instead of its whole run.
     CancelTask(TaskId),
     /// Starts a new run with the steps of a finished one.
     RetryRun(RunId),
@@ -117,14 +117,14 @@ pub enum Command {
     },
     /// Replaces the recorded keys of a node's host; an empty list deletes them.
     SetHostKeys {
-        /// The node.
+        /// A node on the host whose keys are replaced.
         node: Name,
         /// Public keys in OpenSSH's format, without comments; at most 8.
         keys: Vec<String>,
     },
     /// Creates a join token, with which one new peer may join.
     CreateJoinToken {
-        /// [`crate::network::join::JoinToken::hash`].
+        /// The token's [`crate::network::join::JoinToken::hash`]. The token itself is not in the log.
         hash: [u8; 32],
         /// How long it is valid, in ms: at most an hour.
         ttl_ms: u32,
@@ -151,9 +151,9 @@ pub enum Command {
     },
     /// Changes a peer's role. The leader then changes the Raft membership to match.
     SetPeerRole {
-        /// The peer.
+        /// The peer to promote or demote.
         peer: PeerId,
-        /// Its new role.
+        /// The role that the peer should have from now on.
         role: PeerRole,
     },
     /// Removes a peer for good. The leader then removes it from the Raft membership.
@@ -175,7 +175,7 @@ pub enum Command {
     /// Updates a peer that was restarted with another address or feature level. The leader then updates its address in the
     /// Raft membership.
     AnnouncePeer {
-        /// The peer.
+        /// The peer that was restarted.
         peer: PeerId,
         /// `host:port` at which other peers reach it now.
         peer_addr: String,
@@ -186,7 +186,7 @@ pub enum Command {
     PutFiles(Vec<FilePut>),
     /// Stops giving new work to a peer, or resumes it.
     DrainPeer {
-        /// The peer.
+        /// The peer to drain or resume.
         peer: PeerId,
         /// True to stop new work, false to resume it.
         drain: bool,
@@ -195,9 +195,9 @@ pub enum Command {
     RotateKeys,
     /// Reports that a peer has written a key of the keyring to its disk.
     HoldKey {
-        /// The peer.
+        /// The peer that has stored the key.
         peer: PeerId,
-        /// The key's number.
+        /// The key's number in the keyring.
         key: u32,
         /// The key's [`crate::secrets::Keyring::digest`]. If several peers made a key for the same number, the first report
         /// decides which key it is.
@@ -219,7 +219,7 @@ pub enum Command {
     /// Changes the tokens of a user who logs in or out, as [`Command::Configure`] does, but records one event for the login
     /// instead of one for each token.
     ChangeLogins {
-        /// What happened.
+        /// Selects the event that is recorded.
         event: LoginEvent,
         /// Changes of tokens; others are refused.
         changes: Vec<Change>,
@@ -231,38 +231,38 @@ pub enum Command {
     /// Starts a run for a person who opens a terminal or copies files. Its task belongs to the peer that the person is
     /// connected to.
     OpenTerminal {
-        /// The node.
+        /// The node that the person connects to.
         node: Name,
         /// What the person wants to run there. `None` is a shell.
         command: Option<String>,
-        /// The peer.
+        /// The peer that the person is connected to.
         peer: PeerId,
-        /// The peer's session.
+        /// The epoch of that peer's session.
         session: u64,
     },
     /// Changes how many nodes a cluster should have. Its scaling policy may change that again.
     SetDesired {
-        /// The cluster.
+        /// The cluster to resize. It must have a scaling policy.
         cluster: Name,
-        /// The number of nodes.
+        /// The desired total, within the policy's current `min` and `max`.
         nodes: u32,
     },
     /// Replaces all machines of a cluster, some at a time, or changes how that continues.
     Renew {
-        /// The cluster.
+        /// The cluster whose machines are replaced.
         cluster: Name,
-        /// What to do.
+        /// Starts, pauses, resumes, cancels or undoes the renewal.
         change: RenewalChange,
     },
     /// Applies a schedule of a scaling policy whose time has come. Only the leader proposes it.
     ScheduleScaling {
-        /// The cluster.
+        /// The cluster that the policy scales.
         cluster: Name,
         /// The version of the policy for which the time was computed.
         version: u64,
         /// Index of the rule.
         rule: u8,
-        /// The time.
+        /// The scheduled time that has come.
         at: Timestamp,
     },
     /// Reports what providers say about machines in service; at most [`MachineSeen::MACHINES_MAX`].
@@ -306,7 +306,7 @@ impl FailedLogins {
 pub struct Resealed {
     /// The kind of the object.
     pub kind: Kind,
-    /// Its name.
+    /// With `kind`, identifies the object.
     pub name: Name,
     /// The object's version that the values belong to. Resealing does not change it.
     pub version: u64,
@@ -323,9 +323,9 @@ impl Resealed {
 /// [`FILE_CHURN`].
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct FilePut {
-    /// Its name.
+    /// The name of the file object to create or replace.
     pub name: Name,
-    /// Its content.
+    /// The new content, which replaces the old one completely.
     pub file: File,
     /// Condition on the existing object.
     pub expect: Expect,
@@ -345,22 +345,22 @@ pub const FILE_CHURN: Duration = Duration::from_secs(60);
 pub enum Change {
     /// Creates or replaces an object.
     Put {
-        /// Its name.
+        /// Unique among the objects of the same kind.
         name: Name,
         /// Its content, which also determines the kind.
         spec: Spec,
-        /// Its labels.
+        /// Replaces all labels; see [`crate::model::Meta::labels`] for the limits.
         labels: BTreeMap<String, String>,
-        /// Its description.
+        /// Free text, at most 4 KiB.
         description: String,
         /// Condition on the existing object.
         expect: Expect,
     },
     /// Deletes an object.
     Delete {
-        /// The kind.
+        /// The kind of the object to delete.
         kind: Kind,
-        /// The name.
+        /// The name of the object to delete.
         name: Name,
         /// Condition on the existing object.
         expect: Expect,
@@ -370,7 +370,7 @@ pub enum Change {
 /// The condition under which a change is made.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Expect {
-    /// No condition.
+    /// The change is made whether or not the object exists.
     Any,
     /// There must be no object of that name.
     Absent,
@@ -387,7 +387,7 @@ pub struct SampleBatch {
     pub source: SampleSource,
     /// Keys of series that may not exist yet; rows refer to them by [`RowSeries::New`].
     pub keys: Vec<SeriesKey>,
-    /// The samples.
+    /// One row for each sample. A batch may mix rows of different series.
     #[serde(with = "crate::series::rows")]
     pub rows: Vec<SampleRow>,
 }
@@ -402,9 +402,9 @@ impl SampleBatch {
 pub enum SampleSource {
     /// The peer that collects a node. Its samples are refused if the node has been assigned again since then.
     Collector {
-        /// The node.
+        /// The node on which the samples were measured.
         node: Name,
-        /// The assignment's epoch.
+        /// The [`crate::model::Assignment::epoch`] under which the peer collected them.
         epoch: u64,
     },
     /// A client that pushes samples.
@@ -414,9 +414,9 @@ pub enum SampleSource {
 /// Results of one node's readings since the last batch.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct CheckBatch {
-    /// The node.
+    /// The node on which the counters were read.
     pub node: Name,
-    /// The assignment's epoch.
+    /// The [`crate::model::Assignment::epoch`] under which the peer read them.
     pub epoch: u64,
     /// At most one per counter.
     pub reports: Vec<CheckReport>,
@@ -426,7 +426,7 @@ pub struct CheckBatch {
 /// Other changes, such as the script's output, are reported every few seconds at most.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct CheckReport {
-    /// The counter.
+    /// The counter that was read on the batch's node.
     pub counter: Name,
     /// When the reading was due.
     pub at: Timestamp,
@@ -450,9 +450,9 @@ pub struct StartRun {
 /// One step of a [`StartRun`].
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct StartStep {
-    /// The action.
+    /// The action to run: stored, or given with the request.
     pub what: What,
-    /// Where it acts.
+    /// Selects the nodes on which the action runs.
     pub target: Target,
     /// Whether the next steps run if this one fails.
     pub on_failure: OnFailure,
@@ -470,13 +470,13 @@ pub enum What {
 /// An executor's report on a task. Refused unless it belongs to the task's current attempt and session.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct TaskReport {
-    /// The task.
+    /// The task that the executor is working on.
     pub task: TaskId,
-    /// The attempt.
+    /// Must equal the task's current [`crate::model::Task::attempt`].
     pub attempt: u32,
     /// The executor's session epoch.
     pub session: u64,
-    /// What happened.
+    /// The news about the attempt, such as output or its end.
     pub progress: Progress,
 }
 
@@ -507,7 +507,7 @@ pub enum Progress {
 /// How an attempt ended.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Ending {
-    /// The result.
+    /// Decides whether the task ends or may be tried again.
     pub result: EndingResult,
     /// Exit code, if there is one.
     pub exit_code: Option<i32>,
@@ -520,11 +520,11 @@ pub struct Ending {
 /// The result of an attempt.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum EndingResult {
-    /// It succeeded.
+    /// The action ran to its end without an error.
     Succeeded,
-    /// It failed.
+    /// The action reported an error, such as an exit code that is not 0.
     Failed,
-    /// It was cancelled.
+    /// The executor stopped it because the task was cancelled.
     Cancelled,
     /// It was stopped because it exceeded its timeout.
     TimedOut,
@@ -540,13 +540,13 @@ pub type Outcome = Result<Reply, Rejection>;
 /// The result of a command that was accepted.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum Reply {
-    /// Nothing to report.
+    /// The command succeeded and has no data to return.
     Done,
     /// The result of each change of [`Command::Configure`], in the same order.
     Configured(Vec<Changed>),
     /// How many samples were stored.
     Samples {
-        /// Stored samples.
+        /// How many samples of the batch were stored.
         accepted: u32,
         /// Samples that were refused, for example as duplicates, too late, in the future, not finite, or of an unknown
         /// series.
@@ -561,11 +561,11 @@ pub enum Reply {
         /// After how long it expires unless it is renewed, in ms.
         ttl_ms: u32,
     },
-    /// The new run.
+    /// The id of the run that the command started.
     Run(RunId),
     /// The keys now recorded for a host.
     HostKeys(Vec<String>),
-    /// The new peer.
+    /// The id that was assigned to the joining peer.
     Peer(PeerId),
     /// For each report, whether it was accepted.
     Reports(Vec<bool>),
@@ -573,7 +573,7 @@ pub enum Reply {
     Files(Vec<Result<Stored, Rejection>>),
     /// The settings were changed, or were already as requested.
     Settings {
-        /// Their present version.
+        /// The version of the settings after the command.
         version: u64,
     },
 }
@@ -590,9 +590,9 @@ pub struct Stored {
 /// The result of a [`Change`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Changed {
-    /// The kind.
+    /// The kind of the object that the change named.
     pub kind: Kind,
-    /// The name.
+    /// The name of the object that the change named.
     pub name: Name,
     /// What the change did.
     pub effect: Effect,
@@ -656,7 +656,7 @@ pub struct FieldError {
     pub document: u32,
     /// JSON pointer into the document, such as `/when/0/counter`.
     pub pointer: String,
-    /// What is wrong, and what would be right.
+    /// Describes the mistake and how to correct it.
     pub detail: String,
 }
 
@@ -686,12 +686,12 @@ impl Rejection {
         Rejection::new(RejectionKind::NotFound, format!("there is no {what} `{name}`"))
     }
 
-    /// A [`RejectionKind::Conflict`].
+    /// Shorthand for [`Rejection::new`] with [`RejectionKind::Conflict`].
     pub fn conflict(message: impl Into<String>) -> Rejection {
         Rejection::new(RejectionKind::Conflict, message)
     }
 
-    /// A [`RejectionKind::Stale`].
+    /// Shorthand for [`Rejection::new`] with [`RejectionKind::Stale`].
     pub fn stale(message: impl Into<String>) -> Rejection {
         Rejection::new(RejectionKind::Stale, message)
     }

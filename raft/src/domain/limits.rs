@@ -44,7 +44,7 @@ pub const DUE_RUNS_BYTES: u64 = 8 << 20;
 pub const OUTPUT_BYTES: u64 = if cfg!(test) { 16 << 20 } else { 128 << 20 };
 /// Budget of the files that tasks leave behind.
 pub const TASK_FILES_BYTES: u64 = if cfg!(test) { 24 << 20 } else { 64 << 20 };
-/// Budget of events.
+/// How many bytes all stored events may take together.
 pub const EVENTS_BYTES: u64 = 16 << 20;
 /// Budget of remembered outcomes of requests.
 pub const REQUESTS_BYTES: u64 = 64 << 20;

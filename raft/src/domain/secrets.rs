@@ -45,7 +45,7 @@ pub enum Error {
     UnknownKey {
         /// The path that the value is sealed for.
         path: String,
-        /// The missing key.
+        /// The number of the key that the value was sealed with.
         key_id: u32,
     },
     /// The operating system returned no random bytes.
@@ -58,7 +58,7 @@ pub enum Error {
 pub struct SecretBytes(Vec<u8>);
 
 impl SecretBytes {
-    /// Wraps `bytes`.
+    /// Takes ownership of `bytes` without copying them.
     pub fn new(bytes: Vec<u8>) -> SecretBytes {
         SecretBytes(bytes)
     }
@@ -102,7 +102,7 @@ impl Purpose {
 pub struct SharedKeyring(RwLock<Arc<Keyring>>);
 
 impl SharedKeyring {
-    /// Starts with `keyring`.
+    /// Shares `keyring` as the current one, until it is replaced.
     pub fn new(keyring: Keyring) -> Arc<SharedKeyring> {
         Arc::new(SharedKeyring(RwLock::new(Arc::new(keyring))))
     }

@@ -25,11 +25,11 @@ pub enum RenewalChange {
 /// What a provider says about a machine.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct MachineSeen {
-    /// Its node.
+    /// The name of the node under which the machine is stored.
     pub node: Name,
     /// The provider's id. The report is ignored if the node has another machine by now.
     pub instance: String,
-    /// Its state.
+    /// The state that the provider reports.
     pub state: MachineState,
     /// The reason, in the provider's words.
     pub reason: String,
@@ -49,6 +49,6 @@ pub enum MachineState {
     Impaired,
     /// This control plane has ordered it, but no longer knows it.
     Orphaned,
-    /// It works again.
+    /// It was impaired and works again.
     Recovered,
 }

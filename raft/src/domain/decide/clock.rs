@@ -37,7 +37,7 @@ const TOLD_AFTER: Duration = Duration::from_secs(3);
 /// A peer's clock has begun to differ from the agreed time, or agrees with it again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct News {
-    /// The peer.
+    /// The peer whose clock this is about.
     pub peer: PeerId,
     /// How many ms the clock is ahead, negative if it is behind; `None` if it agrees again.
     pub ahead_ms: Option<i64>,
@@ -305,7 +305,7 @@ mod tests {
             prop_assert_eq!(majority(all, count), Some(agreed));
         }
 
-        /// What is agreed is near the clocks of a majority of all voters, or nothing is agreed.
+        /// The agreed time is near the clocks of a majority of all voters, or no time is agreed.
         #[test]
         fn only_a_majority_agrees(
             offsets in prop::collection::vec(-20_000i64..20_000, 0..7),

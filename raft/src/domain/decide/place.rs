@@ -5,7 +5,7 @@ use crate::model::PeerId;
 /// A peer that could take a task.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Candidate {
-    /// The peer.
+    /// The id that is returned if this candidate is chosen.
     pub peer: PeerId,
     /// How many tasks it has.
     pub tasks: u32,

@@ -13,7 +13,7 @@ use super::watch::Sample;
 use crate::decide::hold::FRESH_INTERVALS;
 use crate::model::{Aggregate, Matching, Name, Operator, SeriesKey, Timestamp, Trigger};
 
-/// What is stored of a series at one time: a sample, or the minimum and the maximum of a period that begins then.
+/// The stored data of a series at one time: a sample, or the minimum and the maximum of a period that begins then.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Kept {
     at: i64,

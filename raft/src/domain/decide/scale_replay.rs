@@ -11,10 +11,10 @@ use crate::model::{Aggregate, Demand, Scaling, ScalingDecision, ScalingPolicy, S
 /// How many decisions are returned at most.
 pub const DECISIONS_MAX: usize = 1000;
 
-/// What was measured at one time.
+/// The measurements of a cluster at one time in the past.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Past {
-    /// The time.
+    /// The time to which the other fields refer.
     pub at: Timestamp,
     /// How many nodes the cluster had.
     pub nodes: u32,

@@ -13,14 +13,14 @@ pub enum Verdict {
     NoData,
     /// The condition does not hold, but `value op recover` does: a trigger that fires has not recovered yet.
     Between,
-    /// The condition holds.
+    /// `value op threshold` is true.
     Holds,
 }
 
 /// A value to compare.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Measure {
-    /// The value itself.
+    /// A single number, which is compared as it is.
     Value(f64),
     /// A mean, as sum and count. It is not divided, because apply only adds and compares floats.
     Mean {

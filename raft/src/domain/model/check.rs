@@ -14,7 +14,7 @@ pub struct CheckStatus {
     pub last: Timestamp,
     /// Why it failed, or what was wrong with a part of the output. `None` if all went well.
     pub failure: Option<(FailureKind, String)>,
-    /// Failures in a row.
+    /// How many readings have failed since the last one that succeeded.
     pub failures_in_row: u32,
     /// Failures since collection of the counter on this node began.
     pub failures_total: u64,
@@ -46,7 +46,7 @@ pub enum FailureKind {
     Unreachable,
     /// The host key differs from the recorded one, or is not trusted.
     HostKey,
-    /// Credentials were refused.
+    /// The node refused the SSH credentials.
     Authentication,
     /// It took longer than the counter's timeout.
     TimedOut,
@@ -77,15 +77,15 @@ pub enum FailureKind {
 pub struct CheckOutput {
     /// When the reading was due.
     pub at: Timestamp,
-    /// Standard output.
+    /// The first [`CheckOutput::BYTES_MAX`] of standard output; may not be UTF-8.
     #[serde(with = "crate::codec::bytes")]
     pub stdout: Vec<u8>,
-    /// Standard error.
+    /// The first [`CheckOutput::BYTES_MAX`] of standard error; may not be UTF-8.
     #[serde(with = "crate::codec::bytes")]
     pub stderr: Vec<u8>,
     /// Exit code; `None` after a signal or a timeout.
     pub exit_code: Option<i32>,
-    /// How long the script ran.
+    /// How long the script ran, in ms.
     pub duration_ms: u32,
 }
 

@@ -10,13 +10,13 @@ use super::{EventId, Kind, Name, PeerId, RunId, SeriesKey, TaskId, Timestamp};
 /// oldest event of the [source](EventSource) with the most events is deleted.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Event {
-    /// Its id.
+    /// Later events have greater ids.
     pub id: EventId,
     /// When it happened, by the replicated wall clock.
     pub at: Timestamp,
     /// Who caused it, and from which address.
     pub origin: Origin,
-    /// What happened.
+    /// The type of the event and the object that it is about.
     pub kind: EventKind,
     /// A description for users.
     pub message: String,
@@ -56,7 +56,7 @@ pub enum EventSource {
     Scaling,
 }
 
-/// Who did something.
+/// The author of a command or an event.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum Actor {
     /// The control plane itself.
@@ -65,14 +65,14 @@ pub enum Actor {
     User(Name),
     /// A client with a token.
     Token(Name),
-    /// A peer.
+    /// A peer, acting by itself and not for a client.
     Peer(PeerId),
 }
 
 /// Who sent a request, and from which address.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Origin {
-    /// Who sent it.
+    /// The authenticated sender, or the control plane itself.
     pub actor: Actor,
     /// The client's address, as the peer that received the API request saw it. It may be that of a proxy. `None` if the
     /// request did not come through the API.
@@ -96,7 +96,7 @@ pub enum EventKind {
     Deleted(Kind, Name),
     /// A trigger fired.
     TriggerFired {
-        /// The trigger.
+        /// The name of the trigger that fired.
         trigger: Name,
         /// The run that it started, if one was started at once.
         run: Option<RunId>,
@@ -105,11 +105,11 @@ pub enum EventKind {
     },
     /// A trigger did not fire because of a maintenance window.
     TriggerSilenced(Name),
-    /// A trigger recovered.
+    /// A trigger that had fired has recovered.
     TriggerRecovered(Name),
     /// A run was started.
     RunStarted(RunId),
-    /// A run ended.
+    /// A run succeeded, failed or was cancelled.
     RunFinished(RunId),
     /// A task was lost: it is not known what it did.
     TaskLost(TaskId),
@@ -150,7 +150,7 @@ pub enum EventKind {
 /// A sample that made a trigger fire.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Evidence {
-    /// The series.
+    /// The counter, node, JVM and instance that the sample belongs to.
     pub series: SeriesKey,
     /// The time of the sample.
     pub at: Timestamp,

@@ -47,9 +47,9 @@ numeric_id!(
 /// that lacks it ends at a smaller one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
 pub struct LogPosition {
-    /// The leader's term.
+    /// The term of the leader that created the entry.
     pub term: u64,
-    /// The index.
+    /// The entry's number in the log. It keeps counting across terms.
     pub index: u64,
 }
 

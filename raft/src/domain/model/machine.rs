@@ -17,7 +17,7 @@ use super::{Capabilities, Elapsed, Name, PeerId, RunId, Timestamp};
 pub struct Machine {
     /// The cluster in which it has a place.
     pub cluster: Name,
-    /// Who makes it.
+    /// The provider that creates and deletes the machine.
     pub source: MachineSource,
     /// How far it has come.
     pub stage: MachineStage,
@@ -118,14 +118,14 @@ pub enum ReplaceReason {
 pub enum MachineReport {
     /// The provider is about to be asked for it, with this token.
     Requested {
-        /// See [`Machine::token`].
+        /// Stored as [`Machine::token`].
         token: String,
     },
     /// The provider makes it.
     Made {
-        /// See [`Machine::instance`].
+        /// Stored as [`Machine::instance`].
         instance: String,
-        /// See [`Machine::details`].
+        /// Stored as [`Machine::details`].
         details: String,
     },
     /// It runs at this address. Its node is created.

@@ -19,7 +19,7 @@ pub struct Peer {
     pub role: PeerRole,
     /// Fingerprint of the key with which it authenticates. Connections that use its id with another key are refused.
     pub key: Fingerprint,
-    /// When it joined.
+    /// When it was admitted, by the replicated wall clock.
     pub joined: Timestamp,
     /// Number of the newest key of the keyring that it has on its disk.
     pub newest_key: u32,
@@ -65,7 +65,7 @@ pub struct Neighbour {
     pub peer: PeerId,
     /// `host:port` at which other peers reach it.
     pub addr: String,
-    /// See [`Peer::key`].
+    /// Fingerprint of the key with which it must authenticate; see [`Peer::key`].
     pub key: Fingerprint,
 }
 
@@ -143,7 +143,7 @@ pub struct Session {
 /// The peer that collects a node's counters.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Assignment {
-    /// The collecting peer.
+    /// Only this peer reads the node's counters.
     pub peer: PeerId,
     /// Increases with each new assignment of the node. Samples of earlier assignments are refused.
     pub epoch: u64,
@@ -153,7 +153,7 @@ pub struct Assignment {
 /// a join whose answer was lost.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct JoinToken {
-    /// When it expires.
+    /// The deadline for joining, on the replicated monotonic clock.
     pub expires: Elapsed,
     /// The role of the peer that joins with it.
     pub role: PeerRole,

@@ -11,7 +11,7 @@ use super::{Action, Actor, Evidence, Name, OnFailure, Origin, RunId, Target, Tas
 /// ```
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Run {
-    /// Its id.
+    /// Later runs have greater ids.
     pub id: RunId,
     /// Why it was started.
     pub cause: Cause,
@@ -21,9 +21,9 @@ pub struct Run {
     pub steps: Vec<RunStep>,
     /// Index of the step that is running or, if the run is finished, was the last to run.
     pub current: u32,
-    /// Its state.
+    /// [`RunState::Running`] until the run has ended.
     pub state: RunState,
-    /// Why it failed.
+    /// Why it failed, as text for users. `None` if it has not failed.
     pub reason: Option<String>,
     /// Whether a user has cancelled it.
     pub cancel_requested: bool,
@@ -40,23 +40,23 @@ pub struct Run {
 pub enum Cause {
     /// A user started it.
     Person(Origin),
-    /// A trigger fired.
+    /// A trigger fired and started its steps.
     Trigger {
-        /// The trigger.
+        /// The name of the trigger that fired.
         trigger: Name,
         /// The samples that made it fire.
         evidence: Vec<Evidence>,
     },
     /// A user executed a trigger's steps by hand.
     Execute {
-        /// The trigger.
+        /// The trigger whose steps are run.
         trigger: Name,
         /// The user, and the address of the request.
         origin: Origin,
     },
     /// The control plane adds or removes a node by itself.
     Scaling {
-        /// The cluster.
+        /// The cluster that grows or shrinks.
         cluster: Name,
         /// The reason, in words.
         reason: String,
@@ -123,11 +123,11 @@ pub struct RunStep {
     pub action: Option<Name>,
     /// The action, as it was when the run was created.
     pub plan: PlanId,
-    /// Where it acts.
+    /// Selects the nodes on which the action runs, relative to the run's [`Scope`].
     pub target: Target,
     /// Whether the next steps run if this one fails.
     pub on_failure: OnFailure,
-    /// Its state.
+    /// [`StepState::Waiting`] until the run reaches this step.
     pub state: StepState,
     /// Its tasks, one for each target. Empty until the step starts.
     pub tasks: StepTasks,
@@ -158,7 +158,7 @@ impl PlanId {
 /// The tasks of a step, which have consecutive ids.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct StepTasks {
-    /// The first task.
+    /// The lowest id. Has no meaning if `count` is 0.
     pub first: TaskId,
     /// The number of tasks.
     pub count: u32,

@@ -7,7 +7,7 @@ use super::{Demand, Elapsed, Machine, Name, RunId, Timestamp};
 /// The stored state of a cluster that has a [`super::ScalingPolicy`]. [`crate::decide::scale`] explains its use.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct Scaling {
-    /// The policy.
+    /// The name of the scaling policy that this state belongs to.
     pub policy: Option<Name>,
     /// How many nodes the cluster should have.
     pub desired: u32,
@@ -35,7 +35,7 @@ pub struct Scaling {
     pub renewal: Option<Renewal>,
     /// How many nodes it has needed lately.
     pub demand: Demand,
-    /// What was decided, oldest first; at most [`Scaling::DECISIONS_MAX`].
+    /// The last decisions, oldest first; at most [`Scaling::DECISIONS_MAX`].
     pub decisions: VecDeque<ScalingDecision>,
 }
 
@@ -106,7 +106,7 @@ pub struct RuleInput {
 /// How many nodes a rule wants.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Want {
-    /// This many.
+    /// The cluster should have this many nodes in total.
     Nodes(u32),
     /// It has no opinion.
     Nothing,

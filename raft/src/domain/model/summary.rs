@@ -29,7 +29,7 @@ pub struct Summary {
 }
 
 impl Summary {
-    /// Adds text.
+    /// Appends text up to the length limit. Characters that could mislead a reader become spaces.
     pub fn push(&mut self, text: &str) {
         for c in text.chars() {
             if self.chars == CHARS_MAX {

@@ -14,7 +14,7 @@ use super::{Elapsed, Name, PeerId, RunId, TaskId, Timestamp};
 /// ```
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Task {
-    /// Its id.
+    /// Unique across all runs. The tasks of one step have consecutive ids.
     pub id: TaskId,
     /// The run it belongs to.
     pub run: RunId,
@@ -22,7 +22,7 @@ pub struct Task {
     pub step: u32,
     /// The node it acts on, if any.
     pub node: Option<Name>,
-    /// Its state.
+    /// Changes as the diagram at [`Task`] shows.
     pub state: TaskState,
     /// The peer that has it, while it is assigned or running.
     pub executor: Option<Executor>,
@@ -58,7 +58,7 @@ pub struct Task {
     pub created: Timestamp,
     /// When its current or last attempt began to run.
     pub started: Option<Timestamp>,
-    /// When it ended.
+    /// When it ended. `None` until then.
     pub finished: Option<Timestamp>,
 }
 
@@ -113,11 +113,11 @@ pub enum TaskState {
     Assigned,
     /// A peer runs it.
     Running,
-    /// It succeeded.
+    /// The last attempt succeeded.
     Succeeded,
-    /// It failed.
+    /// The last attempt failed, and the task is not retried.
     Failed,
-    /// It was cancelled.
+    /// A user or its run cancelled it.
     Cancelled,
     /// It exceeded its timeout.
     TimedOut,
@@ -135,13 +135,13 @@ impl TaskState {
 /// The peer that has a task.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Executor {
-    /// The peer.
+    /// Only this peer may report on the current attempt.
     pub peer: PeerId,
     /// The epoch of the session that the task was assigned to.
     pub session: u64,
 }
 
-/// A finished attempt.
+/// An entry of [`Task::history`]: one attempt that has ended.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Attempt {
     /// The number of the attempt, from 1.
@@ -150,9 +150,9 @@ pub struct Attempt {
     pub peer: PeerId,
     /// When it began to run, if it did.
     pub started: Option<Timestamp>,
-    /// When it ended.
+    /// When it ended, by the replicated wall clock.
     pub finished: Timestamp,
-    /// How it ended.
+    /// The result of this attempt. The task may have been retried afterwards.
     pub state: TaskState,
     /// Exit code, if there is one.
     pub exit_code: Option<i32>,
@@ -188,7 +188,7 @@ pub enum Stream {
 pub struct OutputChunk {
     /// The attempt that wrote it.
     pub attempt: u32,
-    /// The stream.
+    /// The stream that the bytes were written to. A chunk never mixes streams.
     pub stream: Stream,
     /// The output, at most [`OutputChunk::BYTES_MAX`].
     #[serde(with = "crate::codec::bytes")]
@@ -211,7 +211,7 @@ pub struct TaskFile {
 }
 
 impl TaskFile {
-    /// The largest file.
+    /// The maximum size of one file, in bytes.
     pub const BYTES_MAX: usize = 8 << 20;
     /// The longest name, in bytes.
     pub const NAME_BYTES_MAX: usize = 255;

@@ -19,7 +19,7 @@ pub struct Timestamp(pub i64);
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Elapsed(pub u64);
 
-/// The replicated clock.
+/// The time as the replicated state knows it. All peers read the same values after the same log entry.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Clock {
     /// The monotonic clock; see [`Elapsed`]. Only [`crate::command::Command::Tick`] advances it.

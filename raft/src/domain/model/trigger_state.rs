@@ -87,12 +87,12 @@ pub enum Subject {
     Series {
         /// Index of the condition.
         condition: u8,
-        /// The series.
+        /// The series whose samples the condition compares.
         series: SeriesId,
     },
     /// All conditions on one node, JVM or instance. For `aggregate: each` with `match: all`.
     Place {
-        /// The node.
+        /// The node whose series are evaluated together.
         node: Name,
         /// The JVM, if one of the conditions is about JVMs.
         jvm: Option<Arc<str>>,
@@ -116,7 +116,7 @@ pub enum Subject {
 /// The stored state of a subject that is not ok.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct SubjectState {
-    /// Its state.
+    /// Pending, firing or recovering, with the times at which that began.
     pub phase: Phase,
     /// When it was last seen to hold, for finding gaps without data. Only set while a subject with several series is
     /// pending.
@@ -193,7 +193,7 @@ pub struct Alarm {
 /// What keeps a trigger from firing.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Held {
-    /// A maintenance window.
+    /// The maintenance window of this name is in effect.
     Maintenance(Name),
     /// The cooldown after the last firing.
     Cooldown,
@@ -202,10 +202,10 @@ pub enum Held {
 /// Whether a subject has samples.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub enum Data {
-    /// It has.
+    /// It has recent samples. A firing subject is reported like this even without them.
     #[default]
     Known,
-    /// It never had any.
+    /// It has never had a sample.
     Awaited,
     /// It has had none for three intervals.
     Missing,
@@ -260,7 +260,7 @@ impl TriggerReport {
 pub struct AlarmReport {
     /// The node, if the trigger has `per: node`.
     pub node: Option<Name>,
-    /// The stored state.
+    /// The alarm as it is stored in the replicated state.
     pub alarm: Alarm,
     /// When the cooldown ends, if that is in the future.
     pub cooldown_until: Option<Timestamp>,
@@ -269,13 +269,13 @@ pub struct AlarmReport {
 /// A report of a subject.
 #[derive(Clone, PartialEq, Debug)]
 pub struct SubjectReport {
-    /// The subject.
+    /// Identifies the subject within its trigger.
     pub subject: Subject,
     /// Its node; `None` if it is about the whole cluster.
     pub node: Option<Name>,
     /// Its series, if it is about a single one.
     pub series: Option<SeriesKey>,
-    /// Its state.
+    /// Whether it is ok, pending, firing or recovering, and since when.
     pub phase: Phase,
     /// Whether it has samples. A firing subject keeps firing without them.
     pub data: Data,
@@ -302,7 +302,7 @@ impl SubjectReport {
 /// The state of a trigger or subject, as shown to users.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Standing {
-    /// It fires.
+    /// Its condition has held for long enough.
     Firing,
     /// There has been no sample for three intervals.
     NoData,

@@ -16,7 +16,7 @@ pub struct ValidationErrors {
 }
 
 impl ValidationErrors {
-    /// Adds an error.
+    /// Records an error for the field at the JSON pointer `pointer`.
     pub fn fail(&mut self, pointer: &str, detail: impl Into<String>) {
         self.found.push((pointer.to_string(), detail.into()));
     }

@@ -25,7 +25,7 @@ const HEADER_FIXED: usize = 6;
 /// The resolution of data: raw samples, or rollups of a certain length.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Resolution {
-    /// The samples themselves.
+    /// Every sample with its own time and value.
     Raw,
     /// Min, max, sum and count over 5 minutes.
     FiveMinutes,
@@ -46,7 +46,6 @@ impl Resolution {
         }
     }
 
-    /// The next coarser resolution.
     pub(super) const fn coarser(self) -> Option<Self> {
         match self {
             Self::Raw => Some(Self::FiveMinutes),
@@ -78,14 +77,14 @@ pub struct BlockId {
     pub resolution: Resolution,
     /// How many times its data was merged: 0 for a block that was made from a head or is a new rollup.
     pub tier: u8,
-    /// The series.
+    /// The series whose samples it holds. A block never mixes series.
     pub series: SeriesId,
     /// Time of the first sample in the block or in its rollups, in ms.
     pub start: i64,
 }
 
 impl BlockId {
-    /// Length of [`Self::key`].
+    /// Length of [`Self::key`], in bytes.
     pub const KEY_BYTES: usize = 11;
 
     /// The block's key in storage: resolution and tier, series, start. Numbers are big-endian, so that keys sort like ids.
@@ -129,7 +128,7 @@ impl fmt::Display for BlockId {
 /// Metadata of a block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct BlockMeta {
-    /// The block's id.
+    /// Also gives the block's series, resolution and start time.
     pub id: BlockId,
     /// Time of the last sample in the block or in its rollups, in ms.
     pub end: i64,
@@ -146,7 +145,7 @@ pub struct BlockMeta {
 /// An encoded block, to be stored under `meta.id.key()`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Block {
-    /// Its metadata.
+    /// Describes `bytes`, so that a query can be planned without decoding them.
     pub meta: BlockMeta,
     /// The encoded block, at most [`BLOCK_BYTES_MAX`] long.
     pub bytes: Arc<[u8]>,

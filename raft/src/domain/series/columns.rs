@@ -146,7 +146,7 @@ fn put_times(out: &mut Vec<u8>, start: i64, times: &[i64]) {
     }
 }
 
-/// Decoded times.
+/// The decoded times of a block.
 enum Column {
     /// The first time, the step and the length of each run.
     Runs(Vec<(i64, i64, usize)>),

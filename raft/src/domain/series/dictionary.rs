@@ -91,7 +91,7 @@ impl OfNode {
     }
 }
 
-/// All series.
+/// All series by id, with indexes by counter and by node.
 #[derive(Debug, Default)]
 pub(super) struct Dictionary {
     next: u32,

@@ -11,7 +11,7 @@ pub enum Error {
     Corrupt {
         /// The row or block.
         what: String,
-        /// What is wrong with it.
+        /// Describes the damage, for the message.
         why: &'static str,
     },
     /// Stored bytes were written by a newer release.
@@ -32,7 +32,7 @@ pub enum Error {
     Limit {
         /// The name of the limit.
         limit: &'static str,
-        /// Its value.
+        /// The highest value that the limit allows.
         max: u64,
         /// What the query needs. It may need even more, because counting stops when the limit is exceeded.
         asked: u64,
@@ -45,15 +45,15 @@ pub enum Error {
     /// Samples do not fit into a block. Can't happen for the jobs of a store.
     #[error("{what} takes {bytes} bytes encoded, more than a block may")]
     TooLarge {
-        /// The block.
+        /// Names the block, for the message.
         what: String,
-        /// Its size.
+        /// The encoded size, which exceeds [`super::BLOCK_BYTES_MAX`].
         bytes: usize,
     },
     /// The [`super::BlockSource`] failed.
     #[error("reading {what}")]
     Source {
-        /// The block.
+        /// Names the block that was being read, for the message.
         what: String,
         /// The error of the source.
         #[source]

@@ -20,7 +20,7 @@ const SET_ASIDE_MAX: usize = 2_000;
 /// A series that gave up its name.
 #[derive(Debug)]
 pub struct SetAside {
-    /// Its id.
+    /// The id of the old series, not that of its successor.
     pub id: SeriesId,
     /// The name that it had.
     pub key: Arc<SeriesKey>,

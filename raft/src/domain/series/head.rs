@@ -91,7 +91,6 @@ impl Head {
         &self.packed
     }
 
-    /// Bytes on the heap.
     pub(super) fn heap_bytes(&self) -> usize {
         self.packed.capacity()
     }
@@ -160,7 +159,6 @@ impl Head {
         }
     }
 
-    /// Makes a head from samples.
     pub(super) fn of(samples: &Samples) -> Self {
         let mut head = Self::new();
         for (&time, &value) in samples.times.iter().zip(&samples.values) {
@@ -169,7 +167,7 @@ impl Head {
         head
     }
 
-    /// All samples.
+    /// Decodes all samples, both packed and waiting.
     pub(super) fn samples(&self) -> Samples {
         let mut samples = Samples::default();
         // Can't fail, since this process has packed the stream itself.
@@ -190,7 +188,7 @@ impl Head {
         }
     }
 
-    /// An immutable copy.
+    /// Copies the packed samples and appends the waiting ones in packed form.
     pub(super) fn copy(&self) -> Packed {
         let mut bytes = Vec::with_capacity(self.packed.len() + CHUNK * 4);
         bytes.extend_from_slice(&self.packed);

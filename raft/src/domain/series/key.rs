@@ -21,7 +21,7 @@ impl fmt::Display for SeriesId {
 pub struct SeriesKey {
     /// The counter that defines what is measured.
     pub counter: Arc<str>,
-    /// The node where it is measured.
+    /// The node on which it is measured.
     pub node: Arc<str>,
     /// The JVM on the node, for counters that read JVMs.
     pub jvm: Option<Arc<str>>,
@@ -66,9 +66,9 @@ impl Hash for SeriesKey {
 /// A [`SeriesKey`] whose names are borrowed, for lookups without allocation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct KeyRef<'a> {
-    /// The counter.
+    /// Borrowed from [`SeriesKey::counter`].
     pub counter: &'a str,
-    /// The node.
+    /// Borrowed from [`SeriesKey::node`].
     pub node: &'a str,
     /// The JVM, if any.
     pub jvm: Option<&'a str>,

@@ -8,13 +8,13 @@ use super::{Error, SeriesKey};
 /// How the samples of a step are combined into one value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Agg {
-    /// The mean.
+    /// The sum divided by the number of samples.
     Avg,
     /// The smallest value.
     Min,
     /// The largest value.
     Max,
-    /// The sum.
+    /// All values added up.
     Sum,
     /// The number of samples.
     Count,
@@ -29,7 +29,7 @@ pub enum Agg {
 /// Selects the series of a query.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Selector {
-    /// The counter.
+    /// The exact name of one counter. A query never spans several counters.
     pub counter: String,
     /// The nodes; `None` for all.
     pub nodes: Option<Vec<String>>,
@@ -48,10 +48,10 @@ impl Selector {
     }
 }
 
-/// A query.
+/// Asks for the samples of some series in a time range, optionally aggregated in steps.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Query {
-    /// The series.
+    /// Selects the series to read.
     pub selector: Selector,
     /// Start in ms, inclusive. With a step, the range is extended to whole steps.
     pub from: i64,
@@ -70,7 +70,7 @@ pub struct Query {
 /// Limits for the cost of a query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
-    /// The most series.
+    /// The most series that a query may select.
     pub series: usize,
     /// The most points in the result.
     pub points: usize,

@@ -1,6 +1,6 @@
 //! Quotas: how many series there may be, and how many of them a node, a counter or a client may have.
 //!
-//! A series is created by its first sample, whoever sends that. The quotas make sure that one client or counter can't use up
+//! The first sample of a series creates it, from any sender. The quotas make sure that one client or counter can't use up
 //! all series. A full quota only prevents new series; the existing ones still get samples.
 
 use serde::{Deserialize, Serialize};
@@ -24,11 +24,11 @@ const SAMPLE_BYTES: u64 = 2;
 /// The most series, by what they belong to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Quotas {
-    /// Of the whole control plane.
+    /// The most series in the whole control plane.
     pub all: usize,
-    /// Of one node.
+    /// The most series of one node, over all counters.
     pub node: usize,
-    /// Of one counter.
+    /// The most series of one counter, over all nodes.
     pub counter: usize,
     /// Created by all clients that push. The rest is for series that peers collect.
     pub pushed: usize,
@@ -47,12 +47,12 @@ impl Default for Quotas {
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, thiserror::Error,
 )]
 pub enum QuotaExceeded {
-    /// [`Quotas::all`].
+    /// [`Quotas::all`] is reached.
     #[error(
         "the control plane has reached its limit of 1048576 series: delete counters or nodes, or read fewer instances"
     )]
     All,
-    /// [`MEMORY_MAX`].
+    /// The series together have reached [`MEMORY_MAX`].
     #[error(
         "all series together have reached their memory limit of 2 GiB: delete counters or nodes, or read fewer instances"
     )]
@@ -63,13 +63,13 @@ pub enum QuotaExceeded {
          or client no more than are left for the others: read or push fewer instances on it"
     )]
     Node,
-    /// [`Quotas::counter`].
+    /// [`Quotas::counter`] is reached.
     #[error("the counter has reached its limit of 262144 series: read fewer instances, or on fewer clusters")]
     Counter,
-    /// [`Quotas::pushed`].
+    /// [`Quotas::pushed`] is reached.
     #[error("clients that push have reached their common limit of 524288 series: delete unused counters")]
     Pushed,
-    /// [`Quotas::client`].
+    /// [`Quotas::client`] is reached.
     #[error(
         "this client has reached its limit of series, which is 131072 or as many as are left for other clients: push fewer instances"
     )]

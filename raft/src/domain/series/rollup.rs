@@ -12,9 +12,9 @@ use super::form::Form;
 pub struct Rollup {
     /// Start of the period in ms, a multiple of its length.
     pub start: i64,
-    /// The smallest value.
+    /// The smallest value in the period.
     pub min: f64,
-    /// The largest value.
+    /// The largest value in the period.
     pub max: f64,
     /// The sum of the values.
     pub sum: f64,

@@ -14,14 +14,14 @@ use serde::{Deserializer, Serializer};
 use super::SeriesId;
 use super::codec::{Bad, Reader, put_signed, put_varint, unzigzag, zigzag};
 
-/// A sample.
+/// One sample in a [`crate::command::SampleBatch`].
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct SampleRow {
-    /// The series.
+    /// Refers to an existing series by id, or to a key of the batch.
     pub series: RowSeries,
     /// Its time: when the reading was due, in ms since the Unix epoch.
     pub at: i64,
-    /// Its value.
+    /// The measured value. The store refuses NaN and infinite values.
     pub value: f64,
 }
 

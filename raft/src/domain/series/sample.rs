@@ -14,11 +14,11 @@ pub struct At {
 /// One sample of one series.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Sample {
-    /// Its series.
+    /// The series must exist, or the sample is refused as [`Refusal::UnknownSeries`].
     pub series: SeriesId,
     /// Its time, in ms since the Unix epoch.
     pub t_ms: i64,
-    /// Its value.
+    /// Refused if it is NaN, or if its absolute value exceeds [`super::VALUE_MAX`].
     pub value: f64,
 }
 
@@ -67,7 +67,7 @@ impl Refused {
 /// The result of adding a batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct AppendOutcome {
-    /// Stored samples.
+    /// How many samples of the batch were stored.
     pub accepted: u64,
     /// Refused samples, by reason.
     pub refused: Refused,
@@ -76,7 +76,7 @@ pub struct AppendOutcome {
 /// The status of a series, for users.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct SeriesStatus {
-    /// Its newest sample.
+    /// The time in ms and the value of its newest sample; `None` if it has none.
     pub latest: Option<(i64, f64)>,
     /// Samples in its head, which is not sealed yet.
     pub open: u32,
@@ -95,7 +95,7 @@ pub struct StoreStatus {
     pub open_samples: u64,
     /// Sealed heads whose blocks are not stored yet.
     pub sealing: usize,
-    /// Stored blocks.
+    /// The number of blocks in storage.
     pub blocks: usize,
     /// Size of the stored blocks, in bytes.
     pub block_bytes: u64,

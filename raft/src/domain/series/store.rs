@@ -174,7 +174,7 @@ impl SeriesStore {
         self.dictionary.id(key)
     }
 
-    /// The key of a series.
+    /// The key of a series; `None` if no series has this id.
     pub fn key(&self, id: SeriesId) -> Option<&Arc<SeriesKey>> {
         rows_touched(1);
         self.dictionary.entry(id).map(|entry| &entry.key)

@@ -1,4 +1,4 @@
-//! What is true for every command.
+//! Tests of properties that hold for every command.
 
 #![allow(clippy::unwrap_used)]
 

@@ -54,7 +54,6 @@ impl Draft<'_> {
         self.state
     }
 
-    /// All objects of a kind.
     pub(super) fn of_kind(&self, kind: Kind) -> impl Iterator<Item = (&Name, &Arc<Object>)> {
         let kept = self.state.objects_of(kind);
         let kept = kept.filter(move |(name, _)| !self.changed.contains_key(&(kind, (*name).clone())));
@@ -522,42 +521,42 @@ impl State {
         self.object(kind, name).map(|object| &object.spec)
     }
 
-    /// A node.
+    /// The node of this name, without its metadata; `None` if there is none.
     pub fn node(&self, name: &Name) -> Option<&Node> {
         self.spec(Kind::Node, name)?.get()
     }
 
-    /// A counter.
+    /// The counter of this name, without its metadata; `None` if there is none.
     pub fn counter(&self, name: &Name) -> Option<&Counter> {
         self.spec(Kind::Counter, name)?.get()
     }
 
-    /// A trigger.
+    /// The trigger of this name, without its metadata; `None` if there is none.
     pub fn trigger(&self, name: &Name) -> Option<&Trigger> {
         self.spec(Kind::Trigger, name)?.get()
     }
 
-    /// An SSH profile.
+    /// The SSH profile of this name, without its metadata; `None` if there is none.
     pub fn ssh_profile(&self, name: &Name) -> Option<&SshProfile> {
         self.spec(Kind::SshProfile, name)?.get()
     }
 
-    /// A scaling policy.
+    /// The scaling policy of this name. [`State::policy_of`] finds a policy by its cluster.
     pub fn scaling_policy(&self, name: &Name) -> Option<&ScalingPolicy> {
         self.spec(Kind::ScalingPolicy, name)?.get()
     }
 
-    /// An EC2 profile.
+    /// The EC2 profile of this name, without its metadata; `None` if there is none.
     pub fn ec2_profile(&self, name: &Name) -> Option<&Ec2Profile> {
         self.spec(Kind::Ec2Profile, name)?.get()
     }
 
-    /// A JVM profile.
+    /// The JVM profile of this name, without its metadata; `None` if there is none.
     pub fn jvm_profile(&self, name: &Name) -> Option<&JvmProfile> {
         self.spec(Kind::JvmProfile, name)?.get()
     }
 
-    /// Maintenance windows.
+    /// All stored maintenance windows in name order, whether or not they are in effect.
     pub fn maintenance_windows(&self) -> impl Iterator<Item = (&Name, &MaintenanceWindow)> {
         let windows = self.objects_of(Kind::MaintenanceWindow);
         windows.filter_map(|(name, object)| Some((name, object.spec.get()?)))

@@ -32,7 +32,6 @@ pub(super) enum AlarmsLeft {
     Stay,
     /// They no longer fire, but their cooldowns continue. Holds the next alarm to change.
     Silenced(Unit),
-    /// They are deleted.
     Deleted,
 }
 

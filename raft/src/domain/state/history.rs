@@ -149,7 +149,7 @@ impl State {
         self.notify(Notice::Run(id));
     }
 
-    /// Where a task's output stands in the history; `None` if it has no output. The output of unfinished tasks counts as the
+    /// The position of a task's output in the history; `None` if it has no output. The output of unfinished tasks counts as the
     /// newest.
     pub(super) fn output_place(&self, id: TaskId) -> Option<OutputPlace> {
         let task = self.tasks.get(&id).filter(|task| task.output.is_kept())?;

@@ -241,7 +241,7 @@ pub enum LoadError {
 pub struct FileVersion {
     /// When this version was written, by the replicated wall clock.
     pub at: Timestamp,
-    /// The content.
+    /// The complete content of that version, not a difference to another one.
     #[serde(with = "codec::bytes")]
     pub content: std::sync::Arc<[u8]>,
 }
@@ -591,7 +591,7 @@ impl State {
         self.globals.settings_version
     }
 
-    /// The replicated clock.
+    /// The replicated time after the last applied entry. Does not read the clock of this machine.
     pub fn clock(&self) -> Clock {
         self.globals.clock
     }

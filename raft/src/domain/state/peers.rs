@@ -317,12 +317,12 @@ impl State {
         self.peers().map(known).collect()
     }
 
-    /// Peers by id.
+    /// All peers, voters and learners, in the order of their ids.
     pub fn peers(&self) -> impl Iterator<Item = (PeerId, &std::sync::Arc<Peer>)> {
         self.peers.iter().map(|(id, peer)| (*id, peer))
     }
 
-    /// A peer.
+    /// The peer with this id; `None` if it has not joined or was removed.
     pub fn peer(&self, id: PeerId) -> Option<&std::sync::Arc<Peer>> {
         self.peers.get(&id)
     }

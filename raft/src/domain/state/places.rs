@@ -23,7 +23,6 @@ const HOUR_MS: i64 = 3_600_000;
 pub(super) struct Places {
     /// New nodes, each with its cluster and the source of its machine.
     pub(super) new: Vec<(Name, Name, MachineSource)>,
-    /// Nodes that leave.
     pub(super) leaving: Vec<Name>,
 }
 

@@ -111,7 +111,7 @@ const STEPS_TOLD: usize = 3;
 /// The most nodes of a step that a message lists.
 const NODES_TOLD: usize = 3;
 
-/// Where a run acts and what it does: the rest of a message that begins with `run 7 started`.
+/// Describes the targets and actions of a run: the rest of a message that begins with `run 7 started`.
 pub(super) fn in_words(steps: &[Planned], scope: &Scope) -> String {
     let mut places = steps.iter().map(|planned| place(&planned.step.target, scope));
     let first = places.next().flatten();

@@ -31,7 +31,6 @@ const ROW_BYTES: usize = 320;
 pub(super) struct Remembered {
     /// When it was applied.
     pub(super) at: Elapsed,
-    /// Who asked.
     pub(super) actor: Actor,
     pub(super) outcome: Outcome,
 }

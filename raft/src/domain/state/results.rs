@@ -54,7 +54,7 @@ impl State {
     fn result_of(&self, task: &Task) -> Result<String, String> {
         let is_missing = || Err("a part of its output may be missing".to_string());
         let chunks = || self.output(task.id, 0).filter(|(_, chunk)| chunk.attempt == task.attempt);
-        // What was cut belongs to earlier attempts if the kept end of the output begins with one of them.
+        // The output that was cut belongs to earlier attempts if the kept end of the output begins with one of them.
         let is_after_cut = chunks().next().is_some_and(|(first, _)| first > task.output.tail_start);
         if task.output.missed_bytes > 0 || (task.output.cut_bytes > 0 && !is_after_cut) {
             return is_missing();

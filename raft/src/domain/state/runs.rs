@@ -516,7 +516,7 @@ impl State {
             .map_or_else(Vec::new, |run| run.steps.iter().flat_map(|step| step.tasks.iter()).collect())
     }
 
-    /// A run.
+    /// The run with this id; `None` if it never existed or was deleted from the history.
     pub fn run(&self, id: RunId) -> Option<&Arc<Run>> {
         self.runs.get(&id)
     }

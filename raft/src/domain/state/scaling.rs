@@ -2,7 +2,7 @@
 //! its counters or a new second come. The same entry begins the runs that add or remove nodes. So a change of leader can't make
 //! the cluster scale twice, and no two decisions overlap.
 //!
-//! What is there is compared with what should be there each time. So a node that failed to start, or whose machine is gone, is
+//! Each time, the actual nodes are compared with the desired number. So a node that failed to start, or whose machine is gone, is
 //! replaced in the same way as the cluster grows.
 
 use std::collections::BTreeSet;
@@ -314,7 +314,7 @@ impl State {
         });
     }
 
-    /// No run could begin.
+    /// Records an event and a failure, because the run that should add a node could not begin.
     fn put_off(&mut self, cluster: &Name, why: &str) {
         let message = format!("cluster `{cluster}` could not grow: {why}");
         self.record(Actor::System, EventKind::Scaled(cluster.clone()), message);

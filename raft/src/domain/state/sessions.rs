@@ -234,12 +234,12 @@ impl State {
         self.notify(Notice::Assignment(node));
     }
 
-    /// Live sessions by peer.
+    /// All live sessions, in the order of their peers' ids.
     pub fn sessions(&self) -> impl Iterator<Item = (PeerId, &Arc<Session>)> {
         self.sessions.iter().map(|(peer, session)| (*peer, session))
     }
 
-    /// A peer's live session.
+    /// The live session of a peer; `None` if it has none.
     pub fn session(&self, peer: PeerId) -> Option<&Arc<Session>> {
         self.sessions.get(&peer)
     }

@@ -13,7 +13,7 @@ use crate::command::{Rejection, RejectionKind};
 use crate::limits::OPEN_PLANS_BYTES;
 use crate::model::{Actor, PlanId, RunId, RunOwner};
 
-/// The most unfinished runs.
+/// The maximum number of unfinished runs.
 pub(super) const OPEN_RUNS_MAX: u64 = if cfg!(test) { 1_000 } else { 10_000 };
 /// No run and no step begins while this many tasks wait or run.
 const OPEN_TASKS_MAX: u64 = 200_000;

@@ -356,7 +356,7 @@ impl State {
         self.notify(Notice::Output(id));
     }
 
-    /// A task.
+    /// The task with this id; `None` if it never existed or was deleted from the history.
     pub fn task(&self, id: TaskId) -> Option<&Arc<Task>> {
         self.tasks.get(&id)
     }

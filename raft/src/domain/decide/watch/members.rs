@@ -75,7 +75,7 @@ impl Watch {
         }
     }
 
-    /// Removes a series.
+    /// Stops watching a series and drops its subjects. Does nothing if the series is not watched.
     pub fn remove_series(&mut self, id: SeriesId, at: Timestamp, out: &mut Vec<TriggerEvent>) {
         let Some(member) = self.members.get(&id) else { return };
         let (conditions, node) = (member.conditions, member.node.clone());
@@ -90,7 +90,7 @@ impl Watch {
         }
     }
 
-    /// Replaces a series by another one, which has no samples yet. What was tracked for the old one continues.
+    /// Replaces a series by another one, which has no samples yet. The new series takes over the state of the old one.
     pub fn replace_series(&mut self, old: SeriesId, new: SeriesId) {
         let Some(member) = self.members.remove(&old) else { return };
         if let Some(place) = self.nodes.get_mut(&member.node) {

@@ -78,12 +78,12 @@ const SUBJECTS_AT_ONCE_MAX: usize = 1_000;
 /// How far a cluster's clock may be ahead of the replicated clock, if a sample is.
 pub const SKEW_MAX: Duration = Duration::from_secs(5);
 
-/// One sample.
+/// A time and a value, without the series that they belong to.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Sample {
     /// When it was measured.
     pub at: Timestamp,
-    /// What was measured; finite.
+    /// The measured value; always finite.
     pub value: f64,
 }
 
@@ -114,7 +114,7 @@ pub trait Environment {
 /// Something that a watch has found.
 #[derive(Clone, PartialEq, Debug)]
 pub enum TriggerEvent {
-    /// The trigger fires.
+    /// The conditions have held for long enough, and nothing holds the alarm back.
     Fired {
         /// The alarm that is raised.
         unit: Unit,
@@ -131,7 +131,7 @@ pub enum TriggerEvent {
         unit: Unit,
         /// The node whose subject would fire.
         node: Option<Name>,
-        /// The window.
+        /// The name of the maintenance window that is in effect.
         window: Name,
     },
     /// The trigger had fired, and now all subjects of the alarm have recovered.
@@ -196,7 +196,6 @@ struct Member {
     node: Name,
     /// The conditions that read it, as bits.
     conditions: u16,
-    /// Its newest sample.
     latest: Option<Sample>,
 }
 

@@ -76,7 +76,6 @@ impl Watch {
         self.tracked.get(subject).map_or(Phase::Ok, |tracked| tracked.phase)
     }
 
-    /// All subjects of the trigger.
     fn subjects(&self) -> BTreeSet<Subject> {
         let mut subjects: BTreeSet<Subject> = match self.plan.mode {
             Mode::Single => self

@@ -81,7 +81,7 @@ impl ObjectContent for Counter {
 pub enum ClusterSelector {
     /// `"*"`: all of them.
     All,
-    /// One cluster.
+    /// Only the cluster of this name.
     Named(Name),
 }
 
@@ -137,7 +137,7 @@ pub struct JmxCounter {
     /// The MBean's object name. A pattern such as `java.lang:type=GarbageCollector,name=*` yields an instance for each
     /// matching MBean.
     pub mbean: String,
-    /// The attribute's name.
+    /// The attribute to read, such as `HeapMemoryUsage`.
     pub attribute: String,
     /// Selects a value in composite or tabular data: the keys from the outside in, separated by dots.
     pub key: Option<String>,

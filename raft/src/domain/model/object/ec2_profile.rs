@@ -26,7 +26,7 @@ pub struct Ec2Profile {
     pub launch_template_version: Option<String>,
     /// Instance types. If there is no capacity for the first, the next one is tried.
     pub instance_types: Vec<String>,
-    /// The key pair.
+    /// The name of the EC2 key pair with which instances are launched.
     pub key_name: Option<String>,
     /// Ids of security groups.
     pub security_groups: Vec<String>,

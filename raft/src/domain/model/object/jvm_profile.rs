@@ -28,7 +28,7 @@ pub struct JvmProfile {
     /// The DNS name that the certificate must have, if it differs from the host of the connection. `{host}` is replaced by
     /// the node's host name.
     pub tls_server_name: Option<String>,
-    /// The protocol.
+    /// Selects RMI, RMI over SSH, or Jolokia.
     pub transport: JvmTransport,
 }
 

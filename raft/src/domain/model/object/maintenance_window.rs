@@ -11,7 +11,7 @@ pub struct MaintenanceWindow {
     pub scope: WindowScope,
     /// Start, inclusive.
     pub from: Timestamp,
-    /// End, exclusive.
+    /// End, exclusive. Must be after `from`.
     pub to: Timestamp,
     /// The reason, for other users.
     pub reason: String,

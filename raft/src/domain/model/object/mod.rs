@@ -48,34 +48,21 @@ pub(crate) const MIB: usize = 1 << 20;
 
 /// A kind of configuration object. The order of the variants is part of the stored format: only append new ones.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[allow(missing_docs, reason = "the names say it all")]
 pub enum Kind {
-    /// [`Cluster`]
     Cluster,
-    /// [`Node`]
     Node,
-    /// [`SshProfile`]
     SshProfile,
-    /// [`Counter`]
     Counter,
-    /// [`Trigger`]
     Trigger,
-    /// [`Action`]
     Action,
-    /// [`File`]
     File,
-    /// [`Secret`]
     Secret,
-    /// [`User`]
     User,
-    /// [`Token`]
     Token,
-    /// [`MaintenanceWindow`]
     MaintenanceWindow,
-    /// [`JvmProfile`]
     JvmProfile,
-    /// [`Ec2Profile`]
     Ec2Profile,
-    /// [`ScalingPolicy`]
     ScalingPolicy,
 }
 
@@ -177,34 +164,23 @@ pub trait ObjectContent: Any {
 
 /// The content of an object, by kind. Large variants are boxed.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[allow(missing_docs, reason = "the names say it all")]
 pub enum Spec {
-    /// A cluster.
     Cluster(Cluster),
-    /// A node.
     Node(Node),
-    /// An SSH profile.
     SshProfile(Box<SshProfile>),
     /// A counter. Shared, so that a write does not copy its script.
     Counter(Arc<Counter>),
-    /// A trigger.
     Trigger(Box<Trigger>),
     /// An action. Shared with the runs that execute it.
     Action(Arc<Action>),
-    /// A file.
     File(File),
-    /// A secret.
     Secret(Secret),
-    /// A user.
     User(User),
-    /// A token.
     Token(Token),
-    /// A maintenance window.
     MaintenanceWindow(MaintenanceWindow),
-    /// A JVM profile.
     JvmProfile(Box<JvmProfile>),
-    /// An EC2 profile.
     Ec2Profile(Box<Ec2Profile>),
-    /// A scaling policy.
     ScalingPolicy(Box<ScalingPolicy>),
 }
 
@@ -262,12 +238,12 @@ pub struct Meta {
     pub description: String,
 }
 
-/// A configuration object.
+/// A stored configuration object. Its name is not part of it, but of the key under which it is stored.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Object {
-    /// Version, times, labels.
+    /// The fields that objects of all kinds have.
     pub meta: Meta,
-    /// Content.
+    /// The fields of its kind. The variant determines the kind.
     pub spec: Spec,
 }
 

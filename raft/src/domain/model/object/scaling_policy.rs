@@ -18,9 +18,9 @@ const RULES_MAX: usize = 16;
 pub struct ScalingPolicy {
     /// The cluster. No other policy may have the same.
     pub cluster: Name,
-    /// The fewest nodes.
+    /// The lower bound for the number of nodes; at most `max`.
     pub min: u32,
-    /// The most nodes.
+    /// The upper bound for the number of nodes, 1 to 10000.
     pub max: u32,
     /// The action of type `deploy-node` that adds a node.
     pub deploy: Name,
@@ -45,14 +45,14 @@ pub struct ScalingPolicy {
 pub enum ScalingRule {
     /// Keeps the value of a counter for each node near a target.
     Target {
-        /// The counter.
+        /// The measurement to keep near `value`.
         measure: ScalingMeasure,
         /// The target for each node. Finite and positive.
         value: f64,
     },
     /// Adds or removes nodes while a condition holds.
     Step {
-        /// The counter.
+        /// The measurement to compare with `threshold`.
         measure: ScalingMeasure,
         /// The comparison `value op threshold`.
         op: Operator,
@@ -60,7 +60,7 @@ pub enum ScalingRule {
         threshold: f64,
         /// How long the condition must hold.
         hold: Duration,
-        /// How many nodes.
+        /// How many nodes are added or removed once the condition has held for `hold`.
         change: ScalingChange,
     },
     /// Sets bounds or the number of nodes at certain times. The leader computes the times, because peers may know different
@@ -89,7 +89,7 @@ pub enum ScalingRule {
 /// What a rule measures: one value for the cluster.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ScalingMeasure {
-    /// The counter.
+    /// The counter that is read on the nodes of the policy's cluster.
     pub counter: Name,
     /// The instance; `None` for all.
     pub instance: Option<String>,
@@ -100,11 +100,11 @@ pub struct ScalingMeasure {
 /// How many nodes a [`ScalingRule::Step`] adds or removes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum ScalingChange {
-    /// Adds this many.
+    /// Adds a fixed number of nodes.
     Add(u32),
     /// Adds this share of the present nodes, rounded up.
     AddPercent(u32),
-    /// Removes this many.
+    /// Removes a fixed number of nodes.
     Remove(u32),
     /// Removes this share of the present nodes, rounded up.
     RemovePercent(u32),

@@ -7,7 +7,7 @@ use crate::model::{KIB, Name, Sealed, ValidationErrors};
 /// A secret, whose value is sealed with the control plane's key ([`crate::secrets`]).
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Secret {
-    /// The sealed value.
+    /// The encrypted value. Reading it needs the keyring.
     pub sealed: Sealed,
 }
 

@@ -15,7 +15,7 @@ pub struct SshProfile {
     pub key: Option<Credential>,
     /// The passphrase of the private key.
     pub passphrase: Option<Credential>,
-    /// For password authentication.
+    /// The password of `user`, for password authentication.
     pub password: Option<Credential>,
     /// Which host keys are trusted.
     pub host_key: HostKeyPolicy,
@@ -28,7 +28,7 @@ pub struct SshProfile {
 /// Which host keys are trusted. Under each policy, a key that differs from a recorded one is refused.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum HostKeyPolicy {
-    /// Only recorded keys.
+    /// Only keys that were recorded before. A host without recorded keys is refused.
     Strict,
     /// The first key that is seen, which is then recorded in the replicated state.
     AcceptNew,

@@ -37,7 +37,7 @@ impl ObjectContent for Token {
 pub struct TokenHash {
     /// Number of the keyring's key that it was made with.
     pub key_id: u32,
-    /// The MAC.
+    /// Computed over the token's text with the key `key_id`.
     pub mac: [u8; 32],
 }
 

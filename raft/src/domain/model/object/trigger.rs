@@ -75,7 +75,7 @@ impl ObjectContent for Trigger {
 /// One comparison of a counter's value with a threshold.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Condition {
-    /// The counter.
+    /// The counter whose samples are compared with `threshold`.
     pub counter: Name,
     /// The instance to compare; `None` for all.
     pub instance: Option<String>,
@@ -87,7 +87,7 @@ pub struct Condition {
     pub recover: Option<f64>,
 }
 
-/// A comparison.
+/// Compares a value (on the left) with a threshold (on the right).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Operator {
     /// `>`
@@ -170,7 +170,7 @@ impl Aggregate {
     }
 }
 
-/// What fires separately.
+/// Whether a trigger fires once for its cluster or separately for each node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Per {
     /// The trigger fires as a whole.
@@ -191,9 +191,9 @@ pub enum NoData {
 /// A step of a trigger: an action and where it runs.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Step {
-    /// The action.
+    /// The name of a stored action.
     pub action: Name,
-    /// Where it acts.
+    /// Selects the nodes on which the action runs.
     pub target: Target,
     /// Whether the next steps run if this one fails.
     pub on_failure: OnFailure,
@@ -226,8 +226,8 @@ impl Target {
 /// What happens to the next steps after one has failed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum OnFailure {
-    /// They are skipped.
+    /// The next steps are skipped.
     Stop,
-    /// They are run.
+    /// The next steps still run.
     Continue,
 }

@@ -33,7 +33,7 @@ pub enum Role {
     Viewer,
     /// Also start and cancel runs, push samples, test connections and browse JVMs.
     Operator,
-    /// Everything.
+    /// Also change the configuration and manage the control plane.
     Admin,
 }
 

@@ -13,9 +13,9 @@ pub struct AddNodeAction {
     pub hostname_from: String,
     /// The SSH profile of the node.
     pub ssh_profile: Name,
-    /// Its JVM profiles.
+    /// The JVM profiles that the new node gets.
     pub jvms: Vec<Name>,
-    /// Its labels.
+    /// The labels that the new node gets.
     pub labels: BTreeMap<String, String>,
 }
 

@@ -18,7 +18,7 @@ pub struct AnsibleAction {
     pub playbook: Value,
     /// File objects that are put next to the playbook. Archives with roles or collections are unpacked.
     pub files: Vec<Name>,
-    /// Extra variables.
+    /// Variables for the playbook, as with `--extra-vars`.
     pub variables: BTreeMap<String, Value>,
     /// Only tasks with one of these tags. Empty for all.
     pub tags: Vec<String>,

@@ -19,9 +19,9 @@ pub struct DeployNodeAction {
     pub source: MachineSource,
     /// The SSH profile of the node.
     pub ssh_profile: Name,
-    /// Its JVM profiles.
+    /// The JVM profiles that the new node gets.
     pub jvms: Vec<Name>,
-    /// Its labels.
+    /// The labels that the new node gets.
     pub labels: BTreeMap<String, String>,
     /// The actions that set it up, in order.
     pub steps: Vec<Name>,

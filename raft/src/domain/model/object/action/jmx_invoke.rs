@@ -16,7 +16,7 @@ pub struct JmxInvokeAction {
     pub jvm: Option<Name>,
     /// The MBean's object name. Patterns are not allowed.
     pub mbean: String,
-    /// The operation's name.
+    /// The name of the method without arguments or parentheses, such as `gc`.
     pub operation: String,
     /// The arguments as text. Each is converted to the type that the operation takes.
     pub args: Vec<Value>,

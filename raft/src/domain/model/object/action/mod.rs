@@ -45,7 +45,7 @@ const SHELL_VARIABLES: [&str; 6] = ["PATH", "IFS", "ENV", "BASH_ENV", "HOME", "S
 /// An action. It has a name if it is stored as an object, and none if it was given with a request.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Action {
-    /// What it does.
+    /// The type of the action, with the settings of that type.
     pub kind: ActionKind,
     /// How long one attempt may take: 1 s to 24 h.
     pub timeout: Duration,
@@ -241,7 +241,7 @@ pub struct Retry {
 /// A result after which a task may be retried.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum RetryOn {
-    /// The attempt failed.
+    /// The attempt ended in [`TaskState::Failed`].
     Failed,
     /// The attempt exceeded its timeout.
     TimedOut,

@@ -8,7 +8,7 @@ use super::{Kind, KindInfo, ObjectContent};
 use crate::level::FIRST;
 use crate::model::{KIB, Name, References, ValidationErrors};
 
-/// A managed host.
+/// A host that the control plane monitors and runs actions on. It belongs to exactly one cluster.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Node {
     /// The cluster it belongs to.
