@@ -50,15 +50,15 @@ pub enum Error {
     /// The bytes are damaged, incomplete or of another kind.
     #[error("{what} is damaged: {detail}")]
     Corrupt {
-        /// What was to be read.
+        /// Names the data that was being read, for the message.
         what: String,
-        /// What is wrong with it.
+        /// Describes the damage, for the message.
         detail: String,
     },
     /// The schema is not the one that this version reads.
     #[error("{what} has version {found} of its format, and this rscaler needs version {known}: {}", remedy(*found, *known))]
     UnknownSchema {
-        /// What was to be read.
+        /// Names the data that was being read, for the message.
         what: String,
         /// The schema that was found.
         found: u16,
@@ -68,7 +68,7 @@ pub enum Error {
     /// Too large to write.
     #[error("{what} takes {bytes} bytes; at most {BYTES_MAX} fit")]
     TooLarge {
-        /// What was to be written.
+        /// Names the data that was being written, for the message.
         what: String,
         /// Its size in bytes.
         bytes: u64,

@@ -130,7 +130,7 @@ impl Handle {
         self.replica.wait_applied(index, patience).await
     }
 
-    /// See [`SharedState::is_storage_behind`].
+    /// Whether checkpoints lag behind, so that senders of bulk data should wait; see [`SharedState::is_storage_behind`].
     pub fn is_storage_behind(&self) -> bool {
         self.replica.is_storage_behind()
     }

@@ -52,7 +52,7 @@ const JOIN_PAUSE: Duration = Duration::from_secs(1);
 /// How long the first peer may take to create the control plane.
 const BOOTSTRAP_PATIENCE: Duration = Duration::from_secs(30);
 
-/// A running peer.
+/// A running member of the control plane. Owns its store, its Raft engine and its background loops.
 pub struct Peer {
     identity: Identity,
     addr: String,
@@ -224,7 +224,7 @@ impl Peer {
         self.store.blocks()
     }
 
-    /// The Raft engine.
+    /// The consensus engine of this peer, behind the trait that hides openraft.
     pub fn engine(&self) -> Arc<dyn Engine> {
         Arc::clone(&self.consensus) as Arc<dyn Engine>
     }

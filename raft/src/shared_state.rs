@@ -22,7 +22,7 @@ const VIEW_ROWS_AT_ONCE: usize = 512;
 pub struct Committed {
     /// The index of the last entry of the batch.
     pub index: u64,
-    /// What changed.
+    /// The items that the batch changed, each listed once.
     pub notices: Arc<BTreeSet<Notice>>,
 }
 

@@ -21,7 +21,7 @@ const SCHEMA: u16 = 4;
 /// One piece of a backup. The order of the variants is part of the format: only append.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Piece {
-    /// The first piece.
+    /// The first piece, which identifies the control plane and the snapshot.
     Header {
         /// The control plane that was backed up.
         control_plane: ControlPlaneId,
@@ -32,14 +32,14 @@ pub enum Piece {
     Section {
         /// Its offset in the file.
         offset: u64,
-        /// Its content.
+        /// The bytes of the snapshot's file from `offset` on.
         bytes: Vec<u8>,
     },
     /// A block of samples.
     Block {
-        /// Its key.
+        /// The bytes of its [`BlockKey`].
         key: [u8; BlockKey::BYTES],
-        /// Its value.
+        /// The encoded block, as it is stored.
         bytes: Vec<u8>,
     },
     /// The last piece. A backup without it is truncated.

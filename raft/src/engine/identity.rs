@@ -39,7 +39,7 @@ pub enum Error {
     /// Another process uses it.
     #[error("the data directory {path} is in use by another process")]
     InUse {
-        /// The directory.
+        /// The data directory that could not be locked.
         path: PathBuf,
     },
     /// A file can't be read or written.
@@ -49,16 +49,16 @@ pub enum Error {
         action: &'static str,
         /// The file or directory.
         path: PathBuf,
-        /// The cause.
+        /// The error of the operating system.
         #[source]
         source: io::Error,
     },
     /// A file is damaged or has an unknown version.
     #[error("{path} can't be read")]
     Format {
-        /// The file.
+        /// The file that could not be decoded.
         path: PathBuf,
-        /// What is wrong.
+        /// The error of the decoder.
         #[source]
         source: codec::Error,
     },
@@ -67,7 +67,7 @@ pub enum Error {
         "{path} is missing, and the peer can't start without it: put the file back, or remove this peer and let it join again with an empty data directory"
     )]
     Missing {
-        /// The file.
+        /// The path at which the file was expected.
         path: PathBuf,
     },
 }
@@ -168,7 +168,7 @@ impl DataDir {
         Ok(DataDir { path, _lock: lock })
     }
 
-    /// Its path.
+    /// The directory that holds all files of this peer.
     pub fn path(&self) -> &Path {
         &self.path
     }

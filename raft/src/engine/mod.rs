@@ -74,11 +74,11 @@ pub enum EngineError {
 /// The leader and term that a peer knows of.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Leadership {
-    /// This peer.
+    /// The peer that has this view. It leads if it equals `leader`.
     pub local: PeerId,
     /// The leader, if known.
     pub leader: Option<PeerId>,
-    /// The current term.
+    /// The newest Raft term that this peer knows of.
     pub term: u64,
 }
 
@@ -92,11 +92,11 @@ impl Leadership {
 /// A member of the Raft group.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Member {
-    /// The peer.
+    /// The same id as in the replicated table of peers.
     pub peer: PeerId,
     /// `host:port` for connections from other peers.
     pub addr: String,
-    /// Whether it votes.
+    /// True for a voter, false for a learner.
     pub voter: bool,
     /// Whether its vote may be needed for a majority. Also true while it is being promoted or demoted.
     pub is_counted: bool,

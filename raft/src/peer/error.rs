@@ -13,7 +13,7 @@ pub enum Error {
     /// The data directory already belongs to a peer.
     #[error("{dir} belongs to peer {peer} (`{name}`) already: start it without --bootstrap and --join")]
     AlreadyPeer {
-        /// The data directory.
+        /// The path of the data directory, for the message.
         dir: String,
         /// The peer that it belongs to.
         peer: PeerId,
@@ -25,15 +25,15 @@ pub enum Error {
         "{dir} belongs to no peer yet: start with --bootstrap to begin a control plane, or with --join and --join-token-file to join one"
     )]
     NoPeer {
-        /// The data directory.
+        /// The path of the data directory, for the message.
         dir: String,
     },
     /// The peer port can't be opened.
     #[error("could not listen for peers on {addr}")]
     Listen {
-        /// The address.
+        /// The `host:port` that could not be bound.
         addr: String,
-        /// The cause.
+        /// The error of the operating system.
         #[source]
         source: std::io::Error,
     },

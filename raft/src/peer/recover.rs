@@ -171,7 +171,7 @@ impl StoppedPeer {
         synced.await.unwrap_or_else(|error| Err(std::io::Error::other(error))).map_err(failed)
     }
 
-    /// Unlocks the directory.
+    /// Drops the peer on a blocking thread, which unlocks its data directory.
     async fn close(self) {
         let _ = tokio::task::spawn_blocking(move || drop(self)).await;
     }

@@ -23,7 +23,7 @@ const JOBS_MAX: usize = 4;
 /// The digest of the state after an entry.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Digest {
-    /// The entry.
+    /// The log index of the last entry that the digest covers.
     pub index: u64,
     /// [`crate::state::State::digest`] right after this entry.
     pub digest: [u8; 32],

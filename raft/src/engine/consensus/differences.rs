@@ -112,7 +112,7 @@ impl RaftEngine {
         Ok(text)
     }
 
-    /// Answers [`AskRows`].
+    /// Returns the hashes or the values of the rows that another peer asks for.
     pub(super) fn answer_rows(&self, ask: &AskRows) -> Result<Rows, Failure> {
         match ask {
             AskRows::Hashes { index, after } => match self.comparison.rows(*index, after, HASHES_MAX) {

@@ -16,7 +16,7 @@ pub struct UpkeepConfig {
     pub snapshot_bytes: u64,
     /// A snapshot is due after this long, if at least [`UpkeepConfig::snapshot_entries_min`] entries were applied.
     pub snapshot_every: Duration,
-    /// See [`UpkeepConfig::snapshot_every`].
+    /// How many entries must have been applied before [`UpkeepConfig::snapshot_every`] makes a snapshot due.
     pub snapshot_entries_min: u64,
     /// A digest of the state is computed at every multiple of this index. 0 means never.
     pub digest_every: u64,

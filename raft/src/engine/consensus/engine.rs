@@ -124,7 +124,6 @@ impl RaftEngine {
         );
     }
 
-    /// The current metrics of openraft.
     pub(super) fn metrics(&self) -> Metrics {
         self.raft.metrics().borrow_watched().clone()
     }
@@ -187,7 +186,6 @@ impl RaftEngine {
         Some(if is_up_to_date { Proposed::Applied(Err(refusal)) } else { Proposed::NotLeader })
     }
 
-    /// The status of this peer.
     pub(super) fn pong(&self) -> Pong {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();

@@ -81,7 +81,6 @@ pub struct SnapshotBuilder {
     gate: Option<tokio::sync::OwnedMutexGuard<()>>,
 }
 
-/// A decoded entry.
 struct Decoded {
     position: LogPosition,
     bytes: usize,
@@ -345,7 +344,7 @@ impl Core {
         Ok(())
     }
 
-    /// What was applied since the last checkpoint, and since the last snapshot.
+    /// The amounts applied since the last checkpoint, and since the last snapshot.
     pub(super) fn since(&self) -> (Since, Since) {
         let progress = self.progress.lock();
         (progress.since_checkpoint, progress.since_snapshot)

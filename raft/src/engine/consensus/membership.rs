@@ -35,7 +35,6 @@ pub(super) enum Step {
     Promote(PeerId),
     /// Makes a voter a learner.
     Demote(PeerId),
-    /// Removes a peer.
     Remove(PeerId),
     /// Hands over leadership to another voter, because this peer is to be demoted or removed, or is drained.
     HandOver(PeerId),
@@ -44,7 +43,7 @@ pub(super) enum Step {
 /// The information that the leader decides on.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct View {
-    /// The leader.
+    /// This peer, which is the leader.
     pub(super) local: PeerId,
     /// The table of peers: the intended role and the address of each.
     pub(super) wanted: BTreeMap<PeerId, (PeerRole, String)>,

@@ -33,9 +33,9 @@ const APPENDS_UNDER_WAY_MAX: usize = 64;
 const HAND_OVER_PATIENCE: Duration = Duration::from_secs(5);
 const MAKE_PAUSE: Duration = Duration::from_millis(100);
 
-/// Admits new peers.
+/// Handles the requests that need the keyring or join tokens, such as a request to join.
 pub trait Admission: Send + Sync + 'static {
-    /// See [`Service::prove`].
+    /// Proves that the control plane knows the join token with this hash; see [`Service::prove`].
     fn prove(
         self: Arc<Self>,
         token: [u8; 32],

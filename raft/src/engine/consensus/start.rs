@@ -36,13 +36,13 @@ const HANDOVER_MAX: Duration = Duration::from_secs(2);
 pub struct RaftParts {
     /// The number of this peer.
     pub local: PeerId,
-    /// See [`Timers`].
+    /// The timing of heartbeats and elections.
     pub timers: Timers,
     /// How many entries before the last snapshot stay in the log.
     pub log_entries_kept: u64,
     /// The log and the vote.
     pub log: LogStore,
-    /// The state machine.
+    /// Applies committed entries to the state.
     pub machine: Applier,
     /// Sends and receives snapshots.
     pub snapshots: Arc<Snapshots>,
@@ -64,7 +64,7 @@ pub enum Error {
     /// The timers contradict each other.
     #[error("the timers of Raft contradict each other")]
     Timers(#[from] openraft::ConfigError),
-    /// The storage failed.
+    /// The storage failed while Raft started. Holds the text of the error.
     #[error("Raft could not start: {0}")]
     Fatal(String),
     /// The control plane could not be created.

@@ -33,7 +33,6 @@ impl Timers {
         }
     }
 
-    /// The configuration of openraft.
     pub(super) fn raft_config(
         self,
         log_entries_kept: u64,

@@ -35,7 +35,6 @@ const BYTES_PER_MS_MAX: u64 = 64 << 10;
 /// How many parts in all may arrive damaged. Each of them is requested again.
 const DAMAGED_MAX: u32 = 16;
 
-/// Offers a snapshot.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) struct SnapshotOffer {
     pub(super) vote: Vote,
@@ -150,7 +149,6 @@ impl Snapshots {
         }
     }
 
-    /// The store of blocks.
     pub(super) fn blocks(&self) -> &Blocks {
         self.store.blocks()
     }

@@ -20,7 +20,6 @@ type TransferRequest = openraft::raft::TransferLeaderRequest<TypeConfig>;
 type TransferResult = openraft::raft::TransferLeaderResponse<TypeConfig>;
 type TransferError = openraft::raft::TransferLeaderError<TypeConfig>;
 
-/// A vote.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Vote {
     term: u64,
@@ -45,7 +44,6 @@ fn positions(id: Option<LogId>) -> Option<LogPosition> {
     id.map(LogPosition::from)
 }
 
-/// An entry of the log.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 struct WireEntry {
     position: LogPosition,
@@ -159,7 +157,6 @@ impl Request for Append {
     type Answer = Appended;
 }
 
-/// Asks for a vote.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct AskVote {
     vote: Vote,
@@ -234,7 +231,6 @@ pub(crate) struct TransferLeader {
 /// The answer to [`TransferLeader`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum Transferred {
-    /// The request is accepted.
     Done,
     /// This peer has a different vote.
     VoteChanged {
@@ -245,9 +241,9 @@ pub(crate) enum Transferred {
     },
     /// The log does not reach the required position yet.
     LogNotFlushed {
-        /// The required position.
+        /// The position that the log must reach.
         expected: Option<LogPosition>,
-        /// The actual position.
+        /// The position that the log of this peer has reached.
         actual: Option<LogPosition>,
     },
 }

@@ -23,7 +23,7 @@ pub enum Error {
     Encoding {
         /// What was attempted, as a verb.
         action: &'static str,
-        /// The cause.
+        /// The error of the certificate library.
         #[source]
         source: rcgen::Error,
     },

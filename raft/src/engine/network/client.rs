@@ -95,7 +95,7 @@ pub trait Wire: Send + Sync + 'static {
     ) -> BoxFuture<'a, Result<Connected, String>>;
 }
 
-/// An open connection.
+/// An open connection to another peer, with a signal for when it must be closed.
 pub struct Connected {
     /// Carries requests and their answers.
     pub stream: Box<dyn Stream>,

@@ -128,7 +128,7 @@ impl Kind {
     }
 }
 
-/// One message.
+/// One request or answer on a connection between peers.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Frame {
     /// Pairs an answer with its request.
@@ -137,7 +137,7 @@ pub struct Frame {
     pub kind: Result<Kind, u16>,
     /// Whether it answers a request.
     pub is_answer: bool,
-    /// The Raft group.
+    /// The Raft group that it is for. Always [`GROUP`] in requests of this release.
     pub group: u32,
     /// The body: an encoded envelope, or nothing.
     pub body: Vec<u8>,
@@ -146,7 +146,7 @@ pub struct Frame {
 /// Why a connection must be closed.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// The connection broke.
+    /// Reading or writing failed, for example because the other side closed the connection.
     #[error("the connection broke")]
     Io(#[from] std::io::Error),
     /// The other side does not speak this format.
@@ -165,7 +165,7 @@ pub enum Error {
 }
 
 impl Frame {
-    /// A request.
+    /// Builds a request. Its answer will carry the same `req`.
     pub fn request(req: u64, kind: Kind, group: u32, body: Vec<u8>) -> Frame {
         Frame { req, kind: Ok(kind), is_answer: false, group, body }
     }
@@ -209,7 +209,7 @@ pub async fn write(out: &mut (impl AsyncWrite + Unpin), frame: &Frame) -> Result
 /// Limits for reading a frame.
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
-    /// The largest frame.
+    /// The maximum length of a frame in bytes. A longer one fails with [`Error::Length`].
     pub bytes_max: usize,
     /// How long to wait for a frame to begin.
     pub idle_max: Duration,

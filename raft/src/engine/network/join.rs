@@ -141,9 +141,9 @@ pub enum Error {
     /// No connection could be made. It may work later.
     #[error("could not connect to {addr}")]
     Connect {
-        /// Where.
+        /// The `host:port` that was dialed.
         addr: String,
-        /// Why not.
+        /// The error of the connection attempt.
         #[source]
         source: std::io::Error,
     },
@@ -153,7 +153,7 @@ pub enum Error {
          list` shows under PEER (port 7701 by default)"
     )]
     OtherPort {
-        /// Where.
+        /// The `host:port` at which the other service answered.
         addr: String,
     },
     /// The answering peer could not prove that it knows the token.
@@ -161,32 +161,32 @@ pub enum Error {
         "{addr} could not prove that it knows this join token: it does not belong to the control plane that made the token"
     )]
     Impostor {
-        /// Where.
+        /// The `host:port` of the peer that failed the proof.
         addr: String,
     },
     /// The connection broke. The join may have happened: repeat it with the same data directory.
     #[error("the connection to {addr} broke; joining again with the same token and data directory is safe")]
     Broken {
-        /// Where.
+        /// The `host:port` of the peer that was asked.
         addr: String,
-        /// How.
+        /// The error of the connection, if there was one.
         #[source]
         source: Option<frame::Error>,
     },
     /// The control plane refused the request.
     #[error("{addr} does not admit this peer: {failure}")]
     Failed {
-        /// Where.
+        /// The `host:port` of the peer that refused.
         addr: String,
-        /// Why not.
+        /// The reason that the peer gave.
         failure: Failure,
     },
     /// The answer can't be decoded.
     #[error("the answer of {addr} can't be read")]
     Answer {
-        /// Where.
+        /// The `host:port` of the peer that answered.
         addr: String,
-        /// The cause.
+        /// The error of the decoder.
         #[source]
         source: codec::Error,
     },

@@ -95,7 +95,7 @@ pub struct KnownPeers {
 }
 
 impl KnownPeers {
-    /// Creates it with these keys.
+    /// Starts with `keys` as the known keys.
     pub fn new(keys: Keys) -> KnownPeers {
         KnownPeers {
             keys: watch::Sender::new(keys),

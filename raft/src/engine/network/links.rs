@@ -15,7 +15,7 @@ pub struct Links {
 }
 
 impl Links {
-    /// Creates an empty set.
+    /// Starts without any links. `dialer` opens their connections.
     pub fn new(dialer: Arc<Dialer>) -> Arc<Links> {
         Arc::new(Links { dialer, links: Mutex::default() })
     }

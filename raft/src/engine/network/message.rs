@@ -62,7 +62,7 @@ pub struct Hello {
 pub struct Welcome {
     /// The version of the protocol for this connection.
     pub protocol: u16,
-    /// The answering peer.
+    /// The id of the peer that accepted the connection.
     pub peer: PeerId,
     /// Random, new at each start of the process.
     pub boot: u128,
@@ -107,7 +107,7 @@ pub enum FailureCode {
 }
 
 impl Failure {
-    /// Creates a failure.
+    /// Combines a code for programs with a message for people.
     pub fn new(code: FailureCode, message: impl Into<String>) -> Failure {
         Failure { code, message: message.into() }
     }
@@ -144,7 +144,7 @@ pub struct Join {
     pub protocols: (u16, u16),
     /// Its feature level ([`crate::level`]).
     pub feature_level: u16,
-    /// The token's secret.
+    /// The secret of the join token, which authorizes the request.
     pub secret: SecretBytes,
     /// The fingerprint of its key. From then on the other peers recognise it by that key.
     pub key: Fingerprint,
@@ -172,13 +172,13 @@ impl Request for Challenge {
 /// What a new peer receives.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Joined {
-    /// Its number.
+    /// The id that the control plane has assigned to the new peer.
     pub peer: PeerId,
     /// The control plane that it has joined.
     pub control_plane: ControlPlaneId,
     /// The control plane's secret keys: an encoded [`crate::secrets::Keyring`].
     pub keyring: SecretBytes,
-    /// The other peers.
+    /// The addresses and keys with which it connects to the other peers.
     pub members: Vec<Neighbour>,
 }
 

@@ -70,7 +70,7 @@ impl Default for Limits {
 const HELLO_BYTES_MAX: usize = 4 << 10;
 const JOIN_BYTES_MAX: usize = 64 << 10;
 
-/// The peer port.
+/// Listens on the peer port and serves connections from other peers.
 pub struct Server {
     listener: TcpListener,
     shared: Arc<Shared>,

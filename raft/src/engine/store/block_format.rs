@@ -20,7 +20,7 @@ pub(super) const PUTS_KEY: &[u8] = b"puts";
 pub struct BlockKey(pub [u8; BlockKey::BYTES]);
 
 impl BlockKey {
-    /// Its length.
+    /// The length of every key, in bytes.
     pub const BYTES: usize = BlockId::KEY_BYTES;
 }
 
@@ -39,7 +39,7 @@ impl fmt::Debug for BlockKey {
 /// The description of a block.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct BlockInfo {
-    /// Its id.
+    /// The key under which the block is stored.
     pub key: BlockKey,
     /// Time of its last sample, in ms since the Unix epoch.
     pub end: i64,
@@ -117,7 +117,7 @@ pub struct NewBlock {
 }
 
 impl NewBlock {
-    /// The longest block.
+    /// The maximum length of an encoded block, in bytes.
     pub const BYTES_MAX: usize = BLOCK_BYTES_MAX;
 }
 

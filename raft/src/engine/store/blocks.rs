@@ -25,7 +25,6 @@ pub struct Blocks {
 /// read.
 const DAMAGED_MAX: usize = 1024;
 
-/// Blocks that were found damaged.
 #[derive(Default)]
 struct Damaged {
     keys: Mutex<BTreeSet<BlockKey>>,

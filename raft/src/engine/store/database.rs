@@ -76,13 +76,10 @@ struct Queue {
 /// The data that jobs work on. There are two databases, so that the garbage of old checkpoints can be removed without
 /// copying the blocks.
 pub(crate) struct Worker {
-    /// The state's rows.
     pub(super) rows: Rows,
     /// The sealed blocks, and under another prefix their descriptions.
     pub(super) blocks: Arc<dyn Tree>,
-    /// Recently read blocks.
     pub(super) cached: Arc<BlockCache>,
-    /// Blocks to be deleted.
     pub(super) deletions: Deletions,
     pub(super) pins: Arc<Pins>,
     pub(super) volume: Arc<dyn Volume>,
@@ -205,7 +202,6 @@ impl Database {
         read(&**tree.as_ref().ok_or(Error::Closed)?)
     }
 
-    /// Recently read blocks.
     pub(super) fn cached(&self) -> &BlockCache {
         &self.shared.cached
     }
@@ -220,7 +216,6 @@ impl Database {
         self.shared.pulse.0.lock().map(|moved| moved.elapsed())
     }
 
-    /// Collects failures.
     pub(crate) fn fatal(&self) -> &Fatal {
         &self.shared.fatal
     }
@@ -408,13 +403,11 @@ impl Worker {
         Arc::clone(&self.pulse)
     }
 
-    /// Syncs the rows.
     pub(super) fn sync_rows(&self) -> Result<(), Error> {
         self.pulse();
         self.of_rows.db.sync()
     }
 
-    /// Syncs the blocks.
     pub(super) fn sync_blocks(&self) -> Result<(), Error> {
         self.pulse();
         self.of_blocks.db.sync()

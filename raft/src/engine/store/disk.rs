@@ -37,7 +37,7 @@ pub enum Opened {
     NeedsSnapshot {
         /// An empty store, to receive and install into.
         store: Store,
-        /// The reason.
+        /// Why the stored state can't be used, as text for the operator.
         reason: String,
     },
 }

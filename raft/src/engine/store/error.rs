@@ -9,18 +9,18 @@ pub enum Error {
     /// An I/O error of the system.
     #[error("{doing}")]
     Io {
-        /// What was being done, with the path.
+        /// The operation that failed, with the path.
         doing: String,
-        /// Why it failed.
+        /// The error of the operating system.
         #[source]
         source: io::Error,
     },
     /// Data on disk is damaged.
     #[error("{what} is damaged: {detail}")]
     Corrupt {
-        /// What was read.
+        /// Names the damaged data, for the message.
         what: String,
-        /// How it is wrong.
+        /// Describes the damage, for the message.
         detail: String,
     },
     /// Data can't be decoded, or has an unknown version.
@@ -35,12 +35,12 @@ pub enum Error {
 }
 
 impl Error {
-    /// An [`Error::Io`].
+    /// Builds an [`Error::Io`]. `doing` names the operation and the path.
     pub fn io(doing: impl Into<String>, source: io::Error) -> Error {
         Error::Io { doing: doing.into(), source }
     }
 
-    /// An [`Error::Corrupt`].
+    /// Builds an [`Error::Corrupt`], whose message reads "`what` is damaged: `detail`".
     pub fn corrupt(what: impl Into<String>, detail: impl Into<String>) -> Error {
         Error::Corrupt { what: what.into(), detail: detail.into() }
     }

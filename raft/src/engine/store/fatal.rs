@@ -29,7 +29,7 @@ impl Default for Fatal {
 }
 
 impl Fatal {
-    /// Creates it without a failure.
+    /// Starts in the state in which no failure has been reported.
     pub fn new() -> Fatal {
         Fatal { failure: Arc::new(watch::Sender::new(None)) }
     }

@@ -18,7 +18,7 @@ pub struct MembershipRecord {
 pub struct StoredMembership {
     /// The entry. Absent if no entry has set a membership yet.
     pub position: Option<LogPosition>,
-    /// The membership.
+    /// The members of the Raft group from that entry on.
     pub membership: MembershipRecord,
 }
 

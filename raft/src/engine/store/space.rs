@@ -10,7 +10,7 @@ use super::{Error, StoreConfig, files};
 /// Whether there is enough free disk space for writes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Space {
-    /// There is enough.
+    /// There is enough free space to accept writes.
     Ok,
     /// There is too little: the peer must refuse proposals and hand over leadership. Acknowledged data stays safe even
     /// when the disk is completely full.

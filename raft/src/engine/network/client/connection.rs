@@ -112,7 +112,7 @@ impl Connection {
         }
     }
 
-    /// Queues a request.
+    /// Queues a request. Returns its number and the receiver of its answer.
     pub(super) async fn send(
         &self,
         kind: Kind,

@@ -45,7 +45,7 @@ pub trait Service: Send + Sync + 'static {
 /// A request of another peer. If it is dropped without an answer, the other peer is told that the request was
 /// abandoned.
 pub struct Incoming {
-    /// The requesting peer.
+    /// The peer at the other end of the connection.
     pub from: PeerId,
     /// The kind of request.
     pub kind: Kind,
@@ -71,7 +71,7 @@ impl Incoming {
             .map_err(|error| Failure::new(FailureCode::NotUnderstood, error.to_string()))
     }
 
-    /// Sends the answer.
+    /// Sends the answer or the failure. If the connection has ended, the answer is dropped.
     pub async fn answer<R: Request>(mut self, answer: Result<R::Answer, Failure>) {
         let Some(reply) = self.reply.take() else { return };
         let frame = match answer {

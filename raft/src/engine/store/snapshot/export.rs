@@ -16,11 +16,11 @@ pub enum ExportedPart {
         /// Its content, at most [`Section::BYTES_MAX`].
         bytes: Vec<u8>,
     },
-    /// A block.
+    /// A block of samples that the snapshot refers to.
     Block {
-        /// Its key.
+        /// The key under which the block is stored.
         key: BlockKey,
-        /// Its value.
+        /// The encoded block, as it is stored.
         bytes: Arc<[u8]>,
     },
 }

@@ -29,7 +29,7 @@ pub enum Wanted {
         /// Its length, at most [`Section::BYTES_MAX`].
         len: u32,
     },
-    /// A block.
+    /// A block of samples that this peer does not have yet.
     Block(BlockKey),
 }
 

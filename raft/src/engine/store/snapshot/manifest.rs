@@ -28,7 +28,7 @@ pub struct Section {
     pub kind: SectionKind,
     /// Its length in bytes, at most [`Section::BYTES_MAX`].
     pub len: u32,
-    /// Its CRC-32.
+    /// The CRC-32 of the section's `len` bytes.
     pub crc: u32,
 }
 

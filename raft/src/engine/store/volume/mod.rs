@@ -39,7 +39,7 @@ pub trait Volume: Send + Sync + 'static {
     fn read(&self, path: &Path) -> Result<Option<Vec<u8>>, Error>;
     /// Replaces a file's content atomically.
     fn write_atomic(&self, path: &Path, bytes: &[u8]) -> Result<(), Error>;
-    /// Opens a file.
+    /// Opens a file. `mode` decides whether it is created or emptied.
     fn open(&self, path: &Path, mode: Mode) -> Result<Arc<dyn File>, Error>;
     /// Opens the database in a directory, or creates it.
     fn database(&self, dir: &Path, cache_bytes: u64) -> Result<Arc<dyn Database>, Error>;
@@ -69,7 +69,7 @@ pub enum Jobs {
     Here(Arc<dyn Fn() -> Duration + Send + Sync>),
 }
 
-/// An open file.
+/// An open file that is read and written at explicit offsets. Writes are durable only after [`File::sync`].
 pub trait File: Send + Sync {
     /// Its length in bytes.
     fn len(&self) -> io::Result<u64>;
@@ -143,12 +143,12 @@ pub struct Batch {
 }
 
 impl Batch {
-    /// Sets a key.
+    /// Adds a write of `value` under `key` to the batch. It replaces any existing value.
     pub fn insert(&mut self, key: impl Into<Bytes>, value: impl Into<Bytes>) {
         self.changes.push((key.into(), Some(value.into())));
     }
 
-    /// Removes a key.
+    /// Adds the removal of `key` to the batch.
     pub fn remove(&mut self, key: impl Into<Bytes>) {
         self.changes.push((key.into(), None));
     }

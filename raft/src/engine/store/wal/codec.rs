@@ -14,11 +14,11 @@ use crate::model::LogPosition;
 /// elected counts more than the candidate that this peer voted for.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct Vote {
-    /// The term.
+    /// The election term in which the vote was cast.
     pub term: u64,
     /// Whether a majority granted it.
     pub committed: bool,
-    /// The candidate.
+    /// The id of the peer that was voted for.
     pub peer: u64,
 }
 

@@ -74,7 +74,7 @@ pub enum Expected {
 /// The content of the log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct WalState {
-    /// The vote.
+    /// The last vote that was saved; `None` if there is none yet.
     pub vote: Option<Vote>,
     /// The last entry. If there is none, the entry up to which the log was purged.
     pub last: Option<LogPosition>,
