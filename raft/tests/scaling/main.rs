@@ -212,7 +212,7 @@ fn run(seed: u64, autoscaler: &mut dyn Autoscaler) -> Score {
 }
 
 #[test]
-fn clusters_are_overloaded_for_less_time_than_with_the_rules_of_others_and_change_less() {
+fn clusters_are_less_overloaded_cost_less_and_change_less_than_with_the_rules_of_others() {
     let histories = std::env::var("HISTORIES").ok().and_then(|text| text.parse().ok()).unwrap_or(300);
     let mut scores = [Score::default(); 3];
     for seed in 0..histories {
@@ -234,7 +234,6 @@ fn clusters_are_overloaded_for_less_time_than_with_the_rules_of_others_and_chang
     for other in [aws, nomad] {
         assert!(ours.overloaded_seconds < other.overloaded_seconds, "{scores:?}");
         assert!(ours.changes < other.changes, "{scores:?}");
+        assert!(ours.node_hours < other.node_hours, "{scores:?}");
     }
-    // Nomad's rules need fewer still: they remove nodes at once, and are overloaded for longer.
-    assert!(ours.node_hours < aws.node_hours, "{scores:?}");
 }

@@ -1,7 +1,7 @@
 //! How many nodes should a cluster have? Each rule of its policy says how many it wants:
 //!
-//! - A *target* wants as many as bring the value for each node to the target. It has a tolerance of 7 %, so that a value near the
-//!   target changes nothing. Nodes that are on their way count already, so it never asks for the same node twice.
+//! - A *target* wants as many as bring the value for each node to the target. A value near the target changes nothing:
+//!   see `GROW_ABOVE` and `SHRINK_UP_TO`. Nodes that are on their way count already, so it never asks for the same node twice.
 //! - A *step* wants more or fewer nodes than now, once its condition has held for its `for`. After each change the condition
 //!   has to hold anew, and while a change is in progress the step wants nothing.
 //! - A *schedule* wants nothing by itself. It sets bounds or the number of nodes when its time comes.
@@ -21,8 +21,11 @@ use crate::model::{
     ScalingRule, Timestamp, Want,
 };
 
-/// How far a value may be from its target, as a share, before nodes are added or removed.
-const TOLERANCE: f64 = 0.07;
+/// A target wants more nodes if its value is above this multiple of the target.
+const GROW_ABOVE: f64 = 1.12;
+/// A target is content with fewer nodes if its value would be at most this multiple then. It is above 1, because all samples of
+/// `cooldown_in` have to agree, and the highest of them is above the average. `raft/tests/scaling` shows what both numbers cost.
+const SHRINK_UP_TO: f64 = 1.05;
 
 /// What a decision is based on.
 #[derive(Clone, Debug)]
@@ -286,10 +289,10 @@ fn part(nodes: u32, percent: u32) -> u32 {
 fn needed(load: f64, desired: u32) -> u32 {
     // The conversion stops at the largest and the smallest number.
     let nodes = |load: f64| load.ceil() as u32;
-    if load > f64::from(desired) * (1.0 + TOLERANCE) {
+    if load > f64::from(desired) * GROW_ABOVE {
         return nodes(load);
     }
-    nodes(load / (1.0 - TOLERANCE)).min(desired)
+    nodes(load / SHRINK_UP_TO).min(desired)
 }
 
 /// A rule in a few words.
