@@ -554,9 +554,17 @@ async fn next_command_takes_the_session_that_was_opened_ahead() {
     for node in nodes().await {
         let sessions = || *node.connection.inner.sessions.borrow();
         for number in 0..3 {
-            let request = Request { args: vec![number.to_string()], ..Request::new("echo $1; exit 3") };
+            // The command waits for this file, because its session is no longer counted when it has ended.
+            let directory = tempfile::tempdir().unwrap();
+            let signal = directory.path().join("go");
+            let script = r#"until [ -e "$2" ]; do sleep 0.02; done; echo $1; exit 3"#;
+            let request = Request {
+                args: vec![number.to_string(), signal.display().to_string()],
+                ..Request::new(script)
+            };
             let running = node.connection.exec(request).await.unwrap();
             assert_eq!(sessions(), 1, "the one opened ahead, from the second command on");
+            std::fs::write(signal, "").unwrap();
             let (finished, stdout, _) = running.collect(1000).await.unwrap();
             assert_eq!((finished.outcome, text(&stdout)), (CommandEnd::Exited(3), format!("{number}\n")));
             spare_is_there(&node).await;
