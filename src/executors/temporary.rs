@@ -36,28 +36,33 @@ pub(super) fn create() -> io::Result<Directory> {
     Ok(Directory(tempfile::Builder::new().prefix(&prefix).tempdir()?.keep()))
 }
 
+/// Deletes everything in a directory. Returns whether that worked.
+pub(super) fn clear(directory: &Path) -> bool {
+    run(Command::new("find").arg(directory).args(["-mindepth", "1", "-delete"]))
+}
+
 /// Deletes what a script has left. The standard library does that recursively, so a deep tree would overflow this peer's stack.
 fn delete(directory: &Path) {
-    let run = |program: &str, arguments: &[&str]| {
-        let mut command = Command::new(program);
-        command.args(arguments).arg(directory).stdin(Stdio::null()).stderr(Stdio::null());
-        command.status().is_ok_and(|status| status.success())
-    };
-    if run("rm", &["-rf", "--"]) {
+    let remove = || run(Command::new("rm").args(["-rf", "--"]).arg(directory));
+    if remove() {
         return;
     }
     // The script may have made a directory read-only, or was still writing when it was killed.
     if !geteuid().is_root() && !directory.is_symlink() {
-        run("chmod", &["-R", "--", "u+rwX"]);
+        run(Command::new("chmod").args(["-R", "--", "u+rwX"]).arg(directory));
     }
-    if !run("rm", &["-rf", "--"]) {
+    if !remove() {
         warn!(directory = %directory.display(), "a temporary directory could not be deleted");
     }
 }
 
+fn run(command: &mut Command) -> bool {
+    command.stdin(Stdio::null()).stderr(Stdio::null()).status().is_ok_and(|status| status.success())
+}
+
 /// Deletes the directories of peers that have ended. Call it before the first task runs:
 /// in a container, this peer may have the same process id as the one before it.
-pub fn delete_abandoned() {
+pub(crate) fn delete_abandoned() {
     let entries = fs::read_dir(std::env::temp_dir()).into_iter().flatten().flatten();
     for directory in entries.filter(|entry| is_abandoned(&entry.file_name())).map(|entry| entry.path()) {
         delete(&directory);

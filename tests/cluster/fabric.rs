@@ -197,6 +197,45 @@ async fn the_sudo_password_of_a_host_goes_to_no_other_and_ends_cancelled_command
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_next_run_reuses_python_but_no_old_file_and_no_old_version() {
+    let hosts = [Host::start()];
+    let plane = Plane::start(1).await;
+    plane.apply(&nodes(&hosts));
+    let script = r#"
+import os
+from fabric.api import task
+@task
+def look():
+    found = any(os.path.exists("../%d-1/left" % task) for task in range(1000))
+    open("left", "w").close()
+    python_started = open("/proc/%d/stat" % os.getppid()).read().split()[21]
+    print("seen:", python_started, found, open("version").read())
+"#;
+    let version = |text: &str| json!({"kind": "file", "name": "version", "content": text}).to_string();
+    plane.apply(&version("1"));
+    let action = json!({"kind": "action", "name": "look", "type": "fabric", "fabfile": script, "tasks": ["look"], "files": ["version"], "timeout": "5m"});
+    plane.apply(&action.to_string());
+    let look = || async {
+        let task = ended(&plane, &start(&plane, "look").await).await;
+        let output = plane.cli_ok(&["tasks", "output", &task["id"].to_string()]);
+        output.lines().find_map(|line| line.strip_prefix("seen: ")).expect(&output).to_string()
+    };
+    // A run that follows at once may come before the process is free.
+    let again = until("a run in the process of the one before", PATIENCE, || async {
+        let (first, second) = (look().await, look().await);
+        assert!(second.ends_with(" False 1"), "{second}");
+        if first == second { Ok(second) } else { Err((first, second)) }
+    })
+    .await;
+    plane.apply(&version("2"));
+    let changed = look().await;
+    assert!(
+        changed.ends_with(" False 2") && changed.split(' ').next() != again.split(' ').next(),
+        "{changed}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn listing_tasks_has_limits_and_nobody_waits_for_it() {
     let plane = Plane::start(1).await;
     let wide = format!("import fabric.api\ndef task():\n    '{}'", "x".repeat(1 << 20));

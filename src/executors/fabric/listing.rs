@@ -69,7 +69,7 @@ async fn read_all(pipe: Option<impl AsyncRead + Unpin>) -> Result<Vec<u8>, Strin
 ///
 /// # Errors
 /// Like [`list`].
-pub async fn list_text(python: &Python, name: &str, script: &[u8]) -> Result<Value, String> {
+pub(crate) async fn list_text(python: &Python, name: &str, script: &[u8]) -> Result<Value, String> {
     let failed = |error: std::io::Error| error.to_string();
     let directory = temporary::create().map_err(failed)?;
     let file = directory.path().join(name);

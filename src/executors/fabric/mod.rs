@@ -12,6 +12,7 @@
 //! as the task runs. `python/rscaler_fabric` adapts Fabric to that.
 
 mod environments;
+mod idle;
 mod job;
 mod listing;
 mod package;
@@ -29,39 +30,58 @@ use serde_json::json;
 use tokio::sync::OnceCell;
 use tokio::time::sleep_until;
 
+use self::idle::IdleScripts;
 use self::job::Job;
-use self::script::Script;
+use self::script::{Script, Source};
 use super::{Executor, Work, ending};
 use crate::inventory::Targets;
 use crate::python::Python;
 use crate::ssh::Pool;
 
-pub use listing::list_text;
+pub(crate) use listing::list_text;
 
-/// Executes [`FabricAction`]s.
-pub struct FabricExecutor {
+pub(crate) struct FabricExecutor {
     handle: Handle,
     targets: Arc<Targets>,
     pool: Pool,
     /// The interpreter. `None` if this peer has none, and should not have got the task.
     python: Option<Python>,
     /// The scripts that run, by run and step. The tasks of a step share one.
-    scripts: Mutex<HashMap<(RunId, u32), Weak<Started>>>,
+    scripts: Mutex<HashMap<(RunId, u32), Weak<StepScript>>>,
+    idle: Arc<IdleScripts>,
 }
 
-/// A script that may not have started yet, or why it can't start.
-type Started = OnceCell<Result<Script, String>>;
+/// The script of a step. When the step's last task on this peer has ended, it is kept for the next run.
+struct StepScript {
+    /// Empty until it has started, or can't start.
+    started: OnceCell<Result<Script, String>>,
+    idle: Weak<IdleScripts>,
+}
+
+impl Drop for StepScript {
+    fn drop(&mut self) {
+        if let (Some(Ok(script)), Ok(runtime)) = (self.started.take(), tokio::runtime::Handle::try_current())
+        {
+            runtime.spawn(IdleScripts::keep(Weak::clone(&self.idle), script));
+        }
+    }
+}
 
 impl FabricExecutor {
     /// Creates an executor that runs scripts with the interpreter `python`.
-    pub fn new(handle: Handle, targets: Arc<Targets>, pool: Pool, python: Option<Python>) -> Self {
-        FabricExecutor { handle, targets, pool, python, scripts: Mutex::default() }
+    pub(crate) fn new(handle: Handle, targets: Arc<Targets>, pool: Pool, python: Option<Python>) -> Self {
+        FabricExecutor { handle, targets, pool, python, scripts: Mutex::default(), idle: Arc::default() }
     }
 
     async fn run(&self, node: &Name, action: &FabricAction, work: &Work) -> Result<Ending, String> {
         let python = self.python.as_ref().ok_or("this peer has no Python")?;
         let shared = self.script(work);
-        let starting = shared.get_or_init(|| Script::start(&self.handle, python, action, &work.output));
+        let starting = shared.started.get_or_init(|| async {
+            match self.idle.take(&Source::of(&self.handle, action)) {
+                Some(script) => Ok(script),
+                None => Script::start(&self.handle, python, action, &work.output).await,
+            }
+        });
         let script = tokio::select! {
             biased;
             () = work.cancel.cancelled() => {
@@ -114,14 +134,14 @@ impl FabricExecutor {
     }
 
     /// The script of this task's step.
-    fn script(&self, work: &Work) -> Arc<Started> {
+    fn script(&self, work: &Work) -> Arc<StepScript> {
         let mut scripts = self.scripts.lock();
         scripts.retain(|_, script| script.strong_count() > 0);
         let entry = scripts.entry((work.task.run, work.task.step)).or_default();
         let is_usable = |started: &Result<Script, String>| started.as_ref().map_or(true, Script::is_running);
-        let usable = entry.upgrade().filter(|script| script.get().is_none_or(is_usable));
+        let usable = entry.upgrade().filter(|script| script.started.get().is_none_or(is_usable));
         usable.unwrap_or_else(|| {
-            let new = Arc::new(OnceCell::new());
+            let new = Arc::new(StepScript { started: OnceCell::new(), idle: Arc::downgrade(&self.idle) });
             *entry = Arc::downgrade(&new);
             new
         })

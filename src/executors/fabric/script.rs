@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rscaler_raft::handle::Handle;
-use rscaler_raft::model::FabricAction;
+use rscaler_raft::model::{FabricAction, Kind, Name, Value};
 use serde::Deserialize;
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
@@ -21,8 +21,8 @@ use tokio::task::AbortHandle;
 use super::environments::{FABRIC_1, FABRIC_3, RUNNER};
 use super::listing::list;
 use crate::confine::{self, Confinement, Process, User};
-use crate::executors::OutputSink;
 use crate::executors::workspace::Workspace;
+use crate::executors::{OutputSink, temporary};
 use crate::python::{Python, Runtime};
 
 /// The longest answer of the process.
@@ -30,18 +30,48 @@ const ANSWER_BYTES_MAX: u64 = 1024;
 /// The Python module that runs scripts.
 pub(super) const MODULE: &str = "rscaler_fabric";
 
+/// Everything that the process of a script depends on.
+#[derive(PartialEq)]
+pub(super) struct Source {
+    fabfile: Value,
+    /// Each file with its id and version.
+    files: Vec<(Name, Option<(u64, u64)>)>,
+    network: bool,
+}
+
+impl Source {
+    pub(super) fn of(handle: &Handle, action: &FabricAction) -> Source {
+        let script = if let Value::File(name) = &action.fabfile { Some(name) } else { None };
+        let files = handle.read(|state| {
+            let version =
+                |name| state.object(Kind::File, name).map(|file| (file.meta.uid, file.meta.version));
+            script.into_iter().chain(&action.files).map(|name| (name.clone(), version(name))).collect()
+        });
+        Source { fabfile: action.fabfile.clone(), files, network: action.network }
+    }
+}
+
 /// A running script. When it is dropped, its processes end, and its directory is deleted.
 pub(super) struct Script {
+    pub(super) source: Source,
     pub(super) files: Workspace,
     requests: mpsc::UnboundedSender<serde_json::Value>,
-    jobs: Arc<Jobs>,
+    jobs: Arc<SharedJobs>,
     user: User,
     /// Aborting this closes the input of the process, which ends it.
     telling: AbortHandle,
 }
 
-/// The jobs that run, with those who wait for their ends. `None` after the process has ended.
-type Jobs = Mutex<Option<HashMap<String, oneshot::Sender<()>>>>;
+/// `None` after the process has ended.
+type SharedJobs = Mutex<Option<Jobs>>;
+
+#[derive(Default)]
+struct Jobs {
+    /// With those who wait for their ends.
+    running: HashMap<String, oneshot::Sender<()>>,
+    /// Whether processes of jobs that have ended may still run.
+    has_leftovers: bool,
+}
 
 impl Drop for Script {
     fn drop(&mut self) {
@@ -60,6 +90,8 @@ impl Script {
         action: &FabricAction,
         output: &OutputSink,
     ) -> Result<Script, String> {
+        // If a file changes in between, this names the older version, which no later run asks for.
+        let source = Source::of(handle, action);
         let files = Workspace::create(handle, &action.fabfile, "fabfile.py", &action.files).await?;
         let mut files = files.unpack(&action.files, output).await?;
         files.script = super::package::unpacked(&files.script).await?;
@@ -83,16 +115,24 @@ impl Script {
         let Process { mut supervisor, input, user } =
             script.start().map_err(|error| format!("Python can't be started: {error}"))?;
         let answers = supervisor.stdout.take().ok_or("Python has no pipes")?;
-        let jobs = Arc::new(Mutex::new(Some(HashMap::new())));
+        let jobs = Arc::new(Mutex::new(Some(Jobs::default())));
         let (requests, to_send) = mpsc::unbounded_channel();
         let telling = tokio::spawn(tell(input, to_send)).abort_handle();
         tokio::spawn(hear(supervisor, answers, Arc::clone(&jobs), telling.clone()));
-        Ok(Script { files, requests, jobs, user, telling })
+        Ok(Script { source, files, requests, jobs, user, telling })
     }
 
     /// Whether its process can start jobs.
     pub(super) fn is_running(&self) -> bool {
         self.jobs.lock().is_some()
+    }
+
+    /// Deletes what its jobs have left. Returns whether it can be used again, which needs all of them to have ended.
+    pub(super) async fn reset(&self) -> bool {
+        let work = self.files.work();
+        let is_idle =
+            self.jobs.lock().as_ref().is_some_and(|jobs| jobs.running.is_empty() && !jobs.has_leftovers);
+        is_idle && tokio::task::spawn_blocking(move || temporary::clear(&work)).await.unwrap_or(false)
     }
 
     /// The directory of a job, which is its working directory.
@@ -112,7 +152,7 @@ impl Script {
         self.user.give(&directory)?;
         let (send, ended) = oneshot::channel();
         let over = || io::Error::other("its process has ended");
-        self.jobs.lock().as_mut().ok_or_else(over)?.insert(job.to_string(), send);
+        self.jobs.lock().as_mut().ok_or_else(over)?.running.insert(job.to_string(), send);
         let [(_, path), (_, token)] = gateway;
         let start = json!({"start": {
             "id": job, "gateway": path, "token": token, "directory": directory, "stdout": pipes[0], "stderr": pipes[1],
@@ -160,7 +200,7 @@ async fn tell(mut process: UnixStream, mut requests: mpsc::UnboundedReceiver<ser
 }
 
 /// Reads which jobs have ended, until the process ends.
-async fn hear(mut process: Child, answers: ChildStdout, jobs: Arc<Jobs>, telling: AbortHandle) {
+async fn hear(mut process: Child, answers: ChildStdout, jobs: Arc<SharedJobs>, telling: AbortHandle) {
     #[derive(Deserialize)]
     struct Answer {
         ended: Ended,
@@ -168,6 +208,7 @@ async fn hear(mut process: Child, answers: ChildStdout, jobs: Arc<Jobs>, telling
     #[derive(Deserialize)]
     struct Ended {
         id: String,
+        is_clean: bool,
     }
     let mut answers = BufReader::new(answers);
     loop {
@@ -175,7 +216,10 @@ async fn hear(mut process: Child, answers: ChildStdout, jobs: Arc<Jobs>, telling
         let read = (&mut answers).take(ANSWER_BYTES_MAX).read_until(b'\n', &mut line).await;
         let answer = serde_json::from_slice::<Answer>(&line);
         let (Ok(1..), Ok(answer)) = (read, answer) else { break };
-        drop(jobs.lock().as_mut().and_then(|jobs| jobs.remove(&answer.ended.id)));
+        if let Some(jobs) = jobs.lock().as_mut() {
+            jobs.has_leftovers |= !answer.ended.is_clean;
+            jobs.running.remove(&answer.ended.id);
+        }
     }
     *jobs.lock() = None;
     // A script may have taken over the process, which then does not end by itself.

@@ -2,7 +2,9 @@
 
     peer -> {"start": {"id": "t1", "gateway": PATH, "token": "..", "directory": PATH, "stdout": PATH, "stderr": PATH}}
     peer -> {"stop": "t1"}
-    peer <- {"ended": {"id": "t1", "exit_code": 0}}       a negative number: the signal that ended the process
+    peer <- {"ended": {"id": "t1", "exit_code": 0, "is_clean": true}}
+
+A negative exit code is the signal that ended the process. `is_clean` says that no process of an ended job is left.
 
 Each job runs in a process of its own. All processes that it started end with it, even if they became daemons. Its output goes to
 the files given, usually named pipes that the peer reads. At the end of the input, all jobs are stopped.
@@ -40,8 +42,8 @@ def run(adapter):
                 name, process = running.pop(file)
                 os.close(file)
                 exit_code = end(process)
-                kill_leftovers({process for _, process in running.values()})
-                print(json.dumps({"ended": {"id": name, "exit_code": exit_code}}), flush=True)
+                is_clean = kill_leftovers({process for _, process in running.values()})
+                print(json.dumps({"ended": {"id": name, "exit_code": exit_code, "is_clean": is_clean}}), flush=True)
                 continue
             line = requests.readline()
             request = json.loads(line) if line else {}
@@ -85,16 +87,17 @@ def end(process):
 
 
 def kill_leftovers(jobs):
-    """Kills what ended jobs have left: all children of this process that are not `jobs`."""
+    """Kills what ended jobs have left: all children of this process that are not `jobs`. Returns whether none is left."""
     for _ in range(ROUNDS_MAX):
         try:
             with open("/proc/thread-self/children") as file:
                 left = set(map(int, file.read().split())) - jobs
         except FileNotFoundError:
             # Some kernels don't have it.
-            return
+            return False
         if not left:
-            return
+            return True
         for process in left:
             os.kill(process, signal.SIGKILL)
             os.waitpid(process, 0)
+    return False
