@@ -16,13 +16,13 @@ use std::time::Duration;
 use crate::ssh::Secret;
 use crate::telemetry::LogFormat;
 
-pub use read::{Layers, Mistakes};
+pub(crate) use read::{Layers, Mistakes};
 
 /// The prefix of settings in the environment.
-pub const ENV_PREFIX: &str = "RSCALER_SERVER_";
+pub(crate) const ENV_PREFIX: &str = "RSCALER_SERVER_";
 
 /// Every setting with its description.
-pub const SETTINGS: &[(&str, &str)] = &[
+pub(crate) const SETTINGS: &[(&str, &str)] = &[
     ("data_dir", "directory for this peer's data"),
     ("name", "name of this peer in the control plane [default: the machine's name]"),
     ("api", "host:port on which the API listens"),
@@ -57,7 +57,7 @@ pub const SETTINGS: &[(&str, &str)] = &[
 
 /// The settings of a peer.
 #[derive(Clone, Debug)]
-pub struct Config {
+pub(crate) struct Config {
     /// The directory for the peer's data.
     pub data_dir: PathBuf,
     /// The peer's name. Only used when it bootstraps or joins a control plane.
@@ -102,16 +102,15 @@ pub struct Config {
 
 /// A certificate chain and its key, PEM.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct TlsFiles {
+pub(crate) struct TlsFiles {
     /// The chain, beginning with the API's own certificate.
     pub cert: PathBuf,
-    /// The private key.
     pub key: PathBuf,
 }
 
 /// How a peer starts.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Start {
+pub(crate) enum Start {
     /// With the data in its data directory.
     Open,
     /// As the first peer of a new control plane.
@@ -120,7 +119,6 @@ pub enum Start {
     Join {
         /// `host:port` of a peer of that control plane.
         addr: String,
-        /// The join token.
         token: Secret,
     },
 }
@@ -130,7 +128,7 @@ impl Config {
     ///
     /// # Errors
     /// [`Mistakes`] with all errors.
-    pub fn read(flags: &Flags) -> Result<Config, Mistakes> {
+    pub(crate) fn read(flags: &Flags) -> Result<Config, Mistakes> {
         let mut layers = Layers::default();
         if let Some(path) = &flags.config {
             layers.add_file(path);
@@ -144,7 +142,7 @@ impl Config {
     }
 
     /// The options for [`crate::server::run`]. `api_url` is where the API is reached.
-    pub fn server_options(&self, api_url: impl Into<String>) -> crate::server::Options {
+    pub(crate) fn server_options(&self, api_url: impl Into<String>) -> crate::server::Options {
         crate::server::Options {
             renew_every: self.renew_every,
             tasks_max: self.tasks_max,
@@ -163,7 +161,7 @@ impl Config {
 /// The flags of `rscaler server`. They stay text here, because [`Layers`] checks them together with the file and the
 /// environment.
 #[derive(clap::Args, Clone, Default)]
-pub struct Flags {
+pub(crate) struct Flags {
     /// File with settings (YAML)
     #[arg(long, value_name = "FILE", env = "RSCALER_SERVER_CONFIG")]
     pub config: Option<PathBuf>,
@@ -235,7 +233,7 @@ pub struct Flags {
 
 impl Flags {
     /// The flags that were given, keyed by the setting's name.
-    pub fn settings(&self) -> BTreeMap<&'static str, String> {
+    pub(crate) fn settings(&self) -> BTreeMap<&'static str, String> {
         let given = [
             ("data_dir", &self.data_dir),
             ("name", &self.name),

@@ -13,7 +13,7 @@ use tokio::sync::watch;
 
 /// The part of a session's lifetime that the peer does not use. It allows for the steps of the replicated clock
 /// ([`crate::scheduler::tick`]) and for clocks that run at different speeds.
-pub const MARGIN_PERCENT: u32 = 20;
+pub(crate) const MARGIN_PERCENT: u32 = 20;
 
 /// A time on a clock that also advances while the machine is suspended or the process is stopped.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -54,12 +54,12 @@ impl Add<Duration> for Moment {
 }
 
 /// How long a session with this lifetime may be used after the last successful renewal was sent.
-pub fn usable(ttl: Duration) -> Duration {
+pub(crate) fn usable(ttl: Duration) -> Duration {
     ttl * (100 - MARGIN_PERCENT) / 100
 }
 
 /// A source of the current time: [`Moment::now`], or a simulated clock.
-pub type Clock = fn() -> Moment;
+pub(crate) type Clock = fn() -> Moment;
 
 /// The side of the lease that is renewed. There is one per peer.
 pub struct Keeper {
@@ -77,7 +77,7 @@ pub struct Lease {
 }
 
 /// Creates a keeper without a session and its lease. Both use this machine's clock.
-pub fn lease() -> (Keeper, Lease) {
+pub(crate) fn lease() -> (Keeper, Lease) {
     lease_by(Moment::now)
 }
 

@@ -63,7 +63,6 @@ impl<'a> FromIterator<&'a Secret> for Secrets {
 }
 
 impl Secrets {
-    /// Adds a secret.
     pub(crate) fn add(&mut self, value: &[u8]) {
         for line in value.split(|byte| *byte == b'\n') {
             let line = line.trim_ascii();

@@ -3,7 +3,7 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// A counter.
+/// A metric that only grows.
 #[derive(Debug, Default)]
 pub struct Count(AtomicU64);
 
@@ -24,7 +24,7 @@ impl Count {
     }
 }
 
-/// A gauge.
+/// A metric that can also go down.
 #[derive(Debug, Default)]
 pub struct Level(AtomicU64);
 
@@ -71,7 +71,7 @@ pub struct Metric {
     pub name: &'static str,
     /// The description for users.
     pub help: &'static str,
-    /// Its type.
+    /// Whether it can go down.
     pub kind: MetricKind,
     /// Its current value.
     pub value: u64,

@@ -6,7 +6,7 @@ use std::io::{self, BufRead, IsTerminal, Write};
 ///
 /// # Errors
 /// Standard input can't be read.
-pub fn secret_line(what: &str) -> io::Result<String> {
+pub(crate) fn secret_line(what: &str) -> io::Result<String> {
     let stdin = io::stdin();
     let mut line = String::new();
     if !stdin.is_terminal() {

@@ -9,7 +9,7 @@ use tracing_subscriber::util::SubscriberInitExt;
 
 /// The format of log lines.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum LogFormat {
+pub(crate) enum LogFormat {
     /// For people.
     #[default]
     Text,
@@ -36,7 +36,7 @@ pub const DEFAULT_FILTER: &str = "warn,openraft=error,rscaler=info,rscaler_raft=
 ///
 /// # Errors
 /// Why it is invalid.
-pub fn check_filter(filter: &str) -> Result<(), String> {
+pub(crate) fn check_filter(filter: &str) -> Result<(), String> {
     EnvFilter::try_new(filter).map(|_| ()).map_err(|error| format!("`{filter}` is not a log filter: {error}"))
 }
 
@@ -44,7 +44,7 @@ pub fn check_filter(filter: &str) -> Result<(), String> {
 ///
 /// # Errors
 /// Why `filter` is invalid.
-pub fn init(format: LogFormat, filter: &str) -> Result<(), String> {
+pub(crate) fn init(format: LogFormat, filter: &str) -> Result<(), String> {
     check_filter(filter)?;
     let filter = EnvFilter::new(filter);
     let is_coloured =

@@ -14,14 +14,12 @@ use rscaler_raft::secrets::Keyring;
 
 use super::failure::{Done, Failure};
 
-/// Options of `backup`.
 #[derive(Args, Debug)]
 pub(crate) struct BackupArgs {
     /// File to write; it must not exist yet
     file: PathBuf,
 }
 
-/// Options of `restore`.
 #[derive(Args, Debug)]
 pub(crate) struct RestoreArgs {
     /// Backup file to restore
@@ -43,7 +41,6 @@ pub(crate) struct RestoreArgs {
     name: String,
 }
 
-/// Runs `rscaler backup`.
 pub(crate) async fn backup(client: &Client, args: BackupArgs) -> Done {
     let cannot = |path: &Path, error: std::io::Error| {
         Failure::Failed(format!("cannot write {}: {error}", path.display()))
@@ -100,7 +97,6 @@ async fn write_backup(client: &Client, out: &mut File) -> Result<u64, Failure> {
     Ok(bytes)
 }
 
-/// Runs `rscaler restore`.
 pub(crate) async fn restore(args: RestoreArgs) -> Done {
     let cannot = |what: &PathBuf, error: std::io::Error| {
         Failure::Failed(format!("cannot read {}: {error}", what.display()))

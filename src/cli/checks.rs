@@ -12,7 +12,6 @@ use super::values;
 /// The most readings that are shown.
 const SHOWN_MAX: usize = 10_000;
 
-/// Options of `checks`.
 #[derive(Args, Debug)]
 pub(crate) struct ChecksArgs {
     /// Only readings on this node
@@ -61,7 +60,6 @@ fn age(check: &Check) -> String {
     }
 }
 
-/// Runs `rscaler checks`.
 pub(crate) async fn checks(client: &Client, format: Format, args: ChecksArgs) -> Done {
     let filter = CheckFilter {
         cluster: args.cluster,

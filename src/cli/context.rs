@@ -278,7 +278,6 @@ pub(crate) fn forget_token(token: &str) -> Done {
     Ok(write(&file)?)
 }
 
-/// Runs `rscaler context`.
 pub(crate) fn run(at: &Where, command: &ContextCommand) -> Done {
     let mut file = read()?;
     match command {

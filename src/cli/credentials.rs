@@ -160,7 +160,6 @@ async fn delete(client: &Client, kind: Kind, name: &Name, yes: bool) -> Done {
     Ok(())
 }
 
-/// Runs `rscaler user`.
 pub(crate) async fn users(client: &Client, format: Format, command: UserCommand) -> Done {
     match command {
         UserCommand::List => list(client, Kind::User, format, WITH_ROLE).await,
@@ -180,7 +179,6 @@ pub(crate) async fn users(client: &Client, format: Format, command: UserCommand)
     }
 }
 
-/// Runs `rscaler token`.
 pub(crate) async fn tokens(client: &Client, format: Format, command: TokenCommand) -> Done {
     match command {
         TokenCommand::List => list(client, Kind::Token, format, WITH_ROLE).await,
@@ -197,7 +195,6 @@ pub(crate) async fn tokens(client: &Client, format: Format, command: TokenComman
     }
 }
 
-/// Runs `rscaler secret`.
 pub(crate) async fn secrets(client: &Client, format: Format, command: SecretCommand) -> Done {
     match command {
         SecretCommand::List => {

@@ -26,7 +26,6 @@ const FINDINGS: &[Column<Ec2Finding>] = &[
     ("detail", |finding| cell(&finding.detail)),
 ];
 
-/// Runs `rscaler ec2`.
 pub(crate) async fn ec2(client: &Client, format: Format, command: Ec2Command) -> Done {
     match command {
         Ec2Command::Check { profile } => check(client, format, &profile).await,

@@ -19,7 +19,6 @@ use super::kind::{self, document};
 use super::output;
 use super::values;
 
-/// Options of `edit`.
 #[derive(Args, Debug)]
 pub(crate) struct EditArgs {
     /// The kind of the object
@@ -39,7 +38,6 @@ const KEEP_NAME: &str =
 const EDIT_AGAIN: &str = "edit the object again and add it to what somebody else has changed";
 const INTRODUCTION: &str = "Save and leave to change it; leave it as it is to change nothing.";
 
-/// Runs `rscaler edit`.
 pub(crate) async fn edit(client: &Client, args: EditArgs) -> Done {
     let (kind, name) = (args.kind, args.name.as_str());
     let (mut present, mut version) = read(client, kind, name).await?;

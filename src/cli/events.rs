@@ -8,7 +8,6 @@ use super::failure::{Done, Failure};
 use super::output::{self, Column, Format, cell, moment};
 use super::values;
 
-/// Filters of `events`.
 #[derive(Args, Debug)]
 pub(crate) struct EventsArgs {
     /// Only events of this type, such as run-started or login-failed
@@ -35,7 +34,6 @@ const COLUMNS: &[Column<Event>] = &[
     ("event", |event| cell(&event.message)),
 ];
 
-/// Runs `rscaler events`.
 pub(crate) async fn events(client: &Client, format: Format, args: EventsArgs) -> Done {
     let from = args.since.map(|since| format!("-{since}"));
     let filter = EventFilter { kind: args.kind, actor: args.by, address: args.from, from };

@@ -33,7 +33,6 @@ fn argument(argument: &FabricArgument) -> String {
     }
 }
 
-/// Runs `rscaler files`.
 pub(crate) async fn files(client: &Client, format: Format, command: FilesCommand) -> Done {
     let FilesCommand::Tasks { file } = command;
     output::items(format, &client.fabric_tasks(file.as_str()).await?.tasks, TASK_COLUMNS)

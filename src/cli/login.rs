@@ -11,7 +11,6 @@ use super::failure::{Done, Failure};
 use super::output::{self, Format, moment};
 use super::values;
 
-/// Options of `login`.
 #[derive(Args, Debug)]
 pub(crate) struct LoginArgs {
     /// Name of the user; the password is asked for, or read from standard input
@@ -64,7 +63,6 @@ pub(crate) async fn logout(at: &Where) -> Done {
     Ok(())
 }
 
-/// Runs `rscaler whoami`.
 pub(crate) async fn whoami(client: &Client, format: Format) -> Done {
     output::object(format, &client.whoami().await?)
 }

@@ -41,7 +41,6 @@ const COLUMNS: &[Column<Value>] = &[
     ("description", |object| field(object, "description")),
 ];
 
-/// Runs `rscaler nodes`.
 pub(crate) async fn nodes(client: &Client, format: Format, command: NodesCommand) -> Done {
     let NodesCommand::Import { ec2: (key, value), ec2_profile, cluster, ssh_profile, dry_run } = command;
     let unnamed = || Failure::Usage(format!("`{value}` can't be the name of a cluster: say --cluster"));

@@ -20,7 +20,6 @@ use super::values;
 /// The most characters of a value that a dry run shows.
 const VALUE_SHOWN_MAX: usize = 100;
 
-/// Options of `apply`.
 #[derive(Args, Debug)]
 pub(crate) struct ApplyArgs {
     /// Files with YAML or JSON documents, each with its `kind`; `-` is standard input
@@ -37,7 +36,6 @@ pub(crate) struct ApplyArgs {
     yes: bool,
 }
 
-/// Options of `get`.
 #[derive(Args, Debug)]
 pub(crate) struct GetArgs {
     /// The kind of the objects
@@ -54,7 +52,6 @@ pub(crate) struct GetArgs {
     sort: Option<String>,
 }
 
-/// Options of `delete`.
 #[derive(Args, Debug)]
 pub(crate) struct DeleteArgs {
     /// The kind of the objects
@@ -68,7 +65,6 @@ pub(crate) struct DeleteArgs {
     yes: bool,
 }
 
-/// Runs `rscaler apply`.
 pub(crate) async fn apply(client: &Client, format: Format, args: ApplyArgs) -> Done {
     let sources = Sources::read(&args.files)?;
     if sources.count() == 0 {

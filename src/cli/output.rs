@@ -37,7 +37,6 @@ pub(crate) fn items<T: Serialize>(format: Format, items: &[T], columns: &[Column
     }
 }
 
-/// Prints YAML documents.
 pub(crate) fn documents(documents: &[impl Serialize]) -> Done {
     let texts: Result<Vec<String>, Failure> = documents.iter().map(yaml).collect();
     match texts?.join("---\n").trim_end() {
@@ -51,7 +50,6 @@ pub(crate) fn value(data: &(impl Serialize + ?Sized)) -> Result<Value, Failure> 
     serde_json::to_value(data).map_err(|error| Failure::Failed(error.to_string()))
 }
 
-/// A YAML document.
 pub(crate) fn yaml(document: &impl Serialize) -> Result<String, Failure> {
     serde_norway::to_string(document).map_err(|error| Failure::Failed(error.to_string()))
 }

@@ -151,7 +151,6 @@ async fn tokens_on_disk_of(client: &Client, peer: u64) -> Result<String, Failure
     Ok(if names.is_empty() { String::new() } else { format!(", and with it token {}", names.join(", ")) })
 }
 
-/// Runs `rscaler peers`.
 pub(crate) async fn run(client: &Client, format: Format, command: PeersCommand) -> Done {
     match command {
         PeersCommand::List => {

@@ -14,7 +14,6 @@ use super::failure::{Done, Failure};
 use super::output::{self, Format, cell};
 use super::values;
 
-/// Options of `query`.
 #[derive(Args, Debug)]
 #[command(group = clap::ArgGroup::new("where").required(true).args(["cluster", "node"]))]
 pub(crate) struct QueryArgs {
@@ -49,7 +48,6 @@ fn aggregation() -> impl TypedValueParser<Value = Agg> {
         .try_map(|word| serde_json::from_value::<Agg>(Value::String(word)))
 }
 
-/// Runs `rscaler query`.
 pub(crate) async fn query(client: &Client, format: Format, args: QueryArgs) -> Done {
     let answer = samples(client, &args, args.agg).await?;
     if format != Format::Table {

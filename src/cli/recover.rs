@@ -15,7 +15,6 @@ use super::{check_can_ask, confirm};
 /// How long to wait for a connection to another peer, which must not be running.
 const CONNECT_PATIENCE: Duration = Duration::from_secs(2);
 
-/// Options of `recover`.
 #[derive(Args, Debug)]
 pub(crate) struct RecoverArgs {
     /// Data directory of the surviving peer, which must be stopped
@@ -29,7 +28,6 @@ pub(crate) struct RecoverArgs {
     yes: bool,
 }
 
-/// Runs `rscaler recover`.
 pub(crate) async fn recover(format: Format, args: RecoverArgs) -> Done {
     let failed = |error: peer::Error| Failure::Failed(format!("{:#}", anyhow::Error::from(error)));
     if !args.dry_run {

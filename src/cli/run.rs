@@ -13,7 +13,6 @@ use super::follow;
 use super::output::{self, Format, cell, coloured};
 use super::values;
 
-/// Options of `run`.
 #[derive(Args, Debug)]
 #[command(group = clap::ArgGroup::new("where").required(true).args(["cluster", "node"]))]
 #[command(group = clap::ArgGroup::new("what").required(true).args(["action", "command"]))]
@@ -84,7 +83,6 @@ impl RunArgs {
     }
 }
 
-/// Runs `rscaler run`.
 pub(crate) async fn run(client: &Client, format: Format, args: RunArgs) -> Done {
     let (cluster, node, detach) = (args.cluster.clone(), args.node.clone(), args.detach);
     let started = match (&cluster, &node) {

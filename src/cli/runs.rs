@@ -228,7 +228,6 @@ async fn print_tasks(client: &Client, tasks: Vec<Task>) -> Done {
     output::items(Format::Table, &tasks, TASK_COLUMNS)
 }
 
-/// Runs `rscaler runs`.
 pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) -> Done {
     match command {
         RunsCommand::List(args) => {
@@ -275,7 +274,6 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
     }
 }
 
-/// Runs `rscaler tasks`.
 pub(crate) async fn tasks(client: &Client, format: Format, command: TasksCommand) -> Done {
     match command {
         TasksCommand::List(args) => {

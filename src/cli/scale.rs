@@ -97,7 +97,6 @@ const MACHINES: &[Column<Machine>] = &[
     ("replaced", |machine| cell(&machine.replaced_because)),
 ];
 
-/// Runs `rscaler scale`.
 pub(crate) async fn scale(client: &Client, format: Format, args: ScaleArgs) -> Done {
     let shown = match (args.command, args.cluster, args.nodes) {
         (Some(ScaleCommand::Explain { cluster }), ..) | (None, Some(cluster), None) => {

@@ -7,7 +7,6 @@ use crate::config::{Config, Flags};
 use crate::server::peer;
 use crate::telemetry;
 
-/// Options of `server`.
 #[derive(Args, Debug)]
 pub(crate) struct ServerArgs {
     #[command(flatten)]
@@ -17,7 +16,6 @@ pub(crate) struct ServerArgs {
     exit_on_stdin_eof: bool,
 }
 
-/// Runs `rscaler server`.
 pub(crate) async fn run(args: ServerArgs) -> Done {
     let config = Config::read(&args.flags).map_err(|mistakes| Failure::Usage(mistakes.to_string()))?;
     telemetry::init(config.log_format, &config.log).map_err(Failure::Usage)?;

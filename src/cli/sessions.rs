@@ -67,7 +67,6 @@ fn speed(text: &str) -> Result<f64, String> {
     speed.ok_or_else(|| "a factor from 0.1 to 100".to_string())
 }
 
-/// Runs `rscaler sessions`.
 pub(crate) async fn sessions(client: &Client, format: Format, command: SessionsCommand) -> Done {
     match command {
         SessionsCommand::List { node, limit } => {

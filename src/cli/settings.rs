@@ -49,7 +49,6 @@ pub(crate) enum HostKeysCommand {
     },
 }
 
-/// Runs `rscaler settings`.
 pub(crate) async fn settings(client: &Client, format: Format, command: SettingsCommand) -> Done {
     match command {
         SettingsCommand::Show => output::object(format, &client.settings().await?),
@@ -66,7 +65,6 @@ pub(crate) async fn settings(client: &Client, format: Format, command: SettingsC
     }
 }
 
-/// Runs `rscaler host-keys`.
 pub(crate) async fn host_keys(client: &Client, format: Format, command: HostKeysCommand) -> Done {
     match command {
         HostKeysCommand::Show { node } => {

@@ -36,7 +36,6 @@ const OPTIONS: [(&str, &str); 7] = [
     ("LogLevel", "ERROR"),
 ];
 
-/// Options of `ssh`.
 #[derive(Args, Debug)]
 pub(crate) struct SshArgs {
     /// The node
@@ -56,7 +55,6 @@ pub(crate) struct SshArgs {
     command: Vec<String>,
 }
 
-/// Options of `cp`.
 #[derive(Args, Debug)]
 pub(crate) struct CpArgs {
     /// Copy directories, too
@@ -97,7 +95,6 @@ pub(crate) fn ssh(at: &Where, args: SshArgs) -> Done {
     replace_by(ssh)
 }
 
-/// Runs `rscaler cp`.
 pub(crate) fn cp(at: &Where, args: CpArgs) -> Done {
     let mut scp = open_ssh("scp", at)?;
     if args.recursive {
@@ -169,7 +166,6 @@ fn replace_by(mut command: Command) -> Done {
     Err(Failure::Failed(format!("`{program}` can't be started: {error}. It is part of OpenSSH's client")))
 }
 
-/// Runs `rscaler ssh-config`.
 pub(crate) fn config(at: &Where) -> Done {
     let mut text = format!("Host *{SUFFIX}\n    ProxyCommand {}", proxy_command(at.context().as_deref())?);
     for (name, value) in OPTIONS {

@@ -9,7 +9,6 @@ use super::failure::{Done, Failure};
 use super::output::{self, Column, Format, cell, coloured};
 use super::values;
 
-/// Options of `test-connection`.
 #[derive(Args, Debug)]
 pub(crate) struct TestConnectionArgs {
     /// The node
@@ -23,7 +22,6 @@ const COLUMNS: &[Column<ConnectionStep>] = &[
     ("detail", |step| cell(&step.detail)),
 ];
 
-/// Runs `rscaler test-connection`.
 pub(crate) async fn test(client: &Client, format: Format, args: TestConnectionArgs) -> Done {
     let tested = client.test_connection(args.node.as_str()).await?;
     if format == Format::Table {

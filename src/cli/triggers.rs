@@ -151,7 +151,6 @@ fn saw(evidence: &[Evidence]) -> String {
     format!("{}{} {value}", cell(&sample.counter), instance.unwrap_or_default())
 }
 
-/// Runs `rscaler trigger`.
 pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand) -> Done {
     match command {
         TriggerCommand::List => {

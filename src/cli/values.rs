@@ -23,7 +23,6 @@ pub(crate) fn actor(text: &str) -> Result<String, String> {
     }
 }
 
-/// A duration.
 pub(crate) fn duration(text: &str) -> Result<Span, String> {
     read(text, "a duration such as 90s, 5m, 1h30m or 7d")
 }

@@ -136,7 +136,6 @@ impl Fleet {
         }
     }
 
-    /// Reads until `stop`.
     pub(super) async fn run(mut self, stop: CancellationToken) {
         let mut notices = self.handle.subscribe_to_work();
         let mut session = None;

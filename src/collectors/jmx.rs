@@ -19,7 +19,6 @@ const NAMED_MAX: usize = 3;
 /// For how many values of one counter on one node the last reading is kept, to compute growth.
 const RATES_MAX: usize = 4096;
 
-/// Reads JVMs.
 pub(super) struct JmxReader {
     pub(super) targets: Arc<JvmTargets>,
     pub(super) jvms: Arc<Jvms>,

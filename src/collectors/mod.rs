@@ -17,7 +17,7 @@ mod clock;
 mod fleet;
 mod jmx;
 mod outbox;
-pub mod parse;
+pub(crate) mod parse;
 mod plan;
 mod read_result;
 mod schedule;
@@ -45,7 +45,7 @@ const PARCELS_MAX: usize = 16 * 1024;
 
 /// Limits for the [`Collectors`].
 #[derive(Clone, Debug)]
-pub struct Options {
+pub(crate) struct Options {
     /// How many readings of one node run at once. This is more than the shells that are kept for a node, so that slow scripts
     /// don't delay fast ones.
     pub readings_per_node: usize,
@@ -58,14 +58,14 @@ impl Default for Options {
 }
 
 /// Reads the counters of the nodes that are assigned to this peer.
-pub struct Collectors {
+pub(crate) struct Collectors {
     fleet: Fleet,
     outbox: Outbox,
 }
 
 impl Collectors {
     /// Creates collectors that read nodes through `pool` and JVMs through `jvms`, while this peer holds `lease`.
-    pub fn new(
+    pub(crate) fn new(
         handle: Handle,
         lease: Lease,
         targets: Arc<Targets>,
@@ -87,7 +87,7 @@ impl Collectors {
     }
 
     /// Collects until `stop`. Then it starts no more readings, and has two seconds to send the samples that are left.
-    pub async fn run(self, stop: CancellationToken) {
+    pub(crate) async fn run(self, stop: CancellationToken) {
         let sent = CancellationToken::new();
         let read = async {
             self.fleet.run(stop).await;

@@ -45,9 +45,16 @@ const END_TIMEOUT: Duration = Duration::from_secs(2);
 /// A message to the outbox.
 pub(super) enum Parcel {
     /// The samples of one reading.
-    Samples { node: Name, epoch: u64, rows: Vec<Row> },
-    /// Reports on readings.
-    Checks { node: Name, epoch: u64, reports: Vec<CheckReport> },
+    Samples {
+        node: Name,
+        epoch: u64,
+        rows: Vec<Row>,
+    },
+    Checks {
+        node: Name,
+        epoch: u64,
+        reports: Vec<CheckReport>,
+    },
     /// This peer no longer reads the node.
     Forget(Name),
 }

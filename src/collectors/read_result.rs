@@ -7,7 +7,6 @@ use rscaler_raft::model::{CheckOutput, FailureKind, Name};
 use super::parse::Reading;
 use crate::mask::Secrets;
 
-/// One measured value.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Measured {
     /// The JVM that it comes from.

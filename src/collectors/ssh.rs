@@ -25,7 +25,6 @@ const QUOTE_BYTES_MAX: usize = 200;
 /// Output of more bytes than this is parsed on a blocking thread, so that it doesn't delay other work.
 const LARGE_BYTES: usize = 64 << 10;
 
-/// Makes readings.
 pub(super) struct Reader {
     pub(super) handle: Handle,
     pub(super) targets: Arc<Targets>,

@@ -50,7 +50,6 @@ pub(super) enum Urgency {
     None,
     /// With the next report of this node.
     Due,
-    /// At once.
     Now,
 }
 

@@ -23,7 +23,7 @@ const FILE_BYTES_MAX: u64 = 1 << 20;
 
 /// All errors in the settings, one line each.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Mistakes(pub Vec<String>);
+pub(crate) struct Mistakes(pub Vec<String>);
 
 impl fmt::Display for Mistakes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -41,14 +41,14 @@ impl std::error::Error for Mistakes {}
 
 /// The settings as text, each with its source. Later layers override earlier ones.
 #[derive(Default)]
-pub struct Layers {
+pub(crate) struct Layers {
     values: BTreeMap<&'static str, (String, String)>,
     errors: Vec<String>,
 }
 
 impl Layers {
     /// Adds a settings file.
-    pub fn add_file(&mut self, path: &Path) {
+    pub(crate) fn add_file(&mut self, path: &Path) {
         match read_file(path) {
             Ok(text) => self.add_yaml(&text, &path.display().to_string()),
             Err(error) => self.errors.push(format!("{}: can't be read: {error}", path.display())),
@@ -56,7 +56,7 @@ impl Layers {
     }
 
     /// Adds the text of a settings file. `file` is its name for error messages.
-    pub fn add_yaml(&mut self, text: &str, file: &str) {
+    pub(crate) fn add_yaml(&mut self, text: &str, file: &str) {
         let parsed: Result<Option<BTreeMap<String, serde_norway::Value>>, _> = serde_norway::from_str(text);
         let entries = match parsed {
             Ok(entries) => entries.unwrap_or_default(),
@@ -80,7 +80,7 @@ impl Layers {
     }
 
     /// Adds the settings in these environment variables.
-    pub fn add_environment(&mut self, variables: impl Iterator<Item = (OsString, OsString)>) {
+    pub(crate) fn add_environment(&mut self, variables: impl Iterator<Item = (OsString, OsString)>) {
         for (name, value) in variables {
             let Some(name) = name.to_str().and_then(|name| name.strip_prefix(ENV_PREFIX)) else { continue };
             // This is the path of the settings file, not a setting in it.
@@ -95,8 +95,7 @@ impl Layers {
         }
     }
 
-    /// Adds the flags.
-    pub fn add_flags(&mut self, flags: &Flags) {
+    pub(crate) fn add_flags(&mut self, flags: &Flags) {
         for (name, text) in flags.settings() {
             let flag = format!("--{}", name.replace('_', "-"));
             self.values.insert(name, (text, flag));
@@ -104,7 +103,7 @@ impl Layers {
     }
 
     /// Removes the settings that are only used at the first start.
-    pub fn forget_start(&mut self) {
+    pub(crate) fn forget_start(&mut self) {
         for name in ["bootstrap", "join", "join_token", "join_token_file"] {
             self.values.remove(name);
         }
@@ -126,7 +125,7 @@ impl Layers {
     ///
     /// # Errors
     /// [`Mistakes`].
-    pub fn read(mut self) -> Result<Config, Mistakes> {
+    pub(crate) fn read(mut self) -> Result<Config, Mistakes> {
         let data_dir = match self.take("data_dir") {
             Some((dir, _)) if !dir.is_empty() => PathBuf::from(dir),
             _ => {

@@ -46,12 +46,12 @@ use rustix::thread::{
 use tokio::process::Command;
 use tracing::warn;
 
-pub use self::script::{Level, Process, Script, User, may_run_scripts};
+pub(crate) use self::script::{Level, Process, Script, User, may_run_scripts};
 
 /// The hidden command of rscaler that confines a program.
 pub const COMMAND: &str = "confined";
 /// The path of the running binary, to start it again.
-pub const SELF: &str = "/proc/self/exe";
+pub(crate) const SELF: &str = "/proc/self/exe";
 
 /// The Landlock features to request. An older kernel ignores those that it does not know.
 const ABI: ABI = ABI::V6;
@@ -99,7 +99,7 @@ const FILE_BYTES_MAX: u64 = 1 << 30;
 
 /// What a program can access besides the system's files.
 #[derive(Clone, PartialEq, Eq, Debug, Default, clap::Args)]
-pub struct Confinement {
+pub(crate) struct Confinement {
     /// A file or directory that it may read
     #[arg(long)]
     pub read: Vec<PathBuf>,
@@ -114,7 +114,7 @@ pub struct Confinement {
 impl Confinement {
     /// Creates a command that runs `program` with this confinement. The caller adds arguments, variables and pipes. `runner` is
     /// the rscaler binary.
-    pub fn command(&self, runner: &Path, program: &OsStr) -> Command {
+    pub(crate) fn command(&self, runner: &Path, program: &OsStr) -> Command {
         static CHECKED: Once = Once::new();
         CHECKED.call_once(|| {
             if !is_supported() {
@@ -227,7 +227,7 @@ pub fn is_supported() -> bool {
 }
 
 /// Runs `command` confined: as a script if it has a `level`, and else in the place of this process.
-pub fn run(confinement: &Confinement, level: Option<Level>, command: &[OsString]) -> ExitCode {
+pub(crate) fn run(confinement: &Confinement, level: Option<Level>, command: &[OsString]) -> ExitCode {
     let Some((program, arguments)) = command.split_first() else { return ExitCode::from(2) };
     close_on_exec();
     let why = match level.map(|level| supervisor::run(confinement, level, program, arguments)) {

@@ -32,7 +32,7 @@ static BEST: LazyLock<(Level, String)> = LazyLock::new(|| {
 /// How well a script is confined. If a part of its level fails, the script does not start.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
 #[value(rename_all = "verbatim")]
-pub enum Level {
+pub(crate) enum Level {
     /// Like `Landlock`, with its own mounts, processes and IPC. If the peer is root, also with its own user
     Namespaces,
     /// Landlock, no capabilities, and not root
@@ -64,7 +64,7 @@ impl Level {
 }
 
 /// Whether this peer takes tasks with scripts. Logs what their confinement lacks on this machine, so call it once.
-pub fn may_run_scripts(data_dir: &Path, allow_unconfined: bool) -> bool {
+pub(crate) fn may_run_scripts(data_dir: &Path, allow_unconfined: bool) -> bool {
     // Scripts have the peer's own user then, so the permissions of the directory don't protect it.
     if !geteuid().is_root() && is_visible(data_dir) {
         warn!(data_dir = %data_dir.display(), "scripts could read the data directory among the system's files: move it, for example to /var/lib/rscaler. \
@@ -100,7 +100,7 @@ fn is_visible(directory: &Path) -> bool {
 
 /// The user of a confined program. It is the peer's own unless the peer is root.
 #[derive(Clone, Copy, Debug)]
-pub struct User(Option<u32>);
+pub(crate) struct User(Option<u32>);
 
 impl User {
     pub(super) fn nobody() -> User {
@@ -125,7 +125,7 @@ impl User {
     ///
     /// # Errors
     /// The owner can't be changed.
-    pub fn give(self, path: &Path) -> io::Result<()> {
+    pub(crate) fn give(self, path: &Path) -> io::Result<()> {
         let given = std::os::unix::fs::lchown(path, self.0, self.0);
         // There may be no other user than root. Then the script stays root, too.
         if BEST.0 == Level::Partial { Ok(()) } else { given }
@@ -133,14 +133,14 @@ impl User {
 }
 
 /// A program of a task, confined at the best [`Level`] that this machine allows.
-pub struct Script {
+pub(crate) struct Script {
     /// The caller adds arguments, variables and pipes for the output.
     pub command: Command,
 }
 
 impl Script {
     /// Does not start it yet.
-    pub fn new(confinement: &Confinement, program: &Path) -> Script {
+    pub(crate) fn new(confinement: &Confinement, program: &Path) -> Script {
         Script { command: BEST.0.command(confinement, program).into() }
     }
 
@@ -148,7 +148,7 @@ impl Script {
     ///
     /// # Errors
     /// No process can be started. If the confinement fails, the process says why and exits with 126.
-    pub fn start(mut self) -> io::Result<Process> {
+    pub(crate) fn start(mut self) -> io::Result<Process> {
         // It is no pipe, because the script could open the other end of that through `/proc`, and keep it open.
         let (input, theirs) = UnixStream::pair()?;
         input.set_nonblocking(true)?;
@@ -162,8 +162,7 @@ impl Script {
     }
 }
 
-/// A running [`Script`].
-pub struct Process {
+pub(crate) struct Process {
     /// Has the output of the script, and ends after all its processes. Don't kill it: drop `input`.
     pub supervisor: Child,
     /// The script's standard input. If it is dropped, or the peer dies, all processes of the script are killed.

@@ -32,16 +32,12 @@ const REQUESTS_MAX: usize = 16;
 pub(super) enum Request {
     /// Change the load of a host.
     Load {
-        /// The host.
         host: String,
         /// 0.0 to 1.0.
         level: f64,
     },
     /// Restart a peer that has ended.
-    Restart {
-        /// Its name.
-        peer: String,
-    },
+    Restart { peer: String },
     /// Return the state of the demo.
     Status,
     /// Change the machines that the control plane has ordered.
@@ -57,9 +53,7 @@ pub(super) enum Answer {
         /// A description for the user.
         message: String,
     },
-    /// The request failed.
     Failed {
-        /// The reason.
         message: String,
     },
     /// The state of the demo.
@@ -70,10 +64,8 @@ pub(super) enum Answer {
 
 /// The state of a demo.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct Status {
-    /// Its directory.
+pub(crate) struct Status {
     pub dir: PathBuf,
-    /// Its process id.
     pub pid: u32,
     /// The file with the admin token.
     pub token_file: PathBuf,
@@ -85,8 +77,7 @@ pub struct Status {
 
 /// A peer of a demo.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct PeerStatus {
-    /// Its name.
+pub(crate) struct PeerStatus {
     pub name: String,
     /// The URL of its API.
     pub api: String,
@@ -104,7 +95,7 @@ pub struct PeerStatus {
 
 /// A simulated host of a demo.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct HostStatus {
+pub(crate) struct HostStatus {
     /// Its name, which is also the name of its node.
     pub name: String,
     /// The address of its SSH server.
@@ -138,7 +129,6 @@ impl fmt::Display for Status {
 
 /// A request and the sender for its answer.
 pub(super) struct Asked {
-    /// The request.
     pub(super) request: Request,
     /// Sends the answer.
     pub(super) answer: oneshot::Sender<Answer>,

@@ -41,7 +41,6 @@ pub(super) struct Record {
 /// A simulated host that the control plane has ordered.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Machine {
-    /// Its id.
     pub(crate) id: String,
     /// The token of its order.
     pub(crate) token: String,
@@ -54,7 +53,6 @@ pub(crate) struct Machine {
 /// The name and the addresses of a peer.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) struct PeerRecord {
-    /// Its name.
     pub(super) name: String,
     /// The address for clients.
     pub(super) api: SocketAddr,
@@ -103,7 +101,6 @@ impl Directory {
         Ok((Directory { path, temporary, _lock: lock }, record))
     }
 
-    /// The absolute path.
     pub(super) fn path(&self) -> &Path {
         &self.path
     }

@@ -26,7 +26,6 @@ const IDLE: f64 = 0.03;
 pub(crate) enum Order {
     /// Start a host for this node. If one was started with the same token, it is the answer.
     Launch {
-        /// The node.
         node: String,
         /// Identifies the order.
         token: String,
@@ -37,7 +36,6 @@ pub(crate) enum Order {
     Serve(String, bool),
     /// Delete the machine with this id.
     Terminate(String),
-    /// All machines.
     List,
 }
 

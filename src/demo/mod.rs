@@ -36,21 +36,21 @@ mod view;
 mod watch;
 mod welcome;
 
-pub mod hosts;
+pub(crate) mod hosts;
 
 use std::path::{Path, PathBuf};
 
-pub use self::control::{HostStatus, PeerStatus, Status};
-pub use self::run::run;
+pub(crate) use self::control::Status;
+pub(crate) use self::run::run;
 
 use self::control::{Answer, Request};
 
 /// The environment variable with the socket of the demo that a peer belongs to.
-pub const SOCKET_VARIABLE: &str = "RSCALER_DEMO_SOCKET";
+pub(crate) const SOCKET_VARIABLE: &str = "RSCALER_DEMO_SOCKET";
 
 /// The size and the directory of a demo.
 #[derive(Clone, Debug)]
-pub struct Options {
+pub(crate) struct Options {
     /// The data directory, which is kept at the end. If it belongs to an earlier demo, that is continued. If `None`, a
     /// temporary directory is used.
     pub dir: Option<PathBuf>,
@@ -71,7 +71,7 @@ impl Default for Options {
 ///
 /// # Errors
 /// If no demo or more than one runs, the host does not exist, or `level` is invalid.
-pub async fn set_load(dir: Option<&Path>, host: &str, level: f64) -> anyhow::Result<String> {
+pub(crate) async fn set_load(dir: Option<&Path>, host: &str, level: f64) -> anyhow::Result<String> {
     done(control::ask(dir, &Request::Load { host: host.to_owned(), level }).await?)
 }
 
@@ -79,7 +79,7 @@ pub async fn set_load(dir: Option<&Path>, host: &str, level: f64) -> anyhow::Res
 ///
 /// # Errors
 /// If no demo or more than one runs, or if the peer does not exist, still runs, or ends again.
-pub async fn restart_peer(dir: Option<&Path>, name: &str) -> anyhow::Result<String> {
+pub(crate) async fn restart_peer(dir: Option<&Path>, name: &str) -> anyhow::Result<String> {
     let message = done(control::ask(dir, &Request::Restart { peer: name.to_owned() }).await?)?;
     Ok(match run::wait_for_restarted(dir, name).await? {
         None => message,
@@ -91,7 +91,7 @@ pub async fn restart_peer(dir: Option<&Path>, name: &str) -> anyhow::Result<Stri
 ///
 /// # Errors
 /// If no demo or more than one runs.
-pub async fn status(dir: Option<&Path>) -> anyhow::Result<Status> {
+pub(crate) async fn status(dir: Option<&Path>) -> anyhow::Result<Status> {
     match control::ask(dir, &Request::Status).await? {
         Answer::Status(status) => Ok(status),
         other => {

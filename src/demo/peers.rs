@@ -40,19 +40,16 @@ pub(super) enum Start<'a> {
     Join {
         /// The address of an existing peer.
         at: SocketAddr,
-        /// The join token.
         token: &'a str,
     },
     /// With the data in its directory.
     Again,
 }
 
-/// One peer.
 #[derive(Debug)]
 pub(super) struct Peer {
     /// Its name and addresses.
     pub(super) record: PeerRecord,
-    /// Its data directory.
     pub(super) data: PathBuf,
     /// The file with its output.
     pub(super) log: PathBuf,

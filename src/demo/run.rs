@@ -58,7 +58,7 @@ const PEERS_MAX: usize = 7;
 ///
 /// # Errors
 /// If the demo can't be started. If a peer is the reason, the error contains the end of its log.
-pub async fn run(options: Options) -> anyhow::Result<()> {
+pub(crate) async fn run(options: Options) -> anyhow::Result<()> {
     if !(1..=HOSTS_MAX).contains(&options.nodes) {
         bail!("a demo has 1 to {HOSTS_MAX} nodes, not {}", options.nodes);
     }

@@ -7,21 +7,16 @@ use jiff::tz::TimeZone;
 /// The subject of a log line.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Tag {
-    /// The demo itself.
     Demo,
-    /// A peer.
     Peer,
     /// A simulated host, or its node.
     Node,
-    /// The collected samples.
     Samples,
-    /// A trigger.
     Trigger,
     /// A trigger that fires.
     Firing,
     /// A run that succeeded or still runs.
     Run,
-    /// A problem.
     Trouble,
 }
 
@@ -55,7 +50,6 @@ impl Tag {
 /// A line of the log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Line {
-    /// When it happened.
     pub(super) at: jiff::Timestamp,
     /// What it is about.
     pub(super) tag: Tag,

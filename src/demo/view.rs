@@ -33,7 +33,6 @@ const SAID_CHARS_MAX: usize = 120;
 pub(super) struct View {
     /// The time of this view.
     pub(super) at: jiff::Timestamp,
-    /// The peers.
     pub(super) peers: Vec<Peer>,
     /// All series of the demo's cluster.
     pub(super) series: Vec<SeriesInfo>,
@@ -50,7 +49,6 @@ pub(super) struct View {
 /// A run that has ended, with some of its tasks.
 #[derive(Clone, Debug)]
 pub(super) struct Ended {
-    /// The run.
     pub(super) run: Run,
     /// Some of its tasks, each with the last line of its output.
     pub(super) tasks: Vec<(Task, Option<String>)>,

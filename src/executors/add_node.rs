@@ -19,7 +19,7 @@ const PAUSE: Duration = Duration::from_secs(2);
 const MARGIN: Duration = Duration::from_secs(15);
 
 /// Executes [`AddNodeAction`]s. If the peer dies, another peer continues with the same node.
-pub struct AddNodeExecutor {
+pub(super) struct AddNodeExecutor {
     handle: Handle,
     targets: Arc<Targets>,
     pool: Pool,
@@ -27,7 +27,7 @@ pub struct AddNodeExecutor {
 
 impl AddNodeExecutor {
     /// Tries to reach new nodes over connections of `pool`.
-    pub fn new(handle: Handle, targets: Arc<Targets>, pool: Pool) -> AddNodeExecutor {
+    pub(super) fn new(handle: Handle, targets: Arc<Targets>, pool: Pool) -> AddNodeExecutor {
         AddNodeExecutor { handle, targets, pool }
     }
 

@@ -13,7 +13,7 @@ use crate::inventory::{self, JvmTargets};
 use crate::jvm::{Fault, FaultKind, Invocation, Jvms};
 
 /// Executes [`JmxInvokeAction`]s. The result of the operation is the task's output.
-pub struct JmxInvokeExecutor {
+pub(super) struct JmxInvokeExecutor {
     handle: Handle,
     targets: Arc<JvmTargets>,
     jvms: Arc<Jvms>,
@@ -21,7 +21,7 @@ pub struct JmxInvokeExecutor {
 
 impl JmxInvokeExecutor {
     /// Creates an executor that finds JVMs through `targets`.
-    pub fn new(handle: Handle, targets: Arc<JvmTargets>, jvms: Arc<Jvms>) -> JmxInvokeExecutor {
+    pub(super) fn new(handle: Handle, targets: Arc<JvmTargets>, jvms: Arc<Jvms>) -> JmxInvokeExecutor {
         JmxInvokeExecutor { handle, targets, jvms }
     }
 

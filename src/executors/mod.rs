@@ -24,7 +24,7 @@ mod control;
 mod copy;
 mod data_lines;
 mod dispatch;
-pub mod fabric;
+pub(crate) mod fabric;
 mod jmx_invoke;
 mod kept_files;
 mod machines;
@@ -53,14 +53,14 @@ use crate::python::Python;
 use crate::ssh::Pool;
 
 pub use dispatch::{Dispatcher, Options};
-pub use output::OutputSink;
+pub(crate) use output::OutputSink;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use output::fuzz_output;
 pub use pause::PauseExecutor;
-pub use prompts::{Answer, Asker, Prompts};
-pub use report::Reports;
-pub use temporary::delete_abandoned;
-pub use terminal::{Terminal, Terminals};
+pub(crate) use prompts::{Answer, Asker, Prompts};
+pub(crate) use report::Reports;
+pub(crate) use temporary::delete_abandoned;
+pub(crate) use terminal::{Terminal, Terminals};
 
 /// Carries out actions of one kind, `A`.
 #[async_trait]
@@ -74,7 +74,7 @@ pub trait Executor<A>: Send + Sync + 'static {
 pub struct Work {
     /// The task, as it was when this attempt started.
     pub task: Arc<Task>,
-    /// What to do.
+    /// The action, as it was when the run was created.
     pub action: Arc<Action>,
     /// Takes the task's output. Never waits.
     pub output: OutputSink,
@@ -89,7 +89,7 @@ pub struct Work {
 }
 
 /// The parts of a peer that executors work with.
-pub struct Context {
+pub(crate) struct Context {
     pub handle: Handle,
     pub targets: Arc<Targets>,
     pub pool: Pool,
@@ -101,7 +101,7 @@ pub struct Context {
 }
 
 /// Carries out any action, with the executor of its kind.
-pub struct Executors {
+pub(crate) struct Executors {
     command: command::CommandExecutor,
     jmx_invoke: jmx_invoke::JmxInvokeExecutor,
     fabric: fabric::FabricExecutor,
@@ -112,7 +112,7 @@ pub struct Executors {
 }
 
 impl Executors {
-    pub fn new(context: Context) -> Executors {
+    pub(crate) fn new(context: Context) -> Executors {
         let Context { handle, targets, pool, jvm_targets, jvms, python, providers, terminals } = context;
         Executors {
             command: command::CommandExecutor::new(handle.clone(), targets.clone(), pool.clone()),

@@ -30,7 +30,6 @@ const STORAGE_PATIENCE: Duration = Duration::from_secs(60);
 /// What happened to a report.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Verdict {
-    /// It was accepted.
     Taken,
     /// The attempt is no longer the current one of its task.
     Refused,

@@ -20,7 +20,7 @@ use crate::lease::Lease;
 const MEETING_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Joins people's terminals with their tasks.
-pub struct Terminals {
+pub(crate) struct Terminals {
     handle: Handle,
     lease: Lease,
     waiting: Mutex<HashMap<RunId, oneshot::Sender<Terminal>>>,
@@ -28,7 +28,7 @@ pub struct Terminals {
 }
 
 /// A terminal whose task is running. The task ends when this is dropped.
-pub struct Terminal {
+pub(crate) struct Terminal {
     /// Takes the recording.
     pub output: OutputSink,
     /// Cancelled when the terminal must end.
@@ -37,8 +37,7 @@ pub struct Terminal {
 }
 
 impl Terminal {
-    /// Ends the task.
-    pub fn end(self, exit_code: Option<i32>) {
+    pub(crate) fn end(self, exit_code: Option<i32>) {
         // Nobody listens if the task was cancelled.
         let _ = self.ended.send(exit_code);
     }
@@ -46,7 +45,7 @@ impl Terminal {
 
 impl Terminals {
     /// Starts tasks in the sessions of `lease`.
-    pub fn new(handle: Handle, lease: Lease) -> Terminals {
+    pub(crate) fn new(handle: Handle, lease: Lease) -> Terminals {
         Terminals { handle, lease, waiting: Mutex::default(), changed: Notify::new() }
     }
 
@@ -54,7 +53,7 @@ impl Terminals {
     ///
     /// # Errors
     /// Why the person can't have a terminal now.
-    pub async fn open(
+    pub(crate) async fn open(
         &self,
         origin: Origin,
         node: &Name,

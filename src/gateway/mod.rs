@@ -43,10 +43,10 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 use tracing::debug;
 
-pub use self::node::check_user;
-pub use self::refusal::refuse_ssh;
-pub use self::visit::{TerminalEnd, TerminalInput, Visit, Visits};
-pub use self::watcher::{Program, ProgramWatcher, Size, Unwatched, Watcher};
+pub(crate) use self::node::check_user;
+pub(crate) use self::refusal::refuse_ssh;
+pub(crate) use self::visit::{TerminalEnd, TerminalInput, Visit, Visits};
+pub(crate) use self::watcher::{Program, ProgramWatcher, Size, Unwatched, Watcher};
 
 use self::channels::Channels;
 use self::life::Life;
@@ -55,11 +55,11 @@ use self::server::HostKey;
 use crate::ssh::{Endpoint, Pool, Secret};
 
 /// The environment variable with the path of the socket.
-pub const PATH_VARIABLE: &str = "RSCALER_GATEWAY";
+pub(crate) const PATH_VARIABLE: &str = "RSCALER_GATEWAY";
 /// The environment variable with the token.
-pub const TOKEN_VARIABLE: &str = "RSCALER_GATEWAY_TOKEN";
+pub(crate) const TOKEN_VARIABLE: &str = "RSCALER_GATEWAY_TOKEN";
 /// The user name with which a client logs in if it does not care who it is at the node.
-pub const ANY_USER: &str = "rscaler";
+pub(crate) const ANY_USER: &str = "rscaler";
 
 /// The longest path that the system accepts for a socket.
 const PATH_MAX: usize = 107;
@@ -69,10 +69,10 @@ const CHANNELS_MAX: usize = 256;
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Finds out how to reach the node with this name, or why that is impossible.
-pub type FindEndpoint = dyn Fn(&str) -> Result<Arc<Endpoint>, String> + Send + Sync;
+pub(crate) type FindEndpoint = dyn Fn(&str) -> Result<Arc<Endpoint>, String> + Send + Sync;
 
 /// The stream on which a program talks to the owner of its gateway.
-pub type Control = BufReader<UnixStream>;
+pub(crate) type Control = BufReader<UnixStream>;
 
 /// What a gateway needs.
 pub struct Options {

@@ -56,7 +56,7 @@ pub(super) struct NodeChannel {
 ///
 /// # Errors
 /// A text for the client, which wants to be somebody else.
-pub fn check_user(endpoint: &Endpoint, node: &str, user: &str) -> Result<(), String> {
+pub(crate) fn check_user(endpoint: &Endpoint, node: &str, user: &str) -> Result<(), String> {
     if ["", ANY_USER, &endpoint.user].contains(&user) {
         return Ok(());
     }

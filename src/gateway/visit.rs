@@ -38,13 +38,13 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 const LEAVE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Opens visits, and limits what they use.
-pub struct Visits {
+pub(crate) struct Visits {
     pool: Pool,
     channels: Arc<Semaphore>,
 }
 
 /// A connection to a node for one person. If it is dropped, everything that runs in it is told to end.
-pub struct Visit {
+pub(crate) struct Visit {
     name: String,
     node: Arc<Node>,
     channels: Vec<Arc<Semaphore>>,
@@ -53,16 +53,15 @@ pub struct Visit {
 
 /// What a person does in a terminal.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum TerminalInput {
+pub(crate) enum TerminalInput {
     /// Types this.
     Bytes(Bytes),
-    /// Changes the size.
     Size(Size),
 }
 
 /// How a terminal ended.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum TerminalEnd {
+pub(crate) enum TerminalEnd {
     /// The shell ended with this exit code.
     Exited(u32),
     /// It ended for this reason.
@@ -71,7 +70,7 @@ pub enum TerminalEnd {
 
 impl Visits {
     /// Connects to nodes through connections of their own, which `pool` dials.
-    pub fn new(pool: Pool) -> Visits {
+    pub(crate) fn new(pool: Pool) -> Visits {
         Visits { pool, channels: Arc::new(Semaphore::new(CHANNELS_MAX)) }
     }
 
@@ -79,7 +78,7 @@ impl Visits {
     ///
     /// # Errors
     /// The connection failed.
-    pub async fn open(
+    pub(crate) async fn open(
         &self,
         name: &str,
         endpoint: Arc<Endpoint>,
@@ -95,7 +94,7 @@ impl Visits {
 impl Visit {
     /// Serves the SSH client at the other end of `stream` until it leaves, until `stop` returns a reason to end, or until nothing
     /// has happened for an hour. The client may also connect to TCP ports on the node's loopback interface.
-    pub async fn serve_ssh<S>(self, stream: S, stop: impl Future<Output = String>)
+    pub(crate) async fn serve_ssh<S>(self, stream: S, stop: impl Future<Output = String>)
     where
         S: AsyncRead + AsyncWrite + Send + 'static,
     {
@@ -161,7 +160,7 @@ impl Visit {
 
     /// Runs the login shell in a terminal, until it ends or nothing has happened for an hour. `output` is what the terminal shows;
     /// the node waits if nobody reads it. If this future is dropped, the shell gets SIGHUP.
-    pub async fn run_terminal(
+    pub(crate) async fn run_terminal(
         self,
         size: Size,
         input: impl Stream<Item = TerminalInput> + Unpin,

@@ -5,17 +5,14 @@ use parking_lot::Mutex;
 
 /// The size of a terminal, in characters.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Size {
-    /// Its width.
+pub(crate) struct Size {
     pub columns: u32,
-    /// Its height.
     pub rows: u32,
 }
 
 /// What a channel does at the node.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Program {
-    /// The login shell.
+pub(crate) enum Program {
     Shell,
     /// A command, which the login shell runs.
     Command(String),
@@ -27,7 +24,7 @@ pub enum Program {
 
 /// Is told of each channel that somebody uses. It is never told the input, which may contain passwords.
 #[async_trait]
-pub trait Watcher: Send + Sync {
+pub(crate) trait Watcher: Send + Sync {
     /// A program is about to start. `terminal` is the size of its terminal, if it has one.
     ///
     /// # Errors
@@ -45,7 +42,7 @@ pub trait Watcher: Send + Sync {
 }
 
 /// Is told what one program does. The calls come in the middle of passing on data, so they must not block.
-pub trait ProgramWatcher: Send {
+pub(crate) trait ProgramWatcher: Send {
     /// The program has written this to stdout or stderr. Characters may be cut at the ends.
     fn output(&mut self, bytes: &[u8]);
     /// The terminal has another size.
@@ -54,8 +51,7 @@ pub trait ProgramWatcher: Send {
     fn end(self: Box<Self>, exit_code: Option<u32>);
 }
 
-/// Records nothing.
-pub struct Unwatched;
+pub(crate) struct Unwatched;
 
 #[async_trait]
 impl Watcher for Unwatched {

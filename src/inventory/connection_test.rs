@@ -57,7 +57,6 @@ impl HostKeys for ReadOnlyKeys {
 /// The results so far.
 struct Trial {
     steps: Vec<ConnectionStep>,
-    /// The current step.
     stage: Stage,
     secrets: Secrets,
 }

@@ -14,13 +14,13 @@ const PATIENCE: Duration = Duration::from_secs(5);
 
 /// The host keys that all peers share. The first key of a host is recorded by compare-and-set, so that two peers that see a new
 /// host at the same time agree on one key.
-pub struct ReplicatedHostKeys {
+pub(crate) struct ReplicatedHostKeys {
     handle: Handle,
 }
 
 impl ReplicatedHostKeys {
     /// Uses the state of `handle`.
-    pub fn new(handle: Handle) -> ReplicatedHostKeys {
+    pub(crate) fn new(handle: Handle) -> ReplicatedHostKeys {
         ReplicatedHostKeys { handle }
     }
 }

@@ -22,7 +22,7 @@ const AGENT: &str = "jmxrmi";
 
 /// Why there is no address for a JVM.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum JvmError {
+pub(crate) enum JvmError {
     /// There is no such node.
     #[error("there is no node `{0}`")]
     NoNode(Name),
@@ -31,20 +31,10 @@ pub enum JvmError {
     NoJvm(Name, Name),
     /// A value that the profile refers to is missing or can't be read.
     #[error("jvm-profile `{profile}`: {error}")]
-    Value {
-        /// The profile.
-        profile: Name,
-        /// What is missing.
-        error: ValueError,
-    },
+    Value { profile: Name, error: ValueError },
     /// The trust store can't be opened.
     #[error("jvm-profile `{profile}`: trust_store: {why}")]
-    TrustStore {
-        /// The profile.
-        profile: Name,
-        /// The reason.
-        why: String,
-    },
+    TrustStore { profile: Name, why: String },
     /// There is no way to log in to the node.
     #[error(transparent)]
     Node(#[from] TargetError),
@@ -54,7 +44,7 @@ pub enum JvmError {
 }
 
 /// Determines the addresses of JVMs from the current state. Returns the same `Arc` as before if nothing has changed.
-pub struct JvmTargets {
+pub(crate) struct JvmTargets {
     handle: Handle,
     targets: Arc<Targets>,
     made: Mutex<HashMap<(Name, Name), Made>>,
@@ -82,17 +72,17 @@ struct Parts {
 
 impl JvmTargets {
     /// Reads the state of `handle`. `targets` has the endpoints of nodes, for JVMs that are reached over SSH.
-    pub fn new(handle: Handle, targets: Arc<Targets>) -> JvmTargets {
+    pub(crate) fn new(handle: Handle, targets: Arc<Targets>) -> JvmTargets {
         JvmTargets { handle, targets, made: Mutex::default(), trust_stores: TrustStores::default() }
     }
 
     /// The JVMs of a node.
-    pub fn jvms(&self, node: &Name) -> Vec<Name> {
+    pub(crate) fn jvms(&self, node: &Name) -> Vec<Name> {
         self.handle.read(|state| state.node(node).map(|node| node.jvms.clone()).unwrap_or_default())
     }
 
     /// Whether any live peer has a Java runtime.
-    pub fn somebody_has_java(&self) -> bool {
+    pub(crate) fn somebody_has_java(&self) -> bool {
         let java = Needs::from([Capabilities::JMX.to_string()]);
         self.handle.read(|state| state.is_offered(&java))
     }
@@ -101,7 +91,7 @@ impl JvmTargets {
     ///
     /// # Errors
     /// [`JvmError`].
-    pub fn address(&self, node: &Name, jvm: &Name) -> Result<Arc<Address>, JvmError> {
+    pub(crate) fn address(&self, node: &Name, jvm: &Name) -> Result<Arc<Address>, JvmError> {
         let key = (node.clone(), jvm.clone());
         let parts =
             self.handle.read(|state| -> Result<Result<Parts, (JvmTransport, Arc<Address>)>, JvmError> {

@@ -10,8 +10,8 @@ mod questions;
 mod targets;
 mod values;
 
-pub use host_keys::ReplicatedHostKeys;
-pub use jvms::{JvmError, JvmTargets};
-pub use questions::PeerAnswerer;
-pub use targets::{TargetError, Targets};
-pub use values::{ValueError, bytes, credential, text};
+pub(crate) use host_keys::ReplicatedHostKeys;
+pub(crate) use jvms::JvmTargets;
+pub(crate) use questions::PeerAnswerer;
+pub(crate) use targets::{TargetError, Targets};
+pub(crate) use values::{ValueError, bytes, credential, text};

@@ -24,7 +24,7 @@ use crate::ssh::Secret;
 const ANSWERS_MAX: usize = 8;
 
 /// Answers questions of other peers.
-pub struct PeerAnswerer(Arc<Inner>);
+pub(crate) struct PeerAnswerer(Arc<Inner>);
 
 struct Inner {
     handle: Handle,
@@ -54,7 +54,7 @@ struct Told {
 impl PeerAnswerer {
     /// Creates an answerer that uses `jvms` and opens its own connections to nodes. Call this within the runtime that should
     /// compute the answers.
-    pub fn new(
+    pub(crate) fn new(
         handle: Handle,
         prompts: Prompts,
         python: Option<Python>,

@@ -19,7 +19,7 @@ const CACHED_MAX: usize = 50_000;
 
 /// Why there is no endpoint for a node.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum TargetError {
+pub(crate) enum TargetError {
     /// There is no such node.
     #[error("there is no node `{0}`")]
     NoNode(Name),
@@ -31,17 +31,12 @@ pub enum TargetError {
     Jumps(Name),
     /// A value that the profile refers to is missing or can't be read.
     #[error("ssh-profile `{profile}`: {error}")]
-    Value {
-        /// The profile.
-        profile: Name,
-        /// What is missing.
-        error: ValueError,
-    },
+    Value { profile: Name, error: ValueError },
 }
 
 /// Determines the endpoints of nodes from the current state. An endpoint is cached until one of the objects from which it
 /// was built changes.
-pub struct Targets {
+pub(crate) struct Targets {
     handle: Handle,
     made: Mutex<HashMap<Name, (Origin, Arc<Endpoint>)>>,
 }
@@ -71,7 +66,7 @@ struct Parts {
 
 impl Targets {
     /// Reads the state of `handle`.
-    pub fn new(handle: Handle) -> Targets {
+    pub(crate) fn new(handle: Handle) -> Targets {
         Targets { handle, made: Mutex::default() }
     }
 
@@ -79,7 +74,7 @@ impl Targets {
     ///
     /// # Errors
     /// [`TargetError`].
-    pub fn endpoint(&self, node: &Name) -> Result<Arc<Endpoint>, TargetError> {
+    pub(crate) fn endpoint(&self, node: &Name) -> Result<Arc<Endpoint>, TargetError> {
         enum Look {
             Known(Arc<Endpoint>),
             Make(Origin, Vec<Parts>),
@@ -113,7 +108,7 @@ impl Targets {
     ///
     /// # Errors
     /// There is no such node, or it can't be reached over SSH.
-    pub fn endpoint_of(&self, node: &str) -> Result<Arc<Endpoint>, String> {
+    pub(crate) fn endpoint_of(&self, node: &str) -> Result<Arc<Endpoint>, String> {
         let name = Name::new(node).map_err(|_| format!("there is no node `{node}`"))?;
         if let Some(why) = self.unsuited(&name) {
             return Err(why);
@@ -122,7 +117,7 @@ impl Targets {
     }
 
     /// Some nodes can only be reached from peers with certain labels. If this peer lacks them, returns what to do instead.
-    pub fn unsuited(&self, node: &Name) -> Option<String> {
+    pub(crate) fn unsuited(&self, node: &Name) -> Option<String> {
         self.handle.read(|state| {
             let labels = &state.node(node)?.peer_labels;
             let suits = |peer| {
@@ -159,7 +154,7 @@ impl Targets {
     ///
     /// # Errors
     /// [`TargetError`].
-    pub fn sudo_password(&self, node: &Name) -> Result<Option<Secret>, TargetError> {
+    pub(crate) fn sudo_password(&self, node: &Name) -> Result<Option<Secret>, TargetError> {
         self.sudo_password_of(|state| {
             let known = state.node(node).ok_or_else(|| TargetError::NoNode(node.clone()))?;
             profile_of(state, node, known)

@@ -9,7 +9,7 @@ use rscaler_raft::state::State;
 
 /// Why a value can't be read. The text never contains a part of a secret.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum ValueError {
+pub(crate) enum ValueError {
     /// There is no such secret.
     #[error("there is no secret `{0}`")]
     NoSecret(Name),
@@ -18,18 +18,12 @@ pub enum ValueError {
     NoFile(Name),
     /// This peer can't decrypt the secret.
     #[error("secret `{name}` can't be opened: {detail}")]
-    Sealed {
-        /// The secret.
-        name: Name,
-        /// The reason.
-        detail: String,
-    },
+    Sealed { name: Name, detail: String },
     /// This peer can't decrypt a credential that is stored in its own object.
     #[error("`{path}` can't be opened: {detail}")]
     SealedHere {
         /// The path of the object and its field.
         path: String,
-        /// The reason.
         detail: String,
     },
     /// The value must be text, but is not UTF-8.
@@ -125,7 +119,7 @@ impl Found {
 ///
 /// # Errors
 /// [`ValueError`].
-pub fn bytes(handle: &Handle, value: &Value, hide: impl FnOnce(&[u8])) -> Result<Vec<u8>, ValueError> {
+pub(crate) fn bytes(handle: &Handle, value: &Value, hide: impl FnOnce(&[u8])) -> Result<Vec<u8>, ValueError> {
     let bytes = handle.read(|state| find(state, value))?.bytes(&handle.keyring())?;
     if let Value::Secret(_) = value {
         hide(&bytes);
@@ -137,7 +131,7 @@ pub fn bytes(handle: &Handle, value: &Value, hide: impl FnOnce(&[u8])) -> Result
 ///
 /// # Errors
 /// [`ValueError`].
-pub fn credential(
+pub(crate) fn credential(
     handle: &Handle,
     kind: Kind,
     name: &Name,
@@ -152,7 +146,7 @@ pub fn credential(
 ///
 /// # Errors
 /// [`ValueError`].
-pub fn text(handle: &Handle, value: &Value, hide: impl FnOnce(&[u8])) -> Result<String, ValueError> {
+pub(crate) fn text(handle: &Handle, value: &Value, hide: impl FnOnce(&[u8])) -> Result<String, ValueError> {
     let text = handle.read(|state| find(state, value))?.text(&handle.keyring())?;
     if let Value::Secret(_) = value {
         hide(text.as_bytes());

@@ -46,11 +46,11 @@ pub enum Route {
     Rmi(Agent),
     /// RMI over the node's SSH connection. The agent's host name is resolved by the node.
     OverSsh {
-        /// The node.
+        /// The node whose SSH connection carries the traffic.
         node: String,
         /// How to log in to the node.
         endpoint: Arc<Endpoint>,
-        /// The JMX agent.
+        /// How to log in to the JVM, and where it listens.
         agent: Agent,
     },
     /// A Jolokia agent at this URL.

@@ -33,9 +33,9 @@ pub enum FaultKind {
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error, Serialize, Deserialize)]
 #[error("{text}")]
 pub struct Fault {
-    /// The kind.
+    /// What the caller can do about it.
     pub kind: FaultKind,
-    /// The description.
+    /// What happened, for people.
     pub text: String,
 }
 

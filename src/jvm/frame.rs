@@ -12,7 +12,6 @@ const ASK: u8 = 3;
 const READY: u8 = 4;
 const ANSWER: u8 = 5;
 
-/// A message.
 #[derive(Debug, PartialEq)]
 pub(super) enum Frame {
     /// To the child: how to reach a target.

@@ -140,7 +140,6 @@ pub struct Supervisor {
     last_words: Arc<Mutex<String>>,
 }
 
-/// A running child.
 struct Child {
     process: Process,
     frames: mpsc::Sender<Vec<u8>>,

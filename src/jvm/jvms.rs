@@ -37,7 +37,7 @@ const WANTED_MAX: usize = 2000;
 pub struct Reading {
     /// The MBean, if the name was a pattern.
     pub instance: Option<String>,
-    /// The value.
+    /// A number; 1 or 0 for a boolean.
     pub value: f64,
     /// When it was read.
     pub at: Instant,
@@ -74,7 +74,6 @@ struct Jvm {
 enum Line {
     Java {
         java: Java,
-        /// For regular readings.
         target: Arc<Target>,
         /// For requests of users, which may take long. It has its own connection.
         aside: Arc<Target>,

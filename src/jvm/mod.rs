@@ -29,16 +29,18 @@ mod work;
 mod worker;
 
 pub use address::{Address, Agent, Route};
-pub use error::{Fault, FaultKind};
-pub use find::{JavaChoice, libjvm};
-pub use java::{Java, Options, Supervisor, java};
-pub use jvms::{Jvms, Reading, Readings};
-pub use shop::run as run_shop;
-pub use trust::TrustStores;
-pub use wire::{Browsed, Invocation, MbeanList};
-pub use worker::run as run_worker;
+pub(crate) use error::{Fault, FaultKind};
+pub use find::JavaChoice;
+pub(crate) use find::libjvm;
+pub use java::{Options, java};
+pub use jvms::Jvms;
+pub(crate) use jvms::Readings;
+pub(crate) use shop::run as run_shop;
+pub(crate) use trust::TrustStores;
+pub(crate) use wire::{Invocation, MbeanList};
+pub(crate) use worker::run as run_worker;
 
 /// The hidden command that runs this program as the child.
 pub const WORKER_COMMAND: &str = "jvm-worker";
 /// The hidden command that runs this program as the JVM that the demo monitors.
-pub const SHOP_COMMAND: &str = "jvm-shop";
+pub(crate) const SHOP_COMMAND: &str = "jvm-shop";

@@ -59,7 +59,6 @@ pub(super) struct Tunnels {
 }
 
 impl Tunnels {
-    /// Opens the port.
     pub(super) fn new(pool: Pool) -> Tunnels {
         let opened = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|listener| {
             listener.set_nonblocking(true)?;

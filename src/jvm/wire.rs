@@ -49,9 +49,9 @@ pub(super) type GroupAnswer = Result<(u32, Vec<Instance>), Fault>;
 /// An operation to invoke.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Invocation {
-    /// The MBean.
+    /// An object name, such as `java.lang:type=Memory`.
     pub mbean: String,
-    /// The operation.
+    /// Without arguments, such as `gc`.
     pub operation: String,
     /// The arguments as text.
     pub args: Vec<String>,
@@ -73,7 +73,7 @@ pub struct MbeanList {
 }
 
 /// A list of MBeans as JSON: `matched`, `mbeans` and `next`.
-pub type Browsed = serde_json::Value;
+pub(crate) type Browsed = serde_json::Value;
 
 #[derive(Default)]
 struct Writer(Vec<u8>);

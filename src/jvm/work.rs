@@ -8,7 +8,6 @@ pub(super) const THREADS_MAX: usize = 64;
 /// How many threads may handle targets whose last answer was late. If many targets hang together, the others still get threads.
 const LATE_MAX: usize = THREADS_MAX / 2;
 
-/// A request.
 pub(super) struct Job {
     pub(super) id: u64,
     pub(super) target: u64,

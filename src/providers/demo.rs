@@ -8,13 +8,13 @@ use super::{LaunchResult, Launched, Order, Ours, Provider, ProviderError, Sight}
 use crate::demo::machines::{self, Described};
 
 /// The demo that this peer belongs to.
-pub struct Demo {
+pub(crate) struct Demo {
     socket: PathBuf,
 }
 
 impl Demo {
     /// Talks to the demo at this socket.
-    pub fn new(socket: PathBuf) -> Demo {
+    pub(crate) fn new(socket: PathBuf) -> Demo {
         Demo { socket }
     }
 

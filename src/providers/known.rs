@@ -11,7 +11,7 @@ use super::Provider;
 use super::demo::Demo;
 
 /// The providers that this peer can use.
-pub struct Providers {
+pub(crate) struct Providers {
     #[cfg(feature = "aws")]
     ec2: super::ec2::Profiles,
     demo: Option<Arc<Demo>>,
@@ -20,7 +20,7 @@ pub struct Providers {
 impl Providers {
     /// Reads the profiles in the state of `handle`. `control_plane` marks machines as those of this control plane, and `demo` is the
     /// socket of the demo that this peer belongs to.
-    pub fn new(handle: Handle, control_plane: String, demo: Option<PathBuf>) -> Providers {
+    pub(crate) fn new(handle: Handle, control_plane: String, demo: Option<PathBuf>) -> Providers {
         #[cfg(not(feature = "aws"))]
         drop((handle, control_plane));
         Providers {
@@ -34,7 +34,7 @@ impl Providers {
     ///
     /// # Errors
     /// Why this peer can't use the profile.
-    pub async fn check(&self, profile: &Name) -> Ec2Checked {
+    pub(crate) async fn check(&self, profile: &Name) -> Ec2Checked {
         #[cfg(feature = "aws")]
         return Ok(super::ec2::check(&*self.ec2.get(profile).await?).await);
         #[cfg(not(feature = "aws"))]
@@ -45,7 +45,7 @@ impl Providers {
     ///
     /// # Errors
     /// Why this peer can't list them.
-    pub async fn instances(&self, profile: &Name, key: &str, value: &str) -> Ec2Instances {
+    pub(crate) async fn instances(&self, profile: &Name, key: &str, value: &str) -> Ec2Instances {
         #[cfg(feature = "aws")]
         return self.ec2.get(profile).await?.running(key, value).await.map_err(|error| error.to_string());
         #[cfg(not(feature = "aws"))]
@@ -56,7 +56,7 @@ impl Providers {
     ///
     /// # Errors
     /// Why this peer can't ask.
-    pub async fn is_terminated(&self, profile: &Name, instance: &str) -> Result<Option<bool>, String> {
+    pub(crate) async fn is_terminated(&self, profile: &Name, instance: &str) -> Result<Option<bool>, String> {
         #[cfg(feature = "aws")]
         return self.ec2.get(profile).await?.is_terminated(instance).await.map_err(|error| error.to_string());
         #[cfg(not(feature = "aws"))]
@@ -67,7 +67,7 @@ impl Providers {
     ///
     /// # Errors
     /// Why this peer can't use it.
-    pub async fn of(&self, source: &MachineSource) -> Result<Arc<dyn Provider>, String> {
+    pub(crate) async fn of(&self, source: &MachineSource) -> Result<Arc<dyn Provider>, String> {
         match source {
             #[cfg(feature = "aws")]
             MachineSource::Ec2(profile) => self.ec2.open(profile).await,

@@ -4,23 +4,23 @@
 //! order of the work is that of [`crate::executors`]. To add a provider, add a folder here, a variant of
 //! [`MachineSource`](rscaler_raft::model::MachineSource) and a line in [`Providers::of`].
 
-pub mod demo;
+pub(crate) mod demo;
 #[cfg(feature = "aws")]
-pub mod ec2;
+pub(crate) mod ec2;
 mod follow;
 mod known;
-pub mod sweep;
+pub(crate) mod sweep;
 
 use std::collections::BTreeMap;
 
 use async_trait::async_trait;
 use rscaler_raft::model::Name;
 
-pub use known::Providers;
+pub(crate) use known::Providers;
 
 /// A cloud, as one profile describes it.
 #[async_trait]
-pub trait Provider: Send + Sync {
+pub(crate) trait Provider: Send + Sync {
     /// Orders a machine. If one was ordered with this token before, returns that one. The order is complete: the machine has
     /// its tags from the beginning.
     async fn launch(&self, order: &Order) -> Result<LaunchResult, ProviderError>;
@@ -56,7 +56,7 @@ pub trait Provider: Send + Sync {
 
 /// An order of one machine.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Order {
+pub(crate) struct Order {
     /// The node that it is for.
     pub node: Name,
     /// The cluster of the node.
@@ -69,7 +69,7 @@ pub struct Order {
 
 /// The answer to an order.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum LaunchResult {
+pub(crate) enum LaunchResult {
     /// The provider makes the machine, or has made it before.
     Made(Launched),
     /// It has no capacity for one of the profile's choices, such as an instance type, and made nothing.
@@ -86,8 +86,7 @@ pub enum LaunchResult {
 
 /// A machine that was ordered.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Launched {
-    /// The provider's id.
+pub(crate) struct Launched {
     pub instance: String,
     /// Its kind and place, such as `t3.small, eu-west-1a`.
     pub details: String,
@@ -95,10 +94,9 @@ pub struct Launched {
 
 /// What a provider says about a machine.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Sight {
+pub(crate) enum Sight {
     /// It is being made, or the provider does not know it yet.
     Starting,
-    /// It runs.
     Running {
         /// The host name or address at which peers reach it.
         hostname: String,
@@ -117,8 +115,7 @@ pub enum Sight {
 
 /// A machine that this control plane has ordered.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Ours {
-    /// The provider's id.
+pub(crate) struct Ours {
     pub instance: String,
     /// The token of its order.
     pub token: String,
@@ -130,13 +127,12 @@ pub struct Ours {
     pub served: bool,
     /// When it was started, in ms since the Unix epoch.
     pub started: i64,
-    /// Its tags.
     pub tags: BTreeMap<String, String>,
 }
 
 /// Why a provider did not do what it was asked to do.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum ProviderError {
+pub(crate) enum ProviderError {
     /// It refuses the request, and would refuse it again: a missing permission, a wrong parameter, a quota.
     #[error("{0}")]
     Refused(String),

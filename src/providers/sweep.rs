@@ -21,7 +21,7 @@ const PERIOD: Duration = Duration::from_secs(60);
 const ORPHAN_AGE_MS: i64 = 15 * 60 * 1000;
 
 /// The loop. It remembers what it has reported.
-pub struct Sweeper {
+pub(crate) struct Sweeper {
     handle: Handle,
     providers: Arc<Providers>,
     /// Orphans that were reported, by the provider's id.
@@ -31,13 +31,11 @@ pub struct Sweeper {
 }
 
 impl Sweeper {
-    /// Creates the loop.
-    pub fn new(handle: Handle, providers: Arc<Providers>) -> Sweeper {
+    pub(crate) fn new(handle: Handle, providers: Arc<Providers>) -> Sweeper {
         Sweeper { handle, providers, reported: BTreeSet::new(), impaired: BTreeSet::new() }
     }
 
-    /// Runs until `stop`.
-    pub async fn run(mut self, stop: CancellationToken) {
+    pub(crate) async fn run(mut self, stop: CancellationToken) {
         let mut ticks = interval(PERIOD);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {

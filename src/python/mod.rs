@@ -38,18 +38,17 @@ const IN_PREFIX: [&str; 4] = ["bin", "lib", "lib64", "pyvenv.cfg"];
 
 /// Which Python interpreter to use.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub enum PythonChoice {
+pub(crate) enum PythonChoice {
     /// The system's, or else the first `python3` on the path.
     #[default]
     Any,
-    /// This program.
     Program(PathBuf),
     /// None, even if there is one.
     None,
 }
 
 /// The Python interpreter of this peer, if there is one. Only checks files; starts no program.
-pub fn find(choice: &PythonChoice) -> Option<Python> {
+pub(crate) fn find(choice: &PythonChoice) -> Option<Python> {
     let program = match choice {
         PythonChoice::None => None,
         PythonChoice::Program(program) => Some(program.clone()).filter(|program| program.is_file()),
@@ -64,7 +63,7 @@ pub fn find(choice: &PythonChoice) -> Option<Python> {
 
 /// The Python interpreter of a peer.
 #[derive(Clone, Debug)]
-pub struct Python {
+pub(crate) struct Python {
     program: PathBuf,
     /// Whether the operator chose it. Only then are its own packages used.
     is_named: bool,
@@ -81,7 +80,7 @@ struct Facts {
 }
 
 /// An interpreter for a confined script.
-pub struct Runtime {
+pub(crate) struct Runtime {
     /// The program to start.
     pub interpreter: PathBuf,
     /// The files and directories that it must be able to read.
@@ -93,7 +92,7 @@ impl Python {
     ///
     /// # Errors
     /// It does not work.
-    pub async fn runtime(&self) -> Result<Runtime, String> {
+    pub(crate) async fn runtime(&self) -> Result<Runtime, String> {
         let facts = self.facts().await?;
         let read = facts.prefixes.iter().flat_map(|prefix| IN_PREFIX.map(|name| prefix.join(name)));
         Ok(Runtime { interpreter: facts.executable.clone(), read: read.collect() })
@@ -103,7 +102,11 @@ impl Python {
     ///
     /// # Errors
     /// Like [`Environment::prepare`].
-    pub async fn runtime_with(&self, tool: &Environment, note: impl FnOnce(&str)) -> Result<Runtime, String> {
+    pub(crate) async fn runtime_with(
+        &self,
+        tool: &Environment,
+        note: impl FnOnce(&str),
+    ) -> Result<Runtime, String> {
         let mut runtime = self.runtime().await?;
         let packages = &self.facts().await?.packages;
         if self.is_named && packages.iter().any(|package| tool.package == Some(package.as_str())) {
@@ -119,7 +122,7 @@ impl Python {
     ///
     /// # Errors
     /// It is not, with what to do.
-    pub async fn check_version(&self, (major, minor): (u8, u8), tool: &str) -> Result<(), String> {
+    pub(crate) async fn check_version(&self, (major, minor): (u8, u8), tool: &str) -> Result<(), String> {
         if self.facts().await?.version >= (major, minor) {
             return Ok(());
         }
@@ -139,7 +142,7 @@ impl Python {
 }
 
 /// Packages or modules that programs share.
-pub struct Environment {
+pub(crate) struct Environment {
     /// The first part of its directory's name.
     pub name: &'static str,
     /// A requirements file of pip, with versions and hashes. If it is not empty, there is an interpreter with these packages:
@@ -159,7 +162,7 @@ impl Environment {
     ///
     /// # Errors
     /// A text that says what is missing.
-    pub async fn prepare(&self, python: &Python, note: impl FnOnce(&str)) -> Result<PathBuf, String> {
+    pub(crate) async fn prepare(&self, python: &Python, note: impl FnOnce(&str)) -> Result<PathBuf, String> {
         // An environment links to the path that it was made with. Other names of the interpreter share it.
         let python = &python.facts().await?.executable.canonicalize().map_err(|error| error.to_string())?;
         let _turn = self.preparing.lock().await;

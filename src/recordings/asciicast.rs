@@ -9,7 +9,7 @@ use crate::gateway::Size;
 
 /// What the first line says.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Header {
+pub(crate) struct Header {
     /// The size of the terminal at the beginning.
     pub size: Size,
     /// When the recording began, in seconds since 1970.
@@ -22,14 +22,14 @@ pub struct Header {
 
 /// Turns what a terminal does into lines, each with its line break. Times count from the beginning of the recording.
 #[derive(Default)]
-pub struct Recorder {
+pub(crate) struct Recorder {
     /// The beginning of a character whose rest has not arrived yet: at most 3 bytes.
     cut: Vec<u8>,
 }
 
 impl Recorder {
     /// Begins a recording with its first line.
-    pub fn begin(header: &Header) -> (Recorder, String) {
+    pub(crate) fn begin(header: &Header) -> (Recorder, String) {
         let Header { size, started, command, title } = header;
         let mut line = json!({
             "version": 2, "width": size.columns, "height": size.rows, "timestamp": started, "env": {"TERM": "xterm-256color"},
@@ -43,7 +43,7 @@ impl Recorder {
     }
 
     /// A line for this output. `None` if it has no complete character. Bytes that are not UTF-8 are replaced.
-    pub fn output(&mut self, at: Duration, bytes: &[u8]) -> Option<String> {
+    pub(crate) fn output(&mut self, at: Duration, bytes: &[u8]) -> Option<String> {
         self.cut.extend_from_slice(bytes);
         let whole = self.cut.len() - cut_bytes(&self.cut);
         let text = String::from_utf8_lossy(&self.cut[..whole]).into_owned();
@@ -52,12 +52,12 @@ impl Recorder {
     }
 
     /// A line for a new size of the terminal.
-    pub fn resize(&mut self, at: Duration, size: Size) -> String {
+    pub(crate) fn resize(&mut self, at: Duration, size: Size) -> String {
         event(at, "r", &format!("{}x{}", size.columns, size.rows))
     }
 
     /// The last line, if the output ended in the middle of a character.
-    pub fn end(self, at: Duration) -> Option<String> {
+    pub(crate) fn end(self, at: Duration) -> Option<String> {
         (!self.cut.is_empty()).then(|| event(at, "o", &String::from_utf8_lossy(&self.cut)))
     }
 }

@@ -1,6 +1,6 @@
 //! Recordings of what people do in terminals.
 
-pub mod asciicast;
+pub(crate) mod asciicast;
 mod recorder;
 
-pub use recorder::VisitRecorder;
+pub(crate) use recorder::VisitRecorder;

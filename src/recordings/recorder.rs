@@ -17,7 +17,7 @@ use crate::gateway::{Program, ProgramWatcher, Size, Watcher};
 const DEFAULT_SIZE: Size = Size { columns: 80, rows: 24 };
 
 /// Records one connection of a person.
-pub struct VisitRecorder {
+pub(crate) struct VisitRecorder {
     terminals: Arc<Terminals>,
     visitor: Visitor,
     /// Somebody has cancelled one of the runs.
@@ -26,7 +26,7 @@ pub struct VisitRecorder {
 
 impl VisitRecorder {
     /// Starts the runs through `terminals`.
-    pub fn new(terminals: Arc<Terminals>, visitor: Visitor) -> VisitRecorder {
+    pub(crate) fn new(terminals: Arc<Terminals>, visitor: Visitor) -> VisitRecorder {
         VisitRecorder { terminals, visitor, ended: CancellationToken::new() }
     }
 }

@@ -3,19 +3,19 @@
 //! Decisions are made when entries are applied. The leader only has to advance the replicated clock. The loops here have no
 //! input but the state and their own clock. [`crate::server::leadership`] starts and stops them with the term.
 
-pub mod reseal;
-pub mod schedules;
-pub mod tick;
+pub(crate) mod reseal;
+pub(crate) mod schedules;
+pub(crate) mod tick;
 
 use rscaler_raft::handle::Handle;
 use rscaler_raft::model::Timestamp;
 
-pub use rscaler_raft::peer::wall_clock;
+pub(crate) use rscaler_raft::peer::wall_clock;
 
 /// A source of the current wall-clock time: [`wall_clock`], or a simulated clock.
 pub type WallClock = fn() -> Timestamp;
 
 /// Runs the leader's loops for `term`. Never returns: the caller drops it when the term ends.
-pub async fn run(handle: Handle, term: u64, wall: WallClock) {
+pub(crate) async fn run(handle: Handle, term: u64, wall: WallClock) {
     tokio::join!(tick::run(handle.clone(), term, wall), reseal::run(handle.clone()), schedules::run(handle));
 }

@@ -22,7 +22,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 type Key = (Kind, Name);
 
 /// Checks all objects, and again whenever the keys or an object may have changed. Never returns; cancel safe.
-pub async fn run(handle: Handle) {
+pub(crate) async fn run(handle: Handle) {
     let mut committed = handle.subscribe_to_work();
     let mut found = outdated(&handle, None);
     loop {

@@ -30,7 +30,7 @@ struct Schedule {
 }
 
 /// Never returns; cancel safe.
-pub async fn run(handle: Handle) {
+pub(crate) async fn run(handle: Handle) {
     let mut committed = handle.subscribe_to_work();
     loop {
         let (schedules, now) = handle.read(|state| (schedules(state), state.clock().wall));

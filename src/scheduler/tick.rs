@@ -29,7 +29,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
 /// Proposes ticks for `term`, one at a time. Never returns; cancel safe.
-pub async fn run(handle: Handle, term: u64, wall: WallClock) {
+pub(crate) async fn run(handle: Handle, term: u64, wall: WallClock) {
     let mut steps = Steps::default();
     loop {
         let now = Instant::now();

@@ -69,7 +69,6 @@ impl Bound {
         &self.url
     }
 
-    /// The open port.
     pub(super) fn listener(&self) -> &TcpListener {
         &self.listener
     }

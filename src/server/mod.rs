@@ -4,14 +4,14 @@
 //! ([`shutdown`]). If one ends by itself, the whole peer stops, because without it the peer would only seem to work.
 
 mod api;
-pub mod leadership;
+pub(crate) mod leadership;
 mod node_access;
 mod open_files;
-pub mod peer;
+pub(crate) mod peer;
 mod room;
 mod services;
-pub mod session;
-pub mod shutdown;
+pub(crate) mod session;
+pub(crate) mod shutdown;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -41,16 +41,15 @@ use crate::ssh::{self, Pool};
 
 /// The replicated part of a peer: log, state, transport.
 #[async_trait]
-pub trait ControlPlane: Send + 'static {
+pub(crate) trait ControlPlane: Send + 'static {
     /// Waits until it can't continue, and returns the reason, such as a failed disk or the removal of this peer. Cancel safe.
     async fn failed(&mut self) -> String;
     /// Shuts it down in order, its stores last. Takes little longer than `grace`.
     async fn shutdown(self: Box<Self>, grace: Duration);
 }
 
-/// The HTTP API.
 #[async_trait]
-pub trait Api: Send + 'static {
+pub(crate) trait Api: Send + 'static {
     /// Serves until `stop`, and then completes the running requests, which takes some seconds at most. People reach nodes
     /// through `nodes`.
     ///
@@ -64,10 +63,9 @@ pub trait Api: Send + 'static {
 }
 
 /// The parts of a peer.
-pub struct Parts {
+pub(crate) struct Parts {
     /// Access to the replicated part.
     pub handle: Handle,
-    /// The replicated part.
     pub control_plane: Box<dyn ControlPlane>,
     /// The id of the control plane, with which it marks machines at their providers.
     pub control_plane_id: String,
@@ -79,7 +77,7 @@ pub struct Parts {
 
 /// The settings of a running peer.
 #[derive(Clone, Debug)]
-pub struct Options {
+pub(crate) struct Options {
     /// The URL of its API, for clients of other peers.
     pub api_url: String,
     /// How often the session is renewed.
@@ -90,7 +88,6 @@ pub struct Options {
     pub labels: Vec<String>,
     /// How long an orderly stop may take.
     pub grace: Duration,
-    /// Limits for collectors.
     pub collectors: collectors::Options,
     /// Limits for connections to nodes.
     pub ssh: ssh::Options,
@@ -103,8 +100,7 @@ pub struct Options {
 }
 
 impl Options {
-    /// The default settings.
-    pub fn new(api_url: impl Into<String>) -> Options {
+    pub(crate) fn new(api_url: impl Into<String>) -> Options {
         Options {
             api_url: api_url.into(),
             renew_every: Duration::from_millis(400),
@@ -123,13 +119,13 @@ impl Options {
 /// Why a peer stopped although nobody asked it to. The process then exits with code 1.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct Failure(pub String);
+pub(crate) struct Failure(pub String);
 
 /// Runs a peer until a signal stops it, or until it can't continue.
 ///
 /// # Errors
 /// [`Failure`], after everything was shut down as far as possible.
-pub async fn run(parts: Parts, options: Options) -> Result<(), Failure> {
+pub(crate) async fn run(parts: Parts, options: Options) -> Result<(), Failure> {
     let mut signals = shutdown::Signals::new().map_err(|error| Failure(format!("signals: {error}")))?;
     let first = signals.next();
     executors::delete_abandoned();
@@ -145,8 +141,7 @@ pub async fn run(parts: Parts, options: Options) -> Result<(), Failure> {
     }
 }
 
-/// A running peer.
-pub struct Running {
+pub(crate) struct Running {
     handle: Handle,
     control_plane: Box<dyn ControlPlane>,
     pool: Pool,
@@ -156,8 +151,7 @@ pub struct Running {
 }
 
 impl Running {
-    /// Starts all services.
-    pub fn start(parts: Parts, options: Options) -> Running {
+    pub(crate) fn start(parts: Parts, options: Options) -> Running {
         let Parts { handle, control_plane, control_plane_id, api, metrics } = parts;
         let stops = Stops::default();
         let (keeper, lease) = lease::lease();
@@ -246,7 +240,7 @@ impl Running {
     }
 
     /// Waits until `asked` returns who asked the peer to stop, or until the peer can't continue.
-    pub async fn until(
+    pub(crate) async fn until(
         mut self,
         asked: impl Future<Output = &'static str>,
     ) -> (Running, Result<(), Failure>) {

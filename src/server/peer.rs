@@ -38,7 +38,7 @@ const ANSWERED_WITHOUT: Duration = Duration::from_secs(1);
 ///
 /// # Errors
 /// Why it could not start, or had to stop.
-pub async fn run(config: Config, resumes: bool) -> anyhow::Result<()> {
+pub(crate) async fn run(config: Config, resumes: bool) -> anyhow::Result<()> {
     let may_wait = config.start == Start::Open;
     let ended = run_once(config, resumes).await;
     let is_full =
@@ -173,7 +173,7 @@ async fn give_admin_token(handle: &Handle, data_dir: &Path) -> anyhow::Result<()
 }
 
 /// Stops this process when standard input ends, because then the program that started it is gone.
-pub fn stop_when_stdin_ends() {
+pub(crate) fn stop_when_stdin_ends() {
     // On its own thread, because reading standard input can't be cancelled.
     let watch = std::thread::Builder::new().name("stdin".to_string()).spawn(|| {
         let _ = std::io::copy(&mut std::io::stdin().lock(), &mut std::io::sink());

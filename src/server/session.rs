@@ -62,7 +62,6 @@ pub struct Session {
 
 /// Why a session ended.
 enum End {
-    /// The peer stops.
     Stopped,
     /// The session was lost, for this reason.
     Lost(String),

@@ -55,7 +55,7 @@ pub(super) struct Stops {
 
 impl Running {
     /// Stops the peer; see the documentation of this module.
-    pub async fn end(self, has_failed: bool) {
+    pub(crate) async fn end(self, has_failed: bool) {
         let Running { handle, control_plane, pool, mut services, stops, grace } = self;
         let grace = if has_failed { grace.min(FAILED_GRACE) } else { grace };
         let limits = Limits { grace, deadline: Instant::now() + grace };

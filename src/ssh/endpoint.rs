@@ -16,7 +16,7 @@ pub struct Endpoint {
     pub port: u16,
     /// Login name.
     pub user: String,
-    /// Credentials.
+    /// The keys and passwords to try.
     pub auth: Auth,
     /// Which host keys are accepted.
     pub host_key: HostKeyPolicy,

@@ -8,19 +8,18 @@ pub(super) const SAID_CHARS_MAX: usize = 4096;
 
 /// Why work over SSH failed. Cheap to clone, because several callers may wait for the same dial.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[allow(missing_docs, reason = "the messages explain the fields; `host` is `host:port`")]
 pub enum Error {
     /// There is no connection, or it was lost before anything was started. Nothing happened on the node; try again later.
     #[error("{host}: unreachable: {detail}")]
     Unreachable {
         /// `host:port` of the host that could not be reached: the node, or a jump host.
         host: String,
-        /// The cause.
         detail: String,
     },
     /// The node refused the user, key or password. Trying again does not help; the profile must be changed.
     #[error("{host}: the login as {user} was refused: {detail}")]
     AuthFailed {
-        /// `host:port`.
         host: String,
         /// The user name that was tried.
         user: String,
@@ -33,34 +32,21 @@ pub enum Error {
     /// It took too long. The work was told to end, unless `what` says that nothing was started.
     #[error("{host}: {what} took longer than {after:?}")]
     Timeout {
-        /// `host:port`.
         host: String,
         /// What took too long.
         what: String,
-        /// The time limit.
         after: Duration,
     },
     /// The connection was lost during the work, which may have been done partly or completely. The result is **unknown**; find
     /// out by reading (see [`crate::ssh::Connection::probe`]).
     #[error("{host}: connection lost, so the outcome is unknown: {detail}")]
-    ConnectionLost {
-        /// `host:port`.
-        host: String,
-        /// The cause.
-        detail: String,
-    },
+    ConnectionLost { host: String, detail: String },
     /// The node refused: for example it has no free session or no such shell, or does not allow sudo. Nothing was started.
     #[error("{host}: refused: {detail}")]
-    Refused {
-        /// `host:port`.
-        host: String,
-        /// The reason.
-        detail: String,
-    },
+    Refused { host: String, detail: String },
     /// Another attempt left a marker on the node ([`crate::ssh::exec::Fence`]). Nothing was started.
     #[error("{host}: attempt {epoch} of {token} was not started, because attempt {other} is {state}")]
     Fenced {
-        /// `host:port`.
         host: String,
         /// The command that must run only once.
         token: String,
@@ -73,12 +59,7 @@ pub enum Error {
     },
     /// The node sent an invalid answer. The connection was closed.
     #[error("{host}: protocol error: {detail}")]
-    Protocol {
-        /// `host:port`.
-        host: String,
-        /// What was invalid.
-        detail: String,
-    },
+    Protocol { host: String, detail: String },
     /// The request is invalid for any node, for example because of a NUL byte in a script or an invalid key file.
     #[error("invalid request: {0}")]
     Invalid(String),
@@ -104,7 +85,6 @@ pub enum HostKeyError {
         .recorded.join(", ")
     )]
     Changed {
-        /// `host:port`.
         host: String,
         /// The name of the node, or `NODE` if it is not known.
         node: String,
@@ -119,7 +99,6 @@ pub enum HostKeyError {
          it with `rscaler host-keys set {node} KEY`, or let the policy accept new hosts"
     )]
     Unknown {
-        /// `host:port`.
         host: String,
         /// The name of the node, or `NODE` if it is not known.
         node: String,
@@ -129,21 +108,14 @@ pub enum HostKeyError {
     /// The policy pins keys, and the offered key is not one of them.
     #[error("{host}: the offered host key {offered} is not among the pinned {}", .pinned.join(", "))]
     NotPinned {
-        /// `host:port`.
         host: String,
-        /// The pinned keys.
         pinned: Vec<String>,
         /// The key that the server offered.
         offered: String,
     },
     /// The recorded host keys can't be read or written at the moment. Try again later.
     #[error("{host}: the record of host keys is not available: {detail}")]
-    RecordUnavailable {
-        /// `host:port`.
-        host: String,
-        /// The cause.
-        detail: String,
-    },
+    RecordUnavailable { host: String, detail: String },
 }
 
 impl HostKeyError {

@@ -30,24 +30,26 @@ mod secret;
 mod state;
 mod sudo;
 
-pub mod exec;
-pub mod shell;
+pub(crate) mod exec;
+pub(crate) mod shell;
 
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use {keys::fuzz_keys, shell::fuzz_shell};
 
 #[cfg(test)]
-pub mod testing;
+pub(crate) mod testing;
 
-pub use channel::signal_text;
-pub use connection::Connection;
-pub use dedicated::ChannelTarget;
-pub use endpoint::{Auth, Endpoint, HostKeyPolicy, HostPath, Identity};
-pub use error::{Error, HostKeyError};
-pub use exec::probe::Probe;
-pub use host_keys::{HostKeys, HostKeysUnavailable, MemoryHostKeys};
+pub(crate) use channel::signal_text;
+pub(crate) use connection::Connection;
+pub(crate) use dedicated::ChannelTarget;
+pub(crate) use endpoint::HostPath;
+pub use endpoint::{Auth, Endpoint, HostKeyPolicy};
+pub(crate) use error::{Error, HostKeyError};
+pub(crate) use exec::probe::Probe;
+pub use host_keys::MemoryHostKeys;
+pub(crate) use host_keys::{HostKeys, HostKeysUnavailable};
 pub use options::Options;
 pub use pool::{Pool, Urgency};
-pub use secret::Secret;
+pub(crate) use secret::Secret;
 pub use shell::{CheckEnd, CheckLimits, CheckOutput};
-pub use state::Marked;
+pub(crate) use state::Marked;

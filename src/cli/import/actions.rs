@@ -16,7 +16,6 @@ const LAUNCH_TIMEOUT_MIN: Span = Span::secs(15 * 60);
 /// Puppet may have to be installed first.
 const PUPPET_TIMEOUT_MIN: Span = Span::secs(5 * 60);
 
-/// Converts all actions.
 pub(super) fn convert(
     fixture: &Fixture,
     profiles: &Profiles,

@@ -38,7 +38,6 @@ pub(crate) struct PyscalerArgs {
     files: Option<PathBuf>,
 }
 
-/// Runs `rscaler import`.
 pub(crate) fn run(format: Format, command: ImportCommand) -> Done {
     let ImportCommand::Pyscaler(args) = command;
     let shown = args.dump.display();

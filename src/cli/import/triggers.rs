@@ -10,7 +10,6 @@ use super::convert::{Names, each};
 use super::documents::Import;
 use super::fixture::{Fixture, Number, Trigger};
 
-/// Converts all triggers.
 pub(super) fn convert(
     fixture: &Fixture,
     clusters: &Names,

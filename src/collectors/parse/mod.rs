@@ -22,23 +22,23 @@ mod parse_test;
 
 use std::fmt;
 
-pub use self::error::{ParseError, PatternError};
-pub use self::readings::{Parsed, Reading, Warnings};
+pub(crate) use self::error::{ParseError, PatternError};
+pub(crate) use self::readings::{Parsed, Reading, Warnings};
 pub(super) use self::text::instance_name;
 
 /// The maximum number of readings from one output. The rest is dropped with a warning.
-pub const INSTANCES_MAX: usize = 1_000;
+pub(crate) const INSTANCES_MAX: usize = 1_000;
 
 /// The maximum length of an instance name in bytes. A longer name is cut and ends with a hash of the whole name, so that two
 /// long names with the same beginning remain two series.
-pub const INSTANCE_BYTES_MAX: usize = 200;
+pub(crate) const INSTANCE_BYTES_MAX: usize = 200;
 
 /// The largest output that is parsed. Collectors have a smaller limit for a script's output; this one protects all callers.
-pub const OUTPUT_BYTES_MAX: usize = 4 << 20;
+pub(crate) const OUTPUT_BYTES_MAX: usize = 4 << 20;
 
 /// How to turn a script's output into readings: the `parse` field of a counter.
 #[derive(Debug, Clone)]
-pub enum Parse {
+pub(crate) enum Parse {
     /// The output is one number; white space around it is ignored. Yields one reading without an instance.
     Number,
     /// Lines `name=value` or `name value`; empty lines and lines that begin with `#` are skipped.
@@ -60,12 +60,12 @@ impl Parse {
     /// # Errors
     /// [`PatternError`] if the pattern is not a regular expression, needs too much memory when compiled, or has no named
     /// capture for a value.
-    pub fn pattern(pattern: &str) -> Result<Self, PatternError> {
+    pub(crate) fn pattern(pattern: &str) -> Result<Self, PatternError> {
         regex::compile(pattern).map(Parse::Regex)
     }
 
     /// The form's name, as in the `parse` field of a counter.
-    pub fn name(&self) -> &'static str {
+    pub(crate) fn name(&self) -> &'static str {
         match self {
             Parse::Number => "number",
             Parse::Pairs => "pairs",
@@ -85,7 +85,7 @@ impl fmt::Display for Parse {
 
 /// What a script printed, and how it ended.
 #[derive(Debug, Clone, Copy)]
-pub struct Printed<'a> {
+pub(crate) struct Printed<'a> {
     /// The standard output, unchanged.
     pub stdout: &'a [u8],
     /// The exit code. `None` if a signal ended the script, or if it is not known how it ended.
@@ -99,7 +99,7 @@ pub struct Printed<'a> {
 ///
 /// # Errors
 /// [`ParseError`] if nothing can be read. Its text is shown as the reason at the series.
-pub fn parse(form: &Parse, output: &Printed<'_>) -> Result<Parsed, ParseError> {
+pub(crate) fn parse(form: &Parse, output: &Printed<'_>) -> Result<Parsed, ParseError> {
     if output.stdout.len() > OUTPUT_BYTES_MAX {
         return Err(ParseError::TooLarge { bytes: output.stdout.len(), bytes_max: OUTPUT_BYTES_MAX });
     }

@@ -31,12 +31,13 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// One host of a running [`Fleet`].
 #[derive(Debug, Clone)]
-pub struct SimulatedHost {
+pub(crate) struct SimulatedHost {
     /// Its name, and the name of its directory.
     pub name: String,
     /// The loopback address of its SSH server. The port differs after each start.
     pub addr: SocketAddr,
     /// Its ed25519 host key. It stays the same if the directory is used again.
+    #[cfg_attr(not(test), allow(dead_code, reason = "peers record the key at the first login"))]
     pub host_key: PublicKey,
     /// The absolute path of its directory, where its scripts start.
     pub home: PathBuf,
@@ -44,7 +45,7 @@ pub struct SimulatedHost {
 
 /// Why hosts could not be started, or a load could not be set.
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub(crate) enum Error {
     /// The name is invalid.
     #[error(
         "\"{0}\" can't be a host's name: use a-z, 0-9, '.', '_' and '-', at most 63 characters, first a letter or digit"
@@ -67,25 +68,20 @@ pub enum Error {
     Directory {
         /// The file or directory.
         path: PathBuf,
-        /// The system's error.
         #[source]
         source: io::Error,
     },
     /// The host's key could not be read or created.
     #[error("could not use the host key {}", path.display())]
     HostKey {
-        /// The key's file.
         path: PathBuf,
-        /// The cause.
         #[source]
         source: russh::keys::Error,
     },
     /// No port could be opened.
     #[error("could not listen on loopback for host \"{name}\"")]
     Listen {
-        /// The host.
         name: String,
-        /// The system's error.
         #[source]
         source: io::Error,
     },
@@ -93,7 +89,7 @@ pub enum Error {
 
 /// Running simulated hosts. Dropping this stops them without waiting; [`Fleet::stop`] waits.
 #[derive(Debug)]
-pub struct Fleet {
+pub(crate) struct Fleet {
     dir: PathBuf,
     authorized_key: PublicKey,
     hosts: Vec<SimulatedHost>,
@@ -117,7 +113,11 @@ impl Fleet {
     ///
     /// # Errors
     /// [`Error`]. The hosts that were already started are stopped.
-    pub async fn start(dir: &Path, names: &[String], authorized_key: &PublicKey) -> Result<Self, Error> {
+    pub(crate) async fn start(
+        dir: &Path,
+        names: &[String],
+        authorized_key: &PublicKey,
+    ) -> Result<Self, Error> {
         Self::start_ticking(dir, names, authorized_key, TICK).await
     }
 
@@ -151,7 +151,7 @@ impl Fleet {
     ///
     /// # Errors
     /// [`Error`], for example if there is one of this name.
-    pub async fn add(&mut self, name: &str) -> Result<(), Error> {
+    pub(crate) async fn add(&mut self, name: &str) -> Result<(), Error> {
         check_name(name)?;
         if self.hosts.iter().any(|host| host.name == name) {
             return Err(Error::Duplicate(name.to_owned()));
@@ -169,7 +169,7 @@ impl Fleet {
     }
 
     /// Stops a host and deletes its directory. Does nothing if there is none of this name.
-    pub fn remove(&mut self, name: &str) {
+    pub(crate) fn remove(&mut self, name: &str) {
         if let Some(cancel) = self.cancels.remove(name) {
             cancel.cancel();
         }
@@ -199,7 +199,7 @@ impl Fleet {
     }
 
     /// The hosts, in the order of the names in [`Self::start`].
-    pub fn hosts(&self) -> &[SimulatedHost] {
+    pub(crate) fn hosts(&self) -> &[SimulatedHost] {
         &self.hosts
     }
 
@@ -207,14 +207,14 @@ impl Fleet {
     ///
     /// # Errors
     /// [`Error::Load`], [`Error::NoHost`], [`Error::Directory`].
-    pub fn set_load(&self, name: &str, load: f64) -> Result<(), Error> {
+    pub(crate) fn set_load(&self, name: &str, load: f64) -> Result<(), Error> {
         set_load(&self.dir, name, load)
     }
 
     /// Stops all sessions with their processes, then the connections and the listeners, and waits for this at most five
     /// seconds. Processes that left their session's process group (`setsid`) are found by their environment and killed, too
     /// (Linux only). The directory is kept.
-    pub async fn stop(self) {
+    pub(crate) async fn stop(self) {
         self.cancel.cancel();
         if tokio::time::timeout(STOP_TIMEOUT, self.futures.wait()).await.is_err() {
             warn!(left = self.futures.len(), "simulated hosts did not end in time");
@@ -235,7 +235,7 @@ impl Drop for Fleet {
 ///
 /// # Errors
 /// [`Error::Load`], [`Error::NoHost`], [`Error::Directory`].
-pub fn set_load(dir: &Path, name: &str, load: f64) -> Result<(), Error> {
+pub(crate) fn set_load(dir: &Path, name: &str, load: f64) -> Result<(), Error> {
     if !(0.0..=1.0).contains(&load) {
         return Err(Error::Load(load));
     }

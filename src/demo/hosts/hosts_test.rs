@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+use super::fleet::set_load;
 use std::time::Instant;
 
 use super::testing::*;

@@ -13,7 +13,7 @@
 //!
 //! | path | content |
 //! | --- | --- |
-//! | `load.target` | the load per core that the host approaches, 0.0 to 1.0; written by [`set_load`] and `shed-load` |
+//! | `load.target` | the load per core that the host approaches, 0.0 to 1.0; written by [`Fleet::set_load`] and `shed-load` |
 //! | `proc/loadavg`, `proc/meminfo`, `proc/uptime` | the same format as on Linux; four cores |
 //! | `proc/cpu` | how busy the cores are, in per cent: one number |
 //! | `www/requests` | the host's web service as pairs: `rate` (1/s), `latency_ms`, `errors` (1/s) |
@@ -44,10 +44,10 @@ mod sessions_test;
 #[cfg(test)]
 mod testing;
 
-pub use self::fleet::{Error, Fleet, SimulatedHost, set_load};
+pub(crate) use self::fleet::{Error, Fleet, SimulatedHost};
 
 /// The only user that can log in to the hosts.
-pub const USER: &str = "demo";
+pub(crate) const USER: &str = "demo";
 
 /// The number of cores of every host. With a load target of 0.9, `load1` approaches 3.6.
-pub const CORES: u32 = 4;
+pub(crate) const CORES: u32 = 4;

@@ -36,7 +36,6 @@ const SIGNALS_MAX: usize = 16;
 
 /// The state that all connections to one host share.
 pub(super) struct Shared {
-    /// Its name.
     pub(super) name: String,
     home: PathBuf,
     authorized_key: PublicKey,

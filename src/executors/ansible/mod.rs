@@ -42,8 +42,7 @@ const FETCHED: &str = "work/fetched";
 /// How long the last output may take to arrive after the playbook has ended.
 const LAST_OUTPUT: Duration = Duration::from_secs(2);
 
-/// Executes [`AnsibleAction`]s.
-pub struct AnsibleExecutor {
+pub(super) struct AnsibleExecutor {
     handle: Handle,
     targets: Arc<Targets>,
     pool: Pool,
@@ -53,7 +52,7 @@ pub struct AnsibleExecutor {
 
 impl AnsibleExecutor {
     /// Creates an executor that runs playbooks with the interpreter `python`.
-    pub fn new(handle: Handle, targets: Arc<Targets>, pool: Pool, python: Option<Python>) -> Self {
+    pub(super) fn new(handle: Handle, targets: Arc<Targets>, pool: Pool, python: Option<Python>) -> Self {
         AnsibleExecutor { handle, targets, pool, python }
     }
 

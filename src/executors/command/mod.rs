@@ -46,8 +46,7 @@ const PROBE_EVERY: Duration = Duration::from_secs(1);
 /// How often one attempt may start its script. Each start has its own marker.
 const STARTS_MAX: u64 = 8;
 
-/// Executes [`CommandAction`]s.
-pub struct CommandExecutor {
+pub(super) struct CommandExecutor {
     handle: Handle,
     targets: Arc<Targets>,
     pool: Pool,
@@ -73,7 +72,7 @@ impl Executor<CommandAction> for CommandExecutor {
 
 impl CommandExecutor {
     /// Creates an executor that connects to nodes through `pool`.
-    pub fn new(handle: Handle, targets: Arc<Targets>, pool: Pool) -> CommandExecutor {
+    pub(super) fn new(handle: Handle, targets: Arc<Targets>, pool: Pool) -> CommandExecutor {
         CommandExecutor { handle, targets, pool }
     }
 

@@ -19,7 +19,7 @@ use crate::providers::{Provider, Providers};
 use crate::ssh::Pool;
 
 /// Executes [`rscaler_raft::model::DeployNodeAction`]s and [`rscaler_raft::model::RemoveNodeAction`]s.
-pub struct MachineExecutor {
+pub(super) struct MachineExecutor {
     handle: Handle,
     targets: Arc<Targets>,
     pool: Pool,
@@ -35,7 +35,7 @@ struct Job {
 
 impl MachineExecutor {
     /// Tries to reach new nodes over connections of `pool`.
-    pub fn new(
+    pub(super) fn new(
         handle: Handle,
         targets: Arc<Targets>,
         pool: Pool,

@@ -253,7 +253,6 @@ impl Channel {
         Ok(())
     }
 
-    /// Answers a request.
     pub(in crate::gateway) async fn answer(&self, has_succeeded: bool) -> Result<(), Gone> {
         let kind = if has_succeeded { kind::CHANNEL_SUCCESS } else { kind::CHANNEL_FAILURE };
         self.send(Message::of_channel(kind, self.theirs)).await

@@ -79,8 +79,10 @@ pub(super) struct Farewell(Arc<Mutex<Writer>>);
 pub(super) enum Target {
     /// A session, to run a program.
     Session,
-    /// A TCP connection.
-    Tcp { host: String, port: u16 },
+    Tcp {
+        host: String,
+        port: u16,
+    },
 }
 
 /// A channel that a client wants to open. It must be accepted or refused.
@@ -245,7 +247,6 @@ impl Farewell {
         let _ = timeout(FAREWELL_TIMEOUT, async { self.0.lock().await.send(&message).await }).await;
     }
 
-    /// Closes the stream.
     pub(super) async fn close(self) {
         let _ = timeout(FAREWELL_TIMEOUT, async { self.0.lock().await.close().await }).await;
     }

@@ -37,7 +37,6 @@ impl Key {
     }
 }
 
-/// Reads packets.
 pub(super) struct Reader {
     stream: Box<dyn AsyncRead + Send + Unpin>,
     /// What was read from the stream but is not used yet.
@@ -116,7 +115,6 @@ impl Reader {
     }
 }
 
-/// Writes packets.
 pub(super) struct Writer {
     stream: Box<dyn AsyncWrite + Send + Unpin>,
     /// Encrypted packets that are not written yet.

@@ -38,7 +38,6 @@ const REFUSED_FOR: Duration = Duration::from_secs(60);
 /// The prefix of error messages that Jolokia returns in place of a value.
 const ERROR: &str = "ERROR: ";
 
-/// A Jolokia agent.
 pub(super) struct Jolokia {
     http: Client,
     url: Url,

@@ -21,7 +21,7 @@ const UNTRIED: &str = "AWS has no dry run for the permissions";
 const FORBIDDEN: [&str; 3] = ["UnauthorizedOperation", "AccessDenied", "AccessDeniedException"];
 
 /// Checks everything that the profile names, and all permissions that can be tried without effect.
-pub async fn check(ec2: &Ec2) -> Vec<Finding> {
+pub(crate) async fn check(ec2: &Ec2) -> Vec<Finding> {
     let what = "ec2:DescribeInstances".to_string();
     // Without an answer of EC2, nothing else can be checked, either.
     if let Err(error) = ec2.clients.ec2.describe_instances().dry_run(true).send().await

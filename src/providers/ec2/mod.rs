@@ -29,11 +29,11 @@ use aws_sdk_ec2::error::ProvideErrorMetadata;
 use aws_sdk_ec2::types::{Filter, Instance, Tag};
 use rscaler_raft::model::{Ec2Profile, Name};
 
-pub use self::check::check;
+pub(crate) use self::check::check;
 use self::client::Clients;
 use self::error::{NOT_FOUND, failure};
 use self::missing::Missing;
-pub use self::profiles::Profiles;
+pub(crate) use self::profiles::Profiles;
 use super::{LaunchResult, Launched, Order, Ours, Provider, ProviderError, Sight};
 
 /// The tag with the control plane's id.
@@ -48,7 +48,7 @@ const TOKEN: &str = "rscaler:token";
 const IN_SERVICE: &str = "rscaler:in-service";
 
 /// The provider for one EC2 profile. It keeps connections, so make it once for each version of the profile.
-pub struct Ec2 {
+pub(crate) struct Ec2 {
     name: Name,
     profile: Ec2Profile,
     user_data: Option<String>,
@@ -58,7 +58,7 @@ pub struct Ec2 {
 }
 
 /// The texts that a profile refers to.
-pub struct Texts {
+pub(crate) struct Texts {
     /// The content of `user_data`.
     pub user_data: Option<String>,
     /// The decrypted `credentials`: JSON with `access_key_id`, `secret_access_key` and perhaps `session_token`.
@@ -70,7 +70,7 @@ impl Ec2 {
     ///
     /// # Errors
     /// There are no credentials, or they have the wrong form.
-    pub async fn new(
+    pub(crate) async fn new(
         name: Name,
         profile: Ec2Profile,
         texts: Texts,

@@ -12,7 +12,7 @@ use crate::inventory;
 use crate::providers::Provider;
 
 /// The providers of all profiles that were used. Each is kept until its profile, its credentials or its user data change.
-pub struct Profiles {
+pub(crate) struct Profiles {
     handle: Handle,
     control_plane: String,
     open: Mutex<HashMap<Name, (Origin, Arc<Ec2>)>>,
@@ -23,7 +23,7 @@ type Origin = Vec<(u64, u64)>;
 
 impl Profiles {
     /// Reads the state of `handle`. `control_plane` marks instances as those of this control plane.
-    pub fn new(handle: Handle, control_plane: String) -> Profiles {
+    pub(crate) fn new(handle: Handle, control_plane: String) -> Profiles {
         Profiles { handle, control_plane, open: Mutex::default() }
     }
 
@@ -31,7 +31,7 @@ impl Profiles {
     ///
     /// # Errors
     /// There is no such profile, or one of its values can't be read.
-    pub async fn open(&self, name: &Name) -> Result<Arc<dyn Provider>, String> {
+    pub(crate) async fn open(&self, name: &Name) -> Result<Arc<dyn Provider>, String> {
         Ok(self.get(name).await? as Arc<dyn Provider>)
     }
 
@@ -39,7 +39,7 @@ impl Profiles {
     ///
     /// # Errors
     /// As for [`Profiles::open`].
-    pub async fn get(&self, name: &Name) -> Result<Arc<Ec2>, String> {
+    pub(crate) async fn get(&self, name: &Name) -> Result<Arc<Ec2>, String> {
         let found = self.handle.read(|state| {
             let profile = state.ec2_profile(name)?.clone();
             let objects = [Some((Kind::Ec2Profile, name.clone())), secret_of(&profile), file_of(&profile)];

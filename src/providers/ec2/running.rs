@@ -18,7 +18,7 @@ impl Ec2 {
     ///
     /// # Errors
     /// EC2 does not list them, an instance lacks the kind of address that the profile asks for, or there are too many.
-    pub async fn running(&self, key: &str, value: &str) -> Result<Vec<Ec2Instance>, ProviderError> {
+    pub(crate) async fn running(&self, key: &str, value: &str) -> Result<Vec<Ec2Instance>, ProviderError> {
         let running = InstanceStateName::Running.as_str();
         let request = self.clients.ec2.describe_instances().filters(tag_filter(key, value));
         let request = request.filters(Filter::builder().name("instance-state-name").values(running).build());
@@ -42,7 +42,7 @@ impl Ec2 {
     ///
     /// # Errors
     /// EC2 does not tell.
-    pub async fn is_terminated(&self, instance: &str) -> Result<Option<bool>, ProviderError> {
+    pub(crate) async fn is_terminated(&self, instance: &str) -> Result<Option<bool>, ProviderError> {
         let answer = match self.clients.ec2.describe_instances().instance_ids(instance).send().await {
             Ok(answer) => answer,
             Err(error) if error.code() == Some(NOT_FOUND) => return Ok(None),

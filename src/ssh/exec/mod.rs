@@ -21,7 +21,7 @@
 mod drive;
 mod end;
 mod fence;
-pub mod probe;
+pub(crate) mod probe;
 mod script;
 mod spare;
 mod start;
@@ -44,9 +44,9 @@ pub(super) fn fuzz_answers(data: &[u8], nonce: &str) {
     let _ = probe::read(&String::from_utf8_lossy(data));
 }
 
-pub use super::sudo::Sudo;
+pub(crate) use super::sudo::Sudo;
 pub(super) use end::end;
-pub use fence::Fence;
+pub(crate) use fence::Fence;
 
 /// The maximum size of a script, and of arguments and environment together.
 const TEXT_BYTES_MAX: usize = 1024 * 1024;
@@ -167,7 +167,7 @@ pub enum CommandEnd {
 /// The result of a command that has ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finished {
-    /// How it ended.
+    /// Its exit code, or what stopped it.
     pub outcome: CommandEnd,
     /// From start to end, as measured by this peer.
     pub duration: Duration,

@@ -19,7 +19,6 @@ use super::{Request, Running, Sudo, drive};
 /// How many bytes the login may print before the script is ready.
 const NOISE_MAX: usize = 64 * 1024;
 
-/// See [`Connection::exec`].
 pub(super) async fn start(connection: &Connection, request: Request) -> Result<Running, Error> {
     request.validate()?;
     let inner = &connection.inner;

@@ -55,7 +55,7 @@ pub struct CheckOutput {
     pub stdout: Bytes,
     /// Standard error, at most `kept_bytes`.
     pub stderr: Bytes,
-    /// How it ended.
+    /// Its exit code, or what stopped it.
     pub end: CheckEnd,
     /// From sending the script to receiving its end.
     pub duration: Duration,

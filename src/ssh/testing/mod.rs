@@ -5,7 +5,7 @@ mod sshd;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use sshd::{
+pub(crate) use sshd::{
     KeyKind, OWN_PASSWORD, Setup, Sshd, eventually, is_alive, odd_seconds, send_signal, sleepers, user_name,
     with_own_user,
 };
@@ -14,7 +14,7 @@ use super::{Auth, Endpoint, HostKeyPolicy, MemoryHostKeys, Options, Pool};
 
 impl Sshd {
     /// An endpoint that logs in as the user who runs the tests.
-    pub fn endpoint(&self) -> Endpoint {
+    pub(crate) fn endpoint(&self) -> Endpoint {
         Endpoint {
             host: self.host.clone(),
             port: self.port,
@@ -27,7 +27,7 @@ impl Sshd {
 }
 
 /// Options with short time limits.
-pub fn quick_options() -> Options {
+pub(crate) fn quick_options() -> Options {
     Options {
         connect_timeout: Duration::from_secs(3),
         login_timeout: Duration::from_secs(10),
@@ -38,7 +38,7 @@ pub fn quick_options() -> Options {
 }
 
 /// Creates a pool with these options, and a store of host keys in memory.
-pub fn pool(options: Options) -> (Pool, Arc<MemoryHostKeys>) {
+pub(crate) fn pool(options: Options) -> (Pool, Arc<MemoryHostKeys>) {
     let keys = Arc::new(MemoryHostKeys::default());
     (Pool::new(options, keys.clone()), keys)
 }

@@ -14,9 +14,8 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::{Duration, Instant};
 
-/// Kinds of keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum KeyKind {
+pub(crate) enum KeyKind {
     /// ed25519
     Ed25519,
     /// ECDSA on the P-256 curve
@@ -37,7 +36,7 @@ impl KeyKind {
 
 /// The configuration of a server. Start from `Setup::default()`.
 #[derive(Clone, Debug)]
-pub struct Setup {
+pub(crate) struct Setup {
     /// The kinds of host keys that the server has.
     pub host_keys: Vec<KeyKind>,
     /// sshd's MaxSessions.
@@ -68,21 +67,18 @@ impl Default for Setup {
     }
 }
 
-/// A running sshd.
-pub struct Sshd {
+pub(crate) struct Sshd {
     dir: tempfile::TempDir,
     setup: Setup,
     child: Option<Child>,
-    /// Its address.
     pub host: String,
-    /// Its port.
     pub port: u16,
     own_files: Option<tempfile::TempDir>,
 }
 
 impl Sshd {
     /// Starts a server and waits until it accepts connections.
-    pub fn start(setup: Setup) -> Self {
+    pub(crate) fn start(setup: Setup) -> Self {
         let dir = tempfile::tempdir().expect("a temporary directory");
         // If root starts sshd, it requires that other users can't write to the directories above its files.
         fs::set_permissions(dir.path(), fs::Permissions::from_mode(0o755))
@@ -100,17 +96,17 @@ impl Sshd {
     }
 
     /// The server's directory, for files of the test.
-    pub fn dir(&self) -> &Path {
+    pub(crate) fn dir(&self) -> &Path {
         self.dir.path()
     }
 
     /// Changes the kinds of host keys. [`Sshd::new_host_keys`] then creates them.
-    pub fn set_host_keys(&mut self, kinds: Vec<KeyKind>) {
+    pub(crate) fn set_host_keys(&mut self, kinds: Vec<KeyKind>) {
         self.setup.host_keys = kinds;
     }
 
     /// Creates new host keys. The server uses them after its next start.
-    pub fn new_host_keys(&mut self) {
+    pub(crate) fn new_host_keys(&mut self) {
         for kind in &self.setup.host_keys {
             let name = format!("host_{}", kind.name());
             let _ = fs::remove_file(self.dir.path().join(&name));
@@ -119,7 +115,7 @@ impl Sshd {
     }
 
     /// Creates another key that can log in, and returns the private key.
-    pub fn add_client_key(&self, kind: KeyKind, passphrase: &str) -> String {
+    pub(crate) fn add_client_key(&self, kind: KeyKind, passphrase: &str) -> String {
         let name = format!("extra_{}_{}", kind.name(), passphrase.len());
         let key = generate_key(self.dir.path(), &name, kind, passphrase);
         let public =
@@ -131,20 +127,20 @@ impl Sshd {
     }
 
     /// The public host key of this kind, in OpenSSH's format without a comment.
-    pub fn host_key(&self, kind: KeyKind) -> String {
+    pub(crate) fn host_key(&self, kind: KeyKind) -> String {
         let text = fs::read_to_string(self.dir.path().join(format!("host_{}.pub", kind.name())))
             .expect("a host key");
         text.split_whitespace().take(2).collect::<Vec<_>>().join(" ")
     }
 
     /// Stops the server and its sessions, and starts it again on the same address.
-    pub fn restart(&mut self) {
+    pub(crate) fn restart(&mut self) {
         self.stop();
         self.listen();
     }
 
     /// Starts a stopped server again on the same address.
-    pub fn listen(&mut self) {
+    pub(crate) fn listen(&mut self) {
         let dir = self.dir.path().display().to_string();
         let mut config = vec![
             format!("ListenAddress {}", self.host),
@@ -199,7 +195,7 @@ impl Sshd {
     }
 
     /// Stops the server and kills its sessions and all their processes.
-    pub fn stop(&mut self) {
+    pub(crate) fn stop(&mut self) {
         let sessions = self.processes();
         if let Some(mut child) = self.child.take() {
             let _ = child.kill();
@@ -213,7 +209,7 @@ impl Sshd {
     }
 
     /// Ends the server and its connections, but no other processes. This is like a node that can't be reached but still runs.
-    pub fn cut_off(&mut self) {
+    pub(crate) fn cut_off(&mut self) {
         // Stop the server first, so that it accepts no further connections. Kill it last, because its connections are found
         // as its descendants.
         if let Some(pid) = self.pid() {
@@ -249,19 +245,18 @@ impl Sshd {
 
     /// Kills the processes of open connections, as if the node's sshd had crashed. The server still accepts connections, and
     /// processes that the sessions started continue to run.
-    pub fn kill_connections(&self) {
+    pub(crate) fn kill_connections(&self) {
         for pid in self.connection_processes() {
             send_signal(pid, "KILL");
         }
     }
 
     /// Freezes the server and its open connections until [`Sshd::thaw`], like a host with a problem.
-    pub fn freeze(&self) {
+    pub(crate) fn freeze(&self) {
         self.signal_all("STOP");
     }
 
-    /// Continues after [`Sshd::freeze`].
-    pub fn thaw(&self) {
+    pub(crate) fn thaw(&self) {
         self.signal_all("CONT");
     }
 
@@ -272,12 +267,12 @@ impl Sshd {
     }
 
     /// The server's process id.
-    pub fn pid(&self) -> Option<u32> {
+    pub(crate) fn pid(&self) -> Option<u32> {
         self.child.as_ref().map(Child::id)
     }
 
     /// The processes of sshd for open connections.
-    pub fn connection_processes(&self) -> Vec<u32> {
+    pub(crate) fn connection_processes(&self) -> Vec<u32> {
         let Some(pid) = self.pid() else { return Vec::new() };
         descendants(pid)
             .into_iter()
@@ -289,17 +284,16 @@ impl Sshd {
     }
 
     /// All descendants of the server.
-    pub fn processes(&self) -> Vec<u32> {
+    pub(crate) fn processes(&self) -> Vec<u32> {
         self.pid().map(descendants).unwrap_or_default()
     }
 
-    /// The server's log.
-    pub fn log(&self) -> String {
+    pub(crate) fn log(&self) -> String {
         fs::read_to_string(self.dir.path().join("log")).unwrap_or_default()
     }
 
     /// The private key that logs in as [`user_name`]. It is the same for all servers of this process.
-    pub fn client_key(&self) -> &str {
+    pub(crate) fn client_key(&self) -> &str {
         &client_key().0
     }
 }
@@ -313,19 +307,18 @@ impl Drop for Sshd {
 }
 
 /// A user that only exists for one sshd and its processes.
-pub struct OwnUser {
-    /// The login name.
+pub(crate) struct OwnUser {
     pub name: String,
-    /// Its home directory.
+    #[allow(dead_code, reason = "only the tests of whole control planes read it")]
     pub home: PathBuf,
 }
 
 /// The password of an [`OwnUser`].
-pub const OWN_PASSWORD: &str = "it's a $ecret";
+pub(crate) const OWN_PASSWORD: &str = "it's a $ecret";
 
 /// Starts a server with its own user, who may use sudo according to `rule`. The server runs in a mount namespace with different
 /// files `/etc/passwd`, `/etc/shadow` and `/etc/sudoers`. This requires root; returns `None` for other users.
-pub fn with_own_user(setup: Setup, rule: &str) -> Option<(Sshd, OwnUser)> {
+pub(crate) fn with_own_user(setup: Setup, rule: &str) -> Option<(Sshd, OwnUser)> {
     if !rustix::process::geteuid().is_root() {
         eprintln!("skipped: it takes root");
         return None;
@@ -370,7 +363,7 @@ pub fn with_own_user(setup: Setup, rule: &str) -> Option<(Sshd, OwnUser)> {
 }
 
 /// Waits until `condition` is true. Panics with `what` after `limit`.
-pub async fn eventually(what: &str, limit: Duration, mut condition: impl FnMut() -> bool) {
+pub(crate) async fn eventually(what: &str, limit: Duration, mut condition: impl FnMut() -> bool) {
     let deadline = Instant::now() + limit;
     while !condition() {
         assert!(Instant::now() < deadline, "not within {limit:?}: {what}");
@@ -379,18 +372,18 @@ pub async fn eventually(what: &str, limit: Duration, mut condition: impl FnMut()
 }
 
 /// Whether this process exists and is not a zombie.
-pub fn is_alive(pid: u32) -> bool {
+pub(crate) fn is_alive(pid: u32) -> bool {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     stat.rsplit(") ").next().is_some_and(|rest| !rest.is_empty() && !rest.starts_with(['Z', 'X']))
 }
 
 /// Sends a signal to a process.
-pub fn send_signal(pid: u32, signal: &str) {
+pub(crate) fn send_signal(pid: u32, signal: &str) {
     let _ = Command::new("kill").args(["-s", signal, &pid.to_string()]).stderr(Stdio::null()).status();
 }
 
 /// The name of the user who runs the tests.
-pub fn user_name() -> String {
+pub(crate) fn user_name() -> String {
     let output = Command::new("id").arg("-un").output().expect("`id` is everywhere");
     String::from_utf8_lossy(&output.stdout).trim().to_owned()
 }
@@ -434,7 +427,7 @@ fn all_processes() -> impl Iterator<Item = u32> {
 }
 
 /// The processes that run `sleep SECONDS`. Each test uses its own number, so that it only finds its own processes.
-pub fn sleepers(seconds: &str) -> Vec<u32> {
+pub(crate) fn sleepers(seconds: &str) -> Vec<u32> {
     let line = format!("sleep\0{seconds}\0").into_bytes();
     all_processes()
         .filter(|pid| {
@@ -444,7 +437,7 @@ pub fn sleepers(seconds: &str) -> Vec<u32> {
 }
 
 /// A random number of seconds for [`sleepers`], which no other test uses.
-pub fn odd_seconds() -> String {
+pub(crate) fn odd_seconds() -> String {
     rand::random_range(100_000_000_u32..1_000_000_000).to_string()
 }
 
