@@ -2,7 +2,7 @@
 
 import { placeText } from "./fieldNames";
 import { type Path, toPointer, valueAt } from "./pointer";
-import { isKept } from "./schema";
+import { type Field, isKept } from "./schema";
 
 type Value = Record<string, unknown>;
 
@@ -64,13 +64,13 @@ export interface Clash {
 }
 
 /** The fields that somebody else has changed since the object was opened as `base`, with the result of `merged`. */
-export function clashesOf(base: Value, theirs: Value, yours: Value): Clash[] {
+export function clashesOf(base: Value, theirs: Value, yours: Value, fields: Field[] = []): Clash[] {
   const kept = merged(base, theirs, yours);
   return differing(base, theirs).map((path) => {
     const [before, after, here] = [base, theirs, kept].map((one) => valueAt(one, path));
     const isYours = !isSame(here, after) || !isSame(valueAt(yours, path), before);
     return {
-      field: placeText(toPointer(path)),
+      field: placeText(toPointer(path), fields),
       theirs: valueText(after),
       yours: isYours ? valueText(here) : null,
     };

@@ -2,6 +2,7 @@
 
 import type { Kind } from "../api/kinds";
 import { fromPointer } from "./pointer";
+import type { Field } from "./schema";
 
 /** The types of action that some fields take. Other fields take all types. */
 export const ACTION_TYPES: Record<string, string> = { deploy: "deploy-node", remove: "remove-node" };
@@ -51,12 +52,29 @@ export function title(name: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
-/** A JSON pointer in the words of the form: `When 1, Threshold`. */
-export function placeText(pointer: string): string {
+export function labelOf(field: Field): string {
+  return field.label ?? title(field.name);
+}
+
+export function optionText(field: Field, value: unknown): string {
+  return field.optionLabels?.[String(value)] ?? String(value);
+}
+
+/** The fields within an object, within the items of a list, or within the forms of a value. */
+export function partsOf(field: Field): Field[] {
+  const whole = field.type === "list" ? field.item : field;
+  return whole.type === "object" ? whole.fields : whole.type === "variants" ? whole.shapes : [];
+}
+
+/** A JSON pointer in words: `When 1, Threshold`. With the fields of a form, it has their labels. */
+export function placeText(pointer: string, fields: Field[] = []): string {
   const place: string[] = [];
+  let within = fields;
   for (const part of fromPointer(pointer)) {
     if (!/^\d+$/.test(part)) {
-      place.push(title(part));
+      const field = within.find(({ name }) => name === part);
+      place.push(field ? labelOf(field) : title(part));
+      within = field ? partsOf(field) : [];
     } else if (place.length === 0) {
       place.push(`Document ${Number(part) + 1}`);
     } else {

@@ -27,6 +27,10 @@ export type Schemas = Record<string, Schema>;
 
 interface Base {
   name: string;
+  /** Without it, the label is made from the name. */
+  label?: string;
+  /** The labels of its options, by their values. */
+  optionLabels?: Record<string, string>;
   description: string;
   required: boolean;
   optional: boolean;

@@ -1,5 +1,6 @@
 /** Fields that take one of several forms: a word such as `strict`, a text, or a reference such as `{secret: NAME}`. */
 
+import { optionText } from "./fieldNames";
 import { type Field, isKept } from "./schema";
 
 type Variants = Extract<Field, { type: "variants" }>;
@@ -36,14 +37,14 @@ export function formsFor(field: Variants, form: string, wasKept: boolean): { val
   const { words, shapes, free } = field;
   return [
     ...(field.optional
-      ? [{ value: "", label: field.default === undefined ? "none" : `default (${field.default})` }]
+      ? [{ value: "", label: field.default === undefined ? "none" : `default (${optionText(field, field.default)})` }]
       : []),
     ...(wasKept || form === "kept" ? [{ value: "kept", label: "set, not shown" }] : []),
     ...(free ? [{ value: "text", label: form === "kept" ? "enter a new one…" : "enter it here" }] : []),
-    ...words.map((word) => ({ value: word, label: word })),
+    ...words.map((word) => ({ value: word, label: optionText(field, word) })),
     ...shapes.map(({ name }) => ({
       value: `of:${name}`,
-      label: free ? `of a ${name}` : `${name.replaceAll("_", " ")}…`,
+      label: field.optionLabels?.[name] ?? (free ? `of a ${name}` : `${name.replaceAll("_", " ")}…`),
     })),
   ];
 }

@@ -1,6 +1,6 @@
 import { ActionIcon, Button, NumberInput, PasswordInput, Select, Switch, Textarea, TextInput } from "@mantine/core";
 import { type ChangeEvent, useState } from "react";
-import { title } from "../../lib/fieldNames";
+import { labelOf, optionText } from "../../lib/fieldNames";
 import { type Path, toPointer, valueAt, withValue } from "../../lib/pointer";
 import { blank, type Field, fitted, isKept, isOffered } from "../../lib/schema";
 import { emptyIn, formOf, formsFor } from "../../lib/variants";
@@ -58,7 +58,7 @@ export function FieldInput(part: Part) {
             field.about?.[String(value)] ? <Words text={field.about[String(value)] ?? ""} /> : common.description
           }
           clearable={field.optional}
-          data={field.options}
+          data={field.options.map((option) => ({ value: option, label: optionText(field, option) }))}
           value={typeof value === "string" ? value : null}
           onChange={(next) => set(next ?? undefined)}
         />
@@ -163,7 +163,7 @@ function List(part: Part) {
   const item = field.item;
   return (
     <fieldset className="field-group" data-pointer={toPointer(path)}>
-      <legend>{title(field.name)}</legend>
+      <legend>{labelOf(field)}</legend>
       {field.description && (
         <p className="hint">
           <Words text={field.description} />
@@ -184,7 +184,7 @@ function List(part: Part) {
             )}
           </div>
           <RemoveButton
-            what={`${title(field.name)} ${index + 1}`}
+            what={`${labelOf(field)} ${index + 1}`}
             onClick={() =>
               set(items.length === 1 && field.optional ? undefined : items.filter((_one, at) => at !== index))
             }
@@ -219,7 +219,7 @@ function Pairs(part: Part) {
   }
   return (
     <fieldset className="field-group" data-pointer={toPointer(path)}>
-      <legend>{title(field.name)}</legend>
+      <legend>{labelOf(field)}</legend>
       {field.description && (
         <p className="hint">
           <Words text={field.description} />

@@ -1,4 +1,4 @@
-import { title } from "../../lib/fieldNames";
+import { labelOf, optionText } from "../../lib/fieldNames";
 import { type Path, toPointer, valueAt, withValue } from "../../lib/pointer";
 import type { Field } from "../../lib/schema";
 import { Words } from "../parts";
@@ -37,13 +37,14 @@ export function useField({ field, path, state, label }: Part) {
   const error =
     state.errors.get(pointer) ?? (PARTLESS.has(field.type) ? errorWithin(state.errors, pointer) : undefined);
   const common = {
-    label: label ?? title(field.name),
+    label: label ?? labelOf(field),
     description: field.description ? <Words text={field.description} /> : undefined,
     error: error && <Words text={error} />,
     required: field.required,
     "data-pointer": pointer,
     withAsterisk: field.required,
-    placeholder: field.default !== undefined ? String(field.default) : field.example && `such as ${field.example}`,
+    placeholder:
+      field.default !== undefined ? optionText(field, field.default) : field.example && `such as ${field.example}`,
   };
   return { value, set, common };
 }

@@ -7,7 +7,7 @@ import type { ObjectFormState } from "./useObjectForm";
 
 /** What to know before the object is saved. */
 export function Notices({
-  edited: { kind, name, start, saved },
+  edited: { kind, name, fields, start, saved },
   form: { edit, isConflict, merge, undo },
 }: {
   edited: Edited;
@@ -17,7 +17,7 @@ export function Notices({
   return (
     <>
       {isConflict && (
-        <Conflict clashes={clashesOf(base, start, value)} isBroken={isBroken} onKeep={merge} onDiscard={undo} />
+        <Conflict clashes={clashesOf(base, start, value, fields)} isBroken={isBroken} onKeep={merge} onDiscard={undo} />
       )}
       {kind === "trigger" && saved && beginsAnew(base, value) && <FiresAgain trigger={name} />}
     </>

@@ -6,6 +6,7 @@ import { KINDS, kindOfPath, writable } from "../../api/kinds";
 import { description, object } from "../../api/queries";
 import { useMay } from "../../api/session";
 import { Empty, Trouble, Wait } from "../../components/parts";
+import { withHints } from "../../lib/hints";
 import { neededAtFirst } from "../../lib/missing";
 import { blank, fieldsOf, isKept } from "../../lib/schema";
 import { ObjectEditor } from "./ObjectEditor";
@@ -56,7 +57,7 @@ export function ObjectPage() {
     );
   }
   const all = schema.data.components.schemas;
-  const known = fieldsOf(all[info.schema] ?? {}, all);
+  const known = withHints(kind, fieldsOf(all[info.schema] ?? {}, all));
   const fields = isNew ? neededAtFirst(kind, known) : known;
   const saved = query.data && writable(query.data);
   // A copy gets neither the name nor the credentials, which cannot be read.

@@ -1,0 +1,139 @@
+import type { Hints } from "./hint";
+
+export const action: Hints = {
+  type: {
+    about: {
+      command: "Runs a shell script on each host.",
+      pause: "Waits between two steps.",
+      "jmx-invoke": "Calls an operation in a JVM, such as a garbage collection.",
+      copy: "Puts a stored file on each host.",
+      fabric: "Runs tasks of a Fabric script for each host.",
+      puppet: "Applies a Puppet manifest to each host.",
+      ansible: "Runs an Ansible playbook for all hosts together.",
+      "add-node": "Adds a machine that your own script has created to the cluster.",
+      "deploy-node": "Launches a machine, sets it up and puts it into service. A scaling policy needs this to grow.",
+      "remove-node": "Takes a host out of service and deletes its machine.",
+    },
+  },
+  timeout:
+    "It is stopped on a host after this time, at most 24h. If empty, 60s; 5m for Ansible, Puppet and adding a host; 15m for launching or removing one.",
+  batch: {
+    label: "Batch size",
+    hint: "For a rolling change: each group of this many hosts waits for the one before. If empty, there are no groups.",
+  },
+  parallelism: { label: "Hosts at a time", hint: "If empty, as many as the peers can handle." },
+  max_failures: {
+    label: "Failures allowed",
+    hint: "If more than this share of the hosts fails, such as 25%, it starts on no others.",
+  },
+  on_executor_loss: {
+    label: "If its peer fails",
+    hint: "Run it again only if running twice does no harm. If empty, it is not run again.",
+    options: { retry: "run it again on another peer", fail: "give up" },
+  },
+  peer_labels: "If only some peers may run it, enter their labels, such as zone=eu-1.",
+  result: {
+    label: "Pass output on as",
+    hint: "Commands of later steps get what it printed in an environment variable of this name.",
+  },
+  retry: "Leave this empty to try only once.",
+  "retry.attempts": "Including the first one.",
+  "retry.backoff": { label: "First pause", hint: "It doubles after each attempt, up to 1h." },
+  "retry.on": { label: "Try again after", hint: "If empty, after a failure or a timeout." },
+  ssh_profile: "How to log in to the new host.",
+  jvms: "To read Java applications on the new host, choose a JVM profile for each.",
+
+  "command:script":
+    "It runs in sh, unless its first line says otherwise, such as #!/bin/bash. Every viewer can read it.",
+  "command:args": {
+    label: "Arguments",
+    hint: "The script gets them as $1, $2 and so on. Other users of the host may see them, so pass no passwords here.",
+  },
+  "command:env": {
+    label: "Environment variables",
+    hint: "Every viewer can read what you type here, so take passwords from a secret.",
+  },
+  "command:stdin": { label: "Standard input" },
+  "command:sudo": { label: "Run as root (sudo)" },
+
+  "pause:for": { label: "Wait for", hint: "Such as 30s or 5m, at most 12h." },
+
+  "jmx-invoke:jvm": "Needed only if a host has several.",
+  "jmx-invoke:mbean": "",
+  "jmx-invoke:operation": "",
+  "jmx-invoke:signature": {
+    label: "Argument types",
+    hint: "Needed only to tell operations of the same name apart. Such as int or java.lang.String.",
+  },
+  "jmx-invoke:args": { label: "Arguments" },
+
+  "copy:file": "One of the files that are stored in rscaler.",
+  "copy:to": { label: "Path on the host", hint: "Including the name of the file." },
+  "copy:mode": { label: "Permissions", hint: "As for chmod. With 0600, only the owner can read it." },
+  "copy:owner": "A user, or user:group. If empty, the user who writes the file.",
+  "copy:sudo": { label: "Write as root (sudo)" },
+
+  "fabric:fabfile": "For Fabric 1, 2 or 3.",
+  "fabric:tasks": "With their arguments, as you would type them after fab.",
+  "fabric:files": "Stored files that the script imports or uploads.",
+  "fabric:network": {
+    label: "Allow network access",
+    hint: "Only if the script itself calls other services, such as with curl. It always reaches the hosts.",
+  },
+
+  "puppet:manifest": "",
+  "puppet:noop": { label: "Only show what would change" },
+  "puppet:modules": "Stored archives of the modules that the manifest uses.",
+  "puppet:hiera": { label: "Hiera data", hint: "A stored YAML file, or an archive that has a hiera.yaml." },
+  "puppet:facts": { label: "Extra facts" },
+  "puppet:install": { label: "Install Puppet or OpenVox if a host has neither" },
+  "puppet:sudo": { label: "Run as root (sudo)" },
+
+  "ansible:playbook": "",
+  "ansible:files": "Stored files that the playbook needs. Archives of roles or collections (.tar.gz) are unpacked.",
+  "ansible:variables": {
+    label: "Extra variables",
+    hint: "They override those of the playbook. Take passwords from a secret.",
+  },
+  "ansible:vault_password":
+    "Only for encrypted files and variables. Take it from a secret; without it, a person is asked.",
+  "ansible:check": { label: "Only show what would change" },
+  "ansible:diff": { label: "Show the differences in changed files" },
+  "ansible:tags": "Runs only tasks with one of these tags. If empty, all tasks.",
+  "ansible:skip_tags": "",
+  "ansible:network": {
+    label: "Allow network access",
+    hint: "Only if tasks on localhost call other services. The playbook always reaches the hosts.",
+  },
+
+  "add-node:hostname_from": {
+    label: "Address from",
+    hint: "An earlier step must print the address. Enter the name under which it passes its output on.",
+  },
+  "add-node:node_labels": { label: "Labels of the new host" },
+
+  "deploy-node:ec2_profile": "Says which kind of instance to launch, and where.",
+  "deploy-node:provider": "Only for simulated hosts in the demo. Leave it empty for EC2.",
+  "deploy-node:steps": {
+    label: "Setup steps",
+    hint: "They run on the new host before it gets requests. A step may run twice if a peer fails.",
+  },
+  "deploy-node:steps.action": "",
+  "deploy-node:node_labels": { label: "Labels of the new host", hint: "With protected=true, it is never removed." },
+
+  "remove-node:choose": {
+    label: "Which host goes first",
+    options: {
+      oldest: "the oldest",
+      newest: "the newest",
+      "billing-hour": "the nearest to the end of a paid hour",
+      lowest: "the one with the lowest value…",
+    },
+  },
+  "remove-node:choose.lowest": { label: "Counter" },
+  "remove-node:steps": {
+    label: "Last steps",
+    hint: "They run on the host before it is deleted, such as to save its logs. It is deleted even if they fail.",
+  },
+  "remove-node:steps.action": "",
+};

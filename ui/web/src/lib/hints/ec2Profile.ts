@@ -1,0 +1,46 @@
+import type { Hints } from "./hint";
+
+export const ec2Profile: Hints = {
+  region: "",
+  image_id: { label: "Image (AMI)", hint: "Leave empty if the launch template has one." },
+  launch_template: "Its name or ID, if you have one. What you enter in this form overrides it.",
+  launch_template_version: "If empty, its default version.",
+  instance_type: {
+    label: "Instance types",
+    hint: "Such as t3.small. If the first has no capacity, the next is tried.",
+  },
+  subnets: "Their IDs. Enter several to spread the instances over availability zones.",
+  security_groups: "Their IDs. They must let the peers connect over SSH.",
+  key_name: { label: "Key pair", hint: "Its name in EC2. The SSH profile of the hosts needs its private key." },
+  instance_profile: {
+    label: "IAM instance profile",
+    hint: "Its name or ARN. Only if the instances need rights in AWS.",
+  },
+  address: {
+    hint: "Choose a public one if the peers are outside the instances' network.",
+    options: {
+      "private-ip": "private IP address",
+      "public-ip": "public IP address",
+      "private-dns": "private DNS name",
+      "public-dns": "public DNS name",
+    },
+  },
+  load_balancers: { label: "Classic load balancers", hint: "Their names. New hosts are registered with them." },
+  target_groups: "Their ARNs. New hosts are registered with them.",
+  endpoint_url: "Only for other clouds with the API of EC2.",
+  spot: { label: "Spot instances", hint: "They are cheaper, but AWS can take them away at any time." },
+  metadata_tokens: {
+    label: "Require IMDSv2",
+    hint: "Protects the credentials of the instances. Turn this off only for old software that needs it.",
+  },
+  tags: "For the instances and their disks, such as team=shop.",
+  credentials:
+    "Best left empty, so that the peers use their own, such as the role of their instance. Otherwise JSON with access_key_id and secret_access_key.",
+  user_data:
+    "A script or cloud-init configuration for the first start. {{node}} and {{cluster}} stand for the names of the host and its cluster.",
+  disks: "Only if the disks of the image are not enough.",
+  "disks.device": "",
+  "disks.size_gib": "",
+  "disks.encrypted": "",
+  "disks.volume_type": "Such as gp3.",
+};

@@ -1,0 +1,37 @@
+/** What a form says about a field. A text alone is the hint; an empty one means that the label is enough. */
+export type Hint =
+  | string
+  | {
+      /** Without it, the label is made from the field's name. */
+      label?: string;
+      hint?: string;
+      /** The labels of the options, by their values. */
+      options?: Record<string, string>;
+      /** The hint that is shown while an option is chosen, by its value. */
+      about?: Record<string, string>;
+    };
+
+/**
+ * The hints of a kind, by the places of its fields: `port`, or `when.counter` within a list or an object. A field that only one
+ * type has begins with that type: `copy:mode`, `rules.step:add`.
+ */
+export type Hints = Record<string, Hint>;
+
+/** The fields that all kinds have. */
+export const COMMON: Hints = {
+  name: "Lower-case letters, digits, hyphens, underscores and dots. You cannot change it later.",
+  description: "",
+  labels: "To find it in lists, such as team=shop.",
+};
+
+export const COMPARISONS = {
+  ">": "above",
+  ">=": "at or above",
+  "<": "below",
+  "<=": "at or below",
+  "==": "equal to",
+  "!=": "not equal to",
+};
+
+export const ROLE =
+  "A viewer can only read. An operator can also run commands on all hosts. An admin can also change the configuration.";

@@ -1,0 +1,73 @@
+/** The labels and hints of forms. A kind or a field that has none here shows the text of the API's description. */
+
+import type { Kind } from "../../api/kinds";
+import type { Field } from "../schema";
+import { action } from "./action";
+import { cluster } from "./cluster";
+import { counter } from "./counter";
+import { ec2Profile } from "./ec2Profile";
+import { COMMON, type Hints } from "./hint";
+import { jvmProfile } from "./jvmProfile";
+import { maintenanceWindow } from "./maintenanceWindow";
+import { node } from "./node";
+import { scalingPolicy } from "./scalingPolicy";
+import { sshProfile } from "./sshProfile";
+import { token } from "./token";
+import { trigger } from "./trigger";
+import { user } from "./user";
+
+/** Files and secrets are missing, because their forms have inputs of their own. */
+export const HINTS: Partial<Record<Kind, Hints>> = {
+  action,
+  cluster,
+  counter,
+  "ec2-profile": ec2Profile,
+  "jvm-profile": jvmProfile,
+  "maintenance-window": maintenanceWindow,
+  node,
+  "scaling-policy": scalingPolicy,
+  "ssh-profile": sshProfile,
+  token,
+  trigger,
+  user,
+};
+
+/** The fields of a kind, with labels and hints for people. */
+export function withHints(kind: Kind, fields: Field[]): Field[] {
+  const hints = { ...COMMON, ...HINTS[kind] };
+  return fields.map((field) => hinted(field, hints, ""));
+}
+
+/**
+ * The keys under which the hint of a field may stand. `within` is the key of its parent with a dot, or empty. A field of a single
+ * type never gets the hint of another field with the same name, because it may mean something else.
+ */
+export function keysOf({ name, only }: Field, within: string): string[] {
+  const typed = (only ?? []).map((type) => `${within}${type}:${name}`);
+  return only?.length === 1 ? typed : [...typed, within + name];
+}
+
+function hinted(field: Field, hints: Hints, within: string): Field {
+  const key = keysOf(field, within).find((one) => one in hints);
+  const found = hints[key ?? ""];
+  if (found === undefined) {
+    return field;
+  }
+  const { label, hint = "", options, about } = typeof found === "string" ? { hint: found } : found;
+  const own = { ...field, description: hint, ...(label && { label }), ...(options && { optionLabels: options }) };
+  const inner = (one: Field) => hinted(one, hints, `${key}.`);
+  switch (own.type) {
+    case "choice":
+      return about ? { ...own, about: { ...own.about, ...about } } : own;
+    case "object":
+      return { ...own, fields: own.fields.map(inner) };
+    case "variants":
+      return { ...own, shapes: own.shapes.map(inner) };
+    case "list": {
+      const item = { ...own.item, description: "" };
+      return { ...own, item: item.type === "object" ? { ...item, fields: item.fields.map(inner) } : item };
+    }
+    default:
+      return own;
+  }
+}

@@ -1,0 +1,63 @@
+import { COMPARISONS, type Hints } from "./hint";
+
+export const trigger: Hints = {
+  cluster: "",
+  when: { label: "Conditions" },
+  "when.counter": "",
+  "when.op": { label: "Comparison", options: COMPARISONS },
+  "when.threshold": "In the unit of the counter.",
+  "when.instance": "If a host has several values, such as one for each disk: the one to watch. If empty, all of them.",
+  "when.recover": {
+    label: "Recovers at",
+    hint: "Fire above 4 and recover at 3, and a value near 4 does not fire again and again. If empty, the threshold.",
+  },
+  match: {
+    label: "With several conditions",
+    hint: "If empty, one is enough.",
+    options: { any: "one is enough", all: "all must hold at once" },
+  },
+  for: { label: "Must hold for", hint: "Enter a time such as 5m to ignore short peaks. If empty, it fires at once." },
+  steps: "What runs when it fires, one after the other.",
+  "steps.action": "",
+  "steps.on_failure": {
+    label: "If it fails",
+    hint: "If empty, the run stops.",
+    options: { stop: "stop the run", continue: "go on with the next step" },
+  },
+  "steps.target": {
+    label: "Runs on",
+    hint: "A pause needs no host.",
+    options: {
+      cluster: "all hosts of the cluster",
+      "firing-node": "the host that fired",
+      "last-node": "the newest host",
+      node: "one host…",
+    },
+  },
+  "steps.target.node": { label: "Host" },
+  per: {
+    label: "Fires",
+    hint: "If empty, for each host if a step runs on the host that fired, otherwise once.",
+    options: { trigger: "once for the cluster", node: "for each host" },
+  },
+  aggregate: {
+    label: "Compares",
+    hint: "If empty, each host by itself.",
+    options: {
+      each: "each host by itself",
+      avg: "the average of all hosts",
+      min: "the lowest value",
+      max: "the highest value",
+      sum: "the sum of all hosts",
+      count: "the number of values",
+    },
+  },
+  cooldown: "After it has fired, it does not fire again for this long. Give the steps time to have an effect.",
+  no_data: {
+    label: "If values are missing",
+    hint: "Let it fire to notice hosts that have stopped answering.",
+    options: { ignore: "do nothing", fire_after: "fire after a time…" },
+  },
+  "no_data.fire_after": "",
+  enabled: "Turn this off to stop the trigger without deleting it.",
+};
