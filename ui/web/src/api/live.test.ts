@@ -1,3 +1,4 @@
+import { QueryObserver } from "@tanstack/react-query";
 import { afterEach, expect, it, vi } from "vitest";
 import type { Schemas } from "./client";
 
@@ -88,6 +89,30 @@ it("asks only for the output of the tasks that are followed", async () => {
   eightAgain();
   nine();
   stop();
+});
+
+it("reads again what changes while its first answer is on the way", async () => {
+  const { start, stop } = await import("./live");
+  const { client, tasks } = await import("./queries");
+  vi.useFakeTimers();
+  const changed = `event:changes\nid:5\ndata:${JSON.stringify({ index: 5, changes: [{ kind: "task", id: 7 }] })}\n\n`;
+  const states = ["running", "failed"];
+  vi.stubGlobal("fetch", async (url: string) => {
+    if (url.startsWith("/api/v1/watch")) {
+      return new Response(new ReadableStream({ start: (stream) => stream.enqueue(new TextEncoder().encode(changed)) }));
+    }
+    const items = [{ id: 7, state: states.shift() }];
+    await new Promise((resolve) => setTimeout(resolve, 500));
+    return Response.json({ items, next: null });
+  });
+  const list = new QueryObserver(client, tasks({ run: "3" }));
+  const leave = list.subscribe(() => {});
+  start();
+  await vi.advanceTimersByTimeAsync(5_000);
+  expect(list.getCurrentResult().data?.items).toEqual([{ id: 7, state: "failed" }]);
+  leave();
+  stop();
+  client.clear();
 });
 
 it("says why there is no stream, asks for one rarely, and stops with the session", async () => {

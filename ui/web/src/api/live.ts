@@ -162,9 +162,23 @@ function read(keys: unknown[][]): void {
     const now = [...due.values()];
     due.clear();
     for (const queryKey of now) {
+      readAfterFirstAnswer(queryKey);
       void client.invalidateQueries({ queryKey }, { cancelRefetch: true });
     }
   }, TOGETHER_MS);
+}
+
+/**
+ * `invalidateQueries` does not repeat a request if the query has no data yet: it takes the answer that is on its way as fresh.
+ * That answer may be from before the change, so such queries are read again when it has arrived.
+ */
+function readAfterFirstAnswer(queryKey: unknown[]): void {
+  for (const query of client.getQueryCache().findAll({ queryKey, fetchStatus: "fetching" })) {
+    if (query.state.data === undefined) {
+      const again = () => read([[...query.queryKey]]);
+      void query.promise?.then(again, again);
+    }
+  }
 }
 
 async function follow(signal: AbortSignal): Promise<void> {
