@@ -24,6 +24,7 @@ const NOTHING: Known = {
   runs: [],
   asking: [],
   peers: [],
+  scalings: [],
   units: {},
   now: NOW,
 };
@@ -185,4 +186,14 @@ it("tells of a run that waits for an answer once, however many hosts ask", () =>
     "Run 3 needs-answer: deploy on db01 asks: Go?",
     "Run 4 needs-answer: deploy on web01, web02 asks: Which version?",
   ]);
+});
+
+it("lists a renewal only while it is paused", () => {
+  const scalings = [
+    { cluster: "web", renewal: { paused: true, left: 2, batch: 1, undoing: false } },
+    { cluster: "shop", renewal: { paused: false, left: 2, batch: 1, undoing: false } },
+    { cluster: "db", renewal: null },
+  ] as Schemas["ClusterScaling"][];
+  expect(texts({ scalings })).toEqual(["web paused: The renewal of all machines is paused: 2 old machines left."]);
+  expect(concernsOf({ ...NOTHING, scalings })[0]?.to).toBe("/clusters/web?view=scaling");
 });

@@ -1,8 +1,10 @@
 import type { Schemas } from "../api/client";
 import { mutes, type Window } from "./maintenance";
 import { standText } from "./nodes";
+import { scalingPath } from "./paths";
 import { type AskingTask, NEEDS_ANSWER } from "./questions";
 import { doneText, identityOf, placeText, stepText } from "./runs";
+import { renewalText, type Scaling } from "./scaling";
 import { spanText } from "./time";
 import { byCause, failureText, mishapsOf } from "./triggers";
 import { listText, plural, valueText } from "./value";
@@ -43,6 +45,8 @@ export interface Known {
   /** Tasks that wait for an answer. */
   asking: readonly AskingTask[];
   peers: readonly Schemas["Peer"][];
+  /** One for each cluster with a scaling policy. */
+  scalings: readonly Scaling[];
   /** The units of the counters, by their names. */
   units: Record<string, string>;
   now: number;
@@ -53,7 +57,7 @@ export const CONCERN_MS = 86_400_000;
 
 /**
  * All that is not as it should be, the worst first: triggers that fire, runs that wait for an answer, hosts and peers that do not
- * answer, counters that cannot be read, runs that failed. Concerns that are muted come last.
+ * answer, counters that cannot be read, runs that failed, paused renewals. Concerns that are muted come last.
  */
 export function concernsOf(known: Known): Concern[] {
   const { states, hosts, checks, runs, peers, now } = known;
@@ -70,6 +74,7 @@ export function concernsOf(known: Known): Concern[] {
     ...ofChecks(failing),
     ...unmended(runs, now).map(ofRuns),
     ...states.flatMap((state) => withoutRun(state, now)),
+    ...known.scalings.flatMap(ofRenewal),
     ...inState(known, "no-data", isTold),
     ...inState(known, "pending"),
     ...inState(known, "recovering"),
@@ -259,6 +264,16 @@ function ofQuestions(asking: readonly AskingTask[]): Concern[] {
       act: "See question",
     };
   });
+}
+
+/** A paused renewal goes on only if a person resumes it. */
+function ofRenewal(scaling: Scaling): Concern[] {
+  const { cluster, renewal } = scaling;
+  const cause = renewalText(scaling);
+  const id = JSON.stringify(["renewal", cluster]);
+  return renewal?.paused && cause
+    ? [{ id, what: cluster, to: scalingPath(cluster), state: "paused", cause, since: null, act: "Open" }]
+    : [];
 }
 
 /** A trigger that fired but could not start a run. */

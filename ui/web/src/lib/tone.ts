@@ -14,6 +14,7 @@ const TONES: Record<string, Tone> = {
   assigned: "busy",
   running: "busy",
   "needs-answer": "pending",
+  paused: "pending",
   succeeded: "ok",
   failed: "firing",
   "timed-out": "firing",

@@ -1,8 +1,9 @@
 import { Button } from "@mantine/core";
-import { useQuery } from "@tanstack/react-query";
+import { useQueries, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link } from "react-router";
 import { checks, nodeStates, objects, peers, running, runsSince, triggerStates } from "../../api/queries";
+import { scaling } from "../../api/scaling";
 import { useNow } from "../../app/prefs";
 import { Muted } from "../../components/Muted";
 import { Badge, When, Words } from "../../components/parts";
@@ -23,6 +24,7 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
   const asking = useAsking(useQuery(running).data?.items ?? []);
   const triggers = useQuery(objects("trigger")).data ?? [];
   const plane = useQuery(peers).data ?? [];
+  const scalings = useScalings();
   const counters = useQuery(objects("counter")).data ?? [];
   const windows = useQuery(objects("maintenance-window")).data ?? [];
   const failing = hosts?.filter((host) => host.state === "failing").length ?? 0;
@@ -38,6 +40,7 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
     runs: runs ?? [],
     asking,
     peers: plane,
+    scalings,
     units,
     now,
   });
@@ -91,6 +94,11 @@ function useEnded(from: number) {
     return undefined;
   }
   return [...failed, ...(good.data ?? [])].filter((run) => !isTerminal(run)).sort((a, b) => b.id - a.id);
+}
+
+function useScalings() {
+  const policies = useQuery(objects("scaling-policy")).data ?? [];
+  return useQueries({ queries: policies.map(({ cluster }) => scaling(cluster)) }).flatMap(({ data }) => data ?? []);
 }
 
 function Row({ concern: { what, to, state, cause, since, act, muted } }: { concern: Concern }) {
