@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { Schemas } from "../api/client";
-import { mainCounter } from "./fleet";
+import { mainCounter, unitsOf } from "./fleet";
 
 const counter = (name: string, clusters: string[], unit = "") => ({ name, clusters, unit }) as Schemas["Counter"];
 
@@ -10,4 +10,11 @@ it("shows the load of a cluster, or what its first trigger watches", () => {
   expect(mainCounter("db", counters, triggers)?.name).toBe("load1");
   expect(mainCounter("web", counters, triggers)?.name).toBe("orders");
   expect(mainCounter("mail", counters, triggers)?.name).toBe("disk");
+});
+
+it("has a unit for each counter, even if it is empty", () => {
+  expect(unitsOf([{ name: "heap", unit: "bytes" }, { name: "up" }] as Schemas["Counter"][])).toEqual({
+    heap: "bytes",
+    up: "",
+  });
 });

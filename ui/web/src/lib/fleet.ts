@@ -13,3 +13,8 @@ export function mainCounter(cluster: string, counters: Counter[], triggers: Sche
   const watched = triggers.find((one) => one.cluster === cluster)?.when[0]?.counter;
   return own.find((one) => one.unit === "load") ?? own.find((one) => one.name === watched) ?? own[0];
 }
+
+/** The units of counters, by their names. */
+export function unitsOf(counters: Counter[]): Record<string, string> {
+  return Object.fromEntries(counters.map((one) => [one.name, one.unit ?? ""]));
+}

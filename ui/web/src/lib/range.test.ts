@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { absolute, pan, rangeIn, rangeText, resolve, stepFor } from "./range";
+import { absolute, pan, rangeIn, rangeText, refreshOf, resolve, stepFor } from "./range";
 
 const now = 10_000_000;
 
@@ -35,4 +35,10 @@ describe("range", () => {
     expect(stepFor(86_400_000, 800, 3_600_000)).toBeNull();
     expect(stepFor(86_400_000 * 900, 800, 1000)).toBe(86_400_000);
   });
+});
+
+it("reads a graph again only if its range moves with the time", () => {
+  const range = { from: "-1h", to: "now" };
+  expect(["30s", "off", "nonsense"].map((refresh) => refreshOf({ range, refresh }))).toEqual([30_000, false, 10_000]);
+  expect(refreshOf({ range: absolute(0, 60_000), refresh: "30s" })).toBe(false);
 });

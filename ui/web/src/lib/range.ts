@@ -98,3 +98,8 @@ export function stepFor(length: number, points: number, interval: number): numbe
   const wanted = length / points;
   return STEPS_MS.find((step) => step >= wanted && step >= interval) ?? 86_400_000;
 }
+
+/** How often a graph of this range is read again, in ms. */
+export function refreshOf({ range, refresh }: { range: Range; refresh: string }): number | false {
+  return !isRelative(range) || refresh === "off" ? false : (parseSpan(refresh) ?? 10_000);
+}

@@ -11,8 +11,10 @@ import {
   placeText,
   reasonText,
   stateOn,
+  stepPlace,
   stepText,
   tasksOf,
+  tookText,
 } from "./runs";
 
 const step = (summary: string, details: object, more: object = {}) =>
@@ -165,4 +167,14 @@ it("lists the present attempt at a task after those that ended", () => {
   expect(numbers(task)).toEqual([1, 2]);
   expect(numbers({ ...task, attempt: 1 })).toEqual([1]);
   expect(numbers({ attempt: 0, history: [] })).toEqual([]);
+});
+
+it("says how long a run took no more exactly than it is known", () => {
+  expect([199, 200, 1540].map(tookText)).toEqual(["< 0.2 s", "0.2 s", "1.5 s"]);
+});
+
+it("says where a step acts", () => {
+  const run = { cluster: "web", node: "web01", steps: [] } as unknown as Schemas["Run"];
+  const places = ["cluster", { node: "db01" }, "firing-node"].map((target) => stepPlace(step("", {}, { target }), run));
+  expect(places).toEqual(["all hosts of web", "db01", "web01"]);
 });

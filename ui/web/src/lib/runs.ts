@@ -293,3 +293,20 @@ export function hasEnded(state: string): boolean {
 export function duration(begin: string | null | undefined, end: string | null | undefined, now: number): number | null {
   return begin ? (end ? Date.parse(end) : now) - Date.parse(begin) : null;
 }
+
+/** The times of runs are only this exact, in ms: they come from the clock of the replicated log. */
+const TICK = 200;
+
+export function tookText(ms: number): string {
+  if (ms < TICK) {
+    return `< ${TICK / 1000} s`;
+  }
+  return ms < 10_000 ? `${(ms / 1000).toFixed(1)} s` : spanText(ms);
+}
+
+export function stepPlace({ target }: Schemas["RunStep"], run: Run): string {
+  if (target === "cluster") {
+    return `all hosts of ${run.cluster}`;
+  }
+  return target && typeof target === "object" ? target.node : placeText(run);
+}

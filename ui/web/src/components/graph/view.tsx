@@ -3,9 +3,8 @@ import { useRef } from "react";
 import type { Schemas } from "../../api/client";
 import { objects, runsSince, tasksSince } from "../../api/queries";
 import { useNow } from "../../app/prefs";
-import { DEFAULT_RANGE, isRelative, type Range, rangeIn, resolve } from "../../lib/range";
+import { DEFAULT_RANGE, type Range, rangeIn, refreshOf, resolve } from "../../lib/range";
 import { isAbout } from "../../lib/runs";
-import { parseSpan } from "../../lib/time";
 import { countersOf } from "../../lib/triggers";
 import { useQueryString } from "../useQueryString";
 
@@ -27,11 +26,6 @@ export function useView(start: Range = DEFAULT_RANGE) {
     }
   };
   return { params, range, refresh, change, zoom, unzoom };
-}
-
-/** How often a graph of this range is read again, in ms. */
-export function refreshOf({ range, refresh }: { range: Range; refresh: string }): number | false {
-  return !isRelative(range) || refresh === "off" ? false : (parseSpan(refresh) ?? 10_000);
 }
 
 /** What graphs are about: a cluster, and perhaps one of its nodes or JVMs. */

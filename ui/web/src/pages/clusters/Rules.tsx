@@ -3,13 +3,14 @@ import type { Schemas } from "../../api/client";
 import { objects } from "../../api/queries";
 import { Empty, Words } from "../../components/parts";
 import { Table } from "../../components/Table";
+import { unitsOf } from "../../lib/fleet";
 import { ruleText, wantText } from "../../lib/scaling";
 import { valueText } from "../../lib/value";
 
 /** The rules of a policy, with what each measures and wants now. */
 export function Rules({ policy, wants }: { policy: Schemas["ScalingPolicy"]; wants: Schemas["RuleWant"][] }) {
   const counters = useQuery(objects("counter")).data ?? [];
-  const units = Object.fromEntries(counters.map((one) => [one.name, one.unit ?? ""]));
+  const units = unitsOf(counters);
   const rules = (policy.rules ?? []).map((rule, at) => ({ at, rule, want: wants[at] }));
   if (rules.length === 0) {
     return <Empty title="The policy has no rules, so it only keeps the number of hosts that you ask for." />;

@@ -9,6 +9,7 @@ import { Muted } from "../../components/Muted";
 import { Badge, When, Words } from "../../components/parts";
 import { useAsking } from "../../components/useAsking";
 import { CONCERN_MS, type Concern, concernsOf } from "../../lib/concerns";
+import { unitsOf } from "../../lib/fleet";
 import { isTerminal } from "../../lib/runs";
 import { plural } from "../../lib/value";
 import "./Concerns.css";
@@ -30,7 +31,7 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
   const failing = hosts?.filter((host) => host.state === "failing").length ?? 0;
   const failed = useQuery({ ...checks({ failing: "true" }), enabled: failing > 0 }).data;
   const [showsAll, setShowsAll] = useState(false);
-  const units = Object.fromEntries(counters.map((one) => [one.name, one.unit ?? ""]));
+  const units = unitsOf(counters);
   const concerns = concernsOf({
     states: states ?? [],
     triggers,

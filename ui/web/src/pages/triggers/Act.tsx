@@ -7,7 +7,7 @@ import { say, sayProblem } from "../../app/toast";
 import { Icon } from "../../components/Icon";
 import { useStandstill } from "../../components/useStandstill";
 import { parseSpan, spanText } from "../../lib/time";
-import type { Trigger } from "./words";
+import type { Trigger } from "../../lib/triggers";
 
 export function Execute({ trigger, nodes }: { trigger: Trigger; nodes: string[] }) {
   const [open, setOpen] = useState(false);

@@ -1,9 +1,9 @@
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { objects } from "../../api/queries";
+import { unitsOf } from "../../lib/fleet";
 import { parseSpan, spanText } from "../../lib/time";
-import { conditionText, targetText } from "../../lib/triggers";
-import { type Trigger, unitsOf } from "./words";
+import { conditionText, type Trigger, targetText } from "../../lib/triggers";
 
 /** When a trigger fires, and what it does then. */
 export function Rule({ trigger }: { trigger: Trigger }) {

@@ -4,8 +4,8 @@ import { useMemo, useState } from "react";
 import { api, must } from "../../api/client";
 import { Section, Trouble } from "../../components/parts";
 import { trialOf } from "../../lib/trial";
+import type { Trigger } from "../../lib/triggers";
 import { TestResult } from "./TestResult";
-import type { Trigger } from "./words";
 
 const SINCE = ["1h", "6h", "24h", "7d"];
 

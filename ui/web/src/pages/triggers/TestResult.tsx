@@ -3,9 +3,9 @@ import { When } from "../../components/parts";
 import { Table } from "../../components/Table";
 import { absolute } from "../../lib/range";
 import { evidenceText } from "../../lib/runs";
+import type { Trigger } from "../../lib/triggers";
 import { countText, plural } from "../../lib/value";
 import { TriggerGraph } from "./TriggerGraph";
-import type { Trigger } from "./words";
 
 /** When the trigger that was tested would have fired. */
 export function TestResult({ trigger, result }: { trigger: Trigger; result: Schemas["TriggerTest"] }) {

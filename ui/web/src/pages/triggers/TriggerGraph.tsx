@@ -8,8 +8,7 @@ import { Trouble, Wait } from "../../components/parts";
 import { type Range, resolve } from "../../lib/range";
 import { align, linesOf } from "../../lib/series";
 import { parseSpan } from "../../lib/time";
-import { acrossOf, bandsOf, countersOf, testedBands, thresholdsOf } from "../../lib/triggers";
-import type { Trigger } from "./words";
+import { acrossOf, bandsOf, countersOf, type Trigger, testedBands, thresholdsOf } from "../../lib/triggers";
 
 /** What a trigger's graph shows at first. */
 export const START: Range = { from: "-15m", to: "now" };

@@ -6,20 +6,19 @@ import { useMay } from "../../api/session";
 import { useNow } from "../../app/prefs";
 import { Feed } from "../../components/Feed";
 import { RangeBar } from "../../components/graph/RangeBar";
-import { refreshOf, useView } from "../../components/graph/view";
+import { useView } from "../../components/graph/view";
 import { HostCauses } from "../../components/HostCauses";
 import { Muted } from "../../components/Muted";
 import { Badge, Empty, Head, Loaded, Section, When } from "../../components/parts";
 import { heldUntil, mutesAll } from "../../lib/maintenance";
-import { absolute } from "../../lib/range";
-import { mishapsOf } from "../../lib/triggers";
+import { absolute, refreshOf } from "../../lib/range";
+import { mishapsOf, type Trigger } from "../../lib/triggers";
 import { Execute, Silence } from "./Act";
 import { Mishaps } from "./Mishaps";
 import { Rule } from "./Rule";
 import { Subjects } from "./Subjects";
 import { Test } from "./Test";
 import { START, TriggerGraph } from "./TriggerGraph";
-import type { Trigger } from "./words";
 
 const CRUMBS = [{ to: "/triggers", text: "Triggers" }];
 

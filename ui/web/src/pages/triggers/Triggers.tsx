@@ -7,10 +7,10 @@ import { useNow } from "../../app/prefs";
 import { Icon } from "../../components/Icon";
 import { Empty, Head, Loaded, Section, When } from "../../components/parts";
 import { Table } from "../../components/Table";
+import { unitsOf } from "../../lib/fleet";
 import { mutesAll, type Window } from "../../lib/maintenance";
 import { WORST_FIRST } from "../../lib/triggers";
 import { triggerColumns } from "./columns";
-import { unitsOf } from "./words";
 
 /** All triggers, those that fire first, and the maintenance that keeps some of them silent. */
 export function Triggers() {

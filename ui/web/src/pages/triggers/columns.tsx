@@ -4,10 +4,9 @@ import { Muted } from "../../components/Muted";
 import { Badge, Meter, When } from "../../components/parts";
 import type { Column } from "../../components/Table";
 import type { Window } from "../../lib/maintenance";
-import { conditionText } from "../../lib/triggers";
+import { conditionText, heldPart, type Trigger } from "../../lib/triggers";
 import { valueText } from "../../lib/value";
 import { LastMishap } from "./Mishaps";
-import { heldPart, type Trigger } from "./words";
 
 interface Row {
   trigger: Trigger;

@@ -1,9 +1,8 @@
 import { Fragment } from "react";
 import { Link } from "react-router";
-import type { Schemas } from "../../../api/client";
 import { Badge } from "../../../components/parts";
 import { Table } from "../../../components/Table";
-import { placeText } from "../../../lib/runs";
+import { stepPlace } from "../../../lib/runs";
 import type { Run } from "../Runs";
 import { Details } from "./Details";
 
@@ -29,13 +28,6 @@ export function StepNames({ steps }: { steps: Run["steps"] }) {
       {steps.length > NAMED_MAX && ` and ${steps.length - NAMED_MAX} more`}
     </span>
   );
-}
-
-function stepPlace({ target }: Schemas["RunStep"], run: Run): string {
-  if (target === "cluster") {
-    return `all hosts of ${run.cluster}`;
-  }
-  return target && typeof target === "object" ? target.node : placeText(run);
 }
 
 /** All steps of a run, with how far each has come. */
