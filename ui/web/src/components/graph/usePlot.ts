@@ -16,18 +16,7 @@ export interface Box {
  * axis that the mouse is over.
  */
 export function usePlot(props: GraphProps, hidden: ReadonlySet<string>) {
-  const {
-    data,
-    labels,
-    unit,
-    from,
-    to,
-    height = HEIGHT,
-    group = "all",
-    isCount = false,
-    thresholds = [],
-    bands = [],
-  } = props;
+  const { data, labels, unit, from, to, height = HEIGHT, group = "all", isCount = false } = props;
   const { zone } = usePrefs();
   const scheme = useScheme();
   const place = useRef<HTMLDivElement>(null);
@@ -84,12 +73,29 @@ export function usePlot(props: GraphProps, hidden: ReadonlySet<string>) {
     plot.current?.setData([data.times, ...data.values] as uPlot.AlignedData);
   }, [data, from, to, look]);
 
+  useRedraw(plot, props);
+  useHidden(plot, labels, hidden, look);
+
+  /** Dims all series but one; `null` shows all as before. */
+  const focus = (row: number | null) =>
+    plot.current?.setSeries(row === null ? (null as unknown as number) : row + 1, { focus: true });
+  return { place, box, cursor, focus };
+}
+
+function useRedraw(plot: RefObject<uPlot | null>, { thresholds = [], bands = [] }: GraphProps): void {
   const over = JSON.stringify([thresholds, bands]);
   // biome-ignore lint/correctness/useExhaustiveDependencies: thresholds and bands are drawn over the lines
   useEffect(() => {
     plot.current?.redraw(false, true);
   }, [over]);
+}
 
+function useHidden(
+  plot: RefObject<uPlot | null>,
+  labels: GraphProps["labels"],
+  hidden: ReadonlySet<string>,
+  look: string,
+): void {
   // biome-ignore lint/correctness/useExhaustiveDependencies: a new plot shows all series
   useEffect(() => {
     const now = plot.current;
@@ -102,11 +108,6 @@ export function usePlot(props: GraphProps, hidden: ReadonlySet<string>) {
       }
     });
   }, [hidden, look]);
-
-  /** Dims all series but one; `null` shows all as before. */
-  const focus = (row: number | null) =>
-    plot.current?.setSeries(row === null ? (null as unknown as number) : row + 1, { focus: true });
-  return { place, box, cursor, focus };
 }
 
 /** Records how long a graph took to draw, for the browser's own tools and for tests. */

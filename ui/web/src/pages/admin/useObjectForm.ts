@@ -27,14 +27,7 @@ export function useObjectForm(edited: Edited) {
   };
   const undo = restart(edit.undo);
 
-  // The connection to a new node is tested as soon as the node is created, as it is after each later change.
-  const isNew = Boolean(useLocation().state?.isNew);
-  // biome-ignore lint/correctness/useExhaustiveDependencies: once, when the page opens
-  useEffect(() => {
-    if (saved && isNew && canTest) {
-      test.mutate(value);
-    }
-  }, []);
+  useOnceIfNew(() => saved && canTest && test.mutate(value));
 
   const fate = fateOf({ isThere: edit.isOutdated, isDirty, isSaving: save.isPending });
   const isConflict = fate === "conflict";
@@ -88,6 +81,17 @@ export function useObjectForm(edited: Edited) {
       }
     },
   };
+}
+
+/** Calls `act` if the page opens because its object was just created. A new node is tested then, as after each later change. */
+function useOnceIfNew(act: () => unknown): void {
+  const isNew = Boolean(useLocation().state?.isNew);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: once, when the page opens
+  useEffect(() => {
+    if (isNew) {
+      act();
+    }
+  }, []);
 }
 
 export type ObjectFormState = ReturnType<typeof useObjectForm>;
