@@ -157,7 +157,6 @@ export function runs(filter: Record<string, string | undefined> = {}, limit = 50
   });
 }
 
-/** The runs in progress. */
 export const running = runs({ state: "running" });
 
 /** At most about this many runs or tasks are read. If there are more, the oldest are left out. */

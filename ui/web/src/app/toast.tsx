@@ -20,7 +20,6 @@ export function say(text: string, bad = false): void {
   setTimeout(() => toasts.set(toasts.get().filter((toast) => toast.id !== id)), bad ? 9000 : 5000);
 }
 
-/** Shows what went wrong. */
 export function sayProblem(error: unknown): void {
   const fields = error instanceof ApiError ? error.fields.map((field) => field.detail).join("; ") : "";
   say(fields || (error instanceof ApiError ? problemText(error) : String((error as Error)?.message ?? error)), true);

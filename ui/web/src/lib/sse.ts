@@ -1,4 +1,3 @@
-/** One server-sent event. */
 export interface SseEvent {
   name: string;
   id: string | null;

@@ -9,7 +9,6 @@ import { Notices } from "./Notices";
 import type { Edited } from "./useEdit";
 import type { ObjectFormState } from "./useObjectForm";
 
-/** An object as YAML. */
 export function YamlEditor({ edited, form }: { edited: Edited; form: ObjectFormState }) {
   const { kind } = edited;
   const { save, refused, isConflict } = form;
