@@ -264,7 +264,7 @@ fn play(seed: u64) {
     }
     // From now on all goes well, and the load is far from where one node more or less would do.
     world.trouble = 0;
-    world.load = f64::from(world.random.random_range(0..=MAX)) * 2.0 - 1.2;
+    world.load = f64::from(world.random.random_range(0..=MAX)) * 2.0 - 0.6;
     world.load = world.load.max(0.5);
     (1..=PEERS).for_each(|peer| world.boot(peer));
     for _ in 0..3600 {
