@@ -9,6 +9,8 @@ it("shows the load of a cluster, or what its first trigger watches", () => {
   const triggers = [{ cluster: "web", when: [{ counter: "orders" }] }] as Schemas["Trigger"][];
   expect(mainCounter("db", counters, triggers)?.name).toBe("load1");
   expect(mainCounter("web", counters, triggers)?.name).toBe("orders");
+  expect(mainCounter("db", counters, triggers, "disk")?.name).toBe("disk");
+  expect(mainCounter("db", counters, triggers, "gone")?.name).toBe("load1");
   expect(mainCounter("mail", counters, triggers)?.name).toBe("disk");
 });
 

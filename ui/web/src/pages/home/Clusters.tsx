@@ -31,7 +31,7 @@ export function Clusters({ clusters, nodes }: { clusters: Schemas["Cluster"][]; 
         <NoClusters />
       ) : (
         <div className="card">
-          {clusters.map(({ name }) => {
+          {clusters.map(({ name, labels }) => {
             const own = hosts.filter(({ node }) => node.cluster === name);
             return (
               <div className="cluster" key={name}>
@@ -42,7 +42,7 @@ export function Clusters({ clusters, nodes }: { clusters: Schemas["Cluster"][]; 
                   <span className="quiet small">{plural(own.length, "host")}</span>
                 </div>
                 <HostSquares cluster={name} hosts={own} />
-                <Load cluster={name} counter={mainCounter(name, counters, triggers)} />
+                <Load cluster={name} counter={mainCounter(name, counters, triggers, labels?.["metric"])} />
               </div>
             );
           })}
