@@ -1,7 +1,8 @@
 //! Random histories of load, with nodes that take their time to start and sometimes fail. In all of them the decisions of
 //! [`rscaler_raft::decide::scale`] keep their promises, and they are compared with the documented rules of other autoscalers.
+//! rscaler decides at each sample, every ten seconds; the others see one value a minute.
 //!
-//! `HISTORIES=100000 cargo test --release --test scaling -- --nocapture` runs more histories and prints the comparison.
+//! `HISTORIES=100000 cargo test --release --package rscaler-raft --test scaling -- --nocapture` runs more histories and prints the comparison.
 #![allow(clippy::unwrap_used)]
 
 mod others;
@@ -25,6 +26,8 @@ const STEPS: u32 = 8 * 360;
 const TARGET: f64 = 0.5;
 /// Above this share, users notice.
 const OVERLOADED: f64 = 0.8;
+/// The default of a policy, in seconds.
+const WARM_UP: u32 = 120;
 const MIN: u32 = 2;
 const MAX: u32 = 40;
 
@@ -33,8 +36,10 @@ const MAX: u32 = 40;
 pub struct Seen {
     /// Seconds since the beginning.
     pub now: u32,
-    /// Nodes in service whose samples count.
+    /// Nodes in service.
     pub serving: u32,
+    /// Those of them that came less than [`WARM_UP`] ago.
+    pub warming: u32,
     /// Nodes on their way into service.
     pub coming: u32,
     /// The average share of its capacity that a node uses. `None` if samples are missing.
@@ -67,7 +72,7 @@ impl Ours {
             rules: vec![ScalingRule::Target { measure, value: TARGET }],
             cooldown_out: Duration::from_secs(60),
             cooldown_in: Duration::from_secs(240),
-            warm_up: Duration::from_secs(120),
+            warm_up: Duration::from_secs(WARM_UP.into()),
             replace_unreachable: None,
             dry_run: false,
         };
@@ -82,8 +87,8 @@ impl Autoscaler for Ours {
             policy: &self.policy,
             row: &self.row,
             now,
-            serving: seen.serving,
-            is_changing: seen.coming > 0,
+            serving: seen.serving.saturating_sub(seen.warming),
+            is_changing: seen.coming + seen.warming > 0,
             removable: seen.serving,
             readings: vec![seen.used],
         };
@@ -177,19 +182,23 @@ fn run(seed: u64, autoscaler: &mut dyn Autoscaler) -> Score {
     let (mut serving, mut desired) = (MIN, MIN);
     // When nodes that are being made come into service, or fail.
     let mut coming: BinaryHeap<Reverse<(u32, bool)>> = BinaryHeap::new();
+    let mut entered: Vec<u32> = Vec::new();
     let mut score = Score::default();
     for step in 0..STEPS {
         let now = step * STEP;
         while coming.peek().is_some_and(|Reverse((at, _))| *at <= now) {
             let Reverse((_, works)) = coming.pop().unwrap();
             serving += u32::from(works);
+            entered.extend(works.then_some(now));
         }
+        entered.retain(|at| now < at + WARM_UP);
         let busy = load.at(now);
         // Nobody can use more than there is.
         let used = (busy / f64::from(serving)).min(1.0) + random.random_range(-0.02..0.02);
         let seen = Seen {
             now,
             serving,
+            warming: entered.len() as u32,
             coming: coming.len() as u32,
             used: (random.random_range(0..100) > 0).then_some(used.max(0.0)),
         };

@@ -38,7 +38,7 @@ pub struct Situation<'a> {
     pub now: Timestamp,
     /// How many nodes the readings stand for: those in service, without new ones that are still warming up.
     pub serving: u32,
-    /// Whether nodes are being added or removed.
+    /// Whether nodes are being added or removed, or still warm up.
     pub is_changing: bool,
     /// How many nodes may be removed.
     pub removable: u32,
@@ -59,7 +59,7 @@ pub enum Held {
     Max(u32),
     /// This rule has no data.
     NoData(usize),
-    /// Nodes are being added or removed.
+    /// Nodes are being added or removed, or still warm up.
     Changing,
     /// No node may be removed: people have made or protected them.
     Fixed,

@@ -64,12 +64,16 @@ impl State {
         let removable = self.machines_of(cluster).filter(|(node, machine)| {
             machine.stage == MachineStage::InService && machine.replace.is_none() && !self.is_protected(node)
         });
+        // Such a node takes load from the others already, so their readings are too low for the whole cluster.
+        let is_warming = self
+            .machines_of(cluster)
+            .any(|(node, machine)| machine.stage == MachineStage::InService && !self.is_warm(node, policy));
         Situation {
             policy,
             row,
             now,
             serving: u32::try_from(warm.len()).unwrap_or(u32::MAX),
-            is_changing: size.coming + size.leaving > 0,
+            is_changing: size.coming + size.leaving > 0 || is_warming,
             removable: u32::try_from(removable.count()).unwrap_or(u32::MAX),
             readings: policy.rules.iter().map(|rule| self.read_for(&warm, rule.measure()?)).collect(),
         }

@@ -175,6 +175,21 @@ fn it_grows_with_its_load_once_in_a_cooldown_and_shrinks_when_it_has_been_calm()
 }
 
 #[test]
+fn a_constant_load_gives_a_constant_size_even_if_nodes_warm_up_for_longer_than_the_cooldown() {
+    let mut driver = driver();
+    driver.put("web", policy(|policy| (policy.min, policy.warm_up) = (2, secs(300))));
+    driver.pass(1_000);
+    for _ in 0..120 {
+        work(&mut driver);
+        let share = 8.0 / nodes(&driver).len() as f64;
+        load(&mut driver, 10, share);
+    }
+    let decisions = &driver.state.scaling(&name("web")).unwrap().decisions;
+    let after_start = decisions.iter().filter(|decision| decision.from > 0);
+    assert_eq!(after_start.map(|decision| (decision.from, decision.to)).collect::<Vec<_>>(), [(2, 4)]);
+}
+
+#[test]
 fn a_node_that_fails_to_come_up_is_removed_and_tried_again_with_pauses() {
     let mut driver = driver();
     driver.put("web", policy(|_| ()));
