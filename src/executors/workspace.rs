@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use rscaler_raft::handle::Handle;
 use rscaler_raft::model::{Name, Value};
 
-use super::{OutputSink, archive, temporary};
+use super::{archive, temporary};
 use crate::inventory;
 
 /// Is deleted when it is dropped.
@@ -21,6 +21,8 @@ pub(super) struct Workspace {
     directory: temporary::Directory,
     /// The path of the script.
     pub(super) script: PathBuf,
+    /// Why archives were not unpacked, for the output of each task.
+    pub(super) notes: Vec<String>,
 }
 
 impl Workspace {
@@ -44,15 +46,15 @@ impl Workspace {
     ///
     /// # Errors
     /// An archive can't be read. If its content can't be unpacked, a note says so.
-    pub(super) async fn unpack(self, files: &[Name], output: &OutputSink) -> Result<Workspace, String> {
-        let (files, output) = (files.to_vec(), output.clone());
+    pub(super) async fn unpack(mut self, files: &[Name]) -> Result<Workspace, String> {
+        let files = files.to_vec();
         let unpacked = tokio::task::spawn_blocking(move || -> std::io::Result<Workspace> {
             for file in &files {
                 let Some(name) = archive::directory_name(file.as_str()) else { continue };
                 let content = std::fs::read(self.files().join(file.as_str()))?;
                 // Most scripts that copy an archive to their hosts don't need its content here.
                 if let Err(why) = archive::unpack(&content, &self.files().join(name)) {
-                    output.note(&format!("{file} is not unpacked: {why}"));
+                    self.notes.push(format!("{file} is not unpacked: {why}"));
                 }
             }
             Ok(self)
@@ -68,7 +70,8 @@ impl Workspace {
     ) -> anyhow::Result<Workspace> {
         let directory = temporary::create()?;
         let name = if let Value::File(name) = script { name.as_str() } else { default_name };
-        let workspace = Workspace { script: directory.path().join("files").join(name), directory };
+        let workspace =
+            Workspace { script: directory.path().join("files").join(name), directory, notes: Vec::new() };
         std::fs::create_dir(workspace.files())?;
         std::fs::create_dir(workspace.work())?;
         std::fs::create_dir(workspace.gateways())?;

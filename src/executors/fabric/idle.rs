@@ -1,7 +1,7 @@
 //! Keeps the process of a script for its next run, because starting Python and Fabric takes longer than most scripts.
 //!
 //! A process only ever runs one version of one script, and for one step at a time. It never runs the script's code itself, and
-//! the files of its jobs are deleted before it is used again. So a run finds nothing of an earlier one.
+//! the files of its jobs are deleted before it is used again. So a run finds no file and no process of an earlier one.
 
 use std::sync::Weak;
 use std::time::Duration;

@@ -93,6 +93,7 @@ impl FabricExecutor {
             }
             script = starting => script.as_ref().map_err(String::clone)?,
         };
+        script.files.notes.iter().for_each(|note| work.output.note(note));
         let password = self.targets.sudo_password(node).map_err(|error| error.to_string())?;
         if let Some(password) = &password {
             work.output.hide(password.expose().as_bytes());

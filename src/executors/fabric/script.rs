@@ -93,7 +93,7 @@ impl Script {
         // If a file changes in between, this names the older version, which no later run asks for.
         let source = Source::of(handle, action);
         let files = Workspace::create(handle, &action.fabfile, "fabfile.py", &action.files).await?;
-        let mut files = files.unpack(&action.files, output).await?;
+        let mut files = files.unpack(&action.files).await?;
         files.script = super::package::unpacked(&files.script).await?;
         let kind = list(python, &files.script).await?["fabric"].as_u64().unwrap_or_default();
         let runner = RUNNER.prepare(python, |_| ()).await?;
