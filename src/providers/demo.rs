@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use async_trait::async_trait;
 
-use super::{LaunchResult, Launched, Order, Ours, Provider, ProviderError, Sight};
+use super::{InstanceState, LaunchResult, Launched, Order, OwnInstance, Provider, ProviderError};
 use crate::demo::machines::{self, Described};
 
 /// The demo that this peer belongs to.
@@ -40,13 +40,15 @@ impl Provider for Demo {
         Ok(self.ask(machines::Order::Find(token.to_string())).await?.first().map(launched))
     }
 
-    async fn look(&self, instance: &str) -> Result<Sight, ProviderError> {
+    async fn describe(&self, instance: &str) -> Result<InstanceState, ProviderError> {
         let found = self.ask(machines::Order::Find(instance.to_string())).await?;
         Ok(match found.first() {
-            Some(found) => {
-                Sight::Running { hostname: "127.0.0.1".to_string(), port: Some(found.port), impaired: None }
-            }
-            None => Sight::Gone("the demo has no such host".to_string()),
+            Some(found) => InstanceState::Running {
+                hostname: "127.0.0.1".to_string(),
+                port: Some(found.port),
+                impaired: None,
+            },
+            None => InstanceState::Gone("the demo has no such host".to_string()),
         })
     }
 
@@ -62,7 +64,7 @@ impl Provider for Demo {
         self.ask(machines::Order::Serve(instance.to_string(), true)).await.map(drop)
     }
 
-    async fn is_unhealthy(&self, _: &str) -> Result<Option<String>, ProviderError> {
+    async fn why_unhealthy(&self, _: &str) -> Result<Option<String>, ProviderError> {
         Ok(None)
     }
 
@@ -73,13 +75,13 @@ impl Provider for Demo {
         self.ask(machines::Order::Serve(instance.to_string(), false)).await.map(drop)
     }
 
-    async fn is_draining(&self, _: &str) -> Result<Option<String>, ProviderError> {
+    async fn why_draining(&self, _: &str) -> Result<Option<String>, ProviderError> {
         Ok(None)
     }
 
-    async fn ours(&self) -> Result<Vec<Ours>, ProviderError> {
+    async fn own_instances(&self) -> Result<Vec<OwnInstance>, ProviderError> {
         let all = self.ask(machines::Order::List).await?;
-        let ours = all.into_iter().map(|Described { machine, .. }| Ours {
+        let ours = all.into_iter().map(|Described { machine, .. }| OwnInstance {
             instance: machine.id,
             token: machine.token,
             node: machine.node,

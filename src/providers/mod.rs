@@ -30,7 +30,7 @@ pub(crate) trait Provider: Send + Sync {
     async fn find(&self, token: &str) -> Result<Option<Launched>, ProviderError>;
 
     /// What has become of a machine.
-    async fn look(&self, instance: &str) -> Result<Sight, ProviderError>;
+    async fn describe(&self, instance: &str) -> Result<InstanceState, ProviderError>;
 
     /// What the machine's console shows, if the provider keeps that.
     async fn console(&self, instance: &str) -> Result<Option<String>, ProviderError>;
@@ -42,16 +42,16 @@ pub(crate) trait Provider: Send + Sync {
     async fn enter_service(&self, instance: &str) -> Result<(), ProviderError>;
 
     /// What keeps a registered machine from getting requests; `None` if all load balancers find it healthy.
-    async fn is_unhealthy(&self, instance: &str) -> Result<Option<String>, ProviderError>;
+    async fn why_unhealthy(&self, instance: &str) -> Result<Option<String>, ProviderError>;
 
     /// Takes a machine out of all load balancers. Harmless if repeated.
     async fn leave_service(&self, instance: &str) -> Result<(), ProviderError>;
 
     /// What a machine is still needed for after [`Provider::leave_service`]; `None` once all connections have ended.
-    async fn is_draining(&self, instance: &str) -> Result<Option<String>, ProviderError>;
+    async fn why_draining(&self, instance: &str) -> Result<Option<String>, ProviderError>;
 
     /// All machines that this control plane has ordered through this profile and that are not deleted.
-    async fn ours(&self) -> Result<Vec<Ours>, ProviderError>;
+    async fn own_instances(&self) -> Result<Vec<OwnInstance>, ProviderError>;
 }
 
 /// An order of one machine.
@@ -94,7 +94,7 @@ pub(crate) struct Launched {
 
 /// What a provider says about a machine.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Sight {
+pub(crate) enum InstanceState {
     /// It is being made, or the provider does not know it yet.
     Starting,
     Running {
@@ -115,7 +115,7 @@ pub(crate) enum Sight {
 
 /// A machine that this control plane has ordered.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Ours {
+pub(crate) struct OwnInstance {
     pub instance: String,
     /// The token of its order.
     pub token: String,

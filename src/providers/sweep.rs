@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use super::follow::follow_tags;
-use super::{Ours, Provider, ProviderError, Providers, Sight};
+use super::{InstanceState, OwnInstance, Provider, ProviderError, Providers};
 
 const PERIOD: Duration = Duration::from_secs(60);
 /// Younger machines may belong to a run whose entry this peer does not know yet.
@@ -92,7 +92,7 @@ impl Sweeper {
         provider: &dyn Provider,
         now: Timestamp,
     ) -> Result<Vec<MachineSeen>, ProviderError> {
-        let ours = provider.ours().await?;
+        let ours = provider.own_instances().await?;
         // Read after the list: a machine that is on the list had its row before it was ordered.
         if self.handle.linearize().await.is_err() {
             return Ok(Vec::new());
@@ -108,12 +108,12 @@ impl Sweeper {
             let (MachineStage::InService, Some(instance)) = (machine.stage, &machine.instance) else {
                 continue;
             };
-            match provider.look(instance).await {
+            match provider.describe(instance).await {
                 // The profile has the credentials of another account now.
-                Ok(Sight::Missing) if self.handle.read(|state| state.is_reached(node)) => {
+                Ok(InstanceState::Missing) if self.handle.read(|state| state.is_reached(node)) => {
                     warn!(%node, "the provider does not know its machine, but the node still answers");
                 }
-                Ok(Sight::Missing) => missing.push((node, instance)),
+                Ok(InstanceState::Missing) => missing.push((node, instance)),
                 Ok(sight) => {
                     is_any_known = true;
                     seen.extend(self.judge(node, machine, sight));
@@ -143,29 +143,33 @@ impl Sweeper {
     }
 
     /// What to report about a machine in service.
-    fn judge(&mut self, node: &Name, machine: &Machine, sight: Sight) -> Option<MachineSeen> {
+    fn judge(&mut self, node: &Name, machine: &Machine, sight: InstanceState) -> Option<MachineSeen> {
         let instance = machine.instance.as_ref()?;
         let was_impaired = self.impaired.remove(instance);
         match sight {
-            Sight::Gone(why) => Some(saw(node, instance, MachineState::Gone, &why)),
-            Sight::Stopped(_) | Sight::Running { impaired: Some(_), .. } if machine.impaired => None,
-            Sight::Stopped(why) | Sight::Running { impaired: Some(why), .. } => {
+            InstanceState::Gone(why) => Some(saw(node, instance, MachineState::Gone, &why)),
+            InstanceState::Stopped(_) | InstanceState::Running { impaired: Some(_), .. }
+                if machine.impaired =>
+            {
+                None
+            }
+            InstanceState::Stopped(why) | InstanceState::Running { impaired: Some(why), .. } => {
                 if !was_impaired {
                     self.impaired.insert(instance.clone());
                 }
                 was_impaired.then(|| saw(node, instance, MachineState::Impaired, &why))
             }
-            Sight::Running { .. } => {
+            InstanceState::Running { .. } => {
                 machine.impaired.then(|| saw(node, instance, MachineState::Recovered, ""))
             }
-            Sight::Starting | Sight::Missing => None,
+            InstanceState::Starting | InstanceState::Missing => None,
         }
     }
 
     /// Deletes or reports a machine that the state does not know.
     async fn clear(
         &mut self,
-        orphan: &Ours,
+        orphan: &OwnInstance,
         provider: &dyn Provider,
         now: Timestamp,
     ) -> Result<Option<MachineSeen>, ProviderError> {
@@ -251,7 +255,7 @@ mod tests {
             ("TerminateInstances", Some(MachineState::Gone)),
         ] {
             cloud.call("ec2", &[("Action", action), ("InstanceId.1", &served)]).await;
-            let seen = sweeper.judge(&name("served"), &machine, ec2.look(&served).await.unwrap());
+            let seen = sweeper.judge(&name("served"), &machine, ec2.describe(&served).await.unwrap());
             assert_eq!(seen.map(|seen| seen.state), expected, "{action}");
             machine.impaired = expected == Some(MachineState::Impaired);
         }

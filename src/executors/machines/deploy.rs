@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use super::patience::{ask, pause, until};
 use super::{Job, MachineExecutor, reached, report};
 use crate::executors::{Executor, Work, ending};
-use crate::providers::{LaunchResult, Launched, Order, Sight};
+use crate::providers::{InstanceState, LaunchResult, Launched, Order};
 use crate::ssh::exec::{CommandEnd, Request};
 use crate::ssh::{Connection, HostKeyPolicy};
 
@@ -94,11 +94,11 @@ impl MachineExecutor {
 
     async fn until_ready(&self, job: &Job, launched: &Launched, work: &Work) -> Result<(), String> {
         let (hostname, port) = loop {
-            match ask(work, "look at the machine", || job.provider.look(&launched.instance)).await? {
-                Sight::Starting => pause(work, LOOK_PAUSE).await?,
-                Sight::Running { hostname, port, .. } => break (hostname, port),
-                Sight::Stopped(why) | Sight::Gone(why) => return Err(why),
-                Sight::Missing => return Err("the provider does not know it any more".to_string()),
+            match ask(work, "look at the machine", || job.provider.describe(&launched.instance)).await? {
+                InstanceState::Starting => pause(work, LOOK_PAUSE).await?,
+                InstanceState::Running { hostname, port, .. } => break (hostname, port),
+                InstanceState::Stopped(why) | InstanceState::Gone(why) => return Err(why),
+                InstanceState::Missing => return Err("the provider does not know it any more".to_string()),
             }
         };
         work.output.note(&format!("it runs at {hostname}"));
@@ -145,7 +145,8 @@ impl MachineExecutor {
         let instance = job.machine.instance.as_ref().ok_or("its machine is not known")?;
         ask(work, "register it with its load balancers", || job.provider.enter_service(instance)).await?;
         let mut last = String::new();
-        while let Some(why) = ask(work, "ask for its health", || job.provider.is_unhealthy(instance)).await? {
+        while let Some(why) = ask(work, "ask for its health", || job.provider.why_unhealthy(instance)).await?
+        {
             if why != last {
                 work.output.note(&format!("not healthy yet: {why}"));
                 last.clone_from(&why);

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use super::patience::{ask, pause};
 use super::{Job, MachineExecutor, report};
 use crate::executors::{Executor, Work, ending};
-use crate::providers::{ProviderError, Sight};
+use crate::providers::{InstanceState, ProviderError};
 
 const LOOK_PAUSE: Duration = Duration::from_secs(2);
 /// A provider may not know a machine that it has just started to make. So long it is searched by the token of its order.
@@ -38,7 +38,7 @@ impl MachineExecutor {
         ask(work, "take it out of its load balancers", || job.provider.leave_service(instance)).await?;
         let mut last = String::new();
         while let Some(why) =
-            ask(work, "ask for its connections", || job.provider.is_draining(instance)).await?
+            ask(work, "ask for its connections", || job.provider.why_draining(instance)).await?
         {
             if why != last {
                 work.output.note(&format!("waiting: {why}"));
@@ -70,16 +70,16 @@ impl MachineExecutor {
         ask(work, "delete the machine", || job.provider.terminate(&instance)).await?;
         work.output.note(&format!("{instance} is being deleted"));
         loop {
-            match ask(work, "look at the machine", || job.provider.look(&instance)).await? {
-                Sight::Gone(_) => break,
-                Sight::Missing => {
+            match ask(work, "look at the machine", || job.provider.describe(&instance)).await? {
+                InstanceState::Gone(_) => break,
+                InstanceState::Missing => {
                     work.output.note(&format!(
                         "{instance} is unknown there: it was deleted before, or the profile has other credentials or another region \
                          than when it was made. In that case, delete it by hand"
                     ));
                     break;
                 }
-                Sight::Starting | Sight::Stopped(_) | Sight::Running { .. } => {
+                InstanceState::Starting | InstanceState::Stopped(_) | InstanceState::Running { .. } => {
                     pause(work, LOOK_PAUSE).await?
                 }
             }

@@ -78,8 +78,8 @@ impl Ec2 {
         for name in &self.profile.load_balancers {
             let state = self.member_state(name, instance).await?;
             // Classic load balancers only say so in a sentence.
-            let is_draining = |text: &str| text.contains("deregistration currently in progress");
-            if state.as_ref().and_then(InstanceState::description).is_some_and(is_draining) {
+            let why_draining = |text: &str| text.contains("deregistration currently in progress");
+            if state.as_ref().and_then(InstanceState::description).is_some_and(why_draining) {
                 return Ok(Some(format!("load balancer {name} waits until connections end")));
             }
         }

@@ -32,7 +32,7 @@ pub(crate) async fn check(ec2: &Ec2) -> Vec<Finding> {
         let detail = format!("{} ({endpoint})", failure("list instances", error));
         return vec![Finding { what, ok: false, detail }];
     }
-    let ours = match ec2.ours().await {
+    let ours = match ec2.own_instances().await {
         Ok(ours) => ours,
         Err(error) => {
             let mut findings = vec![Finding { what, ok: false, detail: error.to_string() }];

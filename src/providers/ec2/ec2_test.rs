@@ -122,30 +122,30 @@ async fn an_instance_is_as_its_profile_says_until_its_end() {
     let sizes = values(&cloud.call("ec2", &volumes).await, "size");
     assert!(sizes.contains(&"20".to_string()), "{sizes:?}");
 
-    let running = Sight::Running { hostname: "127.0.8.4".to_string(), port: None, impaired: None };
-    assert_eq!(ec2.look(id).await, Ok(running));
+    let running = InstanceState::Running { hostname: "127.0.8.4".to_string(), port: None, impaired: None };
+    assert_eq!(ec2.describe(id).await, Ok(running));
     assert!(ec2.console(id).await.unwrap().unwrap().contains("Linux version"));
 
-    assert!(ec2.is_unhealthy(id).await.unwrap().unwrap().starts_with("load balancer old: "));
+    assert!(ec2.why_unhealthy(id).await.unwrap().unwrap().starts_with("load balancer old: "));
     for _ in 0..2 {
         ec2.enter_service(id).await.unwrap();
-        assert_eq!(ec2.is_unhealthy(id).await, Ok(None));
+        assert_eq!(ec2.why_unhealthy(id).await, Ok(None));
     }
-    let ours = ec2.ours().await.unwrap().remove(0);
+    let ours = ec2.own_instances().await.unwrap().remove(0);
     assert_eq!((ours.token.as_str(), ours.node.as_str(), ours.cluster.as_str()), ("web-7", "web-7", "web"));
     assert!(ours.served && ours.started > 0);
     assert_eq!((&*ours.tags["Name"], &*ours.tags["team"]), ("web-7", "shop"));
     for _ in 0..2 {
         ec2.leave_service(id).await.unwrap();
-        assert_eq!(ec2.is_draining(id).await, Ok(None));
+        assert_eq!(ec2.why_draining(id).await, Ok(None));
     }
-    assert!(ec2.is_unhealthy(id).await.unwrap().is_some());
+    assert!(ec2.why_unhealthy(id).await.unwrap().is_some());
 
     for _ in 0..2 {
         ec2.terminate(id).await.unwrap();
     }
-    assert!(matches!(ec2.look(id).await, Ok(Sight::Gone(_))));
-    assert_eq!(ec2.ours().await, Ok(Vec::new()));
+    assert!(matches!(ec2.describe(id).await, Ok(InstanceState::Gone(_))));
+    assert_eq!(ec2.own_instances().await, Ok(Vec::new()));
     assert_eq!(launch(&ec2, "web-7").await, launched, "a repeated order makes no new instance");
 }
 
@@ -257,7 +257,7 @@ async fn a_profile_may_change_while_an_order_is_repeated() {
     // EC2 does not know it for a while. That is no reason to believe that it is deleted.
     cloud.set(Faults { hidden: MINUTE, ..Faults::default() });
     let ec2 = connect(&profile).await;
-    assert_eq!(ec2.look(&launched.instance).await, Ok(Sight::Starting));
+    assert_eq!(ec2.describe(&launched.instance).await, Ok(InstanceState::Starting));
     let refused = ec2.terminate(&launched.instance).await;
     assert!(matches!(refused, Err(ProviderError::Busy(_))), "{refused:?}");
 }

@@ -8,33 +8,37 @@ use rscaler_raft::model::Ec2Address;
 
 use super::Ec2;
 use super::error::{NOT_FOUND, failure};
-use crate::providers::{ProviderError, Sight};
+use crate::providers::{InstanceState, ProviderError};
 
 /// How much of an instance's console is returned.
 const CONSOLE_BYTES_MAX: usize = 64 << 10;
 
 impl Ec2 {
-    pub(super) async fn sight(&self, instance: &str) -> Result<Sight, ProviderError> {
+    pub(super) async fn sight(&self, instance: &str) -> Result<InstanceState, ProviderError> {
         let found = match self.clients.ec2.describe_instances().instance_ids(instance).send().await {
             Ok(answer) => answer.reservations().iter().flat_map(Reservation::instances).next().cloned(),
             Err(error) if error.code() == Some(NOT_FOUND) => None,
             Err(error) => return Err(failure(&format!("describe {instance}"), error)),
         };
         let Some(found) = found else {
-            return Ok(if self.missing.is_gone(instance) { Sight::Missing } else { Sight::Starting });
+            return Ok(if self.missing.is_gone(instance) {
+                InstanceState::Missing
+            } else {
+                InstanceState::Starting
+            });
         };
         self.missing.found(instance);
         if matches!(state(&found), Some(InstanceStateName::Stopping | InstanceStateName::Stopped)) {
-            return Ok(Sight::Stopped(end(&found)));
+            return Ok(InstanceState::Stopped(end(&found)));
         }
         if is_over(&found) {
-            return Ok(Sight::Gone(end(&found)));
+            return Ok(InstanceState::Gone(end(&found)));
         }
         if state(&found) != Some(&InstanceStateName::Running) {
-            return Ok(Sight::Starting);
+            return Ok(InstanceState::Starting);
         }
         let hostname = address(&found, self.profile.address)?;
-        Ok(Sight::Running { hostname, port: None, impaired: self.impaired(instance).await? })
+        Ok(InstanceState::Running { hostname, port: None, impaired: self.impaired(instance).await? })
     }
 
     /// Which of EC2's own checks fail.

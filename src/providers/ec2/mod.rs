@@ -34,7 +34,7 @@ use self::client::Clients;
 use self::error::{NOT_FOUND, failure};
 use self::missing::Missing;
 pub(crate) use self::profiles::Profiles;
-use super::{LaunchResult, Launched, Order, Ours, Provider, ProviderError, Sight};
+use super::{InstanceState, LaunchResult, Launched, Order, OwnInstance, Provider, ProviderError};
 
 /// The tag with the control plane's id.
 const CONTROL_PLANE: &str = super::follow::LAUNCHED;
@@ -135,7 +135,7 @@ impl Provider for Ec2 {
         self.ordered(token).await
     }
 
-    async fn look(&self, instance: &str) -> Result<Sight, ProviderError> {
+    async fn describe(&self, instance: &str) -> Result<InstanceState, ProviderError> {
         self.sight(instance).await
     }
 
@@ -166,7 +166,7 @@ impl Provider for Ec2 {
         tagged.map(|_| ()).map_err(|error| failure(&format!("tag {instance}"), error))
     }
 
-    async fn is_unhealthy(&self, instance: &str) -> Result<Option<String>, ProviderError> {
+    async fn why_unhealthy(&self, instance: &str) -> Result<Option<String>, ProviderError> {
         self.unhealthy(instance).await
     }
 
@@ -174,20 +174,20 @@ impl Provider for Ec2 {
         self.deregister(instance).await
     }
 
-    async fn is_draining(&self, instance: &str) -> Result<Option<String>, ProviderError> {
+    async fn why_draining(&self, instance: &str) -> Result<Option<String>, ProviderError> {
         self.draining(instance).await
     }
 
-    async fn ours(&self) -> Result<Vec<Ours>, ProviderError> {
+    async fn own_instances(&self) -> Result<Vec<OwnInstance>, ProviderError> {
         let states = ["pending", "running", "stopping", "stopped"].map(String::from).to_vec();
         let exists = Filter::builder().name("instance-state-name").set_values(Some(states)).build();
         let of_profile = tag_filter(PROFILE, self.name.as_str());
-        Ok(self.list(vec![exists, of_profile]).await?.iter().map(ours).collect())
+        Ok(self.list(vec![exists, of_profile]).await?.iter().map(own_instance).collect())
     }
 }
 
-fn ours(instance: &Instance) -> Ours {
-    Ours {
+fn own_instance(instance: &Instance) -> OwnInstance {
+    OwnInstance {
         instance: instance.instance_id().unwrap_or_default().to_string(),
         token: tag(instance, TOKEN).to_string(),
         node: tag(instance, NODE).to_string(),
