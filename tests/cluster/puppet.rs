@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::ansible::results;
 use crate::fabric::{all_ended, start};
 use crate::first_path::nodes;
-use crate::hosts::Host;
+use crate::hosts::{Host, OWN_PASSWORD, Setup, node, profile, secret};
 use crate::plane::Plane;
 use crate::wait::until;
 
@@ -114,4 +114,54 @@ async fn apply_a_site(plane: &Plane, hosts: &[Host; 2]) {
         assert!(!Path::new(directory).exists(), "{directory} is left");
         assert!(!host.dir().join("home/.puppet").exists());
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn puppet_runs_as_root_through_sudo_with_a_password() {
+    let Some((host, user)) = Host::with_own_user(Setup::default(), "ALL=(ALL:ALL) ALL") else { return };
+    let plane = Plane::start(1).await;
+    let documents = [
+        "---\nkind: cluster\nname: web\n".to_string(),
+        secret("key", &host.private_key()),
+        format!("---\n{}\n", json!({"kind": "secret", "name": "sudo", "value": OWN_PASSWORD})),
+        profile("own", &user.name, "key: {secret: key}\nsudo_password: {secret: sudo}"),
+        node("web00", &host, "own"),
+    ];
+    plane.apply(&documents.concat());
+    let file = user.home.join("who");
+    let manifest = format!("exec {{ '/bin/sh -c \"id -u >{}\"': }}", file.display());
+    let (task, output) = apply(&plane, "who", json!({"manifest": manifest, "sudo": true})).await;
+    assert_eq!(task["state"], "succeeded", "{output}");
+    assert_eq!(std::fs::read_to_string(file).unwrap(), "0\n");
+}
+
+/// The host has its own copy of this machine's system files, from which Puppet is removed.
+#[tokio::test(flavor = "multi_thread")]
+async fn puppet_is_installed_if_it_is_missing_and_the_action_allows_it() {
+    if !rustix::process::geteuid().is_root() || !Path::new("/var/lib/dpkg/info/puppet-agent.list").exists() {
+        return eprintln!("skipped: it takes root, and Debian's package puppet-agent");
+    }
+    let changes = tempfile::tempdir().unwrap();
+    let script = r#"set -e
+        mount -t tmpfs tmpfs "$0"
+        for name in usr var etc; do
+            mkdir "$0/$name" "$0/$name.work"
+            mount -t overlay overlay -o "lowerdir=/$name,upperdir=$0/$name,workdir=$0/$name.work" "/$name"
+        done
+        mount -t tmpfs tmpfs /run && mkdir /run/sshd
+        dpkg --remove --force-depends --no-triggers puppet-agent >/dev/null
+        exec "$@""#;
+    let wrapper =
+        ["unshare", "-m", "--propagation", "private", "sh", "-c", script, changes.path().to_str().unwrap()];
+    let hosts = [Host::start_as(Setup { wrapper: wrapper.map(String::from).to_vec(), ..Setup::default() })];
+    let plane = Plane::start(1).await;
+    plane.apply(&nodes(&hosts));
+    let manifest = "notify { 'hello': }";
+    let (task, output) = apply(&plane, "strict", json!({"manifest": manifest, "install": false})).await;
+    assert!(task["reason"].as_str().unwrap().contains("does not allow to install it"), "{task} {output}");
+    let (task, output) = apply(&plane, "hello", json!({ "manifest": manifest })).await;
+    assert!(
+        task["state"] == "succeeded" && output.contains("Installing Puppet with apt-get"),
+        "{task} {output}"
+    );
 }
