@@ -36,7 +36,12 @@ impl World {
         let cloud = Cloud::start().await;
         let subnet = cloud.loopback_subnet().await;
         let balancer = cloud.balancers().await;
-        let host = Host::start_as(Setup { address: Some("0.0.0.0".to_string()), ..Setup::default() });
+        let host = Host::start_as(Setup {
+            address: Some("0.0.0.0".to_string()),
+            // So its directory `bin` is on the path.
+            sh: Some("/bin/dash"),
+            ..Setup::default()
+        });
         std::fs::create_dir(host.dir().join("up")).unwrap();
         host.write("traffic", "1");
         let plane = Plane::start(peers).await;
@@ -204,6 +209,20 @@ def deploy():
     let real = tested.lines().find(|line| line.starts_with("as it was")).unwrap_or_default();
     assert!(real.contains(['▆', '█']) && tested.contains("with the policy"), "{tested}");
     println!("{said}\n{tested}");
+}
+
+/// The real cloud-init would configure this machine, so a script gives its answers.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_machine_whose_cloud_init_fails_is_not_set_up_and_is_deleted() {
+    use std::os::unix::fs::PermissionsExt;
+    let world = World::start(1).await;
+    world.scale(2, &[], json!([]));
+    world.settled(1).await;
+    let program = world.host.dir().join("bin/cloud-init");
+    std::fs::write(&program, "#!/bin/sh\nsleep 1\necho 'status: error in scripts-user'\nexit 1\n").unwrap();
+    std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o755)).unwrap();
+    let said = world.fail_to_deploy("deploy").await;
+    assert!(said.contains("error in scripts-user"), "{said}");
 }
 
 /// Kills the peer that works on a machine, and starts it again. Returns false if no peer does.
