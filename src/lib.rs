@@ -50,6 +50,7 @@ mod leftovers;
 mod mask;
 mod metrics;
 mod prompt;
+#[cfg_attr(not(feature = "aws"), allow(dead_code, reason = "the demo has no errors and no waiting"))]
 mod providers;
 mod python;
 mod recordings;

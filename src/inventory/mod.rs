@@ -14,4 +14,6 @@ pub(crate) use host_keys::ReplicatedHostKeys;
 pub(crate) use jvms::JvmTargets;
 pub(crate) use questions::PeerAnswerer;
 pub(crate) use targets::{TargetError, Targets};
-pub(crate) use values::{ValueError, bytes, credential, text};
+#[cfg(feature = "aws")]
+pub(crate) use values::credential;
+pub(crate) use values::{ValueError, bytes, text};

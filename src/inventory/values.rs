@@ -131,6 +131,7 @@ pub(crate) fn bytes(handle: &Handle, value: &Value, hide: impl FnOnce(&[u8])) ->
 ///
 /// # Errors
 /// [`ValueError`].
+#[cfg(feature = "aws")]
 pub(crate) fn credential(
     handle: &Handle,
     kind: Kind,
