@@ -7,7 +7,7 @@
 //! If only a part of a text is shown, use [`Secrets::beginning`] or [`Secrets::quote`] to cut it. If a caller cuts the text
 //! first and masks it then, the first part of a secret may remain.
 //!
-//! This is no complete protection: a secret that is printed in another form (encoded, or in parts) is not recognized.
+//! This is no complete protection: a secret that is printed in another form (encoded, quoted twice, or in parts) is not recognized.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -30,6 +30,8 @@ const STARS: &[u8] = b"***";
 pub(crate) struct Secrets {
     lines: BTreeSet<Vec<u8>>,
     bytes: usize,
+    /// The size of the lines that are quoted forms of others. They have a limit of their own, so that they displace no secret.
+    quoted_bytes: usize,
     /// Built when it is first needed after a secret was added.
     search: Option<Arc<Search>>,
 }
@@ -70,6 +72,12 @@ impl Secrets {
             if fits && self.lines.insert(line.to_vec()) {
                 self.bytes += line.len();
                 self.search = None;
+                for quoted in quoted_forms(line) {
+                    let bytes = self.quoted_bytes + quoted.len();
+                    if bytes <= LINES_BYTES_MAX && self.lines.insert(quoted.into_bytes()) {
+                        self.quoted_bytes = bytes;
+                    }
+                }
             }
         }
     }
@@ -132,7 +140,7 @@ impl Secrets {
     /// The same secrets without those that consist only of digits. A number in the output may be a value that must be read.
     pub(crate) fn but_digits(&self) -> Secrets {
         let lines = self.lines.iter().filter(|line| !line.iter().all(u8::is_ascii_digit)).cloned().collect();
-        Secrets { lines, bytes: self.bytes, search: None }
+        Secrets { lines, search: None, ..*self }
     }
 
     fn may_be_in(&self, text: &[u8]) -> bool {
@@ -145,6 +153,17 @@ impl Secrets {
         }
         self.search.as_ref()
     }
+}
+
+/// A line as programs print it between quotes: as JSON, and in the single quotes of YAML, Python and the shell.
+fn quoted_forms(line: &[u8]) -> Vec<String> {
+    let Some(line) = str::from_utf8(line).ok().filter(|line| line.contains(['\'', '"', '\\'])) else {
+        return Vec::new();
+    };
+    let escaped = line.replace('\\', r"\\");
+    let mut forms = vec![escaped.replace('"', "\\\""), escaped.replace('\'', r"\'"), escaped];
+    forms.extend(["''", r"'\''", r#"'"'"'"#].map(|quote| line.replace('\'', quote)));
+    forms
 }
 
 impl Search {
@@ -249,6 +268,14 @@ mod tests {
             assert_eq!(passed(&mut secrets, &[printed]), expected, "{printed}");
         }
         assert_eq!(secrets.clean_alone(b"exit: hunter22"), b"exit: ***");
+    }
+
+    #[test]
+    fn a_secret_is_hidden_between_quotes_too() {
+        let mut secrets = secrets(&[r#"it's "a\b""#]);
+        for printed in [r#"it's \"a\\b\""#, r#"it''s "a\b""#, r#"it\'s "a\\b""#, r#"it'"'"'s "a\b""#] {
+            assert_eq!(secrets.clean_text(printed), "***", "{printed}");
+        }
     }
 
     #[test]
