@@ -18,6 +18,8 @@ use crate::prompt;
 
 /// How often to check whether a task asks something.
 const LOOK_INTERVAL: Duration = Duration::from_millis(300);
+/// A question arrives sooner than the output before it, which would then land in the line of the answer.
+const OUTPUT_DELAY: Duration = Duration::from_millis(400);
 
 /// Asks the person at the terminal what the tasks of a run want to know, one question after the other.
 pub(super) struct Questions {
@@ -81,6 +83,7 @@ impl Questions {
         let common = has_others.then(|| Arc::clone(&self.common));
         let (client, task, question) = (self.client.clone(), task.clone(), question.clone());
         self.asking = Some(tokio::spawn(async move {
+            tokio::time::sleep(OUTPUT_DELAY).await;
             print_failure(ask_for_all(&client, &task, &question, common.as_deref()).await);
         }));
     }
