@@ -51,9 +51,9 @@ pub(crate) fn stream(text: &str) -> Result<Stream, String> {
     stream.map_err(|_| "it takes stdout, stderr, note or results".to_string())
 }
 
-/// A percentage, with or without its sign.
+/// A percentage. It needs its sign, because `1` could be taken for a number of nodes.
 pub(crate) fn percentage(text: &str) -> Result<Percent, String> {
-    let share: u8 = read(text.trim_end_matches('%').trim_end(), "a percentage such as 25%")?;
+    let share: u8 = read(text.strip_suffix('%').unwrap_or_default().trim_end(), "a percentage such as 25%")?;
     if share > 100 { Err("it takes a percentage, at most 100%".to_string()) } else { Ok(Percent(share)) }
 }
 
@@ -72,7 +72,7 @@ mod tests {
             (count("many").err(), "from 1 on"),
             (number("last").err(), "runs list"),
             (percentage("150%").err(), "at most 100%"),
-            (percentage("some").err(), "such as 25%"),
+            (percentage("1").err(), "such as 25%"),
         ] {
             assert!(refused.as_ref().is_some_and(|refused| refused.contains(says)), "{says}: {refused:?}");
         }
