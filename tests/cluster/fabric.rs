@@ -202,10 +202,12 @@ async fn the_next_run_reuses_python_but_no_old_file_and_no_old_version() {
     let plane = Plane::start(1).await;
     plane.apply(&nodes(&hosts));
     let script = r#"
-import os
+import ctypes, os
 from fabric.api import task
 @task
 def look():
+    if open("version").read() == "shares memory":
+        assert ctypes.CDLL(None).shmget(77, 8, 0o3600) >= 0, "an earlier run has left it"
     found = any(os.path.exists("../%d-1/left" % task) for task in range(1000))
     open("left", "w").close()
     python_started = open("/proc/%d/stat" % os.getppid()).read().split()[21]
@@ -233,6 +235,10 @@ def look():
         changed.ends_with(" False 2") && changed.split(' ').next() != again.split(' ').next(),
         "{changed}"
     );
+    plane.apply(&version("shares memory"));
+    for _ in 0..4 {
+        look().await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -69,7 +69,7 @@ type SharedJobs = Mutex<Option<Jobs>>;
 struct Jobs {
     /// With those who wait for their ends.
     running: HashMap<String, oneshot::Sender<()>>,
-    /// Whether processes of jobs that have ended may still run.
+    /// Whether jobs that have ended have left something behind, such as a process.
     has_leftovers: bool,
 }
 

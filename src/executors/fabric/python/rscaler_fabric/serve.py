@@ -4,16 +4,19 @@
     peer -> {"stop": "t1"}
     peer <- {"ended": {"id": "t1", "exit_code": 0, "is_clean": true}}
 
-A negative exit code is the signal that ended the process. `is_clean` says that no process of an ended job is left.
+A negative exit code is the signal that ended the process. `is_clean` says that ended jobs have left nothing that a later one would
+notice: no process, no shared memory, no change of this process.
 
 Each job runs in a process of its own. All processes that it started end with it, even if they became daemons. Its output goes to
 the files given, usually named pipes that the peer reads. At the end of the input, all jobs are stopped.
 """
 
+import contextlib
 import ctypes
 import gc
 import json
 import os
+import resource
 import select
 import signal
 import sys
@@ -36,13 +39,14 @@ def run(adapter):
     requests = sys.stdin.buffer.raw
     # The ids of the job and its process, by a file that select() reports when the process has ended.
     running = {}
+    at_start = shared_state()
     while True:
         for file in select.select([requests, *running], [], [])[0]:
             if file is not requests:
                 name, process = running.pop(file)
                 os.close(file)
                 exit_code = end(process)
-                is_clean = kill_leftovers({process for _, process in running.values()})
+                is_clean = kill_leftovers({process for _, process in running.values()}) and shared_state() == at_start
                 print(json.dumps({"ended": {"id": name, "exit_code": exit_code, "is_clean": is_clean}}), flush=True)
                 continue
             line = requests.readline()
@@ -57,6 +61,16 @@ def run(adapter):
             if not line:
                 kill_leftovers(set())
                 return
+
+
+def shared_state():
+    """What jobs can change outside their own processes and files."""
+    limits = [resource.getrlimit(getattr(resource, name)) for name in dir(resource) if name.startswith("RLIMIT_")]
+    objects = []
+    for kind in ("shm", "msg", "sem"):
+        with contextlib.suppress(OSError), open(f"/proc/sysvipc/{kind}") as file:
+            objects.append(file.read())
+    return limits, os.getpriority(os.PRIO_PROCESS, 0), os.sched_getaffinity(0), objects
 
 
 def set_option(option, value):
