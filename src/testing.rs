@@ -223,6 +223,7 @@ impl World {
             what: What::Inline(Arc::new(action)),
             target: Target::Node,
             on_failure: OnFailure::Stop,
+            with: Default::default(),
         };
         let scope = Scope { cluster: None, node: Some(name(node)) };
         let start = StartRun { scope, steps: actions.into_iter().map(step).collect() };
@@ -295,6 +296,7 @@ pub(crate) fn command(script: &str) -> Action {
         spread: Spread::default(),
         result: None,
         peer_labels: Default::default(),
+        parameters: Vec::new(),
     }
 }
 

@@ -162,6 +162,7 @@ fn change(notice: &Notice) -> Option<Change> {
         Notice::Trigger(name) => named("trigger-state", name),
         Notice::Machine(node) => named("machine", node),
         Notice::Scaling(cluster) => named("scaling", cluster),
+        Notice::Schedule(name) => named("schedule-state", name),
         Notice::Event(id) => numbered("event", id.0),
         Notice::Everything => return None,
     })

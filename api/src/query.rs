@@ -120,58 +120,12 @@ pub(crate) fn unescape(text: &str) -> Result<String, Problem> {
     String::from_utf8(out).map_err(|_| malformed())
 }
 
-/// Conditions on the labels of objects, such as `app=web,tier!=db,owner,!old`. All of them must be met.
-#[derive(Clone, Debug, PartialEq, Default)]
-pub(crate) struct Selector(Vec<(String, Wanted)>);
-
-#[derive(Clone, Debug, PartialEq)]
-enum Wanted {
-    Is(String),
-    IsNot(String),
-    There,
-    NotThere,
-}
-
-impl FromStr for Selector {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Selector, String> {
-        let mut wanted = Vec::new();
-        for part in text.split(',').map(str::trim).filter(|part| !part.is_empty()) {
-            let (key, want) = if let Some((key, value)) = part.split_once("!=") {
-                (key, Wanted::IsNot(value.trim().to_string()))
-            } else if let Some((key, value)) = part.split_once('=') {
-                (key, Wanted::Is(value.trim().to_string()))
-            } else if let Some(key) = part.strip_prefix('!') {
-                (key, Wanted::NotThere)
-            } else {
-                (part, Wanted::There)
-            };
-            if key.trim().is_empty() {
-                return Err("a selector is `key=value`, `key!=value`, `key` or `!key`, with commas between"
-                    .to_string());
-            }
-            wanted.push((key.trim().to_string(), want));
-        }
-        Ok(Selector(wanted))
-    }
-}
-
-impl Selector {
-    pub(crate) fn matches(&self, labels: &BTreeMap<String, String>) -> bool {
-        self.0.iter().all(|(key, wanted)| match (wanted, labels.get(key)) {
-            (Wanted::Is(value), found) => found == Some(value),
-            (Wanted::IsNot(value), found) => found != Some(value),
-            (Wanted::There, found) => found.is_some(),
-            (Wanted::NotThere, found) => found.is_none(),
-        })
-    }
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
     use proptest::prelude::*;
+
+    use rscaler_raft::model::LabelSelector;
 
     use super::*;
 
@@ -211,9 +165,9 @@ mod tests {
             ("app=web, tier=x", false),
             ("", true),
         ] {
-            assert_eq!(text.parse::<Selector>().unwrap().matches(&labels), fits, "{text}");
+            assert_eq!(text.parse::<LabelSelector>().unwrap().matches(&labels), fits, "{text}");
         }
-        assert!("=x".parse::<Selector>().is_err());
+        assert!("=x".parse::<LabelSelector>().is_err());
     }
 
     proptest! {
@@ -224,7 +178,7 @@ mod tests {
                 let _ = query.flag("flag");
                 let _ = query.finish();
             }
-            let _ = text.parse::<Selector>();
+            let _ = text.parse::<LabelSelector>();
         }
     }
 }

@@ -21,7 +21,7 @@ use crate::auth::{self, Access, Caller, Grant};
 use crate::bodies::{BodyRoom, Client};
 use crate::context::Context;
 use crate::error::Problem;
-pub(crate) use crate::query::{Query, Selector, unescape};
+pub(crate) use crate::query::{Query, unescape};
 use crate::shared::Shared;
 use crate::types::{self, FieldError, UniqueFields};
 

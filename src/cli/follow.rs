@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use rscaler_api::client::{Client, Error, ITEMS_MAX, TaskFilter};
-use rscaler_api::types::{Output, Run, RunState, Stream, TaskOutput, TaskState, Transcript};
+use rscaler_api::types::{Output, Run, RunState, StepState, Stream, TaskOutput, TaskState, Transcript};
 use serde_json::Value;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
@@ -40,8 +40,12 @@ pub(crate) async fn run(client: &Client, id: u64, names_nodes: bool) -> Result<R
     // The first error. The output of the other tasks is printed nevertheless.
     let mut read = Ok(());
     let (mut pauses, mut questions) = (pauses(), Questions::new(client));
+    let mut held = None;
     loop {
         let run = client.run(id).await?;
+        if std::mem::replace(&mut held, why_held(&run)) != held {
+            held.iter().for_each(|why| eprintln!("{why}"));
+        }
         let over = run.state != RunState::Running;
         let tasks = client.tasks(&TaskFilter::of_run(id), ITEMS_MAX).await?;
         questions.look(&tasks);
@@ -68,6 +72,18 @@ pub(crate) async fn run(client: &Client, id: u64, names_nodes: bool) -> Result<R
         }
         tokio::time::sleep(pauses.next().unwrap_or(LOOK_INTERVAL)).await;
     }
+}
+
+/// Why a run waits for a person, and what continues it.
+pub(super) fn why_held(run: &Run) -> Option<String> {
+    let id = run.id;
+    if let Some(index) = run.steps.iter().position(|step| step.state == StepState::NeedsApproval) {
+        return Some(format!(
+            "step {} needs approval: `rscaler runs approve {id}` or `rscaler runs reject {id}`",
+            index + 1
+        ));
+    }
+    run.paused.then(|| format!("it is paused: `rscaler runs resume {id}`"))
 }
 
 /// Waits until a run ends, and returns it.

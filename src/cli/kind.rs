@@ -86,6 +86,13 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
             ("when", condition),
             ("enabled", |i| field(i, "enabled")),
         ],
+        Kind::Schedule => &[
+            ("name", name),
+            ("cron", |i| field(i, "cron")),
+            ("time zone", |i| field(i, "time_zone")),
+            ("every", |i| field(i, "every")),
+            ("enabled", |i| field(i, "enabled")),
+        ],
         Kind::Action => &[
             ("name", name),
             ("type", |i| field(i, "type")),

@@ -3,6 +3,7 @@
 //!
 //! Exit status: 0 done, 1 failed, 2 wrong usage, 3 no peer answered. `run` exits with the status of its worst task.
 
+mod arguments;
 mod backup;
 mod checks;
 mod common_answers;
@@ -31,6 +32,7 @@ mod recover;
 mod run;
 mod runs;
 mod scale;
+mod schedules;
 mod server;
 mod sessions;
 mod settings;
@@ -91,9 +93,9 @@ enum Command {
     Delete(objects::DeleteArgs),
     /// Change an object in $EDITOR
     Edit(edit::EditArgs),
-    /// Run a command or an action on a node or a whole cluster
+    /// Run a command or an action on nodes or a whole cluster
     Run(run::RunArgs),
-    /// Show, follow, cancel and retry runs
+    /// Show, follow, approve, pause, cancel and retry runs
     #[command(subcommand)]
     Runs(runs::RunsCommand),
     /// Show, follow and cancel tasks: the work of one step on one node
@@ -120,6 +122,9 @@ enum Command {
     /// Show triggers, run them by hand, and test them against past data
     #[command(subcommand)]
     Trigger(triggers::TriggerCommand),
+    /// Show when schedules run next, and how their last runs went
+    #[command(subcommand, alias = "schedule")]
+    Schedules(schedules::SchedulesCommand),
     /// Change how many nodes a cluster should have, and show why it grows or shrinks
     Scale(scale::ScaleArgs),
     /// Take in instances that run already. To list nodes, use `get nodes`
@@ -353,6 +358,9 @@ async fn dispatch(cli: Cli) -> Done {
         Command::Query(args) => shown(&connect()?, async |to| query::query(to, format, args).await).await,
         Command::Trigger(command) => {
             shown(&connect()?, async |to| triggers::run(to, format, command).await).await
+        }
+        Command::Schedules(command) => {
+            shown(&connect()?, async |to| schedules::schedules(to, format, command).await).await
         }
         Command::Scale(args) => shown(&connect()?, async |to| scale::scale(to, format, args).await).await,
         Command::Jmx(command) => jmx::run(connect, format, command).await,

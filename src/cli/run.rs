@@ -1,31 +1,43 @@
-//! `run`: runs a command or an action on a node, or on every node of a cluster.
+//! `run`: runs a command or an action on the nodes that are chosen by cluster, name or labels.
 
 use std::io::{IsTerminal, Read};
 use std::pin::pin;
 
 use clap::Args;
 use rscaler_api::client::{Client, ITEMS_MAX, TaskFilter};
-use rscaler_api::types::{Kind, Name, Percent, Run, RunRequest, RunState, Span, TaskState, Text};
+use rscaler_api::types::{
+    Action, ActionKind, Kind, Labels, Name, Parameter, Percent, Resource, Run, RunRequest, RunStarted,
+    RunState, Selector, Span, TaskState, Text,
+};
 
-use super::complete;
 use super::failure::{Done, Failure};
 use super::follow;
 use super::output::{self, Format, cell, coloured};
 use super::values;
+use super::{arguments, complete};
+
+/// With more nodes than this, the person is asked first.
+const UNASKED_MAX: usize = 10;
 
 #[derive(Args, Debug)]
-#[command(group = clap::ArgGroup::new("where").required(true).args(["cluster", "node"]))]
+#[command(group = clap::ArgGroup::new("where").required(true).multiple(true).args(["cluster", "node", "labels"]))]
 #[command(group = clap::ArgGroup::new("what").required(true).args(["action", "command"]))]
 pub(crate) struct RunArgs {
     /// Run on all nodes of this cluster
     #[arg(long, value_parser = values::name, add = complete::names(Kind::Cluster))]
     cluster: Option<Name>,
-    /// Run on this node
-    #[arg(long, value_parser = values::name, add = complete::names(Kind::Node))]
-    node: Option<Name>,
+    /// Run on these nodes: names or patterns such as 'web*', with commas between them
+    #[arg(long, value_delimiter = ',', add = complete::names(Kind::Node))]
+    node: Vec<String>,
+    /// Run on the nodes with these labels, such as role=db,zone!=b
+    #[arg(short, long, value_name = "SELECTOR")]
+    labels: Option<rscaler_raft::model::LabelSelector>,
     /// Run this action instead of a command
     #[arg(long, value_parser = values::name, add = complete::names(Kind::Action))]
     action: Option<Name>,
+    /// A value for a parameter of the action. NAME alone takes it from the environment: use that for secrets
+    #[arg(long, conflicts_with = "command", value_name = "NAME[=VALUE]", value_parser = arguments::parse)]
+    with: Vec<(String, String)>,
     /// Run as root, through sudo
     #[arg(long, conflicts_with = "action")]
     sudo: bool,
@@ -41,6 +53,21 @@ pub(crate) struct RunArgs {
     /// Start on no more nodes once more than this share has failed, such as 25%
     #[arg(long, conflicts_with = "action", value_name = "PERCENTAGE", value_parser = values::percentage)]
     max_failures: Option<Percent>,
+    /// Run on this many nodes first, and on no other if it fails there
+    #[arg(long, conflicts_with = "action", value_name = "NODES", value_parser = values::count)]
+    canary: Option<u32>,
+    /// The time between two batches, such as 30s
+    #[arg(long, conflicts_with = "action", value_name = "DURATION", value_parser = values::duration)]
+    batch_pause: Option<Span>,
+    /// Sort the nodes by this label instead of their name; a `-` before it, or `-name`, reverses the order
+    #[arg(long, conflicts_with = "action", value_name = "LABEL", allow_hyphen_values = true)]
+    order: Option<String>,
+    /// A script that has to succeed on each node afterwards; it is tried until the timeout
+    #[arg(long, conflicts_with = "action", value_name = "SCRIPT")]
+    health: Option<String>,
+    /// Do not ask if it runs on more than ten nodes
+    #[arg(short, long)]
+    yes: bool,
     /// Pass standard input to the command
     #[arg(long, conflicts_with = "action")]
     stdin: bool,
@@ -53,9 +80,42 @@ pub(crate) struct RunArgs {
 }
 
 impl RunArgs {
-    fn request(self) -> Result<RunRequest, Failure> {
-        if self.action.is_some() {
-            return Ok(RunRequest { action: self.action, ..RunRequest::default() });
+    fn selector(&self) -> Selector {
+        Selector {
+            cluster: self.cluster.clone(),
+            nodes: self.node.clone(),
+            labels: Labels(self.labels.clone().unwrap_or_default()),
+        }
+    }
+
+    /// The node, if only a single one is named.
+    fn single_node(&self) -> Option<Name> {
+        let ([node], None, None) = (&self.node[..], &self.cluster, &self.labels) else { return None };
+        Name::new(node).ok()
+    }
+
+    async fn start(self, client: &Client) -> Result<RunStarted, Failure> {
+        if let Some(node) = self.single_node() {
+            return Ok(client.run_on_node(node.as_str(), &self.request(client).await?).await?);
+        }
+        let (selector, yes) = (self.selector(), self.yes);
+        let request = self.request(client).await?;
+        if !yes {
+            confirm_many(client, &selector).await?;
+        }
+        let Selector { cluster, nodes, labels } = selector;
+        Ok(match &cluster {
+            Some(cluster) if nodes.is_empty() && labels.is_empty() => {
+                client.run_on_cluster(cluster.as_str(), &request).await?
+            }
+            _ => client.run_on_nodes(&RunRequest { cluster, nodes, labels, ..request }).await?,
+        })
+    }
+
+    async fn request(self, client: &Client) -> Result<RunRequest, Failure> {
+        if let Some(name) = &self.action {
+            let with = arguments::complete(self.with, &parameters_of(client, name).await)?;
+            return Ok(RunRequest { action: self.action, with, ..RunRequest::default() });
         }
         let (command, args) = match self.command.as_slice() {
             // One word is a script, as with `ssh host 'a | b'`.
@@ -78,18 +138,48 @@ impl RunArgs {
             parallelism: self.parallelism,
             batch: self.batch,
             max_failures: self.max_failures,
+            canary: self.canary,
+            batch_pause: self.batch_pause,
+            order: self.order,
+            health: self.health.map(Text::Inline),
             ..RunRequest::default()
         })
     }
 }
 
-pub(crate) async fn run(client: &Client, format: Format, args: RunArgs) -> Done {
-    let (cluster, node, detach) = (args.cluster.clone(), args.node.clone(), args.detach);
-    let started = match (&cluster, &node) {
-        (Some(cluster), _) => client.run_on_cluster(cluster.as_str(), &args.request()?).await?,
-        (None, Some(node)) => client.run_on_node(node.as_str(), &args.request()?).await?,
-        (None, None) => return Err(Failure::Usage("say --cluster or --node".to_string())),
+/// The parameters of an action and of its inner steps. If one can't be read, the request to run it says why.
+async fn parameters_of(client: &Client, name: &Name) -> Vec<Parameter> {
+    let get = async |name: &Name| {
+        Some(client.get::<Resource<Action>>(Kind::Action, name.as_str()).await.ok()?.spec)
     };
+    let Some(action) = get(name).await else { return Vec::new() };
+    let inner = match &action.of {
+        ActionKind::DeployNode(deploy) => &deploy.steps[..],
+        ActionKind::RemoveNode(remove) => &remove.steps,
+        _ => &[],
+    };
+    let mut parameters = action.rest.parameters.clone();
+    for step in inner {
+        parameters.extend(get(&step.action).await.into_iter().flat_map(|action| action.rest.parameters));
+    }
+    parameters
+}
+
+async fn confirm_many(client: &Client, selector: &Selector) -> Done {
+    let is_list = !selector.nodes.is_empty() && selector.nodes.iter().all(|node| Name::new(node).is_ok());
+    let (count, names) = if is_list {
+        (selector.nodes.len(), selector.nodes.clone())
+    } else {
+        let selected = client.selected_nodes(selector).await?;
+        (selected.count, selected.nodes.iter().map(Name::to_string).collect())
+    };
+    let what = format!("run on {count} nodes ({}, ...)", names[..names.len().min(3)].join(", "));
+    super::confirm(count <= UNASKED_MAX, &what)
+}
+
+pub(crate) async fn run(client: &Client, format: Format, args: RunArgs) -> Done {
+    let (is_single, detach) = (args.single_node().is_some(), args.detach);
+    let started = args.start(client).await?;
     let id = started.run;
     if detach {
         return if format == Format::Table {
@@ -99,7 +189,7 @@ pub(crate) async fn run(client: &Client, format: Format, args: RunArgs) -> Done 
         };
     }
     eprintln!("run {id}");
-    let mut show = pin!(show(client, format, id, cluster.is_some()));
+    let mut show = pin!(show(client, format, id, !is_single));
     let shown = tokio::select! {
         shown = &mut show => shown,
         _ = tokio::signal::ctrl_c() => {

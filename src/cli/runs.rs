@@ -4,12 +4,15 @@ use std::io::Write;
 
 use clap::{Args, Subcommand};
 use rscaler_api::client::{Client, ITEMS_MAX, RunFilter, TaskFilter};
-use rscaler_api::types::{Cause, Kind, Name, Run, Stream, Target, Task, TaskFile, TaskState};
+use rscaler_api::types::{
+    Argument, Cause, Kind, Name, Parameter, RetryRequest, Run, RunOutput, StepState, Stream, Target, Task,
+    TaskFile, TaskState,
+};
 use serde::Serialize;
 
-use super::complete;
 use super::failure::{Done, Failure};
 use super::output::{self, Column, Format, ago, cell, coloured, printable};
+use super::{arguments, complete};
 use super::{follow, questions, run, values};
 
 /// What can be done with runs.
@@ -34,9 +37,39 @@ pub(crate) enum RunsCommand {
         /// The run's number
         #[arg(value_parser = values::number, add = complete::runs())]
         id: u64,
+        /// Print output that is the same on several nodes once, with their names
+        #[arg(long)]
+        group: bool,
+        /// Print only lines that contain this text, grouped in the same way
+        #[arg(long, value_name = "TEXT")]
+        search: Option<String>,
     },
     /// Cancel a run
     Cancel {
+        /// The run's number
+        #[arg(value_parser = values::number, add = complete::runs())]
+        id: u64,
+    },
+    /// Let no further task of a run begin
+    Pause {
+        /// The run's number
+        #[arg(value_parser = values::number, add = complete::runs())]
+        id: u64,
+    },
+    /// Continue a paused run
+    Resume {
+        /// The run's number
+        #[arg(value_parser = values::number, add = complete::runs())]
+        id: u64,
+    },
+    /// Let the step begin that waits for approval
+    Approve {
+        /// The run's number
+        #[arg(value_parser = values::number, add = complete::runs())]
+        id: u64,
+    },
+    /// Let the step fail that waits for approval
+    Reject {
         /// The run's number
         #[arg(value_parser = values::number, add = complete::runs())]
         id: u64,
@@ -46,6 +79,12 @@ pub(crate) enum RunsCommand {
         /// The run's number
         #[arg(value_parser = values::number, add = complete::runs())]
         id: u64,
+        /// Only on the nodes where it has not succeeded
+        #[arg(long)]
+        failed: bool,
+        /// A value for a secret parameter, because runs don't keep these. NAME alone takes it from the environment
+        #[arg(long, value_name = "NAME[=VALUE]", value_parser = arguments::parse)]
+        with: Vec<(String, String)>,
     },
 }
 
@@ -108,6 +147,9 @@ pub(crate) struct ListArgs {
     /// Only those in this state
     #[arg(long)]
     state: Option<String>,
+    /// Only those that this schedule started
+    #[arg(long, value_parser = values::name, add = complete::names(Kind::Schedule))]
+    schedule: Option<Name>,
     /// The most to show
     #[arg(long, default_value_t = 20)]
     limit: usize,
@@ -137,7 +179,7 @@ const RUN_COLUMNS: &[Column<Run>] = &[
     ("on", |run| cell(&run.node.as_ref().or(run.cluster.as_ref()))),
     ("started by", |run| cause(&run.cause)),
     ("age", |run| ago(&run.created)),
-    ("reason", |run| cell(&run.reason)),
+    ("reason", |run| follow::why_held(run).unwrap_or_else(|| cell(&run.reason))),
 ];
 
 /// Of tasks, each with the cell of its peer.
@@ -161,7 +203,7 @@ const FILE_COLUMNS: &[Column<TaskFile>] =
     &[("file", |file| cell(&file.name)), ("bytes", |file| cell(&file.bytes))];
 
 /// The state of a run or a task, in its colour.
-fn state(state: &impl Serialize) -> String {
+pub(super) fn state(state: &impl Serialize) -> String {
     let text = cell(state);
     match text.as_str() {
         "succeeded" => coloured(&text, 32),
@@ -176,6 +218,9 @@ fn cause(cause: &Cause) -> String {
     let from = cause.address.as_ref().map(|address| format!(" from {address}")).unwrap_or_default();
     if let Some(reason) = &cause.reason {
         return format!("scaling: {}", output::printable(reason));
+    }
+    if let Some(schedule) = &cause.schedule {
+        return format!("schedule {schedule}");
     }
     match (&cause.trigger, &cause.actor) {
         (Some(trigger), Some(actor)) => format!("{trigger}, by {actor}{from}"),
@@ -202,10 +247,22 @@ fn details(run: &Run) -> Result<String, Failure> {
         let name = step.action.as_ref().map(|name| format!(", {name}")).unwrap_or_default();
         let target = match &step.target {
             Some(Target::Named(node)) => format!(", on {node}"),
+            Some(Target::Selected(selector)) => {
+                format!(", on {}", rscaler_raft::model::NodeSelector::from(selector.clone()))
+            }
             Some(target) => format!(", on {}", cell(target)),
             None => String::new(),
         };
-        text += &format!("\nstep {number}{name}{target}:\n");
+        text += &format!("\nstep {number}{name}{}:\n", printable(&target));
+        for (name, argument) in &step.with {
+            let value = if let Argument::Text(text) = argument { printable(text) } else { "***".to_string() };
+            text += &format!("  # with {name}={value}\n");
+        }
+        if let Some((by, approved)) =
+            step.approval.as_ref().and_then(|approval| approval.by.as_ref().zip(approval.approved))
+        {
+            text += &format!("  # {} by {by}\n", if approved { "approved" } else { "rejected" });
+        }
         for line in output::yaml(&output::value(&step.details)?)?.lines() {
             text += &format!("  {}\n", printable(line));
         }
@@ -228,10 +285,45 @@ async fn print_tasks(client: &Client, tasks: Vec<Task>) -> Done {
     output::items(Format::Table, &tasks, TASK_COLUMNS)
 }
 
+/// The secret parameters whose values a run has not kept.
+fn erased_parameters(run: &Run) -> Vec<Parameter> {
+    let of_steps = run.steps.iter().flat_map(|step| {
+        let parameters = step.details.iter().flat_map(|action| &action.rest.parameters);
+        parameters.filter(|parameter| step.with.get(&parameter.name) == Some(&Argument::Hidden))
+    });
+    of_steps.map(|parameter| Parameter { required: true, ..parameter.clone() }).collect()
+}
+
+fn print_groups(found: &RunOutput) -> Done {
+    for group in &found.groups {
+        let nodes: Vec<&str> = group.nodes.iter().map(Name::as_str).collect();
+        let code = group
+            .exit_code
+            .filter(|code| *code != 0)
+            .map(|code| format!(", exit code {code}"))
+            .unwrap_or_default();
+        output::say(&format!(
+            "== step {}, {}{code}: {}",
+            group.step + 1,
+            state(&group.state),
+            nodes.join(", ")
+        ))?;
+        // Indented, so that no node can forge a heading.
+        group.text.lines().try_for_each(|line| output::say(&format!("   {}", printable(line))))?;
+        if group.is_cut {
+            output::say(&format!("   ... see `rscaler tasks output {}`", group.task))?;
+        }
+    }
+    if found.more > 0 {
+        eprintln!("{} more groups are not shown: narrow it down with --search", found.more);
+    }
+    Ok(())
+}
+
 pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) -> Done {
     match command {
         RunsCommand::List(args) => {
-            let filter = RunFilter { state: args.state, ..RunFilter::default() };
+            let filter = RunFilter { state: args.state, schedule: args.schedule, ..RunFilter::default() };
             output::items(format, &client.runs(&filter, args.limit).await?, RUN_COLUMNS)
         }
         RunsCommand::Show { id } => {
@@ -245,7 +337,11 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
             print_tasks(client, tasks).await
         }
         RunsCommand::Attach { id } => run::show(client, format, id, true).await,
-        RunsCommand::Output { id } => {
+        RunsCommand::Output { id, group, search } if group || search.is_some() => {
+            let found = client.run_output(id, search.as_deref()).await?;
+            if format == Format::Table { print_groups(&found) } else { output::object(format, &found) }
+        }
+        RunsCommand::Output { id, .. } => {
             if format != Format::Table {
                 let run = client.run(id).await?;
                 return output::object(format, &follow::with_output(client, &run).await?);
@@ -263,8 +359,36 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
             eprintln!("run {id} is asked to end");
             Ok(())
         }
-        RunsCommand::Retry { id } => {
-            let started = client.retry_run(id).await?;
+        RunsCommand::Pause { id } => {
+            client.pause_run(id).await?;
+            eprintln!("run {id} is paused; tasks that have begun go on");
+            Ok(())
+        }
+        RunsCommand::Resume { id } => {
+            client.resume_run(id).await?;
+            eprintln!("run {id} continues");
+            Ok(())
+        }
+        RunsCommand::Approve { id } | RunsCommand::Reject { id } => {
+            let run = client.run(id).await?;
+            let Some(step) = run.steps.iter().find(|step| step.state == StepState::NeedsApproval) else {
+                return Err(Failure::Failed(format!("run {id} does not wait for approval")));
+            };
+            let did = if matches!(command, RunsCommand::Approve { .. }) {
+                client.approve_step(id, run.current).await.map(|_| "approved")?
+            } else {
+                client.reject_step(id, run.current).await.map(|_| "rejected")?
+            };
+            eprintln!(
+                "step {} of run {id}, {}, is {did}",
+                run.current + 1,
+                summary(&step.action, &step.summary)
+            );
+            Ok(())
+        }
+        RunsCommand::Retry { id, failed, with } => {
+            let with = arguments::complete(with, &erased_parameters(&client.run(id).await?))?;
+            let started = client.retry_run(id, &RetryRequest { failed_only: failed, with }).await?;
             if format == Format::Table {
                 output::say(&started.run.to_string())
             } else {

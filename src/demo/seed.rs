@@ -160,6 +160,7 @@ mod tests {
                 "counter" => check::<api::Counter>(&document),
                 "action" => check::<api::Action>(&document),
                 "trigger" => check::<api::Trigger>(&document),
+                "schedule" => check::<api::Schedule>(&document),
                 "node" => check::<api::Node>(&document),
                 "scaling-policy" => check::<api::ScalingPolicy>(&document),
                 other => panic!("{other}"),

@@ -148,6 +148,24 @@ steps:
   - {action: shed-load, target: firing-node}
 ---
 kind: action
+name: announce
+description: Puts a message on the site
+type: command
+script: echo "[$level] $message" | tee www/banner
+parameters:
+  - {name: message, description: What visitors read, required: true}
+  - {name: level, choices: [info, warning], default: info}
+---
+kind: schedule
+name: good-morning
+description: Greets visitors on working days
+cron: 0 7 * * 1-5
+time_zone: Europe/Madrid
+cluster: web
+steps:
+  - {action: announce, target: cluster, with: {message: Good morning}}
+---
+kind: action
 name: set-up-shop
 description: Prepares a new host of the shop
 type: command

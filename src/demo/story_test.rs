@@ -128,7 +128,7 @@ fn a_run_is_told_with_its_tasks_and_what_they_said() {
     story.tell(&view(0));
     let run = |state: &str| {
         let defaults = json!({"id": 1, "cause": {"type": "trigger"}, "steps": [], "current": 0, "asking": 0,
-            "cancel_requested": false});
+            "cancel_requested": false, "paused": false});
         body(defaults, json!({"state": state, "created": time(1), "finished": time(2)}))
     };
     let task = |state: &str, attempt: u32, reason: Option<&str>| -> Task {

@@ -35,6 +35,7 @@ mod puppet;
 mod report;
 mod temporary;
 mod terminal;
+mod variables;
 mod workspace;
 
 use std::sync::Arc;
@@ -134,7 +135,7 @@ impl Executors {
 #[async_trait]
 impl Executor<ActionKind> for Executors {
     async fn execute(&self, action: &ActionKind, work: &Work) -> Ending {
-        match action {
+        let ended = match action {
             ActionKind::Command(action) => self.command.execute(action, work).await,
             ActionKind::Pause(action) => PauseExecutor.execute(action, work).await,
             ActionKind::JmxInvoke(action) => self.jmx_invoke.execute(action, work).await,
@@ -146,6 +147,12 @@ impl Executor<ActionKind> for Executors {
             ActionKind::Terminal(action) => self.terminals.execute(action, work).await,
             ActionKind::DeployNode(action) => self.machines.execute(action, work).await,
             ActionKind::RemoveNode(action) => self.machines.execute(action, work).await,
+        };
+        match &work.action.spread.health {
+            Some(health) if ended.result == EndingResult::Succeeded => {
+                self.command.until_healthy(health, work).await.err().unwrap_or(ended)
+            }
+            _ => ended,
         }
     }
 }

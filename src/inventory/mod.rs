@@ -16,4 +16,4 @@ pub(crate) use questions::PeerAnswerer;
 pub(crate) use targets::{TargetError, Targets};
 #[cfg(feature = "aws")]
 pub(crate) use values::credential;
-pub(crate) use values::{ValueError, bytes, text};
+pub(crate) use values::{ValueError, argument, bytes, text};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Credential, Kind, Name, Sealed, Secret, Spec, Value};
+use rscaler_raft::model::{Argument, Credential, Kind, Name, Parameter, Sealed, Secret, Spec, Value};
 use rscaler_raft::secrets::Keyring;
 use rscaler_raft::state::State;
 
@@ -141,6 +141,29 @@ pub(crate) fn credential(
 ) -> Result<String, ValueError> {
     let path = Spec::credential_path(kind, name, field);
     handle.read(|state| find_credential(state, path, credential))?.text(&handle.keyring())
+}
+
+/// The text that a step gives for the parameter `name`. `hide` is called as in [`bytes()`].
+///
+/// # Errors
+/// [`ValueError`].
+pub(crate) fn argument(
+    handle: &Handle,
+    name: &str,
+    argument: &Argument,
+    hide: impl FnOnce(&[u8]),
+) -> Result<String, ValueError> {
+    let path = Parameter::sealed_path(name);
+    match argument {
+        Argument::Text(text) => Ok(text.clone()),
+        Argument::Hidden(credential) => {
+            let text =
+                handle.read(|state| find_credential(state, path, credential))?.text(&handle.keyring())?;
+            hide(text.as_bytes());
+            Ok(text)
+        }
+        Argument::Erased => Err(ValueError::SealedHere { path, detail: "its run has ended".to_string() }),
+    }
 }
 
 /// The current text of a value. `hide` is called as in [`bytes()`].

@@ -4,6 +4,7 @@
 //! input but the state and their own clock. [`crate::server::leadership`] starts and stops them with the term.
 
 pub(crate) mod reseal;
+pub(crate) mod scaling_times;
 pub(crate) mod schedules;
 pub(crate) mod tick;
 
@@ -17,5 +18,10 @@ pub type WallClock = fn() -> Timestamp;
 
 /// Runs the leader's loops for `term`. Never returns: the caller drops it when the term ends.
 pub(crate) async fn run(handle: Handle, term: u64, wall: WallClock) {
-    tokio::join!(tick::run(handle.clone(), term, wall), reseal::run(handle.clone()), schedules::run(handle));
+    tokio::join!(
+        tick::run(handle.clone(), term, wall),
+        reseal::run(handle.clone()),
+        scaling_times::run(handle.clone()),
+        schedules::run(handle)
+    );
 }

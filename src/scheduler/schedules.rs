@@ -1,135 +1,106 @@
-//! Finds out when schedules of scaling policies are due, and enters these times into the log. Only the leader does this, because
-//! peers may know different rules for time zones.
+//! Enters the times of schedules into the log when they have come. Only the leader does this, because peers may know different
+//! rules for time zones. `raft/src/domain/state/schedules.rs` decides what follows.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use rscaler_api::cron::Cron;
-use rscaler_raft::command::Command;
+use rscaler_api::cron::Calendar;
+use rscaler_raft::command::{Command, DueTimes};
 use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Actor, Kind, Name, ScalingPolicy, ScalingRule, Timestamp};
+use rscaler_raft::model::{Actor, Kind, Name, Schedule, Times, Timestamp};
 use rscaler_raft::state::{Notice, State};
 use tokio::sync::broadcast::error::RecvError;
 use tokio::time::{sleep, timeout};
 use tracing::warn;
 
 /// The longest wait until all schedules are looked at again. The wall clock may have been set meanwhile.
-const WAIT_MAX: Duration = Duration::from_secs(30);
-/// The pause after a time could not be committed.
-const RETRY_PAUSE: Duration = Duration::from_secs(1);
-/// How many missed times of one schedule are skipped at once. Only the last one counts.
-const MISSED_MAX: usize = 10_000;
+const WAIT_MAX: Duration = Duration::from_secs(10);
+/// The shortest wait. The replicated clock moves in steps, so a time may be a moment away.
+const WAIT_MIN: Duration = Duration::from_millis(200);
 
-/// A rule with a schedule, and the last time that was applied.
-struct Schedule {
-    cluster: Name,
-    version: u64,
-    rule: u8,
-    cron: String,
-    time_zone: String,
-    last: Timestamp,
+/// An enabled schedule, as far as its times depend on it.
+#[derive(PartialEq)]
+struct Position {
+    version: (u64, u64),
+    times: Times,
+    applied: Timestamp,
 }
 
+/// The next time of each schedule. It is only computed again if the schedule has changed or moved on.
+#[derive(Default)]
+struct Plan(BTreeMap<Name, (Position, Option<Timestamp>)>);
+
 /// Never returns; cancel safe.
-pub(crate) async fn run(handle: Handle) {
+pub(super) async fn run(handle: Handle) {
     let mut committed = handle.subscribe_to_work();
+    let mut plan = Plan::default();
     loop {
-        let (schedules, now) = handle.read(|state| (schedules(state), state.clock().wall));
-        let (due, next) = plan(&schedules, now);
-        let mut wait = next.map_or(WAIT_MAX, |next| next.since(now).min(WAIT_MAX));
-        for (at, schedule) in due {
-            let Schedule { cluster, version, rule, .. } = schedule;
-            let command =
-                Command::ScheduleScaling { cluster: cluster.clone(), version: *version, rule: *rule, at };
+        let (positions, now) = handle.read(|state| (positions(state), state.clock().wall));
+        plan.update(positions).await;
+        let mut due = plan.due(now).peekable();
+        while due.peek().is_some() {
+            let command = Command::RunSchedules(due.by_ref().take(DueTimes::SCHEDULES_MAX).collect());
             if let Err(error) = handle.submit(Actor::System, command).await {
-                warn!(%cluster, %error, "the schedule of a scaling policy could not be applied yet");
-                wait = RETRY_PAUSE;
+                warn!(%error, "the times of schedules could not be applied yet");
+                break;
             }
         }
+        drop(due);
         let changed = async {
             loop {
                 match committed.recv().await {
-                    Ok(committed) if !committed.notices.iter().any(is_of_policies) => {}
+                    Ok(committed) if !committed.notices.iter().any(is_of_schedules) => {}
                     Ok(_) | Err(RecvError::Lagged(_)) => return,
                     Err(RecvError::Closed) => std::future::pending().await,
                 }
             }
         };
-        let _ = timeout(wait, changed).await;
-        // The replicated clock moves in steps, so the time may be a moment away.
-        sleep(Duration::from_millis(200)).await;
+        let next = plan.0.values().filter_map(|(_, next)| *next).min();
+        let _ = timeout(next.map_or(WAIT_MAX, |next| next.since(now).min(WAIT_MAX)), changed).await;
+        sleep(WAIT_MIN).await;
     }
 }
 
-fn is_of_policies(notice: &Notice) -> bool {
-    matches!(notice, Notice::Object(Kind::ScalingPolicy, _) | Notice::Everything)
+fn is_of_schedules(notice: &Notice) -> bool {
+    matches!(notice, Notice::Object(Kind::Schedule, _) | Notice::Everything)
 }
 
-fn schedules(state: &State) -> Vec<Schedule> {
-    let mut found = Vec::new();
-    for (_, object) in state.objects_of(Kind::ScalingPolicy) {
-        let Some(policy) = object.spec.get::<ScalingPolicy>() else { continue };
-        let Some(row) = state.scaling(&policy.cluster) else { continue };
-        for (position, rule) in (0..).zip(&policy.rules) {
-            if let ScalingRule::Schedule { cron, time_zone, .. } = rule {
-                let last = row.scheduled.get(usize::from(position)).copied().flatten();
-                found.push(Schedule {
-                    cluster: policy.cluster.clone(),
-                    version: object.meta.version,
-                    rule: position,
-                    cron: cron.clone(),
-                    time_zone: time_zone.clone(),
-                    last: last.unwrap_or(object.meta.updated),
-                });
-            }
+fn positions(state: &State) -> Vec<(Name, Position)> {
+    let enabled = state.objects_of(Kind::Schedule).filter_map(|(name, object)| {
+        let schedule = object.spec.get::<Schedule>().filter(|schedule| schedule.enabled)?;
+        let (version, applied) =
+            ((object.meta.uid, object.meta.version), state.schedule_progress(name)?.applied);
+        Some((name.clone(), Position { version, times: schedule.times.clone(), applied }))
+    });
+    enabled.collect()
+}
+
+impl Plan {
+    async fn update(&mut self, positions: Vec<(Name, Position)>) {
+        let mut old = std::mem::take(&mut self.0);
+        for (name, position) in positions {
+            let next = match old.remove(&name) {
+                Some((known, next)) if known == position => next,
+                _ => {
+                    // The leader's ticks share this thread, and must not wait for thousands of schedules.
+                    tokio::task::yield_now().await;
+                    let calendar = Calendar::new(&position.times);
+                    let calendar = calendar.inspect_err(
+                        |(_, why)| warn!(schedule = %name, why, "this peer can't compute its times"),
+                    );
+                    calendar.ok().and_then(|calendar| calendar.after(position.applied).next())
+                }
+            };
+            self.0.insert(name, (position, next));
         }
     }
-    found
-}
 
-/// The last time of each schedule that has come, in the order of the times, and the next one that has not.
-fn plan(schedules: &[Schedule], now: Timestamp) -> (Vec<(Timestamp, &Schedule)>, Option<Timestamp>) {
-    let (mut due, mut next) = (Vec::new(), None);
-    for schedule in schedules {
-        // The API has checked it, but with the time zones that its peer knows.
-        let Ok(cron) = Cron::new(&schedule.cron, &schedule.time_zone) else { continue };
-        let mut last = None;
-        let mut at = cron.next(schedule.last);
-        for _ in 0..MISSED_MAX {
-            let Some(time) = at.filter(|time| *time <= now) else { break };
-            last = Some(time);
-            at = cron.next(time);
-        }
-        due.extend(last.map(|last| (last, schedule)));
-        next = [next, at].into_iter().flatten().min();
-    }
-    due.sort_by_key(|(at, schedule)| (*at, schedule.rule));
-    (due, next)
-}
-
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-    use super::*;
-    use crate::testing::name;
-
-    fn at(text: &str) -> Timestamp {
-        Timestamp(text.parse::<jiff::Timestamp>().unwrap().as_millisecond())
-    }
-
-    #[test]
-    fn of_missed_times_the_last_one_counts_and_all_are_in_order() {
-        let schedule = |rule, cron: &str| Schedule {
-            cluster: name("web"),
-            version: 1,
-            rule,
-            cron: cron.to_string(),
-            time_zone: "UTC".to_string(),
-            last: at("2026-12-07T00:00:00Z"),
-        };
-        let schedules = [schedule(0, "0 19 * * *"), schedule(1, "0 7 * * *"), schedule(2, "0 0 1 1 *")];
-        let (due, next) = plan(&schedules, at("2026-12-09T08:00:00Z"));
-        let due: Vec<_> = due.into_iter().map(|(at, schedule)| (at, schedule.rule)).collect();
-        assert_eq!(due, [(at("2026-12-08T19:00:00Z"), 0), (at("2026-12-09T07:00:00Z"), 1)]);
-        assert_eq!(next, Some(at("2026-12-09T19:00:00Z")));
+    fn due(&self, now: Timestamp) -> impl Iterator<Item = DueTimes> {
+        self.0.iter().filter_map(move |(name, (position, next))| {
+            next.filter(|next| *next <= now)?;
+            let times =
+                Calendar::new(&position.times).ok()?.latest(position.applied, now, Schedule::WAITING_MAX);
+            Some(DueTimes { schedule: name.clone(), version: position.version, times })
+        })
     }
 }

@@ -227,7 +227,7 @@ impl Lab {
 
     /// Runs the action with the CLI. Returns the seconds until that prints `text`.
     fn time_until(&self, text: &str) -> f64 {
-        let mut command = self.plane.cli_command(&["run", "--cluster", "fleet", "--action", "work"]);
+        let mut command = self.plane.cli_command(&["run", "--cluster", "fleet", "--action", "work", "--yes"]);
         let began = Instant::now();
         let mut cli = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
         let mut first = None;

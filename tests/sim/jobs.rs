@@ -49,6 +49,7 @@ impl Jobs {
                     what: What::Inline(Arc::new(objects::action(is_repeatable))),
                     target: Target::Node,
                     on_failure: OnFailure::Stop,
+                    with: Default::default(),
                 }],
             };
             self.starting.push((Asking::new(Command::StartRun(start), &mut self.chance), is_repeatable));

@@ -46,6 +46,7 @@ pub(crate) fn action(is_repeatable: bool) -> Action {
         spread: Spread::default(),
         result: None,
         peer_labels: Default::default(),
+        parameters: Vec::new(),
     }
 }
 
@@ -95,7 +96,12 @@ pub(crate) fn all() -> Command {
         cooldown: Duration::ZERO,
         no_data: NoData::Ignore,
         enabled: true,
-        steps: vec![Step { action: name("tidy"), target: Target::FiringNode, on_failure: OnFailure::Stop }],
+        steps: vec![Step {
+            action: name("tidy"),
+            target: Target::FiringNode,
+            on_failure: OnFailure::Stop,
+            options: Default::default(),
+        }],
     };
     let mut changes = vec![
         put("web", Spec::Cluster(Cluster::default())),

@@ -4,18 +4,18 @@ use std::sync::Arc;
 
 use rscaler_raft::command::{Change, Command, Expect, Reply, StartRun, StartStep, What};
 use rscaler_raft::model::{
-    self, ActionKind, CommandAction, JmxInvokeAction, Kind, Name, OnExecutorLoss, OnFailure, References,
-    Role, RunId, Scope, Spec, Spread, Target, Value,
+    self, ActionKind, CommandAction, JmxInvokeAction, Kind, LabelSelector, Name, NodeSelector,
+    OnExecutorLoss, OnFailure, References, Role, RunId, Scope, Spec, Spread, Target, ValidationErrors, Value,
 };
 use rscaler_raft::state::State;
 use warp::http::StatusCode;
 
 use super::endpoint::{Answer, Endpoint};
-use super::reply;
+use super::{arguments, reply};
 use crate::auth::{self, Access};
 use crate::error::Problem;
 use crate::request::{Request, missing};
-use crate::types::{FieldError, Percent, RunRequest, RunStarted, Span, Text};
+use crate::types::{FieldError, Percent, RunRequest, RunStarted, Selected, Span, Text, read_order};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let describe = "Give `command`, `action` or `invoke`. A `command` that uses `{secret: NAME}` needs role admin, because a \
@@ -48,41 +48,92 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .describe(describe)
         .body::<RunRequest>()
         .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
+        Endpoint::get(
+            "/api/v1/selected-nodes",
+            Access::VIEWER,
+            "Shows the nodes that a run would be started on",
+            selected,
+        )
+        .query("cluster", "Only nodes of this cluster.")
+        .query("nodes", "Names with commas between them. They may contain `*` and `?`.")
+        .query("labels", "Conditions such as `role=db,zone!=b`.")
+        .answers::<Selected>(200, "The nodes in service that fit all parameters."),
     ]
+}
+
+async fn selected(request: Request) -> Answer {
+    let mut query = request.query()?;
+    let cluster = query.value::<Name>("cluster")?;
+    let names =
+        query.text("nodes").map(|text| text.split(',').map(str::to_string).collect()).unwrap_or_default();
+    let labels = query.value::<LabelSelector>("labels")?.unwrap_or_default();
+    query.finish()?;
+    let selector = checked(NodeSelector { cluster, names, labels })?;
+    let mut nodes = request.ctx.handle().read(|state| state.select(&selector));
+    let count = nodes.len();
+    nodes.truncate(100);
+    reply::ok(&Selected { count, nodes })
+}
+
+fn checked(selector: NodeSelector) -> Result<NodeSelector, Problem> {
+    let mut errors = ValidationErrors::default();
+    selector.check("", &mut errors);
+    match errors.found.into_iter().next() {
+        Some((pointer, detail)) => {
+            Err(Problem::field(if pointer.is_empty() { "/nodes" } else { &pointer }, detail))
+        }
+        None => Ok(selector),
+    }
 }
 
 async fn on_cluster(mut request: Request) -> Answer {
     request.query()?.finish()?;
     let name = existing(&request, Kind::Cluster).await?;
-    let what = what_alone(&mut request).await?;
-    let scope = Scope { cluster: Some(name), node: None };
-    start(&request, StartRun { scope, steps: vec![step(what, Target::Cluster)] }).await
+    let body = without_nodes(&mut request).await?;
+    start(&request, body, Scope { cluster: Some(name), node: None }, Target::Cluster).await
 }
 
 async fn on_node(mut request: Request) -> Answer {
     request.query()?.finish()?;
     let name = existing(&request, Kind::Node).await?;
-    let what = what_alone(&mut request).await?;
-    let scope = Scope { cluster: None, node: Some(name) };
-    start(&request, StartRun { scope, steps: vec![step(what, Target::Node)] }).await
+    let body = without_nodes(&mut request).await?;
+    start(&request, body, Scope { cluster: None, node: Some(name) }, Target::Node).await
 }
 
 async fn on_nodes(mut request: Request) -> Answer {
     request.query()?.finish()?;
     let mut body: RunRequest = request.json().await?;
-    let nodes = std::mem::take(&mut body.nodes);
-    if !(1..=Target::NODES_MAX).contains(&nodes.len()) {
-        return Err(Problem::field("/nodes", format!("name 1 to {} nodes", Target::NODES_MAX)));
+    let selector = NodeSelector {
+        cluster: body.cluster.take(),
+        names: std::mem::take(&mut body.nodes),
+        labels: std::mem::take(&mut body.labels).0,
+    };
+    if selector.names.len() > Target::NODES_MAX || selector == NodeSelector::default() {
+        return Err(Problem::field(
+            "/nodes",
+            format!("name 1 to {} nodes, or give `labels` or `cluster`", Target::NODES_MAX),
+        ));
     }
-    let are_there = |state: &State| match nodes.iter().find(|name| state.node(name).is_none()) {
+    // A name without `*` and `?` that no node has is a mistake.
+    let named: Vec<Name> = selector.names.iter().filter_map(|name| Name::new(name).ok()).collect();
+    let are_there = |state: &State| match named.iter().find(|name| state.node(name).is_none()) {
         Some(name) => Err(missing(Kind::Node, name)),
         None => Ok(()),
     };
     request.referred(are_there).await?;
-    let what = what(&request, body)?;
-    let scope =
-        Scope { cluster: request.ctx.handle().read(|state| common_cluster(state, &nodes)), node: None };
-    start(&request, StartRun { scope, steps: vec![step(what, Target::These(nodes))] }).await
+    let is_list = !named.is_empty() && named.len() == selector.names.len();
+    let (nodes, target) = if is_list && selector.cluster.is_none() && selector.labels.0.is_empty() {
+        (named.clone(), Target::These(named))
+    } else {
+        let selector = checked(selector)?;
+        let select = |state: &State| match state.select(&selector) {
+            nodes if nodes.is_empty() => Err(Problem::field("/nodes", format!("there are no {selector}"))),
+            nodes => Ok(nodes),
+        };
+        (request.referred(select).await?, Target::Selected(Box::new(selector)))
+    };
+    let cluster = request.ctx.handle().read(|state| common_cluster(state, &nodes));
+    start(&request, body, Scope { cluster, node: None }, target).await
 }
 
 /// The cluster of these nodes, if they all belong to the same one.
@@ -99,12 +150,26 @@ async fn existing(request: &Request, kind: Kind) -> Result<Name, Problem> {
     Ok(name)
 }
 
-fn step(what: What, target: Target) -> StartStep {
-    StartStep { what, target, on_failure: OnFailure::Stop }
-}
-
-async fn start(request: &Request, run: StartRun) -> Answer {
-    let reply = request.submit(0, Command::StartRun(run)).await?;
+async fn start(request: &Request, mut body: RunRequest, scope: Scope, target: Target) -> Answer {
+    let given = std::mem::take(&mut body.with);
+    let what = what(request, body)?;
+    let with = match &what {
+        _ if given.is_empty() => model::Arguments::new(),
+        What::Inline(_) => {
+            return Err(Problem::field("/with", "this goes with `action`; give a command `env`"));
+        }
+        What::Named(name) => {
+            // This peer must know that a parameter is secret, even if another one has changed that a moment ago.
+            let _ = request.ctx.handle().linearize().await;
+            let parameters = request.ctx.handle().read(|state| {
+                let action = state.spec(Kind::Action, name)?.get()?;
+                Some(state.parameters_of(action).into_iter().cloned().collect::<Vec<_>>())
+            });
+            arguments::prepare(request, &parameters.ok_or_else(|| missing(Kind::Action, name))?, given)?
+        }
+    };
+    let steps = vec![StartStep { what, target, on_failure: OnFailure::Stop, with }];
+    let reply = request.submit(0, Command::StartRun(StartRun { scope, steps })).await?;
     started(request, &reply).await
 }
 
@@ -119,13 +184,18 @@ pub(crate) async fn started(request: &Request, reply: &Reply) -> Answer {
     Ok(reply::located(response, &format!("/api/v1/runs/{run}")))
 }
 
-/// What to run, for paths that already name the cluster or node.
-async fn what_alone(request: &mut Request) -> Result<What, Problem> {
+/// The body, for paths that already name the cluster or node.
+async fn without_nodes(request: &mut Request) -> Result<RunRequest, Problem> {
     let body: RunRequest = request.json().await?;
-    if !body.nodes.is_empty() {
-        return Err(Problem::field("/nodes", "this goes with `POST /api/v1/nodes/run`"));
+    let given = [
+        ("/nodes", !body.nodes.is_empty()),
+        ("/labels", !body.labels.is_empty()),
+        ("/cluster", body.cluster.is_some()),
+    ];
+    match given.into_iter().find(|(_, is_given)| *is_given) {
+        Some((field, _)) => Err(Problem::field(field, "this goes with `POST /api/v1/nodes/run`")),
+        None => Ok(body),
     }
-    what(request, body)
 }
 
 fn what(request: &Request, mut body: RunRequest) -> Result<What, Problem> {
@@ -189,6 +259,10 @@ fn only_inline(body: &RunRequest) -> impl Iterator<Item = (&'static str, bool)> 
         ("/parallelism", body.parallelism.is_some()),
         ("/batch", body.batch.is_some()),
         ("/max_failures", body.max_failures.is_some()),
+        ("/canary", body.canary.is_some()),
+        ("/batch_pause", body.batch_pause.is_some()),
+        ("/order", body.order.is_some()),
+        ("/health", body.health.is_some()),
     ]
     .into_iter()
 }
@@ -210,7 +284,12 @@ fn inline(request: &Request, kind: ActionKind, body: &RunRequest) -> Result<What
             parallelism: body.parallelism.unwrap_or(0),
             batch: body.batch.unwrap_or(0),
             max_failures_percent: body.max_failures.unwrap_or(Percent(100)).0,
+            canary: body.canary.unwrap_or(0),
+            pause: body.batch_pause.map(Into::into).unwrap_or_default(),
+            order: body.order.as_deref().map(read_order).unwrap_or_default(),
+            health: body.health.clone().map(Into::into),
         },
+        parameters: Vec::new(),
         result: None,
         peer_labels: Default::default(),
     });

@@ -359,7 +359,9 @@ fn parameter_schema(name: &str, place: ParameterIn) -> ObjectBuilder {
         (ParameterIn::Path, _) => text().pattern(Some(types::NAME_PATTERN)),
         (_, "consistency") => text().enum_values(Some(["local", "linearizable"])),
         (_, "limit") => number().minimum(Some(1)).maximum(Some(1000)),
-        (_, "dry_run" | "prune" | "failing" | "follow") => ObjectBuilder::new().schema_type(Type::Boolean),
+        (_, "dry_run" | "prune" | "failing" | "follow" | "held") => {
+            ObjectBuilder::new().schema_type(Type::Boolean)
+        }
         (_, "version" | "run" | "peer") => number(),
         (_, "columns" | "rows") => number().minimum(Some(1)).maximum(Some(1000)),
         (_, "Idempotency-Key") => text().min_length(Some(1)).max_length(Some(255)),

@@ -12,8 +12,10 @@
 //! | `jvms` | `GET /api/v1/nodes/{name}/jvms/{jvm}/mbeans` |
 //! | `samples` | `GET /api/v1/series`, `GET /api/v1/clusters/{name}/counters/{counter}/samples` and of nodes and JVMs |
 //! | `push` | `POST /api/v1/samples` |
-//! | `act` | `POST /api/v1/clusters/{name}/run`, `/nodes/{name}/run`, `/nodes/run` |
-//! | `runs` | `GET /api/v1/runs`, `/runs/{id}`, `/tasks`, `/tasks/{id}`; `POST .../cancel`, `/runs/{id}/retry` |
+//! | `act` | `POST /api/v1/clusters/{name}/run`, `/nodes/{name}/run`, `/nodes/run`, `GET /api/v1/selected-nodes` |
+//! | `runs` | `GET /api/v1/runs`, `/runs/{id}`, `/tasks`, `/tasks/{id}`; `POST .../cancel`, `/runs/{id}/retry`, `/pause`, `/resume`, `/approve`, `/reject` |
+//! | `run_output` | `GET /api/v1/runs/{id}/output` |
+//! | `schedules` | `GET /api/v1/schedules/{name}/next`, `/schedule-states` |
 //! | `output` | `GET /api/v1/tasks/{id}/output` |
 //! | `task_files` | `GET /api/v1/tasks/{id}/files`, `/tasks/{id}/files/{name}` |
 //! | `terminal_sessions` | `GET /api/v1/terminal-sessions`, `/terminal-sessions/{id}/recording` |
@@ -38,6 +40,7 @@ mod router;
 mod stream;
 
 mod act;
+mod arguments;
 mod ask;
 mod connection_test;
 mod docs;
@@ -55,10 +58,12 @@ mod peers;
 mod push;
 mod puts;
 mod resources;
+mod run_output;
 mod runs;
 mod samples;
 mod scaling;
 mod scaling_test;
+mod schedules;
 mod session;
 mod settings;
 mod task_files;
@@ -90,6 +95,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         act::endpoints(),
         samples::endpoints(),
         runs::endpoints(),
+        run_output::endpoints(),
+        schedules::endpoints(),
         input::endpoints(),
         output::endpoints(),
         task_files::endpoints(),

@@ -3,17 +3,18 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rscaler_raft::command::Command;
+use rscaler_raft::command::{Command, Rejection, RetryRun};
 use rscaler_raft::model::{self, Cause, Name, PeerId, RunId, Target, TaskId};
 use rscaler_raft::state::State;
+use utoipa::openapi::Required;
 
 use super::endpoint::{Answer, Endpoint};
 use super::resources::cursor;
-use super::{act, reply};
-use crate::auth::Access;
+use super::{act, arguments, reply};
+use crate::auth::{self, Access};
 use crate::error::Problem;
 use crate::request::{Query, Request};
-use crate::types::{List, Run, RunStarted, RunState, Task, TaskState, read};
+use crate::types::{Decision, List, RetryRequest, Run, RunStarted, RunState, Task, TaskState, read};
 
 /// Maximum number of runs or tasks that are looked at for one page, because the state is locked meanwhile.
 const SCANNED_MAX: usize = 20_000;
@@ -23,6 +24,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::get("/api/v1/runs", Access::VIEWER, "Lists runs, newest first", list_runs)
             .pages()
             .query("state", "`running`, `succeeded`, `failed` or `cancelled`.")
+            .query("schedule", "Only runs that this schedule started.")
+            .query("held", "`true`: only runs that are paused or wait for an approval.")
             .query("cluster", "Only runs that were started for this cluster.")
             .query("node", "Only runs that were started for this node.")
             .query("trigger", "Only runs that this trigger started.")
@@ -45,7 +48,21 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             "Starts a new run with the same steps",
             retry_run,
         )
+        .body_as::<RetryRequest>(&["application/json"], Required::False)
         .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
+        Endpoint::post("/api/v1/runs/{id}/pause", Access::OPERATOR, "Pauses a run", |request| pause(request, true))
+            .describe("Tasks that peers have already go on; no other begins.")
+            .answers::<Run>(200, "The run."),
+        Endpoint::post("/api/v1/runs/{id}/resume", Access::OPERATOR, "Resumes a paused run", |request| pause(request, false))
+            .answers::<Run>(200, "The run."),
+        Endpoint::post("/api/v1/runs/{id}/approve", Access::OPERATOR, "Approves the step that a run waits at", |request| decide(request, true))
+            .describe("The step may ask for the role admin.")
+            .body_as::<Decision>(&["application/json"], Required::False)
+            .answers::<Run>(200, "The run."),
+        Endpoint::post("/api/v1/runs/{id}/reject", Access::OPERATOR, "Rejects the step that a run waits at", |request| decide(request, false))
+            .describe("The step fails. It may ask for the role admin.")
+            .body_as::<Decision>(&["application/json"], Required::False)
+            .answers::<Run>(200, "The run."),
         Endpoint::get("/api/v1/tasks", Access::VIEWER, "Lists tasks, newest first", list_tasks)
             .pages()
             .query("run", "Only tasks of this run.")
@@ -98,6 +115,8 @@ async fn list_runs(request: Request) -> Answer {
     let cluster = query.value::<Name>("cluster")?;
     let node = query.value::<Name>("node")?;
     let trigger = query.value::<Name>("trigger")?;
+    let schedule = query.value::<Name>("schedule")?;
+    let held = query.flag("held")?;
     query.finish()?;
     let passes = |run: &&Arc<model::Run>| {
         state.is_none_or(|state| RunState::from(run.state) == state)
@@ -105,15 +124,21 @@ async fn list_runs(request: Request) -> Answer {
             && node.as_ref().is_none_or(|wanted| is_about(run, wanted))
             && trigger.as_ref().is_none_or(|wanted| match &run.cause {
                 Cause::Trigger { trigger, .. } | Cause::Execute { trigger, .. } => trigger == wanted,
-                Cause::Person(_) | Cause::Scaling { .. } => false,
+                Cause::Person(_) | Cause::Scaling { .. } | Cause::Schedule { .. } => false,
             })
+            && schedule.as_ref().is_none_or(
+                |wanted| matches!(&run.cause, Cause::Schedule { schedule, .. } if schedule == wanted),
+            )
+            && (!held
+                || run.is_paused
+                || run.steps.iter().any(|step| step.state == model::StepState::NeedsApproval))
     };
     let (found, next) = request.ctx.handle().read(|state| {
         let page = page(state.runs_before(before).map(|run| (run.id.0, run)), limit, passes);
         (page.found.into_iter().map(|run| Found::new(state, run)).collect::<Vec<_>>(), page.next)
     });
     let items: Vec<Run> =
-        found.iter().map(|found| Run::new(&found.run, &found.actions, found.asking)).collect();
+        found.iter().map(|found| Run::new(&found.run, &found.actions, found.asking, found.clock)).collect();
     reply::ok(&List { items, next: next.map(|id| id.to_string()) })
 }
 
@@ -127,6 +152,7 @@ fn is_about(run: &model::Run, node: &Name) -> bool {
 struct Found {
     run: Arc<model::Run>,
     asking: u32,
+    clock: model::Clock,
     actions: Vec<Option<Arc<model::Action>>>,
 }
 
@@ -134,7 +160,7 @@ impl Found {
     fn new(state: &State, run: &Arc<model::Run>) -> Found {
         let actions = run.steps.iter().map(|step| state.plan(&step.plan).cloned()).collect();
         let asking = u32::try_from(state.questions_in(run.id)).unwrap_or(u32::MAX);
-        Found { run: Arc::clone(run), asking, actions }
+        Found { run: Arc::clone(run), asking, clock: state.clock(), actions }
     }
 }
 
@@ -147,7 +173,7 @@ async fn show_run(request: Request) -> Answer {
 fn find_run(request: &Request, id: RunId) -> Result<Run, Problem> {
     let found = request.ctx.handle().read(|state| state.run(id).map(|run| Found::new(state, run)));
     let found = found.ok_or_else(|| Problem::not_found("run", id))?;
-    Ok(Run::in_full(&found.run, &found.actions, found.asking))
+    Ok(Run::in_full(&found.run, &found.actions, found.asking, found.clock))
 }
 
 async fn cancel_run(mut request: Request) -> Answer {
@@ -163,9 +189,52 @@ async fn cancel_run(mut request: Request) -> Answer {
 async fn retry_run(mut request: Request) -> Answer {
     let id: RunId = request.id(0, "run")?;
     request.query()?.finish()?;
-    no_body(&mut request).await?;
-    let reply = request.submit(0, Command::RetryRun(id)).await?;
+    let RetryRequest { failed_only, with } = request.json_or_default().await?;
+    let secret_parameters = |state: &State| {
+        let steps = &state.run(id).ok_or_else(|| Problem::not_found("run", id))?.steps;
+        let parameters =
+            steps.iter().filter_map(|step| state.plan(&step.plan)).flat_map(|action| &action.parameters);
+        Ok::<_, Problem>(parameters.filter(|parameter| parameter.secret).cloned().collect::<Vec<_>>())
+    };
+    let parameters = request.referred(secret_parameters).await?;
+    if let Some(name) = with.keys().find(|name| parameters.iter().all(|parameter| parameter.name != **name)) {
+        let detail = "only secret parameters are given again: for other values, start a new run";
+        return Err(Problem::field(format!("/with/{name}"), detail));
+    }
+    let with = arguments::prepare(&request, &parameters, with)?;
+    let reply = request.submit(0, Command::RetryRun(RetryRun { run: id, failed_only, with })).await?;
     act::started(&request, &reply).await
+}
+
+async fn pause(mut request: Request, paused: bool) -> Answer {
+    let id: RunId = request.id(0, "run")?;
+    request.query()?.finish()?;
+    no_body(&mut request).await?;
+    request.submit(0, Command::PauseRun { run: id, paused }).await?;
+    let is_done = |run: &&Arc<model::Run>| run.is_paused == paused || run.finished.is_some();
+    request.ctx.wait_for(|state| state.run(id).filter(is_done).map(drop)).await;
+    reply::ok(&find_run(&request, id)?)
+}
+
+async fn decide(mut request: Request, approved: bool) -> Answer {
+    let id: RunId = request.id(0, "run")?;
+    request.query()?.finish()?;
+    let decision: Decision = request.json_or_default().await?;
+    let rule = |state: &State| {
+        let run = state.run(id).ok_or_else(|| Problem::not_found("run", id))?;
+        let step = decision.step.unwrap_or(run.current);
+        let approval = run.steps.get(step as usize).and_then(|step| step.approval.as_ref());
+        let none = || Rejection::conflict(format!("run {id} does not wait for approval"));
+        Ok::<_, Problem>((step, approval.ok_or_else(none)?.rule))
+    };
+    let (step, rule) = request.referred(rule).await?;
+    auth::authorize(request.caller()?, rule.role)?;
+    request.submit(0, Command::DecideStep { run: id, step, approved }).await?;
+    let is_decided = |state: &State| {
+        state.run(id)?.steps.get(step as usize)?.approval.as_ref()?.decision.as_ref().map(drop)
+    };
+    request.ctx.wait_for(is_decided).await;
+    reply::ok(&find_run(&request, id)?)
 }
 
 /// Reads the body of a request that needs none: it may be missing or `{}`.

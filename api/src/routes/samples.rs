@@ -353,7 +353,7 @@ pub(crate) fn fuzz_queries(data: &[u8]) {
         |query| super::resources::cursor::<Name>(query).is_ok(),
         |query| super::resources::cursor::<rscaler_raft::model::EventId>(query).is_ok(),
         |query| super::resources::cursor::<u64>(query).is_ok(),
-        |query| query.value::<crate::request::Selector>("selector").is_ok(),
+        |query| query.value::<rscaler_raft::model::LabelSelector>("selector").is_ok(),
         |query| query.value::<Span>("step").is_ok(),
         |query| query.word::<Agg>("agg").is_ok(),
         |query| query.word::<crate::types::TaskState>("state").is_ok(),

@@ -179,7 +179,7 @@ fn other_definition(
         Problem::invalid(under.collect())
     };
     let draft = read_document::<Trigger>(document).map_err(under)?;
-    let trigger = model::Trigger::from(draft.spec);
+    let trigger = model::Trigger::try_from(draft.spec).map_err(under)?;
     let change = Change::Put {
         name: name.clone(),
         spec: Spec::Trigger(Box::new(trigger.clone())),

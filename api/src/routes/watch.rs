@@ -27,7 +27,7 @@ const PIECE_BYTES: usize = 64 << 10;
 /// Clients receive something at least this often.
 const HEARTBEAT: Duration = Duration::from_secs(15);
 /// What can be watched in addition to the kinds of configuration objects.
-const OTHER_KINDS: [&str; 14] = [
+const OTHER_KINDS: [&str; 15] = [
     "run",
     "task",
     "output",
@@ -38,6 +38,7 @@ const OTHER_KINDS: [&str; 14] = [
     "samples",
     "check",
     "trigger-state",
+    "schedule-state",
     "machine",
     "scaling",
     "event",

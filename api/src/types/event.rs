@@ -141,6 +141,10 @@ pub enum EventType {
     Machine,
     /// A cluster grows or shrinks.
     Scaled,
+    /// A run was paused or resumed, or one of its steps needs approval, was approved or was rejected.
+    RunChanged,
+    /// A time of a schedule got no run.
+    ScheduleSkipped,
 }
 
 impl From<&model::Event> for Event {
@@ -245,6 +249,14 @@ impl From<&model::Event> for Event {
             EventKind::Scaled(cluster) => {
                 shown.name = Some(cluster.clone());
                 EventType::Scaled
+            }
+            EventKind::RunChanged(run) => {
+                shown.run = Some(run.0);
+                EventType::RunChanged
+            }
+            EventKind::ScheduleSkipped(schedule) => {
+                shown.name = Some(schedule.clone());
+                EventType::ScheduleSkipped
             }
         };
         shown

@@ -20,10 +20,13 @@ mod file;
 mod jvm_profile;
 mod maintenance_window;
 mod node;
+mod parameter;
 mod scaling_policy;
+mod schedule;
 mod secret;
 mod ssh_profile;
 mod step;
+mod target;
 mod token;
 mod trigger;
 mod user;
@@ -40,6 +43,7 @@ mod node_state;
 mod peer;
 mod question;
 mod run;
+mod run_output;
 mod sample;
 mod scaling;
 mod settings;
@@ -70,12 +74,17 @@ pub use maintenance_window::MaintenanceWindow;
 pub use mbean::{JvmAnswer, JvmQuestion, Mbean, MbeanArgument, MbeanAttribute, MbeanOperation, Mbeans};
 pub use node::Node;
 pub use node_state::NodeState;
+pub use parameter::{Argument, Arguments, Parameter};
 pub use peer::{IssuedToken, JoinToken, NewLeader, Peer, PeerRole};
 pub use question::{GivenAnswer, ListedTasks, PeerQuestion, Subject, TaskInput};
 pub(crate) use read::read;
 pub use resource::{Document, Draft, FieldError, Fields, Filter, List, Resource, Seal, read_document};
 pub(crate) use resource::{NAME_PATTERN, Patch};
-pub use run::{Cause, Invoke, Run, RunRequest, RunStarted, RunState, RunStep, StepState};
+pub use run::{
+    Approval, Cause, Decision, Invoke, RetryRequest, Run, RunRequest, RunStarted, RunState, RunStep,
+    Selected, StepState,
+};
+pub use run_output::{OutputGroup, RunOutput};
 pub use sample::{
     Agg, Pushed, RolledUp, Sample, SampleQuery, SamplesAnswer, SamplesPushed, SeriesInfo, SeriesPoints,
 };
@@ -86,10 +95,12 @@ pub use scaling::{
     ReplaceReason, RuleWant, ScalingDecision, ScalingTest, TestScaling, TestedSize,
 };
 pub use scaling_policy::{Amount, ScalingPolicy, ScalingRule};
+pub use schedule::{LastRun, Missed, Overlap, Schedule, ScheduleState};
 pub use secret::Secret;
 pub use settings::Settings;
 pub use ssh_profile::{HostKeyPolicy, SshProfile};
-pub use step::{OnFailure, Step, Target};
+pub use step::{OnFailure, Step, When};
+pub use target::{Labels, Selector, Target};
 pub use task::{Attempt, Input, Output, OutputChunk, Question, Stream, Task, TaskOutput, TaskState};
 pub use terminal::{TerminalEnd, TerminalMessage, TerminalSize};
 pub use terminal_session::{TaskFile, TerminalSession};

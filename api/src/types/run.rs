@@ -6,21 +6,35 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::event::actor_text;
-use super::step::target_of;
+use super::parameter::show_arguments;
+use super::target::target_of;
 use super::variants::same_variants;
-use super::{Action, Evidence, OnFailure, Percent, Span, Target, Text, Time};
+use super::{
+    Action, Argument, Arguments, Evidence, Labels, OnFailure, Percent, Role, Span, Target, Text, Time, When,
+};
 
-/// What to run. Give exactly one of `command`, `action` and `invoke`. With `action`, only `nodes` may be given as well,
-/// because the action defines the rest. With `invoke`, `env`, `stdin` and `sudo` are not allowed. The other fields mean
+/// What to run. Give exactly one of `command`, `action` and `invoke`. With `action`, only `with` and the choice of nodes
+/// may be given as well, because the action defines the rest. With `invoke`, `env`, `stdin` and `sudo` are not allowed. The other fields mean
 /// the same as in an action.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct RunRequest {
-    /// The nodes to run it on, at most 1000. Only with `POST /api/v1/nodes/run`; the other paths name the cluster or
-    /// node themselves.
+    /// The names of the nodes to run it on: at most 1000, or 32 if any contains `*` or `?`. `nodes`, `labels` and `cluster` only go
+    /// with `POST /api/v1/nodes/run`, which chooses the nodes that fit all that are given.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[schema(value_type = Vec<String>)]
-    pub nodes: Vec<Name>,
+    pub nodes: Vec<String>,
+    /// Conditions on the labels of the nodes, such as `role=db,zone!=b`.
+    #[serde(skip_serializing_if = "Labels::is_empty")]
+    #[schema(value_type = String)]
+    pub labels: Labels,
+    /// Only nodes of this cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub cluster: Option<Name>,
+    /// Values for the parameters of the action. `{secret: NAME}` needs the role admin.
+    #[serde(skip_serializing_if = "Arguments::is_empty")]
+    #[schema(value_type = BTreeMap<String, Argument>)]
+    pub with: Arguments,
     /// A script. It is run by `sh`, unless its first line names another program, such as `#!/bin/bash`. The script,
     /// `args` and `env` are stored with the run, and every viewer can read them: pass secrets as `{secret: NAME}`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -57,6 +71,64 @@ pub struct RunRequest {
     /// Start it on no further nodes once more than this share has failed, such as `25%`. Default: `100%`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_failures: Option<Percent>,
+    /// How many nodes go first, by themselves. If it fails on one of them, it is started on no other.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub canary: Option<u32>,
+    /// The time between two batches, and after the canaries.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub batch_pause: Option<Span>,
+    /// Which nodes come first: sorted by `name` (default) or by the label with this key. A `-` before it reverses the order.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub order: Option<String>,
+    /// A script that has to succeed on each node after the command. It is tried until `timeout`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub health: Option<Text>,
+}
+
+/// How to repeat a run.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct RetryRequest {
+    /// Leave out steps and nodes that have succeeded. Steps with a `result`, an approval or another `when` are repeated in any case.
+    pub failed_only: bool,
+    /// Values for the secret parameters that a person has typed. These are erased when a run ends.
+    #[serde(skip_serializing_if = "Arguments::is_empty")]
+    #[schema(value_type = BTreeMap<String, Argument>)]
+    pub with: Arguments,
+}
+
+/// The step that is approved or rejected.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct Decision {
+    /// Its index, counted from 0. Give it, so that a late decision can't count for the next step. Default: the one that waits.
+    pub step: Option<u32>,
+}
+
+/// The nodes that a selector chooses now.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Selected {
+    /// How many there are.
+    pub count: usize,
+    /// The first 100 names.
+    #[schema(value_type = Vec<String>)]
+    pub nodes: Vec<Name>,
+}
+
+/// The approval that a step needs.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Approval {
+    /// The least role that may approve or reject it.
+    pub role: Role,
+    /// When the step fails if nobody decides. Only while it waits.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until: Option<Time>,
+    /// Who has decided: `user/NAME` or `token/NAME`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub by: Option<String>,
+    /// What was decided; absent if nobody has.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub approved: Option<bool>,
 }
 
 /// An operation of an MBean in a JVM of a node.
@@ -111,6 +183,8 @@ pub struct Run {
     pub reason: Option<String>,
     /// Whether somebody asked to cancel the run.
     pub cancel_requested: bool,
+    /// Whether somebody has paused it. Then no further task begins.
+    pub paused: bool,
     /// The number of the run that this one repeats.
     pub retry_of: Option<u64>,
     /// When it was created.
@@ -139,8 +213,9 @@ pub enum RunState {
 /// - `running`: some of its tasks have not ended.
 /// - `succeeded`: all its tasks succeeded.
 /// - `failed`: at least one of its tasks did not succeed, or there was no node to run on.
-/// - `skipped`: not run, because an earlier step failed or the run was cancelled.
+/// - `skipped`: not run, because of the results of earlier steps, or because the run was cancelled.
 /// - `cancelled`: somebody cancelled the run.
+/// - `needs-approval`: it waits until a person approves it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum StepState {
@@ -152,22 +227,24 @@ pub enum StepState {
     Succeeded,
     /// At least one of its tasks did not succeed, or there was no node to run on.
     Failed,
-    /// The step was not run, because an earlier step failed or the run was cancelled.
+    /// The step was not run, because of the results of earlier steps, or because the run was cancelled.
     Skipped,
     /// Somebody cancelled the run.
     Cancelled,
+    /// It waits until a person approves it.
+    NeedsApproval,
 }
 
 same_variants! {
     RunState { Running, Succeeded, Failed, Cancelled }
-    StepState { Waiting, Running, Succeeded, Failed, Skipped, Cancelled }
+    StepState { Waiting, Running, Succeeded, Failed, Skipped, Cancelled, NeedsApproval }
 }
 
 /// Why a run was started.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Cause {
     /// `person`: a user or a client started it; `trigger`: a trigger fired; `execute`: somebody ran the steps of a
-    /// trigger by hand; `scaling`: a cluster grows, shrinks or replaces a node.
+    /// trigger by hand; `scaling`: a cluster grows, shrinks or replaces a node; `schedule`: the time of a schedule has come.
     #[serde(rename = "type")]
     pub kind: String,
     /// Who started it: `user/NAME` or `token/NAME`. Absent if a trigger fired.
@@ -186,6 +263,13 @@ pub struct Cause {
     /// Why the cluster changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+    /// The schedule that started it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub schedule: Option<Name>,
+    /// The time of the schedule that the run is for. It may have begun later.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at: Option<Time>,
 }
 
 /// One step of a run.
@@ -217,6 +301,15 @@ pub struct RunStep {
     pub nodes: Vec<Name>,
     /// Whether the following steps run if this one fails.
     pub on_failure: OnFailure,
+    /// After which results of the earlier steps it runs.
+    pub when: When,
+    /// The values that were given for the parameters of its action. Only with `details`.
+    #[serde(default, skip_serializing_if = "Arguments::is_empty")]
+    #[schema(value_type = BTreeMap<String, Argument>)]
+    pub with: Arguments,
+    /// Absent if it needs no approval.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub approval: Option<Approval>,
     /// `waiting` until the run reaches this step.
     pub state: StepState,
     /// The numbers of its tasks, one task per node. Empty until the step starts.
@@ -231,28 +324,32 @@ pub struct RunStep {
 
 impl From<&model::Cause> for Cause {
     fn from(cause: &model::Cause) -> Self {
-        let (kind, origin, trigger, evidence) = match cause {
-            model::Cause::Person(origin) => ("person", Some(origin), None, Vec::new()),
+        let model::Origin { actor, address } = cause.origin();
+        let mut shown = Cause {
+            kind: cause.as_str().to_string(),
+            actor: None,
+            address: address.map(|address| address.to_string()),
+            trigger: None,
+            evidence: Vec::new(),
+            reason: None,
+            schedule: None,
+            at: None,
+        };
+        match cause {
+            model::Cause::Person(_) => shown.actor = Some(actor_text(&actor)),
             model::Cause::Trigger { trigger, evidence } => {
-                ("trigger", None, Some(trigger.clone()), evidence.iter().map(Into::into).collect())
+                (shown.trigger, shown.evidence) =
+                    (Some(trigger.clone()), evidence.iter().map(Into::into).collect());
             }
-            model::Cause::Execute { trigger, origin } => {
-                ("execute", Some(origin), Some(trigger.clone()), Vec::new())
+            model::Cause::Execute { trigger, .. } => {
+                (shown.trigger, shown.actor) = (Some(trigger.clone()), Some(actor_text(&actor)));
             }
-            model::Cause::Scaling { .. } => ("scaling", None, None, Vec::new()),
-        };
-        let reason = match cause {
-            model::Cause::Scaling { reason, .. } => Some(reason.clone()),
-            _ => None,
-        };
-        Cause {
-            kind: kind.to_string(),
-            actor: origin.map(|origin| actor_text(&origin.actor)),
-            address: origin.and_then(|origin| origin.address).map(|address| address.to_string()),
-            trigger,
-            evidence,
-            reason,
+            model::Cause::Scaling { reason, .. } => shown.reason = Some(reason.clone()),
+            model::Cause::Schedule { schedule, at } => {
+                (shown.schedule, shown.at) = (Some(schedule.clone()), Some((*at).into()))
+            }
         }
+        shown
     }
 }
 
@@ -280,7 +377,12 @@ fn details(action: &model::Action) -> (Action, Option<u64>) {
 impl Run {
     /// Converts a run from its replicated form, without the details of its steps. `actions` are those of its steps, in
     /// the same order, and `asking` is how many of its tasks wait for a person to answer.
-    pub fn new(run: &model::Run, actions: &[Option<Arc<model::Action>>], asking: u32) -> Self {
+    pub fn new(
+        run: &model::Run,
+        actions: &[Option<Arc<model::Action>>],
+        asking: u32,
+        clock: model::Clock,
+    ) -> Self {
         let step = |(step, action): (&model::RunStep, &Option<Arc<model::Action>>)| RunStep {
             action: step.action.clone(),
             kind: action.as_ref().map_or("", |action| action.kind.as_str()).to_string(),
@@ -293,6 +395,17 @@ impl Run {
                 _ => Vec::new(),
             },
             on_failure: step.on_failure.into(),
+            when: step.when.into(),
+            with: Arguments::new(),
+            approval: step.approval.as_ref().map(|approval| {
+                let deadline = approval.deadline.filter(|_| step.state == model::StepState::NeedsApproval);
+                Approval {
+                    role: approval.rule.role.into(),
+                    until: deadline.map(|deadline| (clock.wall + deadline.since(clock.elapsed)).into()),
+                    by: approval.decision.as_ref().map(|(actor, _)| actor_text(actor)),
+                    approved: approval.decision.as_ref().map(|(_, approved)| *approved),
+                }
+            }),
             state: step.state.into(),
             tasks: step.tasks.iter().map(|task| task.0).collect(),
             ended: step.ended,
@@ -310,6 +423,7 @@ impl Run {
             asking,
             reason: run.reason.clone(),
             cancel_requested: run.cancel_requested,
+            paused: run.is_paused,
             retry_of: run.retry_of.map(|run| run.0),
             created: run.created.into(),
             finished: run.finished.map(Into::into),
@@ -317,9 +431,15 @@ impl Run {
     }
 
     /// Like [`Run::new`], with the details of each step.
-    pub fn in_full(run: &model::Run, actions: &[Option<Arc<model::Action>>], asking: u32) -> Self {
-        let mut shown = Run::new(run, actions, asking);
-        for (step, action) in shown.steps.iter_mut().zip(actions) {
+    pub fn in_full(
+        run: &model::Run,
+        actions: &[Option<Arc<model::Action>>],
+        asking: u32,
+        clock: model::Clock,
+    ) -> Self {
+        let mut shown = Run::new(run, actions, asking, clock);
+        for ((step, action), stored) in shown.steps.iter_mut().zip(actions).zip(&run.steps) {
+            step.with = show_arguments(&stored.with);
             let (details, stdin_bytes) = action.as_deref().map(details).unzip();
             (step.details, step.stdin_bytes) = (details, stdin_bytes.flatten());
         }

@@ -64,7 +64,7 @@ impl Document for Trigger {
     type Content = model::Trigger;
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
-        Ok(Fields::Ready(Spec::Trigger(Box::new(self.into()))))
+        Ok(Fields::Ready(Spec::Trigger(Box::new(self.try_into()?))))
     }
 
     fn show(trigger: &model::Trigger) -> Self {
@@ -262,13 +262,18 @@ impl Trigger {
     /// run on each such node, not only on the first.
     fn fires_per(&self) -> Per {
         let is_each = self.aggregate == Aggregate::Each;
-        let acts_where_it_fired = self.steps.iter().any(|step| step.target == Some(Target::FiringNode));
+        let acts_where_it_fired = self
+            .steps
+            .iter()
+            .any(|step| matches!(step.target, Some(Target::FiringNode | Target::OtherNodes)));
         self.per.unwrap_or(if is_each && acts_where_it_fired { Per::Node } else { Per::Trigger })
     }
 }
 
-impl From<Trigger> for model::Trigger {
-    fn from(trigger: Trigger) -> Self {
+impl TryFrom<Trigger> for model::Trigger {
+    type Error = Vec<FieldError>;
+
+    fn try_from(trigger: Trigger) -> Result<Self, Vec<FieldError>> {
         let per = trigger.fires_per().into();
         let condition = |condition: Condition| model::Condition {
             counter: condition.counter,
@@ -277,7 +282,7 @@ impl From<Trigger> for model::Trigger {
             threshold: condition.threshold,
             recover: condition.recover,
         };
-        model::Trigger {
+        Ok(model::Trigger {
             cluster: trigger.cluster,
             conditions: trigger.when.into_iter().map(condition).collect(),
             matching: match trigger.matching {
@@ -293,8 +298,8 @@ impl From<Trigger> for model::Trigger {
                 NoData::FireAfter(after) => model::NoData::FireAfter(after.into()),
             },
             enabled: trigger.enabled,
-            steps: trigger.steps.into_iter().map(Into::into).collect(),
-        }
+            steps: Step::convert_all(trigger.steps)?,
+        })
     }
 }
 
@@ -316,7 +321,7 @@ mod tests {
             let when = r#"[{"counter": "load1", "op": ">", "threshold": 4}]"#;
             let text = format!(r#"{{"cluster": "web", "when": {when}, {fields}}}"#);
             let trigger: Trigger = serde_json::from_str(&text).unwrap();
-            assert_eq!(model::Trigger::from(trigger).per, per, "{fields}");
+            assert_eq!(model::Trigger::try_from(trigger).unwrap().per, per, "{fields}");
         }
     }
 }

@@ -17,7 +17,7 @@ pub struct Changes {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Change {
     /// What changed: a kind of configuration object, such as `node`, or `run`, `task`, `output`, `assignment`,
-    /// `host-keys`, `session`, `peer`, `samples`, `check`, `trigger-state`, `event`.
+    /// `host-keys`, `session`, `peer`, `samples`, `check`, `trigger-state`, `schedule-state`, `event`.
     pub kind: String,
     /// The name of the object, node or trigger.
     #[serde(default, skip_serializing_if = "Option::is_none")]

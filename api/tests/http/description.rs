@@ -98,6 +98,7 @@ async fn answers_are_as_the_description_says() {
             .replace("{name}", named.as_str().unwrap_or_default())
             .replace("{id}", "1")
             .replace("{counter}", "queue")
+            .replace("selected-nodes", "selected-nodes?cluster=web")
             .replace("{jvm}", "none");
         let request = fixture.request(Method::GET, &path, ADMIN).header("accept", "application/json");
         let answer = Answer::read(request.send().await.unwrap()).await;

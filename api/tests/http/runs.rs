@@ -246,7 +246,7 @@ async fn a_run_is_cancelled_and_repeated() {
     let client = fixture.client(OPERATOR);
     let action = RunRequest { action: Some(name("tidy")), ..Default::default() };
     let run = client.run_on_node("web01", &action).await.unwrap().run;
-    assert_eq!(client.retry_run(run).await.unwrap_err().status(), Some(409));
+    assert_eq!(client.retry_run(run, &Default::default()).await.unwrap_err().status(), Some(409));
     client.cancel_run(run).await.unwrap();
     let task = only_task(&fixture, run).await;
     assert!(client.task(task).await.unwrap().cancel_requested);
@@ -255,7 +255,7 @@ async fn a_run_is_cancelled_and_repeated() {
     assert_eq!(client.run(run).await.unwrap().state, RunState::Cancelled);
     assert_eq!(client.cancel_run(run).await.unwrap_err().status(), Some(409));
     assert_eq!(client.cancel_task(task).await.unwrap_err().status(), Some(409));
-    let again = client.retry_run(run).await.unwrap().run;
+    let again = client.retry_run(run, &Default::default()).await.unwrap().run;
     assert_eq!(client.run(again).await.unwrap().retry_of, Some(run));
 }
 

@@ -2,20 +2,21 @@
 //! [`Outcome`]. New variants are only ever appended, because their order is the stored format (`raft/DESIGN.md`).
 
 mod level;
+mod runs;
 mod scaling;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::runs::{DueTimes, RetryRun, StartRun, StartStep, What};
 pub use self::scaling::{MachineSeen, MachineState, RenewalChange};
 use crate::model::{
-    Action, Capabilities, CheckOutput, FailureKind, File, Fingerprint, HostPath, Kind, LogPosition,
-    MachineReport, Name, OnFailure, Origin, OutputChunk, PeerId, PeerRole, Question, RequestId, RunId, Scope,
-    Sealed, SeriesKey, Settings, Spec, Target, TaskFile, TaskId, Timestamp,
+    Capabilities, CheckOutput, FailureKind, File, Fingerprint, HostPath, Kind, LogPosition, MachineReport,
+    Name, Origin, OutputChunk, PeerId, PeerRole, Question, RequestId, RunId, Sealed, SeriesKey, Settings,
+    Spec, TaskFile, TaskId, Timestamp,
 };
 use crate::series::QuotaExceeded;
 pub use crate::series::rows::{RowSeries, SampleRow};
@@ -94,7 +95,7 @@ pub enum Command {
     ExecuteTrigger {
         /// The trigger whose steps are run.
         trigger: Name,
-        /// The node for steps with [`Target::Node`] or [`Target::FiringNode`].
+        /// The node for steps with targets such as [`crate::model::Target::FiringNode`].
         node: Option<Name>,
     },
     /// Cancels a run and its tasks.
@@ -102,7 +103,7 @@ pub enum Command {
     /// Cancels a single task instead of its whole run.
     CancelTask(TaskId),
     /// Starts a new run with the steps of a finished one.
-    RetryRun(RunId),
+    RetryRun(RetryRun),
     /// Reports from executors. Each one is accepted or refused by itself; a refused one changes nothing.
     TaskReports(Vec<TaskReport>),
     /// Records a host's key when it is seen for the first time. If a key was recorded before, that one stays and is
@@ -267,6 +268,24 @@ pub enum Command {
     },
     /// Reports what providers say about machines in service; at most [`MachineSeen::MACHINES_MAX`].
     SeeMachines(Vec<MachineSeen>),
+    /// Approves or rejects the step that a run waits at. The proposer has checked the role.
+    DecideStep {
+        /// The run that waits.
+        run: RunId,
+        /// The index of the step, so that a late decision does not count for the next one.
+        step: u32,
+        /// False rejects it.
+        approved: bool,
+    },
+    /// Stops giving the tasks of a run to peers, or continues with it.
+    PauseRun {
+        /// A run that has not ended.
+        run: RunId,
+        /// False resumes it.
+        paused: bool,
+    },
+    /// Starts the runs of schedules whose times have come. Only the leader proposes it. Times that were applied before are ignored.
+    RunSchedules(Vec<DueTimes>),
 }
 
 /// What a user did with a login.
@@ -436,35 +455,6 @@ pub struct CheckReport {
     pub failures: u32,
     /// The script's output. `None` keeps the output that was reported last.
     pub output: Option<CheckOutput>,
-}
-
-/// Starts a run of ordered steps.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct StartRun {
-    /// The cluster or node that the steps' targets refer to.
-    pub scope: Scope,
-    /// The steps, 1 to 64, in order.
-    pub steps: Vec<StartStep>,
-}
-
-/// One step of a [`StartRun`].
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct StartStep {
-    /// The action to run: stored, or given with the request.
-    pub what: What,
-    /// Selects the nodes on which the action runs.
-    pub target: Target,
-    /// Whether the next steps run if this one fails.
-    pub on_failure: OnFailure,
-}
-
-/// The action of a step.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub enum What {
-    /// A stored action, as it is when the command is applied.
-    Named(Name),
-    /// An action that the request defines itself.
-    Inline(Arc<Action>),
 }
 
 /// An executor's report on a task. Refused unless it belongs to the task's current attempt and session.

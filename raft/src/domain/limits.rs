@@ -128,6 +128,9 @@ pub(crate) fn check(command: &Command) -> Result<(), Rejection> {
         | Command::SetDesired { .. }
         | Command::Renew { .. }
         | Command::ScheduleScaling { .. }
+        | Command::DecideStep { .. }
+        | Command::PauseRun { .. }
+        | Command::RunSchedules(_)
         | Command::SeeMachines(_)
         | Command::AdmitPeer { .. }
         | Command::AnnouncePeer { .. }

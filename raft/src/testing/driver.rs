@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use super::State;
 use crate::command::{
-    Change, Command, Ending, EndingResult, Expect, Outcome, Progress, Proposal, Rejection, Reply, RowSeries,
-    SampleBatch, SampleRow, SampleSource, StartRun, StartStep, TaskReport, What,
+    Change, Command, Ending, EndingResult, Expect, Outcome, Progress, Proposal, Rejection, Reply, RetryRun,
+    RowSeries, SampleBatch, SampleRow, SampleSource, StartRun, StartStep, TaskReport, What,
 };
 use crate::level::FEATURE_LEVEL;
 use crate::model::*;
@@ -221,6 +221,7 @@ impl Driver {
             what: What::Inline(Arc::new(what)),
             target: Target::Cluster,
             on_failure: OnFailure::Stop,
+            with: Default::default(),
         };
         self.start(Scope { cluster: Some(name("web")), node: None }, vec![step])
     }
@@ -322,6 +323,10 @@ pub(crate) fn pushed(samples: &[(&str, i64, f64)]) -> Command {
     Command::Samples(SampleBatch { source: SampleSource::Push, rows: rows.collect(), keys })
 }
 
+pub(crate) fn retry(run: RunId) -> Command {
+    Command::RetryRun(RetryRun { run, ..RetryRun::default() })
+}
+
 pub(crate) fn finished(result: EndingResult) -> Progress {
     let exit_code = match result {
         EndingResult::Succeeded => Some(0),
@@ -409,6 +414,7 @@ pub(crate) fn command(change: impl FnOnce(&mut Action)) -> Action {
         spread: Spread::default(),
         result: None,
         peer_labels: Default::default(),
+        parameters: Vec::new(),
     };
     change(&mut action);
     action
@@ -439,10 +445,35 @@ pub(crate) fn trigger(change: impl FnOnce(&mut Trigger)) -> Spec {
         cooldown: Duration::ZERO,
         no_data: NoData::Ignore,
         enabled: true,
-        steps: vec![Step { action: name("tidy"), target: Target::FiringNode, on_failure: OnFailure::Stop }],
+        steps: vec![Step {
+            action: name("tidy"),
+            target: Target::FiringNode,
+            on_failure: OnFailure::Stop,
+            options: Default::default(),
+        }],
     };
     change(&mut trigger);
     Spec::Trigger(Box::new(trigger))
+}
+
+pub(crate) fn step(action: &str, target: Target, change: impl FnOnce(&mut StepOptions)) -> Step {
+    let mut options = StepOptions::default();
+    change(&mut options);
+    Step { action: name(action), target, on_failure: OnFailure::Stop, options }
+}
+
+/// Runs `tidy` on cluster `web` every ten seconds.
+pub(crate) fn schedule(change: impl FnOnce(&mut Schedule)) -> Spec {
+    let mut schedule = Schedule {
+        times: Times::Every(secs(10)),
+        cluster: Some(name("web")),
+        steps: vec![step("tidy", Target::Cluster, |_| ())],
+        missed: Missed::Once,
+        overlap: Overlap::Allow,
+        enabled: true,
+    };
+    change(&mut schedule);
+    Spec::Schedule(Box::new(schedule))
 }
 
 pub(crate) fn user(role: Role) -> Spec {

@@ -58,6 +58,8 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         | Command::ExecuteTrigger { .. }
         | Command::RetryRun(_)
         | Command::CancelRun(_)
+        | Command::DecideStep { .. }
+        | Command::PauseRun { .. }
         // All nodes of a cluster are read.
         | Command::SetDesired { .. }
         | Command::Renew { .. }
@@ -70,6 +72,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
             });
             left_work + 60 * reports.len() as u64 + 4 * pieces.sum::<u64>()
         }
+        Command::RunSchedules(due) => left_work + 30 * nodes + 100 * due.len() as u64,
         Command::CancelTask(_) => left_work,
         Command::PutFiles(puts) => 20 + 40 * puts.len() as u64,
         Command::Reseal(objects) => 20 + 4 * objects.len() as u64,
@@ -98,6 +101,7 @@ pub fn apply_all<'a>(fleet: Fleet, measure: &'a mut Measure<'a>) {
     work.build();
     work.measure_samples();
     work.act();
+    work.schedule();
     work.scale();
     work.turn_clock_back();
     work.change_peers();
@@ -281,6 +285,7 @@ impl Workload<'_> {
             what: What::Named(name("tidy")),
             target: Target::Cluster,
             on_failure: OnFailure::Stop,
+            with: Default::default(),
         };
         let scope = Scope { cluster: Some(name("web")), node: None };
         let started = self.apply(what, Command::StartRun(StartRun { scope, steps: vec![step] })).unwrap();
@@ -315,6 +320,9 @@ impl Workload<'_> {
             self.apply("the output of tasks", output.clone()).unwrap();
         }
         self.apply("tasks end", ended).unwrap();
+        for paused in [true, false] {
+            self.apply("a run on all nodes is paused or resumed", Command::PauseRun { run, paused }).unwrap();
+        }
         let last = self.driver.state.open_tasks().last().unwrap().id;
         self.apply("a task is cancelled", Command::CancelTask(last)).unwrap();
         self.apply("a run on all nodes is cancelled", Command::CancelRun(run)).unwrap();
@@ -327,10 +335,44 @@ impl Workload<'_> {
         for _ in 0..80 {
             self.tick("a tick", 1000);
         }
-        self.apply("a run on all nodes is tried again", Command::RetryRun(run)).unwrap();
+        self.apply("a run on all nodes is tried again", retry(run)).unwrap();
         self.settle("a run on all nodes is tried again");
         let (trigger, node) = (name(&self.counter(0)), Some(name(&self.node(0))));
         self.apply("a trigger is executed", Command::ExecuteTrigger { trigger, node }).unwrap();
+    }
+
+    /// As many schedules as one command has. Each searches all nodes, and then waits for approval of a step on all of them.
+    fn schedule(&mut self) {
+        let one = NodeSelector { names: vec![format!("{}*", self.node(0))], ..NodeSelector::default() };
+        let approval = Some(Approval { role: Role::Operator, within: secs(5) });
+        let schedule = |number: usize| {
+            let first = match number {
+                0 => step("tidy", Target::Cluster, |options| options.approval = approval),
+                _ => step("tidy", Target::Selected(Box::new(one.clone())), |_| ()),
+            };
+            put(&format!("s{number}"), schedule(|schedule| schedule.steps = vec![first]))
+        };
+        self.configure("schedules", (0..DueTimes::SCHEDULES_MAX).map(schedule).collect());
+        self.tick("a tick", 1000);
+        let state = &self.driver.state;
+        let times = vec![state.clock().wall];
+        let due = state.objects_of(Kind::Schedule).map(|(name, object)| DueTimes {
+            schedule: name.clone(),
+            version: (object.meta.uid, object.meta.version),
+            times: times.clone(),
+        });
+        self.apply("the times of schedules", Command::RunSchedules(due.collect())).unwrap();
+        let run = self.driver.state.schedule_progress(&name("s0")).unwrap().run.unwrap();
+        self.apply("a step on all nodes is approved", Command::DecideStep { run, step: 0, approved: true })
+            .unwrap();
+        self.settle("the times of schedules");
+        let scheduled =
+            self.driver.state.runs_before(None).filter(|run| matches!(run.cause, Cause::Schedule { .. }));
+        for run in scheduled.map(|run| run.id).collect::<Vec<_>>() {
+            self.apply("a run is cancelled", Command::CancelRun(run)).unwrap();
+        }
+        let all = (0..DueTimes::SCHEDULES_MAX).map(|number| delete(Kind::Schedule, &format!("s{number}")));
+        self.configure("schedules are deleted", all.collect());
     }
 
     /// Commands about a large cluster with a scaling policy. Each reads all of its nodes. People have made them, so none is removed.

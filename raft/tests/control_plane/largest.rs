@@ -42,6 +42,7 @@ fn action(stdin: String, number: usize) -> Action {
         spread: Spread::default(),
         result: None,
         peer_labels: Default::default(),
+        parameters: Vec::new(),
     }
 }
 
@@ -166,6 +167,7 @@ fn largest(kind: Kind, more: usize) -> Spec {
                 action: name(&format!("largest-{number}")),
                 target: Target::Named(name("largest")),
                 on_failure: OnFailure::Continue,
+                options: Default::default(),
             };
             Spec::Trigger(Box::new(Trigger {
                 cluster: name("web"),
@@ -178,6 +180,22 @@ fn largest(kind: Kind, more: usize) -> Spec {
                 no_data: NoData::Ignore,
                 enabled: true,
                 steps: (0..limits::STEPS_MAX).map(step).collect(),
+            }))
+        }),
+        Kind::Schedule => filled(bytes, |time_zone| {
+            let step = Step {
+                action: name("largest"),
+                target: Target::Cluster,
+                on_failure: OnFailure::Stop,
+                options: Default::default(),
+            };
+            Spec::Schedule(Box::new(Schedule {
+                times: Times::Cron { cron: "0 3 * * *".to_string(), time_zone },
+                cluster: Some(name("web")),
+                steps: vec![step],
+                missed: Missed::All,
+                overlap: Overlap::Queue,
+                enabled: false,
             }))
         }),
         Kind::Action => largest_action(0, more),
@@ -218,7 +236,7 @@ fn everything() -> Vec<Command> {
     let order = |kind: &Kind| match kind {
         Kind::Cluster => 0,
         Kind::Node | Kind::Counter | Kind::MaintenanceWindow => 2,
-        Kind::Trigger | Kind::ScalingPolicy => 3,
+        Kind::Trigger | Kind::ScalingPolicy | Kind::Schedule => 3,
         _ => 1,
     };
     let mut kinds = Kind::ALL.to_vec();

@@ -28,6 +28,7 @@ use tokio::time::{sleep, sleep_until, timeout};
 use self::environments::{ANSIBLE, RUNNER};
 use super::control::{close_gateway, open_gateway, talk};
 use super::kept_files::keep_files;
+use super::variables::Variables;
 use super::workspace::Workspace;
 use super::{Executor, OutputSink, Work, archive, ending};
 use crate::confine::{Confinement, Process, Script};
@@ -136,7 +137,10 @@ impl AnsibleExecutor {
         let variables: Map<String, serde_json::Value> = variables.collect::<Result<_, String>>()?;
         let archives = action.files.iter().filter(|name| archive::directory_name(name.as_str()).is_some());
         let forks = Some(work.action.spread.parallelism).filter(|most| *most > 0).unwrap_or(FORKS);
+        let of_run = Variables::of(&self.handle, work)?;
         Ok(json!({
+            "parameters": of_run.parameters,
+            "environment": of_run.environment(),
             "playbook": files.script,
             "archives": archives.map(|name| files.files().join(name.as_str())).collect::<Vec<_>>(),
             "ssh_config": ssh_config,

@@ -147,6 +147,7 @@ mod tests {
             spread: Spread::default(),
             result: None,
             peer_labels: Default::default(),
+            parameters: Vec::new(),
         }
     }
 

@@ -11,6 +11,7 @@
 //! so that a later attempt by another peer finds out what this one did. [`history`] decides what a marker means, [`resolve`]
 //! builds the request for the node.
 
+mod health;
 mod history;
 mod resolve;
 
@@ -25,6 +26,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tracing::{debug, info};
 
 use self::history::{History, Next, was_ended};
+use super::variables::Variables;
 use super::{Executor, Work, ending};
 use crate::inventory::Targets;
 use crate::ssh::exec::{CommandEnd, Finished, OutputPiece, Request, Running};
@@ -97,8 +99,10 @@ impl CommandExecutor {
         let node = work.task.node.as_ref().ok_or("a command needs a node to run on")?;
         let first = self.targets.endpoint(node).map_err(|error| error.to_string())?;
         let results = self.handle.read(|state| state.results_for(&work.task))?;
-        let mut request = resolve::request(&self.handle, &self.targets, node, action, results, &work.output)
-            .map_err(|error| error.to_string())?;
+        let variables = results.into_iter().chain(Variables::of(&self.handle, work)?.environment()).collect();
+        let mut request =
+            resolve::request(&self.handle, &self.targets, node, action, variables, &work.output)
+                .map_err(|error| error.to_string())?;
         if let Some(input) = input {
             resolve::give_input(&mut request, input);
         }

@@ -1,5 +1,7 @@
 //! Builds the request for a node from an action. Secrets and files are read here, right before they are used.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use rscaler_raft::handle::Handle;
 use rscaler_raft::model::{CommandAction, Name};
@@ -28,14 +30,14 @@ pub(super) fn give_input(request: &mut Request, input: Vec<u8>) {
     request.env.push((STDIN_BYTES.to_string(), request.stdin.len().to_string()));
 }
 
-/// Builds the request for `action` on `node`, without time limits and marker. `results` are the variables that earlier steps of
-/// the run provide. The secrets in the request are registered with `output`, which masks them.
+/// Builds the request for `action` on `node`, without time limits and marker. `variables` come from its run; the
+/// action's own `env` replaces them. The secrets in the request are registered with `output`, which masks them.
 pub(super) fn request(
     handle: &Handle,
     targets: &Targets,
     node: &Name,
     action: &CommandAction,
-    results: Vec<(String, String)>,
+    variables: BTreeMap<String, String>,
     output: &OutputSink,
 ) -> Result<Request, ResolveError> {
     // Only the secrets that the script receives are masked in its output. Output that could be the beginning of a secret is
@@ -45,7 +47,7 @@ pub(super) fn request(
     for arg in &action.args {
         request.args.push(text(arg)?);
     }
-    request.env = results.into_iter().filter(|(name, _)| !action.env.contains_key(name)).collect();
+    request.env = variables.into_iter().filter(|(name, _)| !action.env.contains_key(name)).collect();
     for (name, value) in &action.env {
         request.env.push((name.clone(), text(value)?));
     }

@@ -33,6 +33,7 @@ use tokio::time::sleep_until;
 use self::idle::IdleScripts;
 use self::job::Job;
 use self::script::{Script, Source};
+use super::variables::Variables;
 use super::{Executor, Work, ending};
 use crate::inventory::Targets;
 use crate::python::Python;
@@ -99,7 +100,10 @@ impl FabricExecutor {
             work.output.hide(password.expose().as_bytes());
         }
         let endpoint = self.targets.endpoint(node).map_err(|error| error.to_string())?;
+        let variables = Variables::of(&self.handle, work)?;
         let request = json!({
+            "parameters": variables.parameters,
+            "environment": variables.environment(),
             "fabfile": script.files.script,
             "tasks": action.tasks,
             "host": node,

@@ -8,7 +8,8 @@ use super::objects::object_path;
 use super::segment;
 use crate::client::{Call, Client, Error, ITEMS_MAX};
 use crate::types::{
-    Input, Kind, Name, Output, Run, RunRequest, RunStarted, Stream, Task, TaskFile, TerminalSession,
+    Decision, Input, Kind, Name, Output, RetryRequest, Run, RunOutput, RunRequest, RunStarted, ScheduleState,
+    Selected, Selector, Stream, Task, TaskFile, TerminalSession,
 };
 
 /// Which runs are listed.
@@ -20,6 +21,8 @@ pub struct RunFilter {
     pub node: Option<Name>,
     /// Only runs that this trigger started.
     pub trigger: Option<Name>,
+    /// Only runs that this schedule started.
+    pub schedule: Option<Name>,
 }
 
 /// Which tasks are listed.
@@ -71,8 +74,63 @@ impl Client {
     }
 
     /// Starts a new run with the same steps. The error has status 409 if the old run has not ended.
-    pub async fn retry_run(&self, id: u64) -> Result<RunStarted, Error> {
-        self.fetch(Call::post(format!("/api/v1/runs/{id}/retry"))).await
+    pub async fn retry_run(&self, id: u64, request: &RetryRequest) -> Result<RunStarted, Error> {
+        self.fetch(Call::post(format!("/api/v1/runs/{id}/retry")).json(request)?).await
+    }
+
+    /// Lets no further task of a run begin.
+    pub async fn pause_run(&self, id: u64) -> Result<Run, Error> {
+        self.fetch(Call::post(format!("/api/v1/runs/{id}/pause"))).await
+    }
+
+    /// Continues a paused run.
+    pub async fn resume_run(&self, id: u64) -> Result<Run, Error> {
+        self.fetch(Call::post(format!("/api/v1/runs/{id}/resume"))).await
+    }
+
+    /// Lets the step with this index begin. The error has status 409 if it does not wait for that.
+    pub async fn approve_step(&self, run: u64, step: u32) -> Result<Run, Error> {
+        self.fetch(Call::post(format!("/api/v1/runs/{run}/approve")).json(&Decision { step: Some(step) })?)
+            .await
+    }
+
+    /// Lets the step with this index fail. The error has status 409 if it does not wait for approval.
+    pub async fn reject_step(&self, run: u64, step: u32) -> Result<Run, Error> {
+        self.fetch(Call::post(format!("/api/v1/runs/{run}/reject")).json(&Decision { step: Some(step) })?)
+            .await
+    }
+
+    /// The output of a run, in groups of tasks that printed the same. With `search`, only the lines that contain it.
+    pub async fn run_output(&self, id: u64, search: Option<&str>) -> Result<RunOutput, Error> {
+        self.fetch(Call::get(format!("/api/v1/runs/{id}/output")).filter(&json!({"search": search}))?).await
+    }
+
+    /// Runs a command or an action on the nodes that the request chooses.
+    pub async fn run_on_nodes(&self, request: &RunRequest) -> Result<RunStarted, Error> {
+        self.fetch(Call::post("/api/v1/nodes/run").json(request)?).await
+    }
+
+    /// The nodes that a selector chooses now.
+    pub async fn selected_nodes(
+        &self,
+        Selector { cluster, nodes, labels }: &Selector,
+    ) -> Result<Selected, Error> {
+        let nodes = (!nodes.is_empty()).then(|| nodes.join(","));
+        self.fetch(
+            Call::get("/api/v1/selected-nodes")
+                .filter(&json!({"cluster": cluster, "nodes": nodes, "labels": labels}))?,
+        )
+        .await
+    }
+
+    /// The next times and the last run of a schedule.
+    pub async fn schedule_state(&self, name: &str) -> Result<ScheduleState, Error> {
+        self.fetch(Call::get(format!("{}/next", object_path(Kind::Schedule, name)))).await
+    }
+
+    /// The same for all schedules.
+    pub async fn schedule_states(&self) -> Result<Vec<ScheduleState>, Error> {
+        self.read_list(Call::get("/api/v1/schedule-states"), ITEMS_MAX).await
     }
 
     /// Tasks, newest first, at most `most`.

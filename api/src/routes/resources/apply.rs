@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rscaler_raft::command::{Change, Changed, Command, Effect, Expect, Reply};
 use rscaler_raft::handle::SubmitError;
-use rscaler_raft::model::{Kind, Name, Object, Spec};
+use rscaler_raft::model::{Kind, LabelSelector, Name, Object, Spec};
 use serde_json::Value;
 use utoipa::openapi::Required;
 
@@ -17,7 +17,7 @@ use super::ssh_keys;
 use super::write::at_document;
 use crate::auth::{self, Access};
 use crate::error::Problem;
-use crate::request::{Request, Selector, labels};
+use crate::request::{Request, labels};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::types::{Applied, ApplyAnswer, Difference, FieldError};
 
@@ -48,7 +48,7 @@ async fn apply(mut request: Request) -> Answer {
     let mut query = request.query()?;
     let dry_run = query.flag("dry_run")?;
     let prune = query.flag("prune")?;
-    let selector = query.value::<Selector>("selector")?;
+    let selector = query.value::<LabelSelector>("selector")?;
     query.finish()?;
     if selector.is_some() && !prune {
         return Err(Problem::malformed("parameter `selector` goes with `prune=true`"));
@@ -90,7 +90,7 @@ struct Plan {
     outdated: BTreeMap<usize, u64>,
 }
 
-async fn plan(request: &Request, wanted: &[Wanted], prune: Option<Selector>) -> Result<Plan, Problem> {
+async fn plan(request: &Request, wanted: &[Wanted], prune: Option<LabelSelector>) -> Result<Plan, Problem> {
     let seed = request.seed(0)?;
     let mut plan = Plan { changes: Vec::new(), tokens: BTreeMap::new(), outdated: BTreeMap::new() };
     let mut errors = Vec::new();
@@ -157,7 +157,7 @@ async fn plan(request: &Request, wanted: &[Wanted], prune: Option<Selector>) -> 
 /// Deletes all objects that no document names. Users and tokens are never deleted, so that an incomplete file locks
 /// nobody out. Secrets are deleted only if the documents contain secrets. Nodes
 /// whose machine was launched by the control plane belong to a cluster's scaling, not to the documents.
-fn deletions(request: &Request, wanted: &[Wanted], selector: &Selector) -> Vec<Change> {
+fn deletions(request: &Request, wanted: &[Wanted], selector: &LabelSelector) -> Vec<Change> {
     let named: BTreeSet<(Kind, &Name)> =
         wanted.iter().map(|document| (document.kind, &document.name)).collect();
     let holds_secrets = wanted.iter().any(|document| document.kind == Kind::Secret);

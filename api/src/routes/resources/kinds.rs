@@ -12,7 +12,7 @@ use crate::error::Problem;
 use crate::routes::endpoint::Endpoint;
 use crate::types::{
     Action, Cluster, Counter, Document, Draft, Ec2Profile, FieldError, Fields, File, JvmProfile,
-    MaintenanceWindow, Node, Resource, ScalingPolicy, Secret, SshProfile, Token, Trigger, User,
+    MaintenanceWindow, Node, Resource, ScalingPolicy, Schedule, Secret, SshProfile, Token, Trigger, User,
     read_document,
 };
 
@@ -49,6 +49,7 @@ impl DocumentType {
             Kind::JvmProfile => Self::new::<JvmProfile>(Connections, "JVM profile", "JVM profiles"),
             Kind::Counter => Self::new::<Counter>(Monitoring, "counter", "Counters"),
             Kind::Trigger => Self::new::<Trigger>(Automation, "trigger", "Triggers"),
+            Kind::Schedule => Self::new::<Schedule>(Automation, "schedule", "Schedules"),
             Kind::Action => Self::new::<Action>(Automation, "action", "Actions"),
             Kind::File => Self::new::<File>(Connections, "file", "Files"),
             Kind::Secret => Self::new::<Secret>(Connections, "secret", "Secrets"),

@@ -16,7 +16,7 @@ mod write;
 use std::str::FromStr;
 use std::sync::Arc;
 
-use rscaler_raft::model::{Kind, Name, Object};
+use rscaler_raft::model::{Kind, LabelSelector, Name, Object};
 use utoipa::openapi::Required;
 use warp::http::StatusCode;
 use warp::reply::Reply as _;
@@ -34,7 +34,7 @@ use super::endpoint::{Answer, Endpoint};
 use super::reply;
 use crate::auth::{self, Access};
 use crate::error::Problem;
-use crate::request::{Query, Request, Selector, missing};
+use crate::request::{Query, Request, missing};
 use crate::types::{Document, List, Patch, Resource};
 
 /// The approximate maximum size of a page.
@@ -96,7 +96,7 @@ async fn list<T: Document>(request: Request) -> Answer {
     let mut query = request.query()?;
     let limit = query.limit()?;
     let cursor = cursor::<Name>(&mut query)?;
-    let selector = query.value::<Selector>("selector")?.unwrap_or_default();
+    let selector = query.value::<LabelSelector>("selector")?.unwrap_or_default();
     let mut filters = Vec::new();
     for (parameter, _, passes) in T::FILTERS {
         filters.extend(query.text(parameter).map(|wanted| (passes, wanted)));

@@ -11,6 +11,7 @@ mod jmx_invoke;
 mod pause;
 mod puppet;
 mod remove_node;
+mod retry;
 mod terminal;
 
 use std::collections::BTreeSet;
@@ -36,9 +37,10 @@ pub use self::jmx_invoke::JmxInvokeAction;
 pub use self::pause::PauseAction;
 pub use self::puppet::PuppetAction;
 pub use self::remove_node::{Choose, RemoveNodeAction};
+pub use self::retry::{Retry, RetryOn};
 pub use self::terminal::TerminalAction;
 use super::typed::Typed;
-use super::{Document, FieldError, Fields, Filter, Span, Text};
+use super::{Document, FieldError, Fields, Filter, Parameter, Span, Text};
 
 /// An action: a command or other work that can be run by name.
 pub type Action = Typed<ActionKind, ActionOptions>;
@@ -145,6 +147,9 @@ impl From<&model::ActionKind> for ActionKind {
 #[serde(deny_unknown_fields)]
 #[schema(as = Action)]
 pub struct ActionOptions {
+    /// The values that it asks for when it is run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub parameters: Vec<Parameter>,
     /// How long it may take on one node before it is stopped: 1s to 24h. Empty: 60s, but 5m for Ansible, Puppet and
     /// `add-node`, and 15m for `deploy-node` and `remove-node`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -162,6 +167,20 @@ pub struct ActionOptions {
     /// Process the nodes in groups of this size, each after the one before has ended. 0: all in one group.
     #[serde(default)]
     pub batch: u32,
+    /// How many nodes go first, by themselves. If it fails on one of them, it is started on no other.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub canary: Option<u32>,
+    /// The time between two batches, and after the canaries.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub batch_pause: Option<Span>,
+    /// Which nodes come first: sorted by `name` (default) or by the label with this key. A `-` before it reverses the order.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "-name")]
+    pub order: Option<String>,
+    /// A script that is run on each node after the action, every two seconds until it succeeds. If it doesn't within `timeout`, the
+    /// task fails. Then no further batch begins, unless `max_failures` allows a share below 100%.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub health: Option<Text>,
     /// Start it on no further nodes once more than this share has failed, such as `25%`.
     #[serde(default)]
     pub max_failures: Percent,
@@ -199,39 +218,6 @@ impl Document for Action {
     fn show(action: &model::Action) -> Self {
         action.into()
     }
-}
-
-/// When a task is tried again.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields, default)]
-pub struct Retry {
-    /// How often it is tried in total, including the first time: 1 to 100.
-    #[schema(default = 1)]
-    pub attempts: u32,
-    /// The pause before the second attempt. It doubles with each attempt, up to 1h.
-    #[schema(default = "5s")]
-    pub backoff: Span,
-    /// After which results it is tried again.
-    pub on: Vec<RetryOn>,
-}
-
-impl Default for Retry {
-    fn default() -> Self {
-        Retry { attempts: 1, backoff: Span::secs(5), on: vec![RetryOn::Failed, RetryOn::TimedOut] }
-    }
-}
-
-/// A result after which a task can be tried again: the attempt failed (`failed`), it took too long (`timed-out`), or
-/// the peer that ran it crashed or was cut off (`lost`).
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum RetryOn {
-    /// The attempt ended in the state `failed`.
-    Failed,
-    /// The attempt took too long.
-    TimedOut,
-    /// The peer that ran it crashed or was cut off. The same as `on_executor_loss: retry`.
-    Lost,
 }
 
 /// What happens to a task if the peer that runs it crashes or is cut off: `retry` runs it again on another peer, `fail`
@@ -297,11 +283,6 @@ impl ToSchema for Percent {}
 impl From<Action> for model::Action {
     fn from(action: Action) -> Self {
         let Typed { of, rest: options } = action;
-        let on = |on: RetryOn| match on {
-            RetryOn::Failed => model::RetryOn::Failed,
-            RetryOn::TimedOut => model::RetryOn::TimedOut,
-            RetryOn::Lost => model::RetryOn::Lost,
-        };
         let kind: model::ActionKind = of.into();
         let again_when_lost = options.on_executor_loss == ExecutorLoss::Retry
             || options.retry.on.contains(&RetryOn::Lost)
@@ -310,11 +291,7 @@ impl From<Action> for model::Action {
         model::Action {
             timeout: timeout.max(kind.content().timeout_min()),
             kind,
-            retry: model::Retry {
-                attempts: options.retry.attempts,
-                backoff: options.retry.backoff.into(),
-                on: options.retry.on.into_iter().map(on).collect(),
-            },
+            retry: options.retry.into(),
             on_executor_loss: if again_when_lost {
                 model::OnExecutorLoss::Retry
             } else {
@@ -324,7 +301,12 @@ impl From<Action> for model::Action {
                 parallelism: options.parallelism,
                 batch: options.batch,
                 max_failures_percent: options.max_failures.0,
+                canary: options.canary.unwrap_or(0),
+                pause: options.batch_pause.map_or(Duration::ZERO, Into::into),
+                order: options.order.as_deref().map(read_order).unwrap_or_default(),
+                health: options.health.map(Into::into),
             },
+            parameters: options.parameters.into_iter().map(Into::into).collect(),
             result: options.result,
             peer_labels: options.peer_labels,
         }
@@ -333,18 +315,10 @@ impl From<Action> for model::Action {
 
 impl From<&model::Action> for Action {
     fn from(action: &model::Action) -> Self {
-        let on = |on: &model::RetryOn| match on {
-            model::RetryOn::Failed => RetryOn::Failed,
-            model::RetryOn::TimedOut => RetryOn::TimedOut,
-            model::RetryOn::Lost => RetryOn::Lost,
-        };
+        let Spread { canary, pause, order, health, .. } = &action.spread;
         let options = ActionOptions {
             timeout: Some(action.timeout.into()),
-            retry: Retry {
-                attempts: action.retry.attempts,
-                backoff: action.retry.backoff.into(),
-                on: action.retry.on.iter().map(on).collect(),
-            },
+            retry: (&action.retry).into(),
             on_executor_loss: match action.on_executor_loss {
                 model::OnExecutorLoss::Retry => ExecutorLoss::Retry,
                 model::OnExecutorLoss::Fail => ExecutorLoss::Fail,
@@ -352,9 +326,26 @@ impl From<&model::Action> for Action {
             parallelism: action.spread.parallelism,
             batch: action.spread.batch,
             max_failures: Percent(action.spread.max_failures_percent),
+            canary: Some(*canary).filter(|nodes| *nodes > 0),
+            batch_pause: (!pause.is_zero()).then(|| (*pause).into()),
+            order: (*order != model::Order::default()).then(|| {
+                format!(
+                    "{}{}",
+                    if order.is_reversed { "-" } else { "" },
+                    order.label.as_deref().unwrap_or("name")
+                )
+            }),
+            health: health.as_ref().map(Into::into),
+            parameters: action.parameters.iter().map(Into::into).collect(),
             result: action.result.clone(),
             peer_labels: action.peer_labels.clone(),
         };
         Typed { of: (&action.kind).into(), rest: options }
     }
+}
+
+/// Reads the field `order`.
+pub(crate) fn read_order(text: &str) -> model::Order {
+    let key = text.strip_prefix('-').unwrap_or(text);
+    model::Order { label: (key != "name").then(|| key.to_string()), is_reversed: key != text }
 }

@@ -50,6 +50,9 @@ impl Command {
             | Command::SetDesired { .. }
             | Command::Renew { .. }
             | Command::ScheduleScaling { .. }
+            | Command::DecideStep { .. }
+            | Command::PauseRun { .. }
+            | Command::RunSchedules(_)
             | Command::SeeMachines(_) => FIRST,
         }
     }

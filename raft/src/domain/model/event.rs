@@ -32,7 +32,12 @@ impl Event {
             EventKind::TriggerFired { trigger, .. }
             | EventKind::TriggerSilenced(trigger)
             | EventKind::TriggerRecovered(trigger) => EventSource::Trigger(trigger.clone()),
-            EventKind::RunFinished(_) | EventKind::TaskLost(_) => EventSource::Runs,
+            EventKind::RunFinished(_) | EventKind::TaskLost(_) | EventKind::ScheduleSkipped(_) => {
+                EventSource::Runs
+            }
+            EventKind::RunStarted(_) | EventKind::RunChanged(_) if self.origin.actor == Actor::System => {
+                EventSource::Runs
+            }
             EventKind::Machine(_) | EventKind::Scaled(_) => EventSource::Scaling,
             EventKind::LoginFailed(_) => EventSource::Strangers,
             _ => EventSource::Actor(self.origin.actor.clone()),
@@ -48,7 +53,7 @@ pub enum EventSource {
     Actor(Actor),
     /// The events of a trigger.
     Trigger(Name),
-    /// The events of runs and tasks that ended.
+    /// The events of runs and tasks that no person has caused.
     Runs,
     /// The events of failed logins.
     Strangers,
@@ -145,6 +150,10 @@ pub enum EventKind {
     Machine(Name),
     /// A cluster should have another number of nodes.
     Scaled(Name),
+    /// A run was paused or resumed, or one of its steps needs approval or was decided on.
+    RunChanged(RunId),
+    /// A time of a schedule got no run.
+    ScheduleSkipped(Name),
 }
 
 /// A sample that made a trigger fire.

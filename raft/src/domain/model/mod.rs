@@ -13,13 +13,16 @@ mod machine;
 mod name;
 mod needs;
 mod object;
+mod parameter;
 mod peer;
 mod references;
 mod run;
 mod scaling;
 mod sealed;
+mod selector;
 mod service_url;
 mod settings;
+mod step;
 mod summary;
 mod task;
 mod time;
@@ -37,15 +40,18 @@ pub use machine::{Machine, MachineReport, MachineSource, MachineStage, ReplaceRe
 pub use name::{InvalidName, Name};
 pub use needs::{Need, Needs};
 pub use object::*;
+pub use parameter::{Argument, Arguments, Parameter};
 pub use peer::{
     Assignment, Capabilities, Fingerprint, JoinToken, KeyInUse, Neighbour, Peer, PeerRole, Session,
 };
 pub use references::References;
-pub use run::{Cause, PlanId, Run, RunOwner, RunState, RunStep, Scope, StepState, StepTasks};
+pub use run::{Cause, PlanId, Run, RunOwner, RunState, RunStep, Scope, StepApproval, StepState, StepTasks};
 pub use scaling::{Renewal, RuleInput, Scaling, ScalingDecision, ScalingFailure, Want};
 pub use sealed::Sealed;
+pub use selector::{LabelCondition, LabelSelector, NodeSelector};
 pub use service_url::ServiceUrl;
 pub use settings::Settings;
+pub use step::{Approval, OnFailure, STEPS_MAX, Step, StepOptions, Target, When};
 pub use summary::Summary;
 pub use task::{Attempt, Executor, OutputChunk, OutputTotals, Question, Stream, Task, TaskFile, TaskState};
 pub(crate) use time::DAY;

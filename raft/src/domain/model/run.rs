@@ -2,7 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Action, Actor, Evidence, Name, OnFailure, Origin, RunId, Target, TaskId, Timestamp};
+use super::{
+    Action, Actor, Approval, Arguments, Elapsed, Evidence, Name, OnFailure, Origin, RunId, Target, TaskId,
+    Timestamp, When,
+};
 
 /// One execution of ordered steps.
 ///
@@ -27,6 +30,8 @@ pub struct Run {
     pub reason: Option<String>,
     /// Whether a user has cancelled it.
     pub cancel_requested: bool,
+    /// Whether a user has paused it. Then none of its tasks is given to a peer.
+    pub is_paused: bool,
     /// The run that this one repeats, if it is a retry.
     pub retry_of: Option<RunId>,
     /// When it was created, by the replicated wall clock.
@@ -61,6 +66,13 @@ pub enum Cause {
         /// The reason, in words.
         reason: String,
     },
+    /// The time of a schedule has come.
+    Schedule {
+        /// The name of the schedule.
+        schedule: Name,
+        /// The time that the run is for. It may begin later.
+        at: Timestamp,
+    },
 }
 
 impl Cause {
@@ -68,7 +80,7 @@ impl Cause {
     pub fn origin(&self) -> Origin {
         match self {
             Cause::Person(origin) | Cause::Execute { origin, .. } => origin.clone(),
-            Cause::Trigger { .. } | Cause::Scaling { .. } => Actor::System.into(),
+            Cause::Trigger { .. } | Cause::Scaling { .. } | Cause::Schedule { .. } => Actor::System.into(),
         }
     }
 
@@ -78,6 +90,18 @@ impl Cause {
             Cause::Person(origin) | Cause::Execute { origin, .. } => RunOwner::Actor(origin.actor.clone()),
             Cause::Trigger { trigger, .. } => RunOwner::Trigger(trigger.clone()),
             Cause::Scaling { cluster, .. } => RunOwner::Cluster(cluster.clone()),
+            Cause::Schedule { schedule, .. } => RunOwner::Schedule(schedule.clone()),
+        }
+    }
+
+    /// Its type, in the word of the API and of `RSCALER_CAUSE`.
+    pub fn as_str(&self) -> &'static str {
+        match self {
+            Cause::Person(_) => "person",
+            Cause::Trigger { .. } => "trigger",
+            Cause::Execute { .. } => "execute",
+            Cause::Scaling { .. } => "scaling",
+            Cause::Schedule { .. } => "schedule",
         }
     }
 }
@@ -92,6 +116,8 @@ pub enum RunOwner {
     Trigger(Name),
     /// The cluster that is scaled.
     Cluster(Name),
+    /// The schedule whose time has come.
+    Schedule(Name),
 }
 
 /// The cluster and node that the targets of a run's steps refer to.
@@ -141,6 +167,23 @@ pub struct RunStep {
     pub unbegun: u32,
     /// Whether the step belongs to the `deploy-node` or `remove-node` action of an earlier step.
     pub is_inner: bool,
+    /// The values that were given for the parameters of its action.
+    pub with: Arguments,
+    /// After which results of the earlier steps it runs.
+    pub when: When,
+    /// `None` if it needs no approval.
+    pub approval: Option<StepApproval>,
+}
+
+/// How far the approval of a step has come.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct StepApproval {
+    /// Who may approve it, and how long it waits.
+    pub rule: Approval,
+    /// When it stops waiting. `None` until the run reaches the step.
+    pub deadline: Option<Elapsed>,
+    /// Who has decided, and whether the step was approved.
+    pub decision: Option<(Actor, bool)>,
 }
 
 /// Identifies an action by its content: SHA-256 of its encoded form. Runs refer to the actions that they were created with
@@ -193,8 +236,10 @@ pub enum StepState {
     Succeeded,
     /// A task failed, or the step had no target.
     Failed,
-    /// It was not run, because the run ended before it.
+    /// It was not run, because of its `when`, or because the run ended before it.
     Skipped,
     /// The run was cancelled.
     Cancelled,
+    /// It waits until a person approves it.
+    NeedsApproval,
 }

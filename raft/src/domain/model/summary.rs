@@ -116,6 +116,7 @@ mod tests {
             spread,
             result: None,
             peer_labels: Default::default(),
+            parameters: Vec::new(),
         }
     }
 

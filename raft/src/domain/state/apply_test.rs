@@ -24,7 +24,12 @@ fn a_named_request_is_answered_with_its_first_outcome() {
     };
     let start = || {
         let what = What::Named(name("tidy"));
-        let steps = vec![StartStep { what, target: Target::Cluster, on_failure: OnFailure::Stop }];
+        let steps = vec![StartStep {
+            what,
+            target: Target::Cluster,
+            on_failure: OnFailure::Stop,
+            with: Default::default(),
+        }];
         let scope = Scope { cluster: Some(name("web")), node: None };
         Command::StartRun(crate::command::StartRun { scope, steps })
     };
@@ -144,7 +149,12 @@ fn a_request_without_a_name_is_done_once_however_many_named_ones_are_remembered(
     assert!(named > 50_000, "{named}");
     let start = |number| {
         let what = What::Named(name("tidy"));
-        let steps = vec![StartStep { what, target: Target::Cluster, on_failure: OnFailure::Stop }];
+        let steps = vec![StartStep {
+            what,
+            target: Target::Cluster,
+            on_failure: OnFailure::Stop,
+            with: Default::default(),
+        }];
         let scope = Scope { cluster: Some(name("web")), node: None };
         let command = Command::StartRun(crate::command::StartRun { scope, steps });
         Proposal { command, ..harmless(RequestId::passing(number), &token("a")) }
@@ -234,8 +244,12 @@ fn happen(driver: &mut Driver, event: &Event) {
         }
         Event::Run { parallelism, batch, share, attempts, retry_lost } => {
             driver.run_on_web(command(|action| {
-                action.spread =
-                    Spread { parallelism: *parallelism, batch: *batch, max_failures_percent: *share };
+                action.spread = Spread {
+                    parallelism: *parallelism,
+                    batch: *batch,
+                    max_failures_percent: *share,
+                    ..Spread::default()
+                };
                 action.retry.attempts = *attempts;
                 if *retry_lost {
                     action.on_executor_loss = OnExecutorLoss::Retry;
@@ -267,7 +281,7 @@ fn happen(driver: &mut Driver, event: &Event) {
             let _ = driver.apply(Command::CancelRun(RunId(u64::from(*which % 8))));
         }
         Event::Retry(which) => {
-            let _ = driver.apply(Command::RetryRun(RunId(u64::from(*which % 8))));
+            let _ = driver.apply(retry(RunId(u64::from(*which % 8))));
         }
         Event::Pass(ms) => driver.pass(i64::from(*ms)),
         Event::Peer(which, starts) => {

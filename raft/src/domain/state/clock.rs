@@ -51,7 +51,9 @@ impl State {
         self.set_future_samples_aside(index);
         self.expire_samples(index);
         self.delete_some();
+        self.expire_approvals();
         self.start_waiting_runs();
+        self.begin_scheduled_runs();
         self.tick_triggers();
         self.begin_due_runs();
         self.begin_removals();
@@ -91,6 +93,7 @@ impl State {
             self.record(Actor::System, EventKind::ClockSetBack, message);
             self.globals.future_samples_from = Some(SeriesId(0));
             self.turn_triggers_back();
+            self.turn_schedules_back();
         }
     }
 
@@ -157,7 +160,7 @@ impl State {
 }
 
 /// A duration in its largest unit, rounded.
-fn in_words(duration: Duration) -> String {
+pub(super) fn in_words(duration: Duration) -> String {
     let seconds = duration.as_secs();
     let (count, unit) = match seconds {
         0..120 => (seconds, "s"),

@@ -274,6 +274,7 @@ impl State {
             });
         }
         self.check_referrers(draft, keys)?;
+        validate::steps_of_others(draft, keys)?;
         self.check_admin_left(draft, keys)
     }
 
@@ -405,6 +406,9 @@ impl State {
         if *kind == Kind::ScalingPolicy {
             self.index_policies();
             self.policy_changed(name, before, after);
+        }
+        if *kind == Kind::Schedule {
+            self.schedule_changed(name, before, after);
         }
         self.object_changed(key, before, after);
         self.notify(Notice::Object(*kind, name.clone()));

@@ -107,8 +107,12 @@ impl State {
     pub fn why_queued(&self, id: TaskId) -> Option<String> {
         let task = self.tasks.get(&id).filter(|task| task.state == TaskState::Queued)?;
         let now = self.globals.clock.elapsed;
+        if self.is_paused(id) {
+            return Some("its run is paused".to_string());
+        }
         if task.not_before > now {
-            return Some(format!("it is tried again in {} s", task.not_before.since(now).as_secs() + 1));
+            let what = if task.attempt == 0 { "its batch begins" } else { "it is tried again" };
+            return Some(format!("{what} in {} s", task.not_before.since(now).as_secs() + 1));
         }
         if !self.is_released(task) {
             return Some(
@@ -176,6 +180,9 @@ impl State {
 
     /// Puts a task that its step has released into the queue: at once, or when its back-off has passed.
     pub(super) fn enqueue(&mut self, id: TaskId, not_before: Elapsed) {
+        if self.is_paused(id) {
+            return;
+        }
         if not_before > self.globals.clock.elapsed {
             self.indexes.waiting_tasks.insert((not_before, id));
         } else if let Some((line, needs)) = self.line_of(id) {

@@ -16,6 +16,7 @@ fn fired_without_room(change: impl FnOnce(&mut Trigger)) -> Driver {
     driver.put("busy", trigger(change));
     let scope = || Scope { cluster: Some(name("web")), node: None };
     let step = || crate::command::StartStep {
+        with: Default::default(),
         what: crate::command::What::Named(name("tidy")),
         target: Target::LastNode,
         on_failure: OnFailure::Stop,

@@ -21,7 +21,7 @@ pub(super) fn message(
 
 /// The samples that were compared, each with its condition. With `match: all` one for each condition, otherwise only the one
 /// that fired.
-fn compared<'a>(
+pub(super) fn compared<'a>(
     trigger: &'a Trigger,
     evidence: &'a [Evidence],
 ) -> Vec<(&'a Evidence, Option<&'a Condition>)> {

@@ -53,8 +53,9 @@ fn output_bytes(output: &OutputTotals) -> u64 {
 }
 
 fn own_bytes(run: &Run) -> u64 {
-    let step =
-        |step: &RunStep| u64::from(step.tasks.count) * ROW_BYTES + codec::size_plain(&step.target) as u64;
+    let step = |step: &RunStep| {
+        u64::from(step.tasks.count) * ROW_BYTES + codec::size_plain(&(&step.target, &step.with)) as u64
+    };
     ROW_BYTES + run.steps.iter().map(step).sum::<u64>()
 }
 

@@ -104,8 +104,12 @@ fn run_on(driver: &mut Driver, node: &str, what: Action) {
 }
 
 fn run_as(driver: &mut Driver, actor: &Actor, node: &str, what: Action) {
-    let step =
-        StartStep { what: What::Inline(Arc::new(what)), target: Target::Node, on_failure: OnFailure::Stop };
+    let step = StartStep {
+        what: What::Inline(Arc::new(what)),
+        target: Target::Node,
+        on_failure: OnFailure::Stop,
+        with: Default::default(),
+    };
     driver.start_as(actor, Scope { cluster: None, node: Some(name(node)) }, vec![step]).unwrap();
 }
 

@@ -318,12 +318,19 @@ impl State {
             let Some(machine) = self.machines.get(&node).map(Arc::clone) else { continue };
             match machine.stage {
                 MachineStage::InService => self.change_machine(&node, |machine| machine.run = None),
+                MachineStage::Leaving if self.has_skipped(run, &node) => {
+                    self.change_machine(&node, |machine| {
+                        (machine.stage, machine.run) = (MachineStage::InService, None)
+                    });
+                    self.people_changed(&machine.cluster, 1);
+                }
                 MachineStage::Leaving => self.change_machine(&node, |machine| {
                     machine.run = None;
                     machine.failures += 1;
                     let pause = backoff::pause(machine.failures, REMOVAL_PAUSE, REMOVAL_PAUSE_MAX);
                     machine.not_before = now.elapsed + pause;
                 }),
+                MachineStage::Reserved if self.has_skipped(run, &node) => self.put_machine(&node, None),
                 // Nothing was ordered.
                 MachineStage::Reserved => {
                     self.put_machine(&node, None);
@@ -338,6 +345,30 @@ impl State {
                 }
             }
         }
+    }
+
+    /// Whether a run ended without its step that deploys or removes a node, for example because a backup failed or nobody approved it. The control
+    /// plane's own runs have no other steps, and it still wants the change.
+    fn has_skipped(&self, run: RunId, node: &Name) -> bool {
+        let Some(run) = self.run(run).filter(|run| !matches!(run.cause, Cause::Scaling { .. })) else {
+            return false;
+        };
+        let mut steps =
+            run.steps.iter().filter(|step| matches!(&step.target, Target::Named(name) if name == node));
+        !steps.any(|step| {
+            self.tasks.get(&step.tasks.first).is_some_and(|task| step.tasks.count > 0 && task.has_begun())
+                && self.plan(&step.plan).is_some_and(|action| {
+                    matches!(action.kind, ActionKind::DeployNode(_) | ActionKind::RemoveNode(_))
+                })
+        })
+    }
+
+    /// Whether a node is a target of a run's steps. If the run is going to remove it, it is one until then.
+    pub(super) fn serves_in(&self, run: RunId, node: &Name) -> bool {
+        let is_held =
+            |machine: &Arc<Machine>| machine.stage == MachineStage::Leaving && machine.run == Some(run);
+        self.is_in_service(node)
+            || self.machines.get(node).is_some_and(is_held) && self.has_skipped(run, node)
     }
 
     /// What went wrong in a run, in words: the first task that did not succeed, and the reason.
@@ -414,6 +445,7 @@ fn removal(part: RemovePart) -> Action {
         spread: Spread::default(),
         result: None,
         peer_labels: Default::default(),
+        parameters: Vec::new(),
     }
 }
 

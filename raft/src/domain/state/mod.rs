@@ -11,7 +11,8 @@
 //! - samples and checks: `samples`;
 //! - triggers: `triggers`, `watches` (building what evaluates them), `forget`, `firing` (messages), `due` (runs that
 //!   wait for room);
-//! - runs: `runs`, `tasks`, `task_files`, `terminals`, `plans` (their actions), `results`; which peer gets a task:
+//! - runs: `runs`, `tasks`, `task_files`, `terminals`, `plans` (their actions), `targets` (their nodes), `results`,
+//!   `context` (their variables), `approvals`, `retries`, `schedules`; which peer gets a task:
 //!   `dispatch`, `queue`, `shares`, `needs`;
 //! - machines and scaling: `scaling` (clusters with a policy), `scaling_history`, `healing`, `renewal`,
 //!   `places` (reserved by runs), `machines`;
@@ -21,9 +22,11 @@
 //! - what users can look up later: `events`, `history`, `kept`; answers to repeated requests: `requests`;
 //! - storage and comparison: `table`, `keys`, `trigger_keys`, `sizes`, `views`, `digest`; notifications: `notice`.
 
+mod approvals;
 mod clock;
 mod config;
 mod config_size;
+mod context;
 mod digest;
 mod dispatch;
 mod due;
@@ -55,16 +58,19 @@ mod queue;
 mod renewal;
 mod requests;
 mod results;
+mod retries;
 mod rotation;
 mod runs;
 mod samples;
 mod scaling;
 mod scaling_history;
+mod schedules;
 mod sessions;
 mod settings;
 mod shares;
 mod sizes;
 mod table;
+mod targets;
 mod task_files;
 mod tasks;
 mod terminals;
@@ -95,9 +101,13 @@ mod scaling_simulation_test;
 #[cfg(test)]
 mod scaling_test;
 #[cfg(test)]
+mod schedules_test;
+#[cfg(test)]
 mod sessions_test;
 #[cfg(test)]
 mod shares_test;
+#[cfg(test)]
+mod steps_test;
 #[cfg(test)]
 mod tasks_test;
 #[cfg(any(test, feature = "fuzz", feature = "bench"))]
@@ -122,6 +132,7 @@ pub use notice::Notice;
 use pending_deletions::PendingDeletion;
 use requests::Remembered;
 pub use scaling_history::{ACTUAL, DESIRED, SCALING_COUNTER, measure_instance, scaling_place};
+pub use schedules::ScheduleProgress;
 use table::Rows;
 pub use table::Table;
 pub use views::View;
@@ -180,6 +191,8 @@ pub struct State {
     machines: Table<Name, Machine>,
     /// Clusters that have a scaling policy.
     scaling: Table<Name, Scaling>,
+    /// How far each schedule has come.
+    schedules: Table<Name, ScheduleProgress>,
     series: SeriesStore,
 
     indexes: Indexes,
@@ -285,6 +298,12 @@ struct Indexes {
     due_of: BTreeMap<Name, BTreeSet<EventId>>,
     /// Runs that have not ended.
     open_runs: BTreeSet<RunId>,
+    /// Runs that are paused.
+    paused_runs: BTreeSet<RunId>,
+    /// Runs that wait for an approval, by when they stop waiting.
+    approvals: BTreeSet<(Elapsed, RunId)>,
+    /// Schedules with times that wait for their runs.
+    waiting_schedules: BTreeSet<Name>,
     /// The plan of each action: a hash of its current content.
     actions: BTreeMap<Name, PlanId>,
     /// Earlier versions of files, oldest first.
@@ -335,6 +354,7 @@ mod prefix {
     pub(super) const TASK_FILES: u8 = b'Y';
     pub(super) const MACHINES: u8 = b'Z';
     pub(super) const SCALING: u8 = b'a';
+    pub(super) const SCHEDULES: u8 = b'b';
 }
 
 /// All tables of a state, borrowed in the way in which the state is given. The macro names every field of [`State`], either
@@ -344,7 +364,7 @@ macro_rules! tables {
         tables!($state;
             objects file_versions host_keys checks peers join_tokens sessions assignments runs tasks outputs events requests watched
             tracked alarms drained plans pending_deletions due_runs partly_watched
-            forgetting acknowledged task_files machines scaling;
+            forgetting acknowledged task_files machines scaling schedules;
             globals globals_changed series indexes memories watching notices tasks_made changes_made views)
     };
     ($state:expr; $($table:ident)*; $($other:ident)*) => {{
@@ -391,6 +411,7 @@ impl State {
             due_runs: Table::sized(prefix::DUE_RUNS, 320),
             machines: Table::new(prefix::MACHINES),
             scaling: Table::new(prefix::SCALING),
+            schedules: Table::new(prefix::SCHEDULES),
             series: SeriesStore::new(),
             indexes: Indexes::default(),
             memories: requests::Memories::default(),
@@ -443,7 +464,10 @@ impl State {
             Command::ExecuteTrigger { trigger, node } => self.execute_trigger(origin, trigger, node.as_ref()),
             Command::CancelRun(run) => self.cancel_run(*run),
             Command::CancelTask(task) => self.cancel_task(*task),
-            Command::RetryRun(run) => self.retry_run(origin, *run),
+            Command::RetryRun(retry) => self.retry_run(origin, retry),
+            Command::DecideStep { run, step, approved } => self.decide_step(origin, *run, *step, *approved),
+            Command::PauseRun { run, paused } => self.pause_run(origin, *run, *paused),
+            Command::RunSchedules(due) => self.run_schedules(due),
             Command::TaskReports(reports) => self.take_reports(index, reports),
             Command::RecordHostKey { node, path, key } => self.record_host_key(node, path, key),
             Command::SetHostKeys { node, keys } => self.set_host_keys(origin, node, keys),
@@ -491,11 +515,11 @@ impl State {
         std::mem::take(&mut self.notices)
     }
 
-    fn tables(&self) -> [&dyn Rows; 26] {
+    fn tables(&self) -> [&dyn Rows; 27] {
         tables!(self)
     }
 
-    fn tables_mut(&mut self) -> [&mut dyn Rows; 26] {
+    fn tables_mut(&mut self) -> [&mut dyn Rows; 27] {
         tables!(self)
     }
 
@@ -552,6 +576,7 @@ impl State {
         self.index_due_runs();
         self.index_machines();
         self.index_policies();
+        self.index_schedules();
         self.index_requests();
         self.measure_history();
         self.rebuild_watches();

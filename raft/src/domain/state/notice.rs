@@ -31,6 +31,8 @@ pub enum Notice {
     Machine(Name),
     /// The scaling state of a cluster changed.
     Scaling(Name),
+    /// A time of a schedule has come, or its run has begun.
+    Schedule(Name),
     /// There is a new event.
     Event(EventId),
     /// Everything may have changed: a snapshot was installed.
@@ -56,6 +58,7 @@ impl Notice {
             | Notice::Trigger(_)
             | Notice::Machine(_)
             | Notice::Scaling(_)
+            | Notice::Schedule(_)
             | Notice::Event(_) => false,
         }
     }

@@ -78,7 +78,7 @@ impl State {
             let named = self.plan_named(action, &at, OnFailure::Stop)?;
             // The machine does not serve yet. If the step can't be run twice, it fails, and only then the machine is deleted.
             let repeated = Action { on_executor_loss: OnExecutorLoss::Retry, ..(**named.action()).clone() };
-            steps.push(named.part(Arc::new(repeated), &at, true));
+            steps.push(named.part(Arc::new(repeated), &at, false).inside(step));
         }
         steps.push(step.part(part(DeployPart::EnterService), &at, true));
         Ok(())
@@ -102,7 +102,7 @@ impl State {
             steps.push(step.part(part(RemovePart::LeaveService), &at, false));
             for action in &remove.steps {
                 // The node goes in any case.
-                steps.push(self.plan_named(action, &at, OnFailure::Continue)?.inner());
+                steps.push(self.plan_named(action, &at, OnFailure::Continue)?.inside(step));
             }
         }
         let is_inner = remove.part == RemovePart::LeaveService;
@@ -179,6 +179,12 @@ impl State {
             Target::These(nodes) => nodes.iter().collect::<BTreeSet<_>>().into_iter().cloned().collect(),
             Target::Node | Target::FiringNode => scope.node.iter().cloned().collect(),
             Target::LastNode | Target::Cluster | Target::Nowhere => Vec::new(),
+            Target::Selected(_) | Target::OtherNodes => {
+                return Err(Rejection::new(
+                    RejectionKind::Invalid,
+                    "name the nodes to remove, or their cluster",
+                ));
+            }
         };
         let nodes = if named.is_empty() {
             let Some(cluster) = &scope.cluster else {

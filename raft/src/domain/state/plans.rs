@@ -8,8 +8,8 @@ use super::State;
 use crate::codec;
 use crate::command::Rejection;
 use crate::model::{
-    Action, Kind, Name, OnFailure, PlanId, Run, RunId, RunOwner, RunState, RunStep, Scope, Spec, Step,
-    StepState, StepTasks, Target,
+    Action, Approval, Arguments, Kind, Name, OnFailure, PlanId, Run, RunId, RunOwner, RunState, RunStep,
+    Scope, Spec, Step, StepApproval, StepState, StepTasks, Target, When,
 };
 
 /// How many steps use each plan. Derived from the runs.
@@ -75,6 +75,9 @@ impl Planned {
             failed: 0,
             unbegun: 0,
             is_inner: false,
+            with: Arguments::new(),
+            when: When::Succeeded,
+            approval: None,
         };
         Planned { step, action: Arc::clone(action) }
     }
@@ -87,17 +90,41 @@ impl Planned {
         &self.step.target
     }
 
-    /// A step that does a part of this one.
-    pub(super) fn part(&self, action: Arc<Action>, target: &Target, is_inner: bool) -> Planned {
-        let plan = (PlanId::of(&action), &action);
-        let planned = Planned::new(self.step.action.clone(), plan, target, self.step.on_failure);
-        if is_inner { planned.inner() } else { planned }
+    pub(super) fn arguments(&self) -> &Arguments {
+        &self.step.with
     }
 
-    /// The same step as a part of the one before it.
-    pub(super) fn inner(mut self) -> Planned {
-        self.step.is_inner = true;
+    pub(super) fn with(mut self, arguments: Arguments) -> Planned {
+        self.step.with = arguments;
         self
+    }
+
+    pub(super) fn at(mut self, target: Target) -> Planned {
+        self.step.target = target;
+        self
+    }
+
+    /// The same step, which also waits for this approval.
+    pub(super) fn approved_by(mut self, rule: Option<Approval>) -> Planned {
+        let own = self.step.approval.as_ref().map(|approval| approval.rule);
+        let rule = Approval::stricter(rule, own);
+        self.step.approval = rule.map(|rule| StepApproval { rule, deadline: None, decision: None });
+        self
+    }
+
+    /// A step that does a part of this one. Only the first part asks for approval.
+    pub(super) fn part(&self, action: Arc<Action>, target: &Target, is_inner: bool) -> Planned {
+        let step = RunStep { plan: PlanId::of(&action), target: target.clone(), ..self.step.clone() };
+        let planned = Planned { step, action };
+        if is_inner { planned.inside(self) } else { planned }
+    }
+
+    /// The same step as a part of `outer`, from which it takes the values for its parameters.
+    pub(super) fn inside(mut self, outer: &Planned) -> Planned {
+        let mut arguments = outer.step.with.clone();
+        arguments.retain(|name, _| self.action.parameters.iter().any(|parameter| parameter.name == *name));
+        (self.step.is_inner, self.step.approval) = (true, None);
+        self.with(arguments)
     }
 
     /// A step whose action is part of the request.
@@ -149,6 +176,10 @@ fn place(target: &Target, scope: &Scope) -> Option<String> {
             scope.cluster.as_ref().map(|name| format!("the last node of {}", on_cluster(name)))
         }
         Target::These(nodes) => Some(in_a_row(nodes)),
+        Target::Selected(selector) => Some(selector.to_string()),
+        Target::OtherNodes => {
+            scope.cluster.as_ref().map(|name| format!("the other nodes of {}", on_cluster(name)))
+        }
         Target::Nowhere => None,
     }
 }
@@ -171,13 +202,29 @@ impl State {
 
     /// Steps with the current versions of their actions.
     pub(super) fn plan_steps(&self, steps: &[Step]) -> Result<Vec<Planned>, Rejection> {
-        steps.iter().map(|step| self.plan_named(&step.action, &step.target, step.on_failure)).collect()
+        steps.iter().map(|step| self.plan_step(step)).collect()
+    }
+
+    fn plan_step(&self, Step { action, target, on_failure, options }: &Step) -> Result<Planned, Rejection> {
+        let planned = self.plan_named(action, target, *on_failure)?;
+        let mut planned = planned.with(options.with.clone()).approved_by(options.approval);
+        planned.step.when = options.when;
+        if options.timeout.is_none() && options.retry.is_none() {
+            return Ok(planned);
+        }
+        let mut action = (*planned.action).clone();
+        action.timeout = options.timeout.unwrap_or(action.timeout).max(action.kind.content().timeout_min());
+        action.retry = options.retry.clone().unwrap_or(action.retry);
+        Ok(planned.part(Arc::new(action), target, false))
     }
 
     /// The same step as in an earlier run, with the same version of its action.
     pub(super) fn plan_again(&self, step: &RunStep) -> Option<Planned> {
         let action = self.plan(&step.plan)?;
-        Some(Planned::new(step.action.clone(), (step.plan, action), &step.target, step.on_failure))
+        let mut planned =
+            Planned::new(step.action.clone(), (step.plan, action), &step.target, step.on_failure);
+        planned.step.when = step.when;
+        Some(planned.with(step.with.clone()).approved_by(step.approval.as_ref().map(|old| old.rule)))
     }
 
     /// Stores the plan of a step that a run of `owner` gets. The plan is kept as long as the run.

@@ -1,7 +1,7 @@
 //! Results of steps: what the tasks of a run printed, for the commands of its later steps.
 
 use super::State;
-use crate::model::{Name, RunStep, Stream, Target, Task, TaskState};
+use crate::model::{Name, Order, RunStep, Stream, Task, TaskState};
 
 /// The longest result of a task.
 const RESULT_BYTES_MAX: usize = 4 << 10;
@@ -36,8 +36,10 @@ impl State {
     fn source_of_result(&self, step: &RunStep, node: Option<&Name>) -> Option<&Task> {
         let task_at = |at: u32| step.tasks.get(at).and_then(|id| self.task(id)).map(|task| &**task);
         let is_joint = || task_at(0).is_some_and(|task| task.node.is_none());
-        let found = if !matches!(step.target, Target::Cluster | Target::These(_)) || is_joint() {
+        let found = if !step.target.is_many() || is_joint() {
             task_at(0)
+        } else if self.plan(&step.plan).is_some_and(|action| action.spread.order != Order::default()) {
+            (0..step.tasks.count).filter_map(task_at).find(|task| task.node.as_ref() == node)
         } else {
             // The tasks of a step are in the order of their nodes.
             let (mut from, mut to) = (0, step.tasks.count);
@@ -99,6 +101,7 @@ mod tests {
             what: What::Inline(Arc::new(action)),
             target,
             on_failure: OnFailure::Continue,
+            with: Default::default(),
         };
         let first = command(|action| action.result = Some("version".to_string()));
         let scope = Scope { cluster: Some(name("web")), node: None };

@@ -9,9 +9,9 @@ use super::{Notice, State};
 use crate::command::{FieldError, Outcome, Rejection, RejectionKind, Reply, StartRun, What};
 use crate::limits::STEPS_MAX;
 use crate::model::{
-    Action, ActionKind, Actor, Cause, DeployPart, Elapsed, EventKind, Kind, Name, OnFailure, Origin,
-    OutputTotals, Run, RunId, RunOwner, RunState, RunStep, Scope, Spec, Step, StepState, StepTasks, Target,
-    Task, TaskId, TaskState,
+    Action, ActionKind, Actor, Argument, Cause, Credential, Elapsed, EventKind, Kind, Name, OnFailure,
+    Origin, OutputTotals, Parameter, RemovePart, Run, RunId, RunOwner, RunState, RunStep, Scope, Spec, Step,
+    StepState, StepTasks, Target, Task, TaskId, TaskState, ValidationErrors, When,
 };
 
 /// Once an entry has created this many tasks, further steps wait for the next tick.
@@ -29,15 +29,44 @@ impl State {
         }
         let mut steps = Vec::new();
         for step in &start.steps {
-            steps.push(match &step.what {
+            let planned = match &step.what {
                 What::Named(name) => self.plan_named(name, &step.target, step.on_failure)?,
                 What::Inline(action) => Planned::inline(action, &step.target, step.on_failure),
-            });
+            };
+            steps.push(planned.with(step.with.clone()));
         }
+        self.check_requested(&steps)?;
         let scope = self.checked_scope(start.scope.clone())?;
         let run = self.create_run(Cause::Person(origin.clone()), scope, steps, None)?;
         self.dispatch();
         Ok(Reply::Run(run))
+    }
+
+    /// Checks the arguments and selectors that a person has given. Those of triggers and schedules were checked when these were
+    /// stored.
+    pub(super) fn check_requested(&self, steps: &[Planned]) -> Result<(), Rejection> {
+        let mut errors = ValidationErrors::default();
+        for step in steps {
+            Parameter::check_arguments(
+                &self.parameters_of(step.action()),
+                step.arguments(),
+                "/with",
+                &mut errors,
+            );
+            if let Target::Selected(selector) = step.target() {
+                selector.check("", &mut errors);
+            }
+        }
+        let Some((_, first)) = errors.found.first() else { return Ok(()) };
+        let message = first.clone();
+        let fields =
+            errors.found.into_iter().map(|(pointer, detail)| FieldError { document: 0, pointer, detail });
+        Err(Rejection { kind: RejectionKind::Invalid, message, fields: fields.collect() })
+    }
+
+    /// The parameters of an action, with those of its inner steps.
+    pub fn parameters_of<'a>(&'a self, action: &'a Action) -> Vec<&'a Parameter> {
+        action.all_parameters(|name| self.spec(Kind::Action, name)?.get())
     }
 
     pub(super) fn execute_trigger(&mut self, origin: &Origin, name: &Name, node: Option<&Name>) -> Outcome {
@@ -61,11 +90,15 @@ impl State {
     /// Refuses steps that act on the run's node. Called for a run that has none.
     fn check_needs_no_node(&self, steps: &[Step]) -> Result<(), Rejection> {
         let acts_on_node = |step: &Step| {
-            matches!(step.target, Target::Node | Target::FiringNode)
+            step.target.needs_run_node()
                 && matches!(self.spec(Kind::Action, &step.action), Some(Spec::Action(action)) if action.kind.content().needs_node())
         };
         let Some(position) = steps.iter().position(acts_on_node) else { return Ok(()) };
-        let target = if steps[position].target == Target::Node { "node" } else { "firing-node" };
+        let target = match steps[position].target {
+            Target::Node => "node",
+            Target::OtherNodes => "other-nodes",
+            _ => "firing-node",
+        };
         Err(wrong_node(format!("`{target}` needs a node: step {} acts there", position + 1)))
     }
 
@@ -73,28 +106,6 @@ impl State {
     fn check_is_of(&self, name: &Name, cluster: &Name) -> Result<(), Rejection> {
         let Some(node) = self.node(name).filter(|node| node.cluster != *cluster) else { return Ok(()) };
         Err(wrong_node(format!("`{name}` belongs to cluster `{}`, not to `{cluster}`", node.cluster)))
-    }
-
-    pub(super) fn retry_run(&mut self, origin: &Origin, id: RunId) -> Outcome {
-        let Some(run) = self.runs.get(&id).map(Arc::clone) else {
-            return Err(Rejection::not_found("run", id));
-        };
-        if run.state == RunState::Running {
-            return Err(Rejection::conflict(format!("run {id} is still going on: cancel it first")));
-        }
-        let is_terminal = |step: &RunStep| {
-            self.plan(&step.plan).is_some_and(|action| action.kind.content().is_interactive())
-        };
-        if run.steps.iter().any(is_terminal) {
-            return Err(Rejection::conflict(format!("run {id} was a person's terminal: open a new one")));
-        }
-        // Steps that belong to an earlier one are put into the run again.
-        let own = run.steps.iter().filter(|step| !step.is_inner);
-        let steps = own.filter_map(|step| self.plan_again(step)).collect();
-        let scope = self.checked_scope(run.scope.clone())?;
-        let again = self.create_run(Cause::Person(origin.clone()), scope, steps, Some(id))?;
-        self.dispatch();
-        Ok(Reply::Run(again))
     }
 
     pub(super) fn checked_scope(&self, mut scope: Scope) -> Result<Scope, Rejection> {
@@ -137,6 +148,7 @@ impl State {
             state: RunState::Running,
             reason: None,
             cancel_requested: false,
+            is_paused: false,
             retry_of,
             created: self.globals.clock.wall,
             finished: None,
@@ -146,16 +158,29 @@ impl State {
         self.indexes.shares.add(&owner, Budget::Runs, 1);
         self.record(origin, EventKind::RunStarted(id), message);
         self.notify(Notice::Run(id));
-        self.start_step(id, 0);
+        self.start_next_step(id, 0);
         Ok(id)
     }
 
-    fn start_step(&mut self, id: RunId, index: u32) {
+    /// Starts the first step from `from` on that is to run, or ends the run.
+    pub(super) fn start_next_step(&mut self, id: RunId, from: u32) {
+        let Some(run) = self.runs.get_mut(&id) else { return };
+        for index in from..run.steps.len() as u32 {
+            if !run.cancel_requested && is_to_run(&run.steps, index as usize) {
+                return self.start_step(id, index);
+            }
+            run.steps[index as usize].state = StepState::Skipped;
+        }
+        self.finish_run(id);
+    }
+
+    pub(super) fn start_step(&mut self, id: RunId, index: u32) {
         let Some(run) = self.runs.get(&id).map(Arc::clone) else { return };
-        let Some(step) = run.steps.get(index as usize) else {
-            self.finish_run(id);
-            return;
-        };
+        let step = &run.steps[index as usize];
+        if step.approval.as_ref().is_some_and(|approval| approval.decision.is_none()) {
+            drop(run);
+            return self.ask_for_approval(id, index);
+        }
         let owner = run.cause.owner();
         if self.tasks_made >= TASKS_MADE_MAX || !self.indexes.shares.has_room_for_tasks(&owner) {
             self.indexes.shares.wait(&owner, id);
@@ -165,18 +190,19 @@ impl State {
             }
             return;
         }
+        // To look at a node costs about a tenth of what a task costs.
+        self.tasks_made += self.nodes_searched_for(&step.target) / 10;
         let Some(action) = self.plan(&step.plan) else { return };
+        // The label may have been set since the run began.
+        if let (ActionKind::RemoveNode(remove), Target::Named(node)) = (&action.kind, &step.target)
+            && remove.part == RemovePart::LeaveService
+            && self.is_protected(node)
+        {
+            return self.fail_step(id, index, &format!("node `{node}` has the label `protected: \"true\"`"));
+        }
         let targets = match self.targets(action, &step.target, &run) {
             Ok(targets) => targets,
-            Err(why) => {
-                if let Some(run) = self.runs.get_mut(&id) {
-                    run.current = index;
-                    run.steps[index as usize].state = StepState::Failed;
-                    run.reason = Some(format!("step {}: {why}", index + 1));
-                }
-                self.step_ended(id, index);
-                return;
-            }
+            Err(why) => return self.fail_step(id, index, &why),
         };
         self.tasks_made += targets.len();
         self.indexes.shares.add(&owner, Budget::Tasks, targets.len() as u64);
@@ -199,6 +225,16 @@ impl State {
         }
         self.notify(Notice::Run(id));
         self.advance_step(id, index);
+    }
+
+    /// Ends a step that has no tasks.
+    pub(super) fn fail_step(&mut self, id: RunId, index: u32, why: &str) {
+        if let Some(run) = self.runs.get_mut(&id) {
+            run.current = index;
+            run.steps[index as usize].state = StepState::Failed;
+            run.reason.get_or_insert(format!("step {}: {why}", index + 1));
+        }
+        self.start_next_step(id, index + 1);
     }
 
     /// Starts steps that had to wait, because the entry had created too many tasks already or because the run's owner had
@@ -224,87 +260,6 @@ impl State {
         self.indexes.shares.startable().next().is_some()
     }
 
-    /// The node of each task of a step, or a single `None` if the action needs no node, or acts on all nodes in one task.
-    fn targets(&self, action: &Action, target: &Target, run: &Run) -> Result<Vec<Option<Name>>, String> {
-        let action = action.kind.content();
-        if !action.needs_node() {
-            return Ok(vec![None]);
-        }
-        if let (true, Target::Named(node)) = (action.makes_node(), target) {
-            return Ok(vec![Some(node.clone())]);
-        }
-        let nodes = self.nodes_at(target, run)?;
-        Ok(if action.is_joint() { vec![None] } else { nodes.into_iter().map(Some).collect() })
-    }
-
-    /// The nodes that a task acts on. If it acts on all nodes of its step, these are the present ones.
-    ///
-    /// # Errors
-    /// There are none, with the reason.
-    pub fn nodes_of_task(&self, task: &Task) -> Result<Vec<Name>, String> {
-        if let Some(node) = &task.node {
-            return Ok(vec![node.clone()]);
-        }
-        let run = self.run(task.run).ok_or("its run was deleted")?;
-        let step = run.steps.get(task.step as usize).ok_or("its run has no such step")?;
-        self.nodes_at(&step.target, run)
-    }
-
-    /// The node that the last step of a run that adds nodes has added. `None` if no earlier step adds nodes.
-    fn node_added_in(&self, run: &Run) -> Option<Result<Name, String>> {
-        let adds = |step: &&RunStep| {
-            // Such a step has a single task.
-            step.tasks.count == 1
-                && self.plan(&step.plan).is_some_and(|action| match &action.kind {
-                    ActionKind::AddNode(_) => true,
-                    ActionKind::DeployNode(deploy) => deploy.part == DeployPart::Launch,
-                    _ => false,
-                })
-        };
-        let step = run.steps.iter().rev().find(adds)?;
-        let added = self.tasks.get(&step.tasks.first).and_then(|task| task.added_node.clone());
-        Some(added.ok_or("the step that should add a node has added none".to_string()))
-    }
-
-    /// The nodes that a target stands for in a run.
-    fn nodes_at(&self, target: &Target, run: &Run) -> Result<Vec<Name>, String> {
-        let scope = &run.scope;
-        let cluster = || scope.cluster.as_ref().ok_or("the run has no cluster".to_string());
-        let known_one =
-            |name: &Name| self.node(name).map(|_| name.clone()).ok_or(format!("there is no node `{name}`"));
-        let known = |name: &Name| known_one(name).map(|node| vec![node]);
-        match target {
-            Target::Cluster => {
-                let cluster = cluster()?;
-                let nodes: Vec<_> =
-                    self.nodes_of(cluster).filter(|node| self.is_in_service(node)).cloned().collect();
-                if nodes.is_empty() { Err(format!("cluster `{cluster}` has no nodes")) } else { Ok(nodes) }
-            }
-            Target::LastNode => {
-                // Never another node instead: what follows may set up a new machine.
-                if let Some(added) = self.node_added_in(run) {
-                    return known(&added?);
-                }
-                let cluster = cluster()?;
-                let last = self.newest_node_of(cluster);
-                last.map(|name| vec![name.clone()]).ok_or(format!("cluster `{cluster}` has no nodes"))
-            }
-            Target::Node | Target::FiringNode => {
-                let node = scope
-                    .node
-                    .as_ref()
-                    .ok_or("no node is given, and the step acts on the run's node".to_string())?;
-                known(node)
-            }
-            Target::Named(name) => known(name),
-            // Each node gets one task, however often it is named.
-            Target::These(names) => {
-                names.iter().collect::<BTreeSet<_>>().into_iter().map(known_one).collect()
-            }
-            Target::Nowhere => Err("a command needs a node or a cluster to run on".to_string()),
-        }
-    }
-
     /// Releases as many tasks of a step as its spread allows, in order. Gives up the rest if too many have failed, and ends
     /// the step when all have ended. `ended` and `failed` count only released tasks: if a task was cancelled before its
     /// turn, it is counted when its turn comes.
@@ -312,32 +267,33 @@ impl State {
         let Some(run) = self.runs.get(&id) else { return };
         let step = &run.steps[index as usize];
         let cancelled = run.cancel_requested;
-        let Some(spread) = self.plan(&step.plan).map(|action| action.spread) else { return };
-        let total = step.tasks.count;
-        let share = u64::from(spread.max_failures_percent) * u64::from(total);
-        let too_many = |failed: u32| u64::from(failed) * 100 > share;
+        let Some(action) = self.plan(&step.plan).map(Arc::clone) else { return };
+        let (spread, total) = (&action.spread, step.tasks.count);
+        let is_between_groups = step.released > 0 && spread.end_of_group(step.released - 1) == step.released;
+        let not_before =
+            if is_between_groups { self.globals.clock.elapsed + spread.pause } else { Elapsed(0) };
         let (mut released, mut ended) = (step.released, step.ended);
         let (mut failed, mut unbegun) = (step.failed, step.unbegun);
         let mut going = Vec::new();
         while let Some(task) = step.tasks.get(released) {
             let state = self.tasks.get(&task).map_or(TaskState::Cancelled, |task| task.state);
-            if state.is_final() {
+            let is_held =
+                released >= spread.end_of_group(ended) || spread.gives_up(failed, unbegun, released, total);
+            if is_held && !cancelled {
+                break;
+            } else if state.is_final() {
                 // It was cancelled before its turn.
                 ended += 1;
                 failed += 1;
                 unbegun += 1;
+            } else if cancelled || spread.parallelism > 0 && released - ended >= spread.parallelism {
+                break;
             } else {
-                let group_is_open =
-                    spread.batch == 0 || released < (ended / spread.batch + 1).saturating_mul(spread.batch);
-                let has_room = spread.parallelism == 0 || released - ended < spread.parallelism;
-                if cancelled || too_many(failed) || !group_is_open || !has_room {
-                    break;
-                }
                 going.push(task);
             }
             released += 1;
         }
-        let give_up = too_many(failed) && !cancelled && released < total;
+        let give_up = spread.gives_up(failed, unbegun, released, total) && !cancelled && released < total;
         if released != step.released
             && let Some(run) = self.runs.get_mut(&id)
         {
@@ -346,7 +302,10 @@ impl State {
             (step.failed, step.unbegun) = (failed, unbegun);
         }
         for task in going {
-            self.enqueue(task, Elapsed(0));
+            if is_between_groups && let Some(task) = self.tasks.get_mut(&task) {
+                task.not_before = not_before;
+            }
+            self.enqueue(task, not_before);
         }
         if give_up {
             self.give_up_step(id, index);
@@ -416,10 +375,10 @@ impl State {
             let step = step.clone();
             let reason = self.why_failed(&step);
             if let Some(run) = self.runs.get_mut(&id) {
-                run.reason = Some(reason);
+                run.reason.get_or_insert(reason);
             }
         }
-        self.step_ended(id, index);
+        self.start_next_step(id, index + 1);
     }
 
     /// What failed, and on how many nodes: "`tidy` failed on 1 of 3, was not begun on 2".
@@ -441,27 +400,20 @@ impl State {
         format!("`{}` {how}", step.action.as_ref().map_or_else(given, Name::to_string))
     }
 
-    /// Starts the next step, or ends the run.
-    fn step_ended(&mut self, id: RunId, index: u32) {
-        let Some(run) = self.runs.get(&id) else { return };
-        let step = &run.steps[index as usize];
-        let stop =
-            run.cancel_requested || (step.state == StepState::Failed && step.on_failure == OnFailure::Stop);
-        if stop || index as usize + 1 == run.steps.len() {
-            self.finish_run(id);
-        } else {
-            self.start_step(id, index + 1);
-        }
-    }
-
-    fn finish_run(&mut self, id: RunId) {
+    pub(super) fn finish_run(&mut self, id: RunId) {
         let now = self.globals.clock.wall;
         let Some(run) = self.runs.get_mut(&id) else { return };
         for step in &mut run.steps {
-            if step.state == StepState::Waiting {
+            if matches!(step.state, StepState::Waiting | StepState::NeedsApproval) {
                 step.state = StepState::Skipped;
             }
+            for argument in step.with.values_mut() {
+                if matches!(argument, Argument::Hidden(Credential::Sealed(_))) {
+                    *argument = Argument::Erased;
+                }
+            }
         }
+        run.is_paused = false;
         run.state = if run.cancel_requested {
             RunState::Cancelled
         } else if run.steps.iter().any(|step| step.state == StepState::Failed) {
@@ -476,6 +428,7 @@ impl State {
             _ => "succeeded".to_string(),
         };
         self.indexes.open_runs.remove(&id);
+        self.indexes.paused_runs.remove(&id);
         self.indexes.shares.take(&run.cause.owner(), Budget::Runs, 1);
         self.keep_run(id);
         self.record(Actor::System, EventKind::RunFinished(id), format!("run {id} {verdict}"));
@@ -491,7 +444,7 @@ impl State {
         }
         run.cancel_requested = true;
         let tasks = run.steps[run.current as usize].tasks;
-        let waited = self.indexes.shares.stop_waiting(&run.cause.owner(), id);
+        let waited = self.indexes.shares.stop_waiting(&run.cause.owner(), id) | self.stop_asking(id);
         self.notify(Notice::Run(id));
         if waited {
             self.finish_run(id);
@@ -507,6 +460,44 @@ impl State {
         }
         self.dispatch();
         Ok(Reply::Done)
+    }
+
+    pub(super) fn pause_run(&mut self, origin: &Origin, id: RunId, paused: bool) -> Outcome {
+        let Some(run) = self.runs.get_mut(&id) else { return Err(Rejection::not_found("run", id)) };
+        if run.state != RunState::Running {
+            return Err(Rejection::conflict(format!("run {id} has ended already")));
+        }
+        if std::mem::replace(&mut run.is_paused, paused) == paused {
+            return Ok(Reply::Done);
+        }
+        if paused {
+            self.indexes.paused_runs.insert(id);
+        } else {
+            self.indexes.paused_runs.remove(&id);
+        }
+        let step = &run.steps[run.current as usize];
+        for task in step.tasks.iter().take(step.released as usize) {
+            match self
+                .tasks
+                .get(&task)
+                .filter(|task| task.state == TaskState::Queued)
+                .map(|task| task.not_before)
+            {
+                Some(_) if paused => self.unqueue(task),
+                Some(not_before) => self.enqueue(task, not_before),
+                None => {}
+            }
+        }
+        let did = if paused { "paused" } else { "resumed" };
+        self.record(origin.clone(), EventKind::RunChanged(id), format!("run {id} was {did}"));
+        self.notify(Notice::Run(id));
+        self.dispatch();
+        Ok(Reply::Done)
+    }
+
+    pub(super) fn is_paused(&self, task: TaskId) -> bool {
+        let paused = &self.indexes.paused_runs;
+        !paused.is_empty() && self.tasks.get(&task).is_some_and(|task| paused.contains(&task.run))
     }
 
     /// The tasks of a run, in order.
@@ -532,15 +523,40 @@ impl State {
         for (id, run) in self.runs.iter() {
             if run.state == RunState::Running {
                 self.indexes.open_runs.insert(*id);
+                self.indexes.paused_runs.extend(run.is_paused.then_some(*id));
                 self.indexes.shares.add(&run.cause.owner(), Budget::Runs, 1);
                 if run.steps.get(run.current as usize).is_some_and(|step| step.state == StepState::Waiting) {
                     self.indexes.shares.wait(&run.cause.owner(), *id);
                 }
             }
         }
+        self.index_approvals();
         self.index_plans();
         self.index_history();
         self.index_tasks();
+    }
+}
+
+/// Whether the step at `index` runs, after the results of those before it.
+fn is_to_run(steps: &[RunStep], index: usize) -> bool {
+    let has_failed = |step: &RunStep| step.state == StepState::Failed;
+    let stops = |step: &RunStep| has_failed(step) && step.on_failure == OnFailure::Stop;
+    let was_refused = |step: &RunStep| {
+        step.approval.as_ref().is_some_and(|approval| !matches!(approval.decision, Some((_, true))))
+    };
+    let (step, earlier) = (&steps[index], &steps[..index]);
+    // An action that consists of several steps is its first part and the inner steps after that.
+    let mut actions = earlier.chunk_by(|_, next| next.is_inner);
+    match step.when {
+        _ if step.is_inner => actions
+            .next_back()
+            .is_some_and(|parts| parts[0].state == StepState::Succeeded && !parts.iter().any(stops)),
+        When::Succeeded => {
+            !actions.any(|parts| parts[0].on_failure == OnFailure::Stop && parts.iter().any(stops))
+        }
+        // There is nothing to undo after a step that was not allowed to run.
+        When::Failed => earlier.iter().any(|step| has_failed(step) && !was_refused(step)),
+        When::Always => true,
     }
 }
 

@@ -13,7 +13,7 @@ fn with_nodes(nodes: &[&str]) -> Driver {
 }
 
 fn spread(parallelism: u32, batch: u32, max_failures_percent: u8) -> Action {
-    command(|action| action.spread = Spread { parallelism, batch, max_failures_percent })
+    command(|action| action.spread = Spread { parallelism, batch, max_failures_percent, ..Spread::default() })
 }
 
 fn on_web() -> Scope {
@@ -21,7 +21,7 @@ fn on_web() -> Scope {
 }
 
 fn step(target: Target, on_failure: OnFailure) -> StartStep {
-    StartStep { what: What::Named(name("tidy")), target, on_failure }
+    StartStep { what: What::Named(name("tidy")), target, on_failure, with: Default::default() }
 }
 
 /// The numbers of all tasks that a peer has.
@@ -94,8 +94,12 @@ fn the_event_of_a_run_says_what_runs_and_where() {
 fn a_pause_is_one_task_on_no_node_whatever_its_target() {
     let mut driver = with_nodes(&["web01", "web02"]);
     driver.put("settle", Spec::Action(Arc::new(pause(secs(30)))));
-    let settle =
-        |target| StartStep { what: What::Named(name("settle")), target, on_failure: OnFailure::Stop };
+    let settle = |target| StartStep {
+        what: What::Named(name("settle")),
+        target,
+        on_failure: OnFailure::Stop,
+        with: Default::default(),
+    };
     let run = driver.start(on_web(), vec![settle(Target::Cluster), settle(Target::Nowhere)]);
     for task in [1, 2] {
         assert_eq!(driver.task_states().len(), task);
@@ -124,10 +128,10 @@ fn a_run_keeps_the_actions_it_began_with() {
     assert_eq!(driver.state.action_of(TaskId(1)).unwrap().timeout, secs(60));
     driver.carry_out(1, EndingResult::Succeeded);
     driver.try_delete(Kind::Action, "tidy").unwrap();
-    let Ok(Reply::Run(again)) = driver.apply(Command::RetryRun(run)) else { panic!() };
+    let Ok(Reply::Run(again)) = driver.apply(retry(run)) else { panic!() };
     assert_eq!(driver.state.action_of(TaskId(2)).unwrap().timeout, secs(60));
     assert_eq!(driver.state.run(again).unwrap().retry_of, Some(run));
-    assert_eq!(driver.apply(Command::RetryRun(again)).unwrap_err().kind, RejectionKind::Conflict);
+    assert_eq!(driver.apply(retry(again)).unwrap_err().kind, RejectionKind::Conflict);
 }
 
 #[test]
@@ -144,6 +148,7 @@ fn a_script_that_runs_share_is_kept_once_and_as_long_as_they_are() {
             what: What::Inline(Arc::new(action)),
             target: Target::Cluster,
             on_failure: OnFailure::Stop,
+            with: Default::default(),
         }
     };
     for _ in 0..20 {
@@ -173,8 +178,15 @@ fn large_run(driver: &mut Driver, text: &str) -> RunId {
         command.script = Value::Inline(format!("{text}{}", " ".repeat(1_000_000)));
     });
     let what = What::Inline(Arc::new(action));
-    let run = driver
-        .start(on_web(), vec![StartStep { what, target: Target::Cluster, on_failure: OnFailure::Stop }]);
+    let run = driver.start(
+        on_web(),
+        vec![StartStep {
+            what,
+            target: Target::Cluster,
+            on_failure: OnFailure::Stop,
+            with: Default::default(),
+        }],
+    );
     let task = driver.state.tasks_of(run)[0].0;
     driver.carry_out(task, EndingResult::Succeeded);
     driver.log.clear();
@@ -210,6 +222,7 @@ fn what_runs_that_go_on_do_is_bounded() {
             what: What::Inline(Arc::new(action)),
             target: Target::Cluster,
             on_failure: OnFailure::Stop,
+            with: Default::default(),
         };
         driver.apply(Command::StartRun(StartRun { scope: on_web(), steps: vec![step] }))
     };
@@ -233,6 +246,7 @@ fn what_cannot_be_started_is_refused() {
         what: What::Named(name("nothing")),
         target: Target::Cluster,
         on_failure: OnFailure::Stop,
+        with: Default::default(),
     };
     let table = [
         (start(on_web(), Vec::new()), RejectionKind::Invalid),
@@ -242,7 +256,7 @@ fn what_cannot_be_started_is_refused() {
         (start(on_web(), vec![missing]), RejectionKind::NotFound),
         (Command::CancelRun(RunId(99)), RejectionKind::NotFound),
         (Command::CancelTask(TaskId(99)), RejectionKind::NotFound),
-        (Command::RetryRun(RunId(99)), RejectionKind::NotFound),
+        (retry(RunId(99)), RejectionKind::NotFound),
         (Command::ExecuteTrigger { trigger: name("none"), node: None }, RejectionKind::NotFound),
     ];
     for (command, kind) in table {
@@ -508,7 +522,12 @@ fn who_runs_much_never_pushes_out_what_others_did() {
             command.script = Value::Inline(format!("{text}{}", " ".repeat(500_000)));
         });
         let what = What::Inline(Arc::new(action));
-        let step = StartStep { what, target: Target::Cluster, on_failure: OnFailure::Stop };
+        let step = StartStep {
+            what,
+            target: Target::Cluster,
+            on_failure: OnFailure::Stop,
+            with: Default::default(),
+        };
         let run = driver.start_as(&Actor::User(name(who)), on_web(), vec![step]).unwrap();
         let task = driver.state.tasks_of(run)[0].0;
         driver.begin(task);
@@ -547,6 +566,7 @@ fn a_run_that_names_many_nodes_counts_as_much_as_it_takes() {
         what: What::Inline(Arc::new(command(|_| ()))),
         target: Target::These(vec![long; Target::NODES_MAX]),
         on_failure: OnFailure::Stop,
+        with: Default::default(),
     };
     let run = driver.start_as(&Actor::User(name("ada")), on_web(), vec![step]).unwrap();
     let task = driver.state.tasks_of(run)[0].0;

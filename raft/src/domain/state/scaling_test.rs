@@ -189,6 +189,80 @@ fn a_constant_load_gives_a_constant_size_even_if_nodes_warm_up_for_longer_than_t
     assert_eq!(after_start.map(|decision| (decision.from, decision.to)).collect::<Vec<_>>(), [(2, 4)]);
 }
 
+/// Executes these steps on a cluster of two nodes.
+fn execute(steps: Vec<Step>) -> (Driver, RunId) {
+    let mut driver = driver();
+    driver.put("web", policy(|_| ()));
+    driver.apply(Command::SetDesired { cluster: name("web"), nodes: 2 }).unwrap();
+    driver.pass(1_000);
+    work(&mut driver);
+    driver.put("hot", trigger(|trigger| trigger.steps = steps));
+    driver.apply(Command::ExecuteTrigger { trigger: name("hot"), node: None }).unwrap();
+    let run = driver.state.runs_before(None).next().unwrap().id;
+    (driver, run)
+}
+
+#[test]
+fn a_node_is_a_target_before_its_removal_and_stays_if_the_run_fails_or_is_cancelled_until_then() {
+    for result in [EndingResult::Failed, EndingResult::Succeeded] {
+        let (mut driver, run) =
+            execute(["tidy", "drop"].map(|action| step(action, Target::Cluster, |_| ())).into());
+        driver.apply(Command::PauseRun { run, paused: true }).unwrap();
+        let backups = open(&driver);
+        assert_eq!(backups.len(), 2);
+        for (backup, ..) in backups {
+            driver.carry_out(backup, result);
+        }
+        if result == EndingResult::Succeeded {
+            driver.apply(Command::CancelRun(run)).unwrap();
+        }
+        driver.pass(60_000);
+        assert_eq!((work(&mut driver), nodes(&driver).len(), desired(&driver)), (Vec::new(), 2, 2));
+    }
+}
+
+#[test]
+fn a_node_that_is_protected_while_its_run_waits_stays() {
+    let approval = Some(Approval { role: Role::Operator, within: secs(60) });
+    let (mut driver, run) =
+        execute(vec![step("drop", Target::Cluster, |options| options.approval = approval)]);
+    let protect = crate::command::Change::Put {
+        name: name("web-1"),
+        spec: driver.state.spec(Kind::Node, &name("web-1")).unwrap().clone(),
+        labels: [("protected".to_string(), "true".to_string())].into(),
+        description: String::new(),
+        expect: crate::command::Expect::Any,
+    };
+    driver.configure(vec![protect]).unwrap();
+    driver.apply(Command::DecideStep { run, step: 0, approved: true }).unwrap();
+    driver.pass(60_000);
+    assert_eq!((work(&mut driver), nodes(&driver).len(), desired(&driver)), (Vec::new(), 2, 2));
+}
+
+#[test]
+fn a_run_may_go_on_after_a_failed_launch_but_the_machine_is_not_set_up() {
+    let add = Step { on_failure: OnFailure::Continue, ..step("add", Target::Cluster, |_| ()) };
+    let (mut driver, run) = execute(vec![add, step("tidy", Target::Cluster, |_| ())]);
+    driver.carry_out(open(&driver)[0].0, EndingResult::Failed);
+    let states: Vec<_> = driver.state.run(run).unwrap().steps.iter().map(|step| step.state).collect();
+    assert_eq!(states, [StepState::Failed, StepState::Skipped, StepState::Skipped, StepState::Running]);
+}
+
+#[test]
+fn the_actions_of_a_policy_need_no_values() {
+    let mut driver = driver();
+    let version = Parameter { name: "version".to_string(), required: true, ..Parameter::default() };
+    let asking = Spec::Action(Arc::new(command(|action| action.parameters = vec![version])));
+    driver.put("asking", asking.clone());
+    driver.put("other", deploy(&["asking"]));
+    assert_eq!(
+        driver.refused("web", policy(|policy| policy.deploy = name("other"))).fields[0].pointer,
+        "/deploy"
+    );
+    driver.put("web", policy(|_| ()));
+    assert!(driver.refused("tidy", asking).message.starts_with("scaling-policy `web` could no longer run"));
+}
+
 #[test]
 fn a_node_that_fails_to_come_up_is_removed_and_tried_again_with_pauses() {
     let mut driver = driver();
@@ -576,7 +650,12 @@ fn check(driver: &mut Driver, node: &str, failure: Option<FailureKind>) {
 fn run_by_hand(driver: &mut Driver, action: &str) -> Result<RunId, crate::command::Rejection> {
     let scope = Scope { cluster: Some(name("web")), node: None };
     let what = crate::command::What::Named(name(action));
-    let step = crate::command::StartStep { what, target: Target::Cluster, on_failure: OnFailure::Stop };
+    let step = crate::command::StartStep {
+        what,
+        target: Target::Cluster,
+        on_failure: OnFailure::Stop,
+        with: Default::default(),
+    };
     driver.start_as(&Actor::User(name("ada")), scope, vec![step])
 }
 

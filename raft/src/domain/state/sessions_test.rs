@@ -317,6 +317,7 @@ fn a_restored_control_plane_does_not_run_again_what_was_going_on() {
         what: What::Named(name("tidy")),
         target: Target::Cluster,
         on_failure: OnFailure::Stop,
+        with: Default::default(),
     };
     for _ in 0..6 {
         driver.start(on.clone(), vec![step(), step()]);

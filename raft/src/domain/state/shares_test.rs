@@ -17,7 +17,12 @@ fn on_web() -> Scope {
 }
 
 fn inline(action: Action, target: Target) -> StartStep {
-    StartStep { what: What::Inline(Arc::new(action)), target, on_failure: OnFailure::Stop }
+    StartStep {
+        what: What::Inline(Arc::new(action)),
+        target,
+        on_failure: OnFailure::Stop,
+        with: Default::default(),
+    }
 }
 
 /// A script of this many bytes, different from all others.

@@ -274,7 +274,12 @@ fn a_peer_takes_no_more_tasks_than_it_says() {
 
 fn run_on_web_as(driver: &mut Driver, who: &str) {
     let what = crate::command::What::Inline(Arc::new(command(|_| ())));
-    let step = crate::command::StartStep { what, target: Target::Cluster, on_failure: OnFailure::Stop };
+    let step = crate::command::StartStep {
+        what,
+        target: Target::Cluster,
+        on_failure: OnFailure::Stop,
+        with: Default::default(),
+    };
     let scope = Scope { cluster: Some(name("web")), node: None };
     driver.start_as(&Actor::User(name(who)), scope, vec![step]).unwrap();
 }
@@ -324,7 +329,12 @@ fn the_place_of_a_task_that_is_cancelled_while_it_waits_goes_to_the_next() {
     driver.fleet(&["web01", "web02"]);
     let on = |driver: &mut Driver, node: &str| {
         let what = crate::command::What::Named(name("tidy"));
-        let step = crate::command::StartStep { what, target: Target::Node, on_failure: OnFailure::Stop };
+        let step = crate::command::StartStep {
+            what,
+            target: Target::Node,
+            on_failure: OnFailure::Stop,
+            with: Default::default(),
+        };
         driver.start(Scope { cluster: None, node: Some(name(node)) }, vec![step]);
     };
     for _ in 0..6 {

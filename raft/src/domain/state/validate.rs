@@ -5,9 +5,11 @@ mod ec2_profile;
 mod machine_steps;
 mod node;
 mod scaling_policy;
+mod steps;
 mod trigger;
 
 pub(super) use self::node::jvm_out_of_reach;
+pub(super) use self::steps::steps_of_others;
 pub(super) use self::trigger::is_collected;
 use super::config::Draft;
 use crate::command::FieldError;
@@ -57,6 +59,7 @@ pub(super) fn object(
             }
         }
         Spec::Trigger(trigger) => trigger::check(draft, trigger, &mut errors),
+        Spec::Schedule(schedule) => steps::check(draft, &schedule.steps, &mut errors),
         Spec::Action(action) => machine_steps::check(draft, action, &mut errors),
         Spec::Ec2Profile(profile) => ec2_profile::check(draft, name, profile, &mut errors),
         Spec::ScalingPolicy(policy) => scaling_policy::check(draft, name, policy, &mut errors),

@@ -38,8 +38,12 @@ fn lived() -> (Driver, usize) {
     driver.push(&[("web01", 1, 5.0), ("web02", 1, 1.0)]);
     driver.pass(2000);
     let on = Scope { cluster: Some(name("web")), node: None };
-    let step =
-        StartStep { what: What::Named(name("tidy")), target: Target::Cluster, on_failure: OnFailure::Stop };
+    let step = StartStep {
+        what: What::Named(name("tidy")),
+        target: Target::Cluster,
+        on_failure: OnFailure::Stop,
+        with: Default::default(),
+    };
     driver.start(on, vec![step]);
     let open: Vec<u64> = driver.state.open_tasks().map(|task| task.id.0).collect();
     for task in open {

@@ -128,13 +128,13 @@ variants!(pub(crate) commands: Command {
         scope: Scope { cluster: Some(name("web")), node: None },
         steps: whats()
             .into_iter()
-            .map(|what| StartStep { what, target: Target::Cluster, on_failure: OnFailure::Stop })
+            .map(|what| StartStep { what, target: Target::Cluster, on_failure: OnFailure::Stop, with: super::model::with() })
             .collect(),
     }),
     Command::ExecuteTrigger { .. } => Command::ExecuteTrigger { trigger: name("hot"), node: Some(name("web01")) },
     Command::CancelRun(_) => Command::CancelRun(RunId(7)),
     Command::CancelTask(_) => Command::CancelTask(TaskId(8)),
-    Command::RetryRun(_) => Command::RetryRun(RunId(7)),
+    Command::RetryRun(_) => Command::RetryRun(RetryRun { run: RunId(7), failed_only: true, with: super::model::with() }),
     Command::TaskReports(_) => Command::TaskReports(progresses().into_iter().map(report).collect()),
     Command::RecordHostKey { .. } => Command::RecordHostKey {
         node: name("web01"),
@@ -188,6 +188,9 @@ variants!(pub(crate) commands: Command {
         state: MachineState::Impaired,
         reason: "why".to_string(),
     }]),
+    Command::DecideStep { .. } => Command::DecideStep { run: RunId(7), step: 1, approved: true },
+    Command::PauseRun { .. } => Command::PauseRun { run: RunId(7), paused: true },
+    Command::RunSchedules(_) => Command::RunSchedules(vec![DueTimes { schedule: name("nightly"), version: (9, 3), times: vec![Timestamp(7)] }]),
 });
 
 pub(crate) fn capabilities() -> Capabilities {

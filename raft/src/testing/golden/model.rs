@@ -139,9 +139,26 @@ pub(crate) fn action() -> Action {
         timeout: Duration::from_millis(60_500),
         retry: Retry { attempts: 3, backoff: Duration::from_secs(5), on: retry_ons() },
         on_executor_loss: OnExecutorLoss::Fail,
-        spread: Spread { parallelism: 4, batch: 2, max_failures_percent: 50 },
+        spread: Spread {
+            parallelism: 4,
+            batch: 2,
+            max_failures_percent: 50,
+            canary: 1,
+            pause: Duration::from_secs(3),
+            order: Order { label: Some("rank".to_string()), is_reversed: true },
+            health: Some(Value::Inline("true".to_string())),
+        },
         result: Some("printed".to_string()),
         peer_labels: ["zone=eu-1".to_string()].into(),
+        parameters: vec![Parameter {
+            name: "version".to_string(),
+            description: "which".to_string(),
+            default: Some("1".to_string()),
+            choices: vec!["1".to_string()],
+            pattern: Some(".".to_string()),
+            required: true,
+            secret: false,
+        }],
     }
 }
 
@@ -222,7 +239,52 @@ variants!(pub(crate) targets: Target {
     Target::FiringNode => Target::FiringNode,
     Target::Nowhere => Target::Nowhere,
     Target::These(_) => Target::These(vec![name("web01"), name("web02")]),
+    Target::Selected(_) => Target::Selected(Box::new(NodeSelector {
+        cluster: Some(name("web")),
+        names: vec!["web*".to_string()],
+        labels: LabelSelector(label_conditions().into_iter().map(|condition| ("role".to_string(), condition)).collect()),
+    })),
+    Target::OtherNodes => Target::OtherNodes,
 });
+variants!(label_conditions: LabelCondition {
+    LabelCondition::Is(_) => LabelCondition::Is("db".to_string()),
+    LabelCondition::IsNot(_) => LabelCondition::IsNot("db".to_string()),
+    LabelCondition::Present => LabelCondition::Present,
+    LabelCondition::Absent => LabelCondition::Absent,
+});
+variants!(arguments: Argument {
+    Argument::Text(_) => Argument::Text("1.4".to_string()),
+    Argument::Hidden(_) => Argument::Hidden(Credential::Sealed(sealed())),
+    Argument::Erased => Argument::Erased,
+});
+variants!(whens: When {
+    When::Succeeded => When::Succeeded,
+    When::Failed => When::Failed,
+    When::Always => When::Always,
+});
+variants!(times: Times {
+    Times::Cron { .. } => Times::Cron { cron: "0 3 * * *".to_string(), time_zone: "UTC".to_string() },
+    Times::Every(_) => Times::Every(Duration::from_secs(60)),
+});
+variants!(misses: Missed {
+    Missed::Once => Missed::Once,
+    Missed::Skip => Missed::Skip,
+    Missed::All => Missed::All,
+});
+variants!(overlaps: Overlap {
+    Overlap::Skip => Overlap::Skip,
+    Overlap::Queue => Overlap::Queue,
+    Overlap::Allow => Overlap::Allow,
+});
+
+pub(crate) fn with() -> Arguments {
+    arguments().into_iter().enumerate().map(|(at, argument)| (format!("p{at}"), argument)).collect()
+}
+
+pub(crate) fn approval() -> Approval {
+    Approval { role: Role::Admin, within: Duration::from_secs(60) }
+}
+
 variants!(pub(crate) on_failures: OnFailure {
     OnFailure::Stop => OnFailure::Stop,
     OnFailure::Continue => OnFailure::Continue,
@@ -249,6 +311,13 @@ pub(crate) fn trigger() -> Trigger {
             action: name("tidy"),
             target: Target::FiringNode,
             on_failure: OnFailure::Continue,
+            options: StepOptions {
+                with: [("version".to_string(), Argument::Text("1".to_string()))].into(),
+                when: When::Always,
+                approval: Some(approval()),
+                timeout: Some(Duration::from_secs(9)),
+                retry: Some(action().retry),
+            },
         }],
     }
 }
@@ -358,6 +427,14 @@ variants!(pub(crate) specs: Spec {
         warm_up: Duration::from_secs(120),
         replace_unreachable: Some(Duration::from_secs(300)),
         dry_run: true,
+    })),
+    Spec::Schedule(_) => Spec::Schedule(Box::new(Schedule {
+        times: times().remove(0),
+        cluster: Some(name("web")),
+        steps: trigger().steps,
+        missed: Missed::All,
+        overlap: Overlap::Queue,
+        enabled: true,
     })),
 });
 fn measure() -> ScalingMeasure {
@@ -521,12 +598,15 @@ variants!(pub(crate) event_kinds: EventKind {
     EventKind::LoginFailed(_) => EventKind::LoginFailed(Some(name("ada"))),
     EventKind::Machine(_) => EventKind::Machine(name("web01")),
     EventKind::Scaled(_) => EventKind::Scaled(name("web")),
+    EventKind::RunChanged(_) => EventKind::RunChanged(RunId(7)),
+    EventKind::ScheduleSkipped(_) => EventKind::ScheduleSkipped(name("nightly")),
 });
 variants!(pub(crate) causes: Cause {
     Cause::Person(_) => Cause::Person(origin(Actor::User(name("ada")))),
     Cause::Trigger { .. } => Cause::Trigger { trigger: name("hot"), evidence: vec![evidence()] },
     Cause::Execute { .. } => Cause::Execute { trigger: name("hot"), origin: origin(Actor::Token(name("ci"))) },
     Cause::Scaling { .. } => Cause::Scaling { cluster: name("web"), reason: "why".to_string() },
+    Cause::Schedule { .. } => Cause::Schedule { schedule: name("nightly"), at: Timestamp(7) },
 });
 variants!(pub(crate) run_states: RunState {
     RunState::Running => RunState::Running,
@@ -541,6 +621,7 @@ variants!(pub(crate) step_states: StepState {
     StepState::Failed => StepState::Failed,
     StepState::Skipped => StepState::Skipped,
     StepState::Cancelled => StepState::Cancelled,
+    StepState::NeedsApproval => StepState::NeedsApproval,
 });
 variants!(pub(crate) task_states: TaskState {
     TaskState::Queued => TaskState::Queued,
@@ -636,6 +717,11 @@ pub(super) fn family() -> Vec<Entry> {
         entries("per", pers()),
         entries("no-data", no_data()),
         entries("target", targets()),
+        entries("argument", arguments()),
+        entries("when", whens()),
+        entries("times", times()),
+        entries("missed", misses()),
+        entries("overlap", overlaps()),
         entries("on-failure", on_failures()),
         entries("spec", specs()),
         entries("kind", Kind::ALL.to_vec()),

@@ -141,11 +141,19 @@ fn run() -> Run {
             failed: 0,
             unbegun: 0,
             is_inner: true,
+            with: samples::with(),
+            when: When::Failed,
+            approval: Some(StepApproval {
+                rule: samples::approval(),
+                deadline: Some(Elapsed(300)),
+                decision: Some((Actor::User(name("ada")), true)),
+            }),
         }],
         current: 0,
         state: RunState::Running,
         reason: Some("why".to_string()),
         cancel_requested: false,
+        is_paused: true,
         retry_of: Some(RunId(6)),
         created: Timestamp(1),
         finished: None,
@@ -267,6 +275,12 @@ pub(crate) fn family() -> Vec<Entry> {
     all.push(row("output", prefix::OUTPUTS, (TaskId(8), 2u64), chunk));
     all.push(row("task-file", prefix::TASK_FILES, (TaskId(8), 0u64), samples::task_file()));
     all.push(row("request", prefix::REQUESTS, RequestId::named(1 << 58, 0), remembered));
+    let progress = super::ScheduleProgress {
+        applied: Timestamp(2),
+        waiting: [Timestamp(1)].into(),
+        run: Some(RunId(7)),
+    };
+    all.push(row("schedule", prefix::SCHEDULES, name("nightly"), progress));
     all.push(row("watched", prefix::WATCHED, name("hot"), watched));
     let due = DueRun {
         trigger: name("hot"),

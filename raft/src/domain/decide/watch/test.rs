@@ -37,7 +37,12 @@ fn trigger(change: impl FnOnce(&mut Trigger)) -> Trigger {
         cooldown: Duration::ZERO,
         no_data: NoData::Ignore,
         enabled: true,
-        steps: vec![Step { action: name("tidy"), target: Target::Cluster, on_failure: OnFailure::Stop }],
+        steps: vec![Step {
+            action: name("tidy"),
+            target: Target::Cluster,
+            on_failure: OnFailure::Stop,
+            options: Default::default(),
+        }],
     };
     change(&mut trigger);
     trigger

@@ -12,6 +12,7 @@ mod jvm_profile;
 mod maintenance_window;
 mod node;
 mod scaling_policy;
+mod schedule;
 mod secret;
 mod ssh_profile;
 mod token;
@@ -34,12 +35,11 @@ pub use self::jvm_profile::{JvmProfile, JvmTransport};
 pub use self::maintenance_window::{MaintenanceWindow, WindowScope};
 pub use self::node::Node;
 pub use self::scaling_policy::{ScalingChange, ScalingMeasure, ScalingPolicy, ScalingRule};
+pub use self::schedule::{Missed, Overlap, Schedule, Times};
 pub use self::secret::Secret;
 pub use self::ssh_profile::{HostKeyPolicy, SshProfile};
 pub use self::token::{Token, TokenHash};
-pub use self::trigger::{
-    Aggregate, Condition, Matching, NoData, OnFailure, Operator, Per, STEPS_MAX, Step, Target, Trigger,
-};
+pub use self::trigger::{Aggregate, Condition, Matching, NoData, Operator, Per, Trigger};
 pub use self::user::{PasswordHash, PasswordMark, Role, User};
 use super::{Credential, References, Timestamp, ValidationErrors};
 
@@ -64,11 +64,12 @@ pub enum Kind {
     JvmProfile,
     Ec2Profile,
     ScalingPolicy,
+    Schedule,
 }
 
 impl Kind {
     /// All kinds, in the order of the variants.
-    pub const ALL: [Kind; 14] = [
+    pub const ALL: [Kind; 15] = [
         Kind::Cluster,
         Kind::Node,
         Kind::SshProfile,
@@ -83,6 +84,7 @@ impl Kind {
         Kind::JvmProfile,
         Kind::Ec2Profile,
         Kind::ScalingPolicy,
+        Kind::Schedule,
     ];
 
     /// What all objects of this kind have in common.
@@ -102,6 +104,7 @@ impl Kind {
             Kind::JvmProfile => JvmProfile::info(),
             Kind::Ec2Profile => Ec2Profile::info(),
             Kind::ScalingPolicy => ScalingPolicy::info(),
+            Kind::Schedule => Schedule::info(),
         }
     }
 
@@ -182,6 +185,7 @@ pub enum Spec {
     JvmProfile(Box<JvmProfile>),
     Ec2Profile(Box<Ec2Profile>),
     ScalingPolicy(Box<ScalingPolicy>),
+    Schedule(Box<Schedule>),
 }
 
 impl Spec {
@@ -217,6 +221,7 @@ impl Spec {
             Spec::JvmProfile(profile) => (Kind::JvmProfile, &**profile),
             Spec::Ec2Profile(profile) => (Kind::Ec2Profile, &**profile),
             Spec::ScalingPolicy(policy) => (Kind::ScalingPolicy, &**policy),
+            Spec::Schedule(schedule) => (Kind::Schedule, &**schedule),
         }
     }
 }

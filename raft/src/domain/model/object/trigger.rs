@@ -6,10 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Kind, KindInfo, ObjectContent};
 use crate::level::FIRST;
-use crate::model::{DAY, KIB, Name, References, ValidationErrors};
-
-/// The most steps of a run.
-pub const STEPS_MAX: usize = 64;
+use crate::model::{DAY, KIB, Name, References, Step, ValidationErrors};
 
 /// Conditions that must hold for some time, and the steps that are run then. [`crate::decide::watch`] explains how they
 /// are evaluated.
@@ -47,18 +44,14 @@ impl ObjectContent for Trigger {
         for (position, condition) in self.conditions.iter().enumerate() {
             references.add(format!("/when/{position}/counter"), Kind::Counter, &condition.counter);
         }
-        for (position, step) in self.steps.iter().enumerate() {
-            references.add(format!("/steps/{position}/action"), Kind::Action, &step.action);
-            if let Target::Named(node) = &step.target {
-                references.add(format!("/steps/{position}/target"), Kind::Node, node);
-            }
-        }
+        Step::refer_all(&self.steps, references);
     }
 
     /// `state/validate/trigger.rs` validates the conditions and steps, together with their counters and actions.
     fn check(&self, errors: &mut ValidationErrors) {
         errors.need((1..=16).contains(&self.conditions.len()), "/when", "give 1 to 16 conditions");
-        errors.need((1..=STEPS_MAX).contains(&self.steps.len()), "/steps", "give 1 to 64 steps");
+        errors.need(!self.steps.is_empty(), "/steps", "give 1 to 64 steps");
+        Step::check_all(&self.steps, errors);
         errors.duration("/for", self.hold, Duration::ZERO, DAY * 7);
         errors.duration("/cooldown", self.cooldown, Duration::ZERO, DAY * 30);
         if let NoData::FireAfter(after) = self.no_data {
@@ -186,48 +179,4 @@ pub enum NoData {
     Ignore,
     /// The trigger fires after this time without samples.
     FireAfter(Duration),
-}
-
-/// A step of a trigger: an action and where it runs.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Step {
-    /// The name of a stored action.
-    pub action: Name,
-    /// Selects the nodes on which the action runs.
-    pub target: Target,
-    /// Whether the next steps run if this one fails.
-    pub on_failure: OnFailure,
-}
-
-/// Where a step acts.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum Target {
-    /// Every node of the run's cluster.
-    Cluster,
-    /// The node of the run's scope.
-    Node,
-    /// A node by name.
-    Named(Name),
-    /// The newest node of the run's cluster.
-    LastNode,
-    /// The node that made the trigger fire.
-    FiringNode,
-    /// No node. For actions that need none.
-    Nowhere,
-    /// Several nodes by name, 1 to [`Target::NODES_MAX`]. For runs that users start, not for triggers.
-    These(Vec<Name>),
-}
-
-impl Target {
-    /// The most nodes in [`Target::These`].
-    pub const NODES_MAX: usize = 1000;
-}
-
-/// What happens to the next steps after one has failed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum OnFailure {
-    /// The next steps are skipped.
-    Stop,
-    /// The next steps still run.
-    Continue,
 }

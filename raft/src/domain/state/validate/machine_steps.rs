@@ -1,14 +1,9 @@
 use super::super::config::Draft;
-use crate::model::{Action, ActionKind, Kind, Name, Spec, ValidationErrors};
+use crate::model::{Action, ActionKind, Kind, Spec, ValidationErrors};
 
 /// Checks the steps of actions that deploy or remove nodes: they must not deploy or remove others.
 pub(super) fn check(draft: &Draft<'_>, action: &Action, errors: &mut ValidationErrors) {
-    let steps: &[Name] = match &action.kind {
-        ActionKind::DeployNode(deploy) => &deploy.steps,
-        ActionKind::RemoveNode(remove) => &remove.steps,
-        _ => return,
-    };
-    for (position, step) in steps.iter().enumerate() {
+    for (position, step) in action.kind.content().inner_steps().iter().enumerate() {
         if let Some(Spec::Action(inner)) = draft.spec(Kind::Action, step) {
             let makes_nodes = matches!(
                 inner.kind,

@@ -14,6 +14,7 @@ pub(super) fn check(draft: &Draft<'_>, name: &Name, policy: &ScalingPolicy, erro
         let removes = is_kind(remove, |action| matches!(action.kind, ActionKind::RemoveNode(_)));
         errors.need(removes, "/remove", "this action has another type: name one of type remove-node");
     }
+    check_parameters(draft, policy, errors);
     for (position, rule) in policy.rules.iter().enumerate() {
         if let Some(measure) = rule.measure()
             && draft.get(Kind::Counter, &measure.counter).is_some()
@@ -34,5 +35,20 @@ pub(super) fn check(draft: &Draft<'_>, name: &Name, policy: &ScalingPolicy, erro
             "/cluster",
             format!("cluster `{}` has the scaling-policy `{other}` already", policy.cluster),
         );
+    }
+}
+
+/// A policy has no values for the parameters of its actions.
+pub(super) fn check_parameters(draft: &Draft<'_>, policy: &ScalingPolicy, errors: &mut ValidationErrors) {
+    let action_named = |name: &Name| draft.spec(Kind::Action, name)?.get::<Action>();
+    for (pointer, name) in [("/deploy", Some(&policy.deploy)), ("/remove", policy.remove.as_ref())] {
+        let parameters =
+            name.and_then(action_named).map_or_else(Vec::new, |action| action.all_parameters(action_named));
+        if let Some(needed) = parameters.iter().find(|parameter| parameter.is_needed()) {
+            errors.fail(
+                pointer,
+                format!("a policy has no value for the parameter `{}`: give it a default", needed.name),
+            );
+        }
     }
 }

@@ -1,5 +1,5 @@
 use super::super::config::Draft;
-use crate::model::{Aggregate, Kind, Name, Spec, Target, Trigger, ValidationErrors};
+use crate::model::{Aggregate, Kind, Name, Spec, Trigger, ValidationErrors};
 
 /// Checks the conditions and steps of a trigger, together with their counters and actions.
 pub(super) fn check(draft: &Draft<'_>, trigger: &Trigger, errors: &mut ValidationErrors) {
@@ -32,22 +32,14 @@ pub(super) fn check(draft: &Draft<'_>, trigger: &Trigger, errors: &mut Validatio
     for (position, step) in trigger.steps.iter().enumerate() {
         let pointer = format!("/steps/{position}/target");
         let over_cluster = trigger.aggregate != Aggregate::Each;
-        if matches!(step.target, Target::Node | Target::FiringNode) && over_cluster {
+        if step.target.needs_run_node() && over_cluster {
             errors.fail(
                 &pointer,
                 "with this `aggregate` the cluster fires, and not a single node: name another target",
             );
         }
-        if step.target == Target::Nowhere
-            && let Some(Spec::Action(action)) = draft.spec(Kind::Action, &step.action)
-        {
-            errors.need(
-                !action.kind.content().needs_node(),
-                &pointer,
-                "a command needs a target: cluster, firing-node, last-node or a node",
-            );
-        }
     }
+    super::steps::check(draft, &trigger.steps, errors);
 }
 
 /// Whether a counter is collected on a cluster.

@@ -5,7 +5,7 @@ The peer sends it as
      "hosts": {"web01": {"cluster": "web", "labels": {"role": "front"}, "hostname": "10.0.0.11", "user": "deploy",
                          "sudo_password": null}},
      "check": false, "diff": true, "tags": ["web"], "skip_tags": [], "variables": {"version": "2.5"},
-     "vault_password": null, "forks": 20}
+     "parameters": {"version": "2.6"}, "environment": {"RSCALER_RUN": "7"}, "vault_password": null, "forks": 20}
 
 The playbook runs in the job's working directory, with copies of the files that lie next to it.
 """
@@ -55,6 +55,7 @@ def run():
     try:
         playbook = lay_out(job["playbook"], job["archives"])
         os.mkdir(".ansible")
+        os.environ.update(job["environment"])
         os.environ.update(SETTINGS, HOME=os.getcwd(), TMPDIR=os.path.abspath(".ansible"))
         shares = len(job["hosts"]) <= SHARED_CONNECTIONS_MAX
         os.environ["ANSIBLE_SSH_ARGS"] = f"-F '{job['ssh_config']}' {SHARED_CONNECTIONS if shares else ''}"

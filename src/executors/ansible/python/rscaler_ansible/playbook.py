@@ -37,7 +37,8 @@ def run(job, playbook, control):
         check=job["check"],
         connection="ssh",
         diff=job["diff"],
-        extra_vars=[json.dumps(job["variables"])],
+        # People who may only run the playbook give the parameters, so `{{ }}` in them must not be evaluated.
+        extra_vars=[json.dumps(job["variables"] | {name: {"__ansible_unsafe": text} for name, text in job["parameters"].items()})],
         forks=job["forks"],
         skip_tags=job["skip_tags"],
         start_at_task=None,

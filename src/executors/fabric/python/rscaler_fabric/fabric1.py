@@ -1,5 +1,6 @@
 """Runs the tasks of a Fabric 1 file, with fab-classic."""
 
+import inspect
 import os
 import re
 import sys
@@ -28,6 +29,7 @@ FABRIC_PROMPT = operations.prompt
 FABRIC_RUNS_ONCE = decorators.runs_once
 # How often Fabric looks for errors of its threads while a command runs, in seconds.
 CHECK_EVERY = 0.5
+HOST_OPTIONS = {"host", "hosts", "role", "roles", "exclude_hosts", "task"}
 FAILED_COMMAND = re.compile(r"\w+\(\) received nonzero return code (\d+) while executing!\s+Requested: (.*?)\nExecuted: ", re.S)
 
 
@@ -78,9 +80,18 @@ def run(job, ask):
             if hosts and not named_hosts:
                 skipped.append((name, own_hosts))
                 continue
+        options = {**parameters_for(crawl(name, state.commands), len(arguments), job["parameters"]), **options}
         api.execute(name, *arguments, hosts=named_hosts, roles=roles, exclude_hosts=excluded, **options)
     if len(skipped) == len(calls):
         step.require_work(skipped)
+
+
+def parameters_for(task, given, parameters):
+    """Those of `parameters` for which a task has an argument, after the `given` ones. Fabric keeps the names of `HOST_OPTIONS`."""
+    while hasattr(task, "wrapped"):
+        task = task.wrapped
+    names = list(inspect.signature(getattr(task, "run", task)).parameters)[given:] if parameters else []
+    return {name: parameters[name] for name in names if name in parameters and name not in HOST_OPTIONS}
 
 
 def pass_input(empty_input, channel, file, has_terminal):

@@ -18,7 +18,7 @@ from fabric.connection import derive_shorthand
 from fabric.exceptions import GroupException
 from fabric.executor import Executor
 from fabric.main import program
-from invoke import Context
+from invoke import Collection, Context
 from invoke.config import merge_dicts
 from invoke.exceptions import Exit, Failure as FailedCommand, ThreadException, UnexpectedExit
 from invoke.watchers import FailingResponder
@@ -31,9 +31,11 @@ from .step import Step
 
 FABRIC_DEFAULTS = Config.global_defaults
 FABRIC_SUDO = Context._sudo
+FABRIC_CONTEXTS = Collection.to_contexts
 FABRIC_EXPAND = Executor.expand_calls
 # Stands for the password of the host that follows, which is not known yet.
 UNKNOWN_PASSWORD = "\0password for "
+BOOLEANS = dict.fromkeys(["true", "yes", "on", "1"], True) | dict.fromkeys(["false", "no", "off", "0"], False)
 
 
 def run(job, ask):
@@ -51,6 +53,7 @@ def run(job, ask):
     # This isn't a file. So local commands run without a terminal, even with `pty=True`: a confined process can't open one.
     sys.stdin = io.StringIO()
 
+    Collection.to_contexts = partialmethod(to_contexts, job["parameters"])
     Executor.expand_calls = partialmethod(expand_calls, Step(job))
     directory, name = os.path.split(job["fabfile"])
     command = ["fab", "--search-root", directory, "--collection", os.path.splitext(name)[0]]
@@ -73,8 +76,33 @@ def run(job, ask):
         raise
 
 
+def to_contexts(collection, parameters, *arguments, **options):
+    """Makes parameters the defaults of the tasks' arguments. On a command line, a value such as `--force` would be an option."""
+    contexts = FABRIC_CONTEXTS(collection, *arguments, **options)
+    for argument in (argument for context in contexts for argument in context.args.values()):
+        if argument.name in parameters:
+            argument.default = converted(argument.name, parameters[argument.name], argument.kind)
+            if argument.kind is list:
+                argument._value = argument.default
+    return contexts
+
+
+def converted(name, text, kind):
+    """The value for an argument whose default has this type, or the error to raise if its task is called."""
+    try:
+        return BOOLEANS[text.lower()] if kind is bool else [text] if kind is list else kind(text)
+    except (KeyError, ValueError):
+        return Exit(f"the parameter `{name}` must be {'true or false' if kind is bool else 'a number'}")
+    except TypeError:
+        return text
+
+
 def expand_calls(executor, step, calls, apply_hosts=True):
     """Leaves out tasks that are for other hosts, since `--hosts` replaces the hosts that they name."""
+    # Tasks that run before or after others are no calls yet.
+    for value in (value for call in calls for value in getattr(call, "kwargs", {}).values()):
+        if isinstance(value, Exit):
+            raise value
     host = executor.core[0].args.hosts.value
     if apply_hosts and host:
         tasks = [(call.name, hosts_of(executor, call)) for call in calls]

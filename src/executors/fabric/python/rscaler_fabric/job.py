@@ -6,6 +6,8 @@ The tasks are written as on the command line of `fab`. If `host` is null, the fa
 user of the host's SSH profile, or null if there is no single host. Each host of a step has its own job. The job of the first one gets
 all of them as `step_nodes`, and the others only get the first one and their own.
 
+`environment` has the job's variables. A task gets each of `parameters` for which it has an argument, unless `tasks` gives that.
+
 The job's working directory is its own. What it fetches stays there, besides links to the files of the fabfile's directory.
 """
 
@@ -30,6 +32,7 @@ def run(adapter):
     job = control.receive()
     job["user"] = ProfileUser(job["user"] or "rscaler")
     job["sudo_password"] = job["sudo_password"] and HostPassword(job["sudo_password"])
+    os.environ.update(job["environment"])
     use_gateway()
     builtins.input = lambda text="": control.ask(str(text).strip())
     getpass.getpass = lambda prompt="Password: ", *_, **__: control.ask(prompt.strip(), secret=True)

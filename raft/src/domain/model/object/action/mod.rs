@@ -14,6 +14,7 @@ mod jmx_invoke;
 mod pause;
 mod puppet;
 mod remove_node;
+mod spread;
 mod terminal;
 
 use std::collections::BTreeSet;
@@ -31,10 +32,11 @@ pub use self::jmx_invoke::JmxInvokeAction;
 pub use self::pause::PauseAction;
 pub use self::puppet::PuppetAction;
 pub use self::remove_node::{Choose, RemoveNodeAction, RemovePart};
+pub use self::spread::{Order, Spread};
 pub use self::terminal::TerminalAction;
 use super::{KindInfo, ObjectContent};
 use crate::level;
-use crate::model::{DAY, MIB, Need, References, Summary, TaskState, ValidationErrors};
+use crate::model::{DAY, MIB, Name, Need, Parameter, References, Summary, TaskState, ValidationErrors};
 
 /// The largest encoded action. Larger scripts and input belong in a file, which the action can name.
 pub const ACTION_BYTES_MAX: usize = MIB;
@@ -60,9 +62,17 @@ pub struct Action {
     pub result: Option<String>,
     /// Labels that a peer must have to run it, in addition to those that the node asks for.
     pub peer_labels: BTreeSet<String>,
+    /// The values that it asks for when it is run.
+    pub parameters: Vec<Parameter>,
 }
 
 impl Action {
+    /// Its own parameters, and those of its inner steps, which `find` looks up.
+    pub fn all_parameters<'a>(&'a self, find: impl Fn(&Name) -> Option<&'a Action>) -> Vec<&'a Parameter> {
+        let inner = self.kind.content().inner_steps().iter().filter_map(find);
+        [self].into_iter().chain(inner).flat_map(|action| &action.parameters).collect()
+    }
+
     /// What a peer needs to run it.
     pub fn needs(&self) -> BTreeSet<Need> {
         let labels = self.peer_labels.iter().cloned().map(Need::Label);
@@ -82,18 +92,23 @@ impl ObjectContent for Action {
 
     fn refer(&self, references: &mut References) {
         self.kind.content().refer(references);
+        if let Some(health) = &self.spread.health {
+            references.value("/health", health);
+        }
     }
 
     fn check(&self, errors: &mut ValidationErrors) {
         errors.duration("/timeout", self.timeout, Duration::from_secs(1), DAY);
-        errors.need((1..=100).contains(&self.retry.attempts), "/retry/attempts", "give 1 to 100");
-        errors.duration("/retry/backoff", self.retry.backoff, Duration::ZERO, Duration::from_secs(3600));
-        let max_failures = self.spread.max_failures_percent;
-        errors.need(max_failures <= 100, "/max_failures", "a share from 0 to 100 percent");
+        self.retry.check("/retry", errors);
+        self.spread.check(&self.kind, errors);
+        Parameter::check_all(&self.parameters, |name| is_variable(name) && !is_reserved(name), errors);
         errors.peer_labels(&self.peer_labels);
         if let Some(variable) = &self.result {
-            let is_free = !SHELL_VARIABLES.contains(&variable.as_str()) && !variable.starts_with("LD_");
-            errors.need(is_free, "/result", "the shell needs this variable itself: choose another name");
+            errors.need(
+                !is_reserved(variable),
+                "/result",
+                "the shell needs this variable itself: choose another name",
+            );
             errors.need(
                 is_variable(variable),
                 "/result",
@@ -157,6 +172,11 @@ pub trait ActionContent {
         false
     }
 
+    /// The actions that run as a part of it. They take the values for their parameters from its step.
+    fn inner_steps(&self) -> &[Name] {
+        &[]
+    }
+
     /// What a peer needs to run it.
     fn needs(&self) -> BTreeSet<Need> {
         BTreeSet::new()
@@ -192,6 +212,11 @@ pub trait ActionContent {
 }
 
 impl ActionKind {
+    /// Whether it adds or removes a node.
+    pub fn changes_nodes(&self) -> bool {
+        matches!(self, ActionKind::DeployNode(_) | ActionKind::RemoveNode(_) | ActionKind::AddNode(_))
+    }
+
     /// The type's name in documents.
     pub fn as_str(&self) -> &'static str {
         self.content().type_name()
@@ -218,6 +243,10 @@ impl ActionKind {
 /// Variables that start a script on its node, and that the script can't have for itself.
 const OWN_VARIABLES: [&str; 3] = ["_s", "_i", "_f"];
 
+fn is_reserved(variable: &str) -> bool {
+    SHELL_VARIABLES.contains(&variable) || variable.starts_with("LD_") || variable.starts_with("RSCALER_")
+}
+
 /// Whether a text can be the name of an environment variable.
 fn is_variable(name: &str) -> bool {
     let mut bytes = name.bytes();
@@ -236,6 +265,18 @@ pub struct Retry {
     pub backoff: Duration,
     /// The results after which a task is retried.
     pub on: Vec<RetryOn>,
+}
+
+impl Retry {
+    pub(crate) fn check(&self, pointer: &str, errors: &mut ValidationErrors) {
+        errors.need((1..=100).contains(&self.attempts), &format!("{pointer}/attempts"), "give 1 to 100");
+        errors.duration(
+            &format!("{pointer}/backoff"),
+            self.backoff,
+            Duration::ZERO,
+            Duration::from_secs(3600),
+        );
+    }
 }
 
 /// A result after which a task may be retried.
@@ -268,23 +309,4 @@ pub enum OnExecutorLoss {
     Retry,
     /// The task stays lost. It may have changed the host, and a person has to check that.
     Fail,
-}
-
-/// How the tasks of a step are spread over time.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Spread {
-    /// The most tasks of the step that run at once; 0 for no limit other than those of peers and nodes.
-    pub parallelism: u32,
-    /// Tasks are started in groups of this size. A group starts when the one before it has ended. 0 puts all tasks into one
-    /// group.
-    pub batch: u32,
-    /// The step starts no more tasks once more than this percentage of them has failed. With 0 it stops at the first
-    /// failure.
-    pub max_failures_percent: u8,
-}
-
-impl Default for Spread {
-    fn default() -> Self {
-        Spread { parallelism: 0, batch: 0, max_failures_percent: 100 }
-    }
 }

@@ -72,6 +72,10 @@ impl ActionContent for RemoveNodeAction {
         Duration::from_secs(900)
     }
 
+    fn inner_steps(&self) -> &[Name] {
+        &self.steps
+    }
+
     fn level(&self) -> u16 {
         crate::level::FIRST
     }

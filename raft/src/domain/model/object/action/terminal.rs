@@ -24,6 +24,7 @@ impl TerminalAction {
             spread: Spread::default(),
             result: None,
             peer_labels: Default::default(),
+            parameters: Vec::new(),
         }
     }
 }

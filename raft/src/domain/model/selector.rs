@@ -1,0 +1,141 @@
+//! Selectors choose objects by their labels, and nodes also by their cluster and names.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+use wildmatch::WildMatch;
+
+use super::{Name, ValidationErrors};
+
+/// The most name patterns of a selector, and the most conditions on labels.
+const PARTS_MAX: usize = 32;
+/// The longest name pattern, key or value.
+const PART_BYTES_MAX: usize = 255;
+
+/// Conditions on labels, all of which must hold: `app=web,tier!=db,owner,!old`.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct LabelSelector(pub Vec<(String, LabelCondition)>);
+
+/// What a selector asks of one label.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum LabelCondition {
+    /// `key=value`
+    Is(String),
+    /// `key!=value`, which also holds if there is no such label.
+    IsNot(String),
+    /// `key`
+    Present,
+    /// `!key`
+    Absent,
+}
+
+impl LabelSelector {
+    /// Whether an object with these labels is chosen.
+    pub fn matches(&self, labels: &BTreeMap<String, String>) -> bool {
+        self.0.iter().all(|(key, condition)| match (condition, labels.get(key)) {
+            (LabelCondition::Is(value), found) => found == Some(value),
+            (LabelCondition::IsNot(value), found) => found != Some(value),
+            (LabelCondition::Present, found) => found.is_some(),
+            (LabelCondition::Absent, found) => found.is_none(),
+        })
+    }
+}
+
+impl FromStr for LabelSelector {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<LabelSelector, String> {
+        let mut conditions = Vec::new();
+        for part in text.split(',').map(str::trim).filter(|part| !part.is_empty()) {
+            let (key, condition) = if let Some((key, value)) = part.split_once("!=") {
+                (key, LabelCondition::IsNot(value.trim().to_string()))
+            } else if let Some((key, value)) = part.split_once("==").or(part.split_once('=')) {
+                (key, LabelCondition::Is(value.trim().to_string()))
+            } else if let Some(key) = part.strip_prefix('!') {
+                (key, LabelCondition::Absent)
+            } else {
+                (part, LabelCondition::Present)
+            };
+            // A mistake in a negation would choose everything.
+            let is_wrong = match &condition {
+                LabelCondition::Is(value) => value.starts_with(['=', '!']),
+                LabelCondition::IsNot(value) => value.is_empty() || value.starts_with(['=', '!']),
+                LabelCondition::Present | LabelCondition::Absent => false,
+            };
+            if is_wrong || key.trim().is_empty() || key.trim().contains(['!', '=', ' ']) {
+                return Err("a selector is `key=value`, `key!=value`, `key` or `!key`, with commas between"
+                    .to_string());
+            }
+            conditions.push((key.trim().to_string(), condition));
+        }
+        Ok(LabelSelector(conditions))
+    }
+}
+
+impl fmt::Display for LabelSelector {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let parts = self.0.iter().map(|(key, condition)| match condition {
+            LabelCondition::Is(value) => format!("{key}={value}"),
+            LabelCondition::IsNot(value) => format!("{key}!={value}"),
+            LabelCondition::Present => key.clone(),
+            LabelCondition::Absent => format!("!{key}"),
+        });
+        f.write_str(&parts.collect::<Vec<_>>().join(","))
+    }
+}
+
+/// The nodes that fit all parts that are given.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct NodeSelector {
+    /// `None` looks at all clusters.
+    pub cluster: Option<Name>,
+    /// Names, in which `*` stands for any text and `?` for one character. One of them must match, unless there are none.
+    pub names: Vec<String>,
+    /// Conditions on the labels of a node itself, not of its cluster.
+    pub labels: LabelSelector,
+}
+
+impl NodeSelector {
+    /// Returns a function that tells whether a name matches.
+    pub fn name_filter(&self) -> impl Fn(&Name) -> bool + use<> {
+        let patterns: Vec<WildMatch> = self.names.iter().map(|name| WildMatch::new(name)).collect();
+        move |name| patterns.is_empty() || patterns.iter().any(|pattern| pattern.matches(name.as_str()))
+    }
+
+    /// Adds what is wrong with the selector at `pointer`.
+    pub fn check(&self, pointer: &str, errors: &mut ValidationErrors) {
+        let NodeSelector { cluster, names, labels } = self;
+        // A variable that is empty by mistake must not choose the whole fleet.
+        let is_empty = cluster.is_none() && names.is_empty() && labels.0.is_empty();
+        errors.need(!is_empty, pointer, "give `cluster`, `nodes` or `labels`; `*` as a node stands for all");
+        let is_pattern = |name: &String| {
+            let is_allowed = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || b"._-*?".contains(&b);
+            (1..=PART_BYTES_MAX).contains(&name.len()) && name.bytes().all(is_allowed)
+        };
+        errors.need(
+            names.len() <= PARTS_MAX && names.iter().all(is_pattern),
+            &format!("{pointer}/nodes"),
+            "give up to 32 names of nodes; they may contain `*` and `?`",
+        );
+        let fits = labels.0.len() <= PARTS_MAX && labels.to_string().len() <= PARTS_MAX * PART_BYTES_MAX;
+        errors.need(fits, &format!("{pointer}/labels"), "give up to 32 short conditions");
+    }
+}
+
+impl fmt::Display for NodeSelector {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("nodes")?;
+        if !self.names.is_empty() {
+            write!(f, " `{}`", self.names.join(","))?;
+        }
+        if let Some(cluster) = &self.cluster {
+            write!(f, " of cluster `{cluster}`")?;
+        }
+        if !self.labels.0.is_empty() {
+            write!(f, " with `{}`", self.labels)?;
+        }
+        Ok(())
+    }
+}

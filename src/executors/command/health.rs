@@ -1,0 +1,72 @@
+//! Waits until a node is healthy after an action, before its step goes on to the next nodes.
+
+use std::time::Duration;
+
+use rscaler_raft::command::{Ending, EndingResult};
+use rscaler_raft::model::{Name, Value};
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::CommandExecutor;
+use crate::executors::variables::Variables;
+use crate::executors::{Work, ending};
+use crate::inventory;
+use crate::ssh::Urgency;
+use crate::ssh::exec::{CommandEnd, Request};
+
+const PAUSE: Duration = Duration::from_secs(2);
+/// How long one try may take, so that a request that hangs is made again.
+const TRY_MAX: Duration = Duration::from_secs(30);
+/// How much of the output of the last try is shown.
+const SHOWN_BYTES_MAX: usize = 512;
+
+impl CommandExecutor {
+    /// Runs `script` on the task's node until it succeeds. Returns how the task ends if it doesn't.
+    pub(in crate::executors) async fn until_healthy(
+        &self,
+        script: &Value,
+        work: &Work,
+    ) -> Result<(), Ending> {
+        let Some(node) = &work.task.node else { return Ok(()) };
+        let mut last = "it has not ended".to_string();
+        let tries = async {
+            while let Err(why) = self.check(node, script, work).await {
+                last = why;
+                sleep(PAUSE).await;
+            }
+        };
+        tokio::select! {
+            biased;
+            () = tries => Ok(()),
+            () = work.cancel.cancelled() => Err(ending(EndingResult::Cancelled, None, "it was cancelled during the health check")),
+            () = sleep_until(work.deadline) => {
+                Err(ending(EndingResult::Failed, None, format!("the action succeeded, but the health check did not in time: {last}")))
+            }
+        }
+    }
+
+    /// The node may be restarting, so every error only counts for this try.
+    async fn check(&self, node: &Name, script: &Value, work: &Work) -> Result<(), String> {
+        let text = |error: &dyn std::error::Error| error.to_string();
+        let mut request =
+            Request::new(inventory::text(&self.handle, script, |_| ()).map_err(|error| text(&error))?);
+        request.env = Variables::of(&self.handle, work)?.environment().into_iter().collect();
+        request.timeout = TRY_MAX.min(work.deadline.saturating_duration_since(Instant::now()) + PAUSE);
+        let endpoint = self.targets.endpoint(node).map_err(|error| text(&error))?;
+        let connection = self
+            .pool
+            .connection(node.as_str(), &endpoint, Urgency::Now)
+            .await
+            .map_err(|error| text(&error))?;
+        let running = connection.exec(request).await.map_err(|error| text(&error))?;
+        // All of it is masked before it is cut, or a part of a secret could remain.
+        let (finished, stdout, stderr) = running.collect(64 << 10).await.map_err(|error| text(&error))?;
+        let said = work.output.cleaned(String::from_utf8_lossy(&[stderr, stdout].concat()).trim());
+        let said = &said[..said.floor_char_boundary(SHOWN_BYTES_MAX)];
+        match finished.outcome {
+            CommandEnd::Exited(0) => Ok(()),
+            CommandEnd::Exited(code) if said.is_empty() => Err(format!("exit code {code}")),
+            CommandEnd::Exited(code) => Err(format!("exit code {code}: {said}")),
+            _ => Err("it was ended before it gave a result".to_string()),
+        }
+    }
+}

@@ -1,0 +1,44 @@
+//! The values that a script gets from its run.
+
+use std::collections::BTreeMap;
+
+use rscaler_raft::handle::Handle;
+
+use super::Work;
+use crate::inventory;
+
+/// They are always passed as data, and never become a part of a script's text.
+pub(super) struct Variables {
+    /// The values of the action's parameters.
+    pub(super) parameters: BTreeMap<String, String>,
+    /// `RSCALER_RUN` and the like.
+    context: Vec<(&'static str, String)>,
+}
+
+impl Variables {
+    /// Secret values are masked in the task's output from now on.
+    ///
+    /// # Errors
+    /// A secret can't be read.
+    pub(super) fn of(handle: &Handle, work: &Work) -> Result<Variables, String> {
+        let (arguments, context) =
+            handle.read(|state| (state.arguments_of(&work.task), state.context_of(&work.task)));
+        let mut parameters = BTreeMap::new();
+        for (name, argument) in arguments {
+            let text = inventory::argument(handle, &name, &argument, |secret| work.output.hide(secret));
+            let text = text.map_err(|error| format!("parameter `{name}`: {error}"))?;
+            // Only now is the value of a stored secret known.
+            let parameter =
+                work.action.parameters.iter().find(|parameter| parameter.name == name && parameter.secret);
+            parameter.map_or(Ok(()), |parameter| parameter.accept(&text))?;
+            parameters.insert(name, text);
+        }
+        Ok(Variables { parameters, context })
+    }
+
+    /// All of them, as environment variables.
+    pub(super) fn environment(&self) -> BTreeMap<String, String> {
+        let context = self.context.iter().map(|(name, value)| (name.to_string(), value.clone()));
+        self.parameters.clone().into_iter().chain(context).collect()
+    }
+}
