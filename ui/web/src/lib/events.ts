@@ -12,6 +12,8 @@ const TITLES: Record<Event["type"], string> = {
   "trigger-recovered": "Trigger recovered",
   "trigger-silenced": "Trigger silenced",
   "run-started": "Run started",
+  "run-changed": "Run paused, resumed or decided",
+  "schedule-skipped": "Schedule skipped a time",
   "run-finished": "Run ended",
   "task-lost": "Task lost",
   "node-reachability": "Host reachable or not",
@@ -70,7 +72,7 @@ export function eventTone(event: Event): string {
   if (event.type === "node-reachability") {
     return event.message.includes("cannot") ? "firing" : "ok";
   }
-  if (event.type === "login-failed") {
+  if (event.type === "login-failed" || event.type === "schedule-skipped") {
     return "pending";
   }
   if (event.type === "scaled") {

@@ -23,3 +23,7 @@ export function terminalPath(node: string): string {
 export function jvmGraphsPath({ node, jvm }: { node: string; jvm: string }): string {
   return `/monitor?node=${name(node)}&jvm=${name(jvm)}`;
 }
+
+export function schedulePath(schedule: string): string {
+  return `/schedules/${name(schedule)}`;
+}

@@ -3,7 +3,7 @@
 import type { Schemas } from "../api/client";
 import { plainLine } from "./ansi";
 import type { OutputLine } from "./output";
-import { hasEnded } from "./runs";
+import { awaited, hasEnded, NEEDS_APPROVAL } from "./runs";
 
 type Task = Schemas["Task"];
 type Question = Schemas["Question"];
@@ -22,8 +22,12 @@ export function taskState(task: Task): string {
   return isAsking(task) ? NEEDS_ANSWER : task.state;
 }
 
-export function runState({ state, asking }: Schemas["Run"]): string {
-  return state === "running" && asking ? NEEDS_ANSWER : state;
+/** The state of a run. If it waits for a person, the state says for what. */
+export function runState(run: Schemas["Run"]): string {
+  if (run.state !== "running") {
+    return run.state;
+  }
+  return run.asking ? NEEDS_ANSWER : awaited(run) ? NEEDS_APPROVAL : run.paused ? "paused" : run.state;
 }
 
 /** Identifies a question. The numbers of questions begin again with each attempt. */

@@ -1,5 +1,6 @@
 import type { Schemas } from "../api/client";
 import { around, type Range } from "./range";
+import { approvalText, targetText, valuesOf, whenText } from "./steps";
 import { parseSpan, spanText } from "./time";
 import { listText, plural, valueText } from "./value";
 
@@ -29,9 +30,12 @@ export function hostText({ node, type }: Pick<Schemas["Task"], "node" | "type">)
   return node ?? (FOR_ALL_HOSTS.has(type) ? "all hosts" : "no host");
 }
 
-/** Where a run acts: its node, the nodes that were named, or its cluster. */
+/** Where a run acts: its node, the nodes that were named or selected, or its cluster. */
 export function placeText(run: Run): string {
-  return run.node ?? (listText(run.steps[0]?.nodes ?? []) || run.cluster || "–");
+  const named = listText(run.steps[0]?.nodes ?? []);
+  const target = run.steps.find((step) => step.target)?.target;
+  const chosen = target && typeof target === "object" ? targetText(target, run.cluster) : null;
+  return run.node ?? (named || (run.steps.length === 1 && chosen) || run.cluster || chosen || "–");
 }
 
 /**
@@ -84,6 +88,10 @@ const COMMON = new Set([
   "on_executor_loss",
   "parallelism",
   "batch",
+  "batch_pause",
+  "canary",
+  "order",
+  "health",
   "max_failures",
   "result",
   "peer_labels",
@@ -103,13 +111,19 @@ export function detailsOf(step: Schemas["RunStep"]): { script: string | null; op
   const common: Option[] = [
     details.timeout && `at most ${spanText(parseSpan(details.timeout) ?? 0)} each`,
     details.parallelism && `${details.parallelism} at once`,
+    details.order && `in the order of ${details.order}`,
+    details.canary && `${plural(details.canary, "canary", "canaries")} first`,
     details.batch && `in groups of ${details.batch}`,
+    details.batch_pause && `${spanText(parseSpan(details.batch_pause) ?? 0)} between groups`,
+    details.health && `health check: ${textOf(details.health)}`,
     details.max_failures && details.max_failures !== "100%" && `no more once over ${details.max_failures} failed`,
     attempts > 1 && `up to ${attempts} attempts`,
   ];
   // The name of an action does not say what its script does.
   const isTold = !step.action && !step.summary.endsWith("…") && !script?.trim().includes("\n");
-  const all = [...options, ...common].filter((option) => typeof option === "string" && option !== "");
+  const all = [...valuesOf(step.with), whenText(step.when), approvalText(step), ...options, ...common].filter(
+    (option) => typeof option === "string" && option !== "",
+  );
   return { script: isTold ? null : (script ?? (step.action ? step.summary : null)), options: all as string[] };
 }
 
@@ -207,6 +221,8 @@ export function causeText(cause: Schemas["Cause"]): string {
       return `${cause.trigger} fired`;
     case "execute":
       return `${actor ?? "somebody"} executed ${cause.trigger}`;
+    case "schedule":
+      return `schedule ${cause.schedule}`;
     case "scaling":
       return `Scaling: ${(cause.reason ?? "").replaceAll("`", "")}`;
     default:
@@ -304,9 +320,18 @@ export function tookText(ms: number): string {
   return ms < 10_000 ? `${(ms / 1000).toFixed(1)} s` : spanText(ms);
 }
 
-export function stepPlace({ target }: Schemas["RunStep"], run: Run): string {
-  if (target === "cluster") {
-    return `all hosts of ${run.cluster}`;
+export function stepPlace({ target, nodes = [] }: Schemas["RunStep"], run: Run): string {
+  if (!target || target === "node" || target === "firing-node") {
+    return listText(nodes) || placeText(run);
   }
-  return target && typeof target === "object" ? target.node : placeText(run);
+  return targetText(target, run.cluster);
+}
+
+export const NEEDS_APPROVAL = "needs-approval";
+
+/** The step of a run that waits for approval, with its index. */
+export function awaited({ steps = [] }: Run): { step: Schemas["RunStep"]; index: number } | null {
+  const index = steps.findIndex(({ state }) => state === NEEDS_APPROVAL);
+  const step = steps[index];
+  return step ? { step, index } : null;
 }

@@ -14,6 +14,7 @@ const TONES: Record<string, Tone> = {
   assigned: "busy",
   running: "busy",
   "needs-answer": "pending",
+  "needs-approval": "pending",
   paused: "pending",
   succeeded: "ok",
   failed: "firing",
@@ -26,6 +27,7 @@ const TONES: Record<string, Tone> = {
   leader: "lead",
   voter: "idle",
   learner: "idle",
+  enabled: "ok",
   disabled: "idle",
 };
 

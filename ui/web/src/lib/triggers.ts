@@ -58,20 +58,6 @@ export function triedAs(trigger: Trigger, thresholds: readonly string[], held: s
   return wrong.length > 0 ? { wrong } : { ...trigger, for: held.trim(), when };
 }
 
-/** Where a step acts, in words. */
-export function targetText(target: NonNullable<Trigger["steps"][number]["target"]>, cluster: string): string {
-  if (typeof target === "object") {
-    return target.node;
-  }
-  const words = {
-    cluster: `all hosts of ${cluster}`,
-    node: "the host that it is executed for",
-    "last-node": "the newest host",
-    "firing-node": "the host that fired",
-  };
-  return words[target];
-}
-
 /** The states of triggers and of their series, the most urgent first. */
 export const WORST_FIRST: readonly Schemas["Standing"][] = [
   "firing",

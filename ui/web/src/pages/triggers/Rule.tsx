@@ -1,9 +1,9 @@
 import { useQuery } from "@tanstack/react-query";
-import { Link } from "react-router";
 import { objects } from "../../api/queries";
+import { StepList } from "../../components/StepList";
 import { unitsOf } from "../../lib/fleet";
 import { parseSpan, spanText } from "../../lib/time";
-import { conditionText, type Trigger, targetText } from "../../lib/triggers";
+import { conditionText, type Trigger } from "../../lib/triggers";
 
 /** When a trigger fires, and what it does then. */
 export function Rule({ trigger }: { trigger: Trigger }) {
@@ -18,16 +18,7 @@ export function Rule({ trigger }: { trigger: Trigger }) {
       </dd>
       <dt>Then</dt>
       <dd>
-        {trigger.steps.map((step, index) => (
-          // biome-ignore lint/suspicious/noArrayIndexKey: steps are known by their place
-          <span key={index}>
-            {index > 0 && ", then "}
-            <Link className="link" to={`/admin/actions/${step.action}`}>
-              {step.action}
-            </Link>
-            {step.target && <span className="quiet"> on {targetText(step.target, trigger.cluster)}</span>}
-          </span>
-        ))}
+        <StepList steps={trigger.steps} cluster={trigger.cluster} />
       </dd>
       <dt>Cooldown</dt>
       <dd>{cooldown > 0 ? spanText(cooldown) : "none"}</dd>
