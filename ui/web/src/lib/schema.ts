@@ -11,6 +11,7 @@ export interface Schema {
   required?: string[];
   items?: Schema;
   additionalProperties?: Schema | boolean;
+  title?: string;
   description?: string;
   default?: unknown;
   example?: unknown;
@@ -39,6 +40,8 @@ interface Base {
   writeOnly: boolean;
   /** The types of object that have this field, if not all do. */
   only?: string[];
+  /** Most people do not need it, so an item of a list shows it only on request, or if it has a value. */
+  isRare?: true;
 }
 
 export type Field = Base &
@@ -60,9 +63,10 @@ export type Field = Base &
     /** Texts with one line each, because they may contain spaces and commas. */
     | { type: "lines" }
     | { type: "list"; item: Field }
-    | { type: "object"; fields: Field[] }
+    /** A flat object is a form of a value, and its fields are directly in that value, not below its name. */
+    | { type: "object"; fields: Field[]; isFlat?: true }
     | { type: "map"; item: Field }
-    /** One of several forms: a fixed word, a text, or an object with a single field. */
+    /** One of several forms: a fixed word, a text, an object with a single field, or a flat object. */
     | { type: "variants"; words: string[]; free: boolean; shapes: Field[]; secret: boolean }
     | { type: "any" }
   );
@@ -131,6 +135,9 @@ function fieldOfForms(base: Base, schema: Schema, forms: Schema[], all: Schemas,
     } else if (typeOf(variant) === "string") {
       free = true;
       secret = variant.writeOnly ?? false;
+    } else if (variant.properties && variant.title) {
+      const shape = fieldOf(variant.title, variant, all, true, depth + 1);
+      shapes.push(shape.type === "object" ? { ...shape, isFlat: true } : shape);
     } else if (variant.properties && !variant.properties["set"]) {
       for (const [key, property] of Object.entries(variant.properties)) {
         const shape = fieldOf(key, property, all, true, depth + 1);
@@ -276,12 +283,14 @@ const FIRST = [
     "value",
     "cron",
     "time_zone",
+    "every",
     "min",
     "max",
   ],
   [
     "interval",
     "timeout",
+    "parameters",
     "unit",
     "when",
     "match",

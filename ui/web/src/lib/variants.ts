@@ -5,20 +5,27 @@ import { type Field, isKept } from "./schema";
 
 type Variants = Extract<Field, { type: "variants" }>;
 
+export function isFlat(shape: Field): shape is Extract<Field, { type: "object" }> {
+  return shape.type === "object" && shape.isFlat === true;
+}
+
 /** Which form a value has: `kept`, `text`, `of:secret` for a reference, one of the field's words, or `""` for no value. */
-export function formOf({ words }: Variants, value: unknown): string {
+export function formOf({ words, shapes }: Variants, value: unknown): string {
   if (isKept(value)) {
     return "kept";
   }
   if (typeof value === "string") {
     return words.includes(value) ? value : "text";
   }
-  const [name] = value !== null && typeof value === "object" ? Object.keys(value) : [];
+  if (value === null || typeof value !== "object") {
+    return "";
+  }
+  const name = (shapes.find((shape) => shape.name in value) ?? shapes.find(isFlat))?.name ?? Object.keys(value)[0];
   return name ? `of:${name}` : "";
 }
 
 /** The value with which a form begins when it is chosen. */
-export function emptyIn({ words }: Variants, form: string | null): unknown {
+export function emptyIn({ words, shapes }: Variants, form: string | null): unknown {
   switch (form) {
     case "":
     case null:
@@ -28,6 +35,9 @@ export function emptyIn({ words }: Variants, form: string | null): unknown {
     case "kept":
       return { set: true };
     default:
+      if (shapes.some((shape) => isFlat(shape) && form === `of:${shape.name}`)) {
+        return {};
+      }
       return words.includes(form) ? form : { [form.slice("of:".length)]: "" };
   }
 }

@@ -3,7 +3,7 @@ import { type ChangeEvent, useState } from "react";
 import { labelOf, optionText } from "../../lib/fieldNames";
 import { type Path, toPointer, valueAt, withValue } from "../../lib/pointer";
 import { blank, type Field, fitted, isKept, isOffered } from "../../lib/schema";
-import { emptyIn, formOf, formsFor } from "../../lib/variants";
+import { emptyIn, formOf, formsFor, isFlat } from "../../lib/variants";
 import { Icon } from "../Icon";
 import { LazyEditor } from "../LazyEditor";
 import { Words } from "../parts";
@@ -95,6 +95,30 @@ function Fields({ fields, path, state }: { fields: Field[]; path: Path; state: F
     ));
 }
 
+/** The inputs for an item of a list. Rare ones appear on request, or if they have a value or an error. */
+function ItemFields({ fields, path, state }: { fields: Field[]; path: Path; state: FormState }) {
+  const [opened, setOpened] = useState<Field["name"][]>([]);
+  const isInUse = ({ name }: Field) =>
+    valueAt(state.value, [...path, name]) !== undefined || state.errors.has(toPointer([...path, name]));
+  const closed = fields.filter((one) => one.isRare && !opened.includes(one.name));
+  // An input stays while its value is deleted and typed again.
+  if (closed.some(isInUse)) {
+    setOpened([...opened, ...closed.filter(isInUse).map(({ name }) => name)]);
+  }
+  return (
+    <>
+      <Fields fields={fields.filter((one) => !closed.includes(one))} path={path} state={state} />
+      {closed.length > 0 && (
+        <p className="whole small">
+          <button type="button" className="linkish" onClick={() => setOpened(fields.map(({ name }) => name))}>
+            More options
+          </button>
+        </p>
+      )}
+    </>
+  );
+}
+
 /** A choice of forms, and the input for the one that is chosen. */
 function Variants(part: Part) {
   const { field, path, state } = part;
@@ -110,13 +134,18 @@ function Variants(part: Part) {
     <div className="stack">
       <Select
         {...common}
-        error={form === "text" || shape ? undefined : common.error}
+        error={form === "text" || (shape && !isFlat(shape)) ? undefined : common.error}
         data={formsFor(field, form, wasKept)}
         value={form === "" && !field.optional ? null : form}
         onChange={(next) => set(emptyIn(field, next))}
       />
       {form === "text" && <FreeText {...part} />}
-      {shape && <FieldInput field={shape} path={[...path, shape.name]} state={state} />}
+      {shape && isFlat(shape) && (
+        <div className="stack">
+          <Fields fields={shape.fields} path={path} state={state} />
+        </div>
+      )}
+      {shape && !isFlat(shape) && <FieldInput field={shape} path={[...path, shape.name]} state={state} />}
     </div>
   );
 }
@@ -178,7 +207,7 @@ function List(part: Part) {
         >
           <div className="two" style={{ flex: 1 }}>
             {item.type === "object" ? (
-              <Fields fields={item.fields} path={[...path, index]} state={state} />
+              <ItemFields fields={item.fields} path={[...path, index]} state={state} />
             ) : (
               <FieldInput field={item} path={[...path, index]} state={state} label={`${index + 1}.`} />
             )}

@@ -27,14 +27,14 @@ export const unlessChosen: OptionsFilter = (input) => {
 
 /** The input for a text: a line, several lines, a time, a password or the name of an object. */
 export function Text(part: Part) {
-  const { field, state } = part;
+  const { field, path, state } = part;
   const { value, set, common } = useField(part);
   const isAmount = field.type === "text" && field.isAmount;
   const names = useNames(isAmount ? null : refersTo(field.name), ACTION_TYPES[field.name]);
   const { zone } = usePrefs();
   const text = value === undefined || value === null ? "" : String(value);
   const change = (next: string) => set(typedInto(field, next));
-  const disabled = state.fixed?.has(field.name) ?? false;
+  const disabled = path.length === 1 && state.fixed?.has(field.name) === true;
   if (field.type !== "text") {
     return null;
   }

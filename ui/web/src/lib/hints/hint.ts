@@ -9,6 +9,10 @@ export type Hint =
       options?: Record<string, string>;
       /** The hint that is shown while an option is chosen, by its value. */
       about?: Record<string, string>;
+      /** Options that the API refuses for this field. */
+      without?: string[];
+      /** See `Field.isRare`. */
+      isRare?: true;
     };
 
 /**

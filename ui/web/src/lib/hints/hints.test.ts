@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { KINDS, type Kind } from "../../api/kinds";
 import { partsOf, placeText } from "../fieldNames";
 import { type Field, fieldsOf, type Schema, type Schemas } from "../schema";
-import { formsFor } from "../variants";
+import { emptyIn, formOf, formsFor } from "../variants";
 import { HINTS, keysOf, withHints } from ".";
 import { COMMON } from "./hint";
 
@@ -78,4 +78,20 @@ it("labels fields within lists, their options, and their places", () => {
     "fire after a time…",
   ]);
   expect(placeText("/when/0/op", withHints("trigger", fields("trigger")))).toBe("Conditions 1, Comparison");
+});
+
+it("takes a selector as one form of a target, whichever of its parts it has", () => {
+  const parts = partsOf(one("schedule", "steps") as Field);
+  const target = parts.find(({ name }) => name === "target") as Extract<Field, { type: "variants" }>;
+  const values = [{ labels: "role=db" }, { cluster: "web", nodes: ["w*"] }, {}, { node: "db01" }, "cluster"];
+  expect(values.map((value) => formOf(target, value))).toEqual([
+    "of:selector",
+    "of:selector",
+    "of:selector",
+    "of:node",
+    "cluster",
+  ]);
+  expect(emptyIn(target, "of:selector")).toEqual({});
+  expect(target.words).toEqual(["cluster", "last-node"]);
+  expect(parts.filter(({ isRare }) => !isRare).map(({ name }) => name)).toEqual(["action", "on_failure", "target"]);
 });

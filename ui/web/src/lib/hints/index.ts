@@ -11,6 +11,7 @@ import { jvmProfile } from "./jvmProfile";
 import { maintenanceWindow } from "./maintenanceWindow";
 import { node } from "./node";
 import { scalingPolicy } from "./scalingPolicy";
+import { schedule } from "./schedule";
 import { sshProfile } from "./sshProfile";
 import { token } from "./token";
 import { trigger } from "./trigger";
@@ -26,6 +27,7 @@ export const HINTS: Partial<Record<Kind, Hints>> = {
   "maintenance-window": maintenanceWindow,
   node,
   "scaling-policy": scalingPolicy,
+  schedule,
   "ssh-profile": sshProfile,
   token,
   trigger,
@@ -53,21 +55,44 @@ function hinted(field: Field, hints: Hints, within: string): Field {
   if (found === undefined) {
     return field;
   }
-  const { label, hint = "", options, about } = typeof found === "string" ? { hint: found } : found;
-  const own = { ...field, description: hint, ...(label && { label }), ...(options && { optionLabels: options }) };
+  const {
+    label,
+    hint = "",
+    options,
+    about,
+    without = [],
+    isRare,
+  } = typeof found === "string" ? { hint: found } : found;
+  const own = {
+    ...field,
+    description: hint,
+    ...(label && { label }),
+    ...(options && { optionLabels: options }),
+    ...(isRare && { isRare }),
+  };
+  const isOption = (option: string) => !without.includes(option);
   const inner = (one: Field) => hinted(one, hints, `${key}.`);
   switch (own.type) {
     case "choice":
-      return about ? { ...own, about: { ...own.about, ...about } } : own;
+      return { ...own, options: own.options.filter(isOption), ...(about && { about: { ...own.about, ...about } }) };
     case "object":
       return { ...own, fields: own.fields.map(inner) };
     case "variants":
-      return { ...own, shapes: own.shapes.map(inner) };
+      return { ...own, words: own.words.filter(isOption), shapes: own.shapes.map(inner) };
     case "list": {
       const item = { ...own.item, description: "" };
-      return { ...own, item: item.type === "object" ? { ...item, fields: item.fields.map(inner) } : item };
+      return {
+        ...own,
+        item: item.type === "object" ? { ...item, fields: item.fields.map(inner).sort(rareLast) } : item,
+      };
     }
     default:
       return own;
   }
+}
+
+/** Rare fields follow the others, and groups of fields come last because they take a whole row. */
+function rareLast(one: Field, other: Field): number {
+  const rank = ({ isRare, type }: Field) => (!isRare ? 0 : type === "map" || type === "object" ? 2 : 1);
+  return rank(one) - rank(other);
 }

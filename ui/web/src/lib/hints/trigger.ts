@@ -1,4 +1,5 @@
 import { COMPARISONS, type Hints } from "./hint";
+import { STEPS } from "./steps";
 
 export const trigger: Hints = {
   cluster: "",
@@ -18,23 +19,7 @@ export const trigger: Hints = {
   },
   for: { label: "Must hold for", hint: "Enter a time such as 5m to ignore short peaks. If empty, it fires at once." },
   steps: "What runs when it fires, one after the other.",
-  "steps.action": "",
-  "steps.on_failure": {
-    label: "If it fails",
-    hint: "If empty, the run stops.",
-    options: { stop: "stop the run", continue: "go on with the next step" },
-  },
-  "steps.target": {
-    label: "Runs on",
-    hint: "A pause needs no host.",
-    options: {
-      cluster: "all hosts of the cluster",
-      "firing-node": "the host that fired",
-      "last-node": "the newest host",
-      node: "one host…",
-    },
-  },
-  "steps.target.node": { label: "Host" },
+  ...STEPS,
   per: {
     label: "Fires",
     hint: "If empty, for each host if a step runs on the host that fired, otherwise once.",

@@ -1,0 +1,20 @@
+import { MISSED, OVERLAP } from "../schedules";
+import type { Hints } from "./hint";
+import { STEPS, TARGET } from "./steps";
+
+export const schedule: Hints = {
+  cluster: "Needed if a step runs on all hosts of the cluster, or on the newest.",
+  cron: { label: "Times (cron)", hint: "Minute, hour, day, month, day of the week. 0 3 * * * is every day at 03:00." },
+  time_zone: "Of these times, such as Europe/Madrid. If empty, UTC.",
+  every: { label: "Or every", hint: "An interval instead of times. 1h runs on each full hour." },
+  steps: "What runs at each time, one after the other.",
+  ...STEPS,
+  "steps.target": { ...TARGET, without: ["node", "firing-node", "other-nodes"] },
+  missed: {
+    label: "Missed times",
+    hint: "Times at which the control plane was down. If empty, one run for all.",
+    options: MISSED,
+  },
+  overlap: { label: "If the last run has not ended", hint: "If empty, that time is skipped.", options: OVERLAP },
+  enabled: "Turn this off to stop the schedule without deleting it.",
+};

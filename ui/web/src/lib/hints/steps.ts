@@ -1,0 +1,50 @@
+import type { Hints } from "./hint";
+
+export const TARGET = {
+  label: "Runs on",
+  hint: "A pause needs no host.",
+  options: {
+    cluster: "all hosts of the cluster",
+    "firing-node": "the host that fired",
+    "other-nodes": "all but the host that fired",
+    "last-node": "the newest host",
+    node: "one host…",
+    selector: "hosts by labels or names…",
+  },
+};
+
+/** The steps of triggers and schedules. */
+export const STEPS: Hints = {
+  "steps.action": "",
+  "steps.on_failure": {
+    label: "If it fails",
+    hint: "If empty, the run stops.",
+    options: { stop: "stop the run", continue: "go on with the next step" },
+  },
+  "steps.target": TARGET,
+  "steps.target.node": { label: "Host" },
+  "steps.target.selector": "",
+  "steps.target.selector.cluster": { label: "In cluster", hint: "If empty, in all clusters." },
+  "steps.target.selector.labels": { label: "With labels" },
+  "steps.target.selector.nodes": { label: "With names", hint: "Such as web*. If empty, any name." },
+  "steps.with": { label: "Values for parameters", hint: "Take passwords from a secret.", isRare: true },
+  "steps.when": {
+    label: "Runs if",
+    hint: "If empty, only if the run has not stopped.",
+    options: { succeeded: "the run has not stopped", failed: "an earlier step failed", always: "in any case" },
+    isRare: true,
+  },
+  "steps.approve": { label: "Wait for approval", hint: "A person must approve it first.", isRare: true },
+  "steps.approve_role": {
+    label: "Approved by",
+    hint: "If empty, an operator or an admin.",
+    without: ["viewer"],
+    isRare: true,
+  },
+  "steps.approve_within": { label: "Approve within", hint: "After that it fails. If empty, 24h.", isRare: true },
+  "steps.timeout": { hint: "If empty, that of the action.", isRare: true },
+  "steps.retry": { hint: "If empty, as the action says.", isRare: true },
+  "steps.retry.attempts": "Including the first one.",
+  "steps.retry.backoff": { label: "First pause", hint: "It doubles after each attempt, up to 1h." },
+  "steps.retry.on": { label: "Try again after", hint: "If empty, after a failure or a timeout." },
+};
