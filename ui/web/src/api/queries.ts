@@ -159,6 +159,28 @@ export function runs(filter: Record<string, string | undefined> = {}, limit = 50
 
 export const running = runs({ state: "running" });
 
+/** Runs that need approval or are paused. */
+export const heldRuns = runs({ held: "true" });
+
+/** The output of all tasks of a run, in groups. It is large, so it is read at intervals and at the end, not after each change. */
+export function runOutput({ id, state }: Schemas["Run"], search: string) {
+  return queryOptions({
+    queryKey: ["run-output", id, state, search],
+    queryFn: ({ signal }) =>
+      must(api.GET("/api/v1/runs/{id}/output", { params: { path: { id }, query: search ? { search } : {} }, signal })),
+    refetchInterval: state === "running" ? 3000 : false,
+    placeholderData: (previous, query) => (query?.queryKey[1] === id ? previous : undefined),
+  });
+}
+
+/** The nodes that fit a selector. The key is that of the list of nodes, so it is read again if a node changes. */
+export function selectedNodes(selector: Record<string, string>) {
+  return queryOptions({
+    queryKey: ["node", "list", "selected", selector],
+    queryFn: () => send<Schemas["Selected"]>("GET", `/api/v1/selected-nodes?${new URLSearchParams(selector)}`),
+  });
+}
+
 /** At most about this many runs or tasks are read. If there are more, the oldest are left out. */
 const LISTED_MAX = 1000;
 const LISTED_PAGE = 200;

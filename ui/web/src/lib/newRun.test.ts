@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { actionOf, isSpread, missingFor, requestOf, wantedFrom } from "./newRun";
+import { actionOf, isSpread, missingFor, missingValue, requestOf, selectorOf, wantedFrom } from "./newRun";
 
 const asked = (query: string) => wantedFrom(new URLSearchParams(query));
 
@@ -46,4 +46,31 @@ it("says what is missing, one thing at a time", () => {
   expect(missingFor(asked("node=a"), on)).toBe("Type a command.");
   expect(missingFor({ ...asked("node=a"), kind: "action" }, on)).toBe("Choose an action.");
   expect(missingFor(asked("node=a&command=uptime"), on)).toBeNull();
+});
+
+it("sends the values that were entered, and asks for required ones without a default", () => {
+  const wanted = { ...asked("cluster=web&action=release"), values: { version: "1.4", stage: "" } };
+  expect(requestOf(wanted)).toEqual({ action: "release", with: { version: "1.4" } });
+  expect(
+    missingValue(wanted, [
+      { name: "version", required: true },
+      { name: "stage", required: true, default: "test" },
+    ]),
+  ).toBeNull();
+  expect(missingValue(wanted, [{ name: "stage", required: true }])).toBe("Enter a value for stage.");
+});
+
+it("chooses hosts by labels and patterns, and keeps the rollout in the action", () => {
+  const wanted = {
+    ...asked("command=up"),
+    target: "selector",
+    patterns: "db*, cache01 ",
+    canary: 1,
+    pause: "1m",
+    order: "-rank",
+    health: "true",
+  } as const;
+  expect(selectorOf(wanted)).toEqual({ nodes: ["db*", "cache01"] });
+  expect(selectorOf({ ...wanted, patterns: " ", labels: "role=db" })).toEqual({ labels: "role=db" });
+  expect(actionOf(wanted)).toMatchObject({ canary: 1, batch_pause: "1m", order: "-rank", health: "true" });
 });

@@ -13,6 +13,15 @@ export interface Wanted extends Chosen {
   parallelism: number | "";
   batch: number | "";
   failures: string;
+  canary: number | "";
+  pause: string;
+  order: string;
+  health: string;
+  /** Conditions on labels, and patterns of names, as they are typed. */
+  labels: string;
+  patterns: string;
+  /** What is entered for the parameters of the action. It may be secret, so it is kept only here. */
+  values: Record<string, string>;
   /** What is typed into the field for hosts, while no host is chosen by it. */
   search: string;
 }
@@ -32,29 +41,56 @@ export function wantedFrom(params: URLSearchParams): Wanted {
     parallelism: "",
     batch: "",
     failures: "",
+    canary: "",
+    pause: "",
+    order: "",
+    health: "",
+    labels: "",
+    patterns: "",
+    values: {},
     search: "",
   };
 }
 
 /** Whether a command runs on several hosts, so that it can go from group to group. */
 export function isSpread({ kind, target, nodes }: Wanted): boolean {
-  return kind === "command" && (target === "cluster" || nodes.length > 1);
+  return kind === "command" && (target !== "nodes" || nodes.length > 1);
 }
 
 /** The request. Empty fields are left out, so that the defaults of the API apply. */
 export function requestOf(wanted: Wanted): Partial<Schemas["RunRequest"]> {
-  return wanted.kind === "action" ? { action: wanted.action } : { command: wanted.command, ...optionsOf(wanted) };
+  if (wanted.kind === "command") {
+    return { command: wanted.command, ...optionsOf(wanted) };
+  }
+  const given = Object.entries(wanted.values).filter(([, value]) => value !== "");
+  return { action: wanted.action, ...(given.length > 0 ? { with: Object.fromEntries(given) } : {}) };
+}
+
+/** The labels and the patterns of names that choose the hosts. */
+export function selectorOf({ labels, patterns }: Wanted): { labels?: string; nodes?: string[] } {
+  const nodes = patterns.split(/[\s,]+/).filter(Boolean);
+  return { ...(labels.trim() ? { labels: labels.trim() } : {}), ...(nodes.length > 0 ? { nodes } : {}) };
+}
+
+/** The first required parameter that has neither a value nor a default, as a sentence; `null` if there is none. */
+export function missingValue({ values }: Wanted, parameters: readonly Schemas["Parameter"][]): string | null {
+  const lacking = parameters.find((one) => one.required && !values[one.name] && !one.default);
+  return lacking ? `Enter a value for ${lacking.name}.` : null;
 }
 
 /** How a command runs. Runs and actions have the same fields for it. */
 function optionsOf(wanted: Wanted) {
-  const { sudo, timeout, parallelism, batch, failures } = wanted;
+  const { sudo, timeout, parallelism, batch, failures, canary, pause, order, health } = wanted;
   return {
     ...(sudo ? { sudo } : {}),
     ...(timeout ? { timeout } : {}),
     ...(isSpread(wanted) && parallelism !== "" ? { parallelism } : {}),
     ...(isSpread(wanted) && batch !== "" ? { batch } : {}),
     ...(isSpread(wanted) && failures ? { max_failures: failures } : {}),
+    ...(isSpread(wanted) && canary !== "" ? { canary } : {}),
+    ...(isSpread(wanted) && pause ? { batch_pause: pause } : {}),
+    ...(isSpread(wanted) && order ? { order } : {}),
+    ...(health.trim() ? { health } : {}),
   };
 }
 
@@ -75,4 +111,20 @@ export function missingFor({ kind, command, action, target, search }: Wanted, ch
     return command.trim() === "" ? "Type a command." : null;
   }
   return action === "" ? "Choose an action." : null;
+}
+
+/** Whether the form can show each of these errors of the API at an input. */
+export function hasInputs(
+  wanted: Wanted,
+  parameters: readonly Schemas["Parameter"][],
+  errors: readonly { pointer: string }[],
+): boolean {
+  const inputs = [
+    ...Object.keys(requestOf(wanted)).filter((name) => name !== "with" && name !== "sudo"),
+    ...parameters.map(({ name }) => `with/${name}`),
+    ...(wanted.target === "selector" ? ["labels", "nodes"] : []),
+  ];
+  return (
+    errors.length > 0 && errors.every(({ pointer }) => inputs.some((name) => `${pointer}/`.startsWith(`/${name}/`)))
+  );
 }

@@ -18,7 +18,7 @@ export function runFrom(pathname: string, search: string): string {
 
 /** The cluster or the hosts that were chosen. */
 export interface Chosen {
-  target: "cluster" | "nodes";
+  target: "cluster" | "nodes" | "selector";
   cluster: string;
   nodes: readonly string[];
 }
@@ -46,4 +46,15 @@ export function targetOf(
   return count === 0
     ? { missing: `Cluster ${cluster} has no hosts.` }
     : { on: `cluster ${cluster}, ${plural(count, "host")}` };
+}
+
+/** Where a run on the hosts of a selector acts. `count` is how many fit; `undefined` while that is not known. */
+export function selectedTarget(isGiven: boolean, count: number | undefined): Target {
+  if (!isGiven) {
+    return { missing: "Enter labels or names." };
+  }
+  if (count === undefined) {
+    return { missing: "The hosts that fit are not known yet." };
+  }
+  return count === 0 ? { missing: "No host fits." } : { on: plural(count, "host") };
 }

@@ -1,5 +1,6 @@
 import { NumberInput, TextInput } from "@mantine/core";
 import { useState } from "react";
+import { MONO } from "../../../components/form/field";
 import { isSpread } from "../../../lib/newRun";
 import type { Part } from "./part";
 
@@ -13,49 +14,47 @@ export function Limits({ wanted, set, wrong }: Part) {
     return (
       <p>
         <button type="button" className="linkish" onClick={() => setOpen(true)}>
-          Timeout, groups, how many may fail
+          Timeout, canaries, groups, how many may fail
         </button>
       </p>
     );
   }
+  const text = (key: "timeout" | "failures" | "pause" | "order" | "health", field: string = key) => ({
+    size: "xs",
+    value: wanted[key],
+    error: wrong(field),
+    onChange: (event: { currentTarget: HTMLInputElement }) => set({ [key]: event.currentTarget.value }),
+  });
+  const count = (key: "parallelism" | "batch" | "canary") => ({
+    size: "xs",
+    min: 0,
+    value: wanted[key],
+    error: wrong(key),
+    onChange: (value: number | string) => set({ [key]: typeof value === "number" ? value : "" }),
+  });
   return (
     <div className="two">
-      <TextInput
-        size="xs"
-        label="Timeout"
-        placeholder="60s"
-        value={wanted.timeout}
-        error={wrong("timeout")}
-        onChange={(event) => set({ timeout: event.currentTarget.value })}
-      />
+      <TextInput label="Timeout" placeholder="60s" {...text("timeout")} />
       {isSpread(wanted) && (
         <>
-          <NumberInput
-            size="xs"
-            label="At most this many at once"
-            min={0}
-            value={wanted.parallelism}
-            error={wrong("parallelism")}
-            onChange={(value) => set({ parallelism: typeof value === "number" ? value : "" })}
-          />
-          <NumberInput
-            size="xs"
-            label="In groups of"
-            min={0}
-            value={wanted.batch}
-            error={wrong("batch")}
-            onChange={(value) => set({ batch: typeof value === "number" ? value : "" })}
-          />
+          <NumberInput label="At most this many at once" {...count("parallelism")} />
           <TextInput
-            size="xs"
             label="Stop if more than this share fails"
             placeholder="100%"
-            value={wanted.failures}
-            error={wrong("max_failures")}
-            onChange={(event) => set({ failures: event.currentTarget.value })}
+            {...text("failures", "max_failures")}
           />
+          <NumberInput label="Canaries that go first" {...count("canary")} />
+          <NumberInput label="In groups of" {...count("batch")} />
+          <TextInput label="Pause between groups" placeholder="such as 1m" {...text("pause", "batch_pause")} />
+          <TextInput label="Order of hosts" placeholder="name, or a label" {...text("order")} />
         </>
       )}
+      <TextInput
+        label="Health check afterwards"
+        placeholder="curl -fs localhost/up"
+        styles={MONO}
+        {...text("health")}
+      />
     </div>
   );
 }

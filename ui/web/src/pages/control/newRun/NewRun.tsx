@@ -1,6 +1,6 @@
 import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { useEffect, useState } from "react";
+import { type KeyboardEvent, useEffect, useState } from "react";
 import { Link, useLocation, useSearchParams } from "react-router";
 import { ApiError } from "../../../api/client";
 import { objects } from "../../../api/queries";
@@ -10,11 +10,13 @@ import { Icon } from "../../../components/Icon";
 import { Empty, Head, Trouble } from "../../../components/parts";
 import { Unsaved } from "../../../components/Unsaved";
 import { useStandstill } from "../../../components/useStandstill";
-import { actionOf, missingFor, type Wanted, wantedFrom } from "../../../lib/newRun";
+import { actionOf, hasInputs, missingFor, missingValue, type Wanted, wantedFrom } from "../../../lib/newRun";
 import { targetOf } from "../../../lib/target";
 import { earlierCommands } from "./earlier";
 import { Limits } from "./Limits";
+import { Parameters, useParameters } from "./Parameters";
 import type { Part } from "./part";
+import { Selector, useSelected } from "./Selector";
 import { useStart } from "./useStart";
 import { What } from "./What";
 import { Where } from "./Where";
@@ -31,7 +33,8 @@ export function NewRun() {
   );
 }
 
-function NewRunForm() {
+/** What is entered in the form. */
+function useWanted() {
   const [params] = useSearchParams();
   const [wanted, setWanted] = useState(() => wantedFrom(params));
   const set = (change: Partial<Wanted>) => setWanted((now) => ({ ...now, ...change }));
@@ -43,15 +46,28 @@ function NewRunForm() {
       set({ kind: "command" });
     }
   }, [key]);
+  return { params, wanted, set };
+}
+
+function NewRunForm() {
+  const { params, wanted, set } = useWanted();
   const start = useStart(wanted);
   const still = useStandstill();
-  const target = targetOf(wanted, useQuery(objects("node")).data);
-  const missing = missingFor(wanted, target);
+  const selected = useSelected(wanted);
+  const parameters = useParameters(wanted);
+  const nodes = useQuery(objects("node")).data;
+  const target = wanted.target === "selector" ? selected.target : targetOf(wanted, nodes);
+  const missing = missingFor(wanted, target) ?? missingValue(wanted, parameters);
   const fields = start.error instanceof ApiError ? start.error.fields : [];
   const part: Part = {
     wanted,
-    set,
-    wrong: (field) => fields.find(({ pointer }) => pointer.startsWith(`/${field}`))?.detail,
+    set: (change) => {
+      if (start.isError) {
+        start.reset();
+      }
+      set(change);
+    },
+    wrong: (field) => fields.find(({ pointer }) => `${pointer}/`.startsWith(`/${field}/`))?.detail,
   };
   return (
     <>
@@ -64,18 +80,15 @@ function NewRunForm() {
             start.mutate();
           }
         }}
-        onKeyDown={(event) => {
-          // Enter in a field must not start the run: that takes the button, or Ctrl and Enter.
-          if (event.key === "Enter" && event.target instanceof HTMLInputElement) {
-            event.preventDefault();
-          }
-        }}
+        onKeyDown={onEnter}
         style={{ maxWidth: 820 }}
       >
         <Where {...part} />
+        {wanted.target === "selector" && <Selector {...part} selected={selected} />}
         <What {...part} />
+        <Parameters {...part} parameters={parameters} />
         <Limits {...part} />
-        {start.isError && fields.length === 0 && <Trouble error={start.error} />}
+        {start.isError && !hasInputs(wanted, parameters, fields) && <Trouble error={start.error} />}
         <div className="row">
           <Button
             type="submit"
@@ -99,6 +112,16 @@ function NewRunForm() {
       <Unsaved dirty={!["", params.get("command"), ...earlierCommands()].includes(wanted.command)} />
     </>
   );
+}
+
+/** Enter in a field must not start the run: that takes the button, or Ctrl and Enter. */
+function onEnter(event: KeyboardEvent<HTMLFormElement>) {
+  if (event.key === "Enter" && event.target instanceof HTMLInputElement) {
+    event.preventDefault();
+    if (event.ctrlKey || event.metaKey) {
+      event.currentTarget.requestSubmit();
+    }
+  }
 }
 
 function StartKeys() {

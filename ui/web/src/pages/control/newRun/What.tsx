@@ -44,7 +44,7 @@ export function What({ wanted, set, wrong }: Part) {
           data={actions}
           value={wanted.action || null}
           error={wrong("action")}
-          onChange={(value) => set({ action: value ?? "" })}
+          onChange={(value) => set({ action: value ?? "", values: {} })}
         />
       )}
     </>

@@ -3,7 +3,7 @@ import { useNames } from "../../../components/useNames";
 import type { Wanted } from "../../../lib/newRun";
 import type { Part } from "./part";
 
-/** Chooses a cluster, or hosts. */
+/** Chooses a cluster, hosts, or that a selector chooses them. */
 export function Where({ wanted: { target, cluster, nodes, search }, set }: Part) {
   const clusters = useNames("cluster");
   const hosts = useNames("node");
@@ -15,11 +15,12 @@ export function Where({ wanted: { target, cluster, nodes, search }, set }: Part)
         data={[
           { value: "cluster", label: "On a cluster" },
           { value: "nodes", label: "On hosts" },
+          { value: "selector", label: "By labels or names" },
         ]}
         value={target}
         onChange={(value) => set({ target: value as Wanted["target"] })}
       />
-      {target === "cluster" ? (
+      {target === "cluster" && (
         <Select
           size="xs"
           w={200}
@@ -30,7 +31,8 @@ export function Where({ wanted: { target, cluster, nodes, search }, set }: Part)
           value={cluster || null}
           onChange={(value) => set({ cluster: value ?? "" })}
         />
-      ) : (
+      )}
+      {target === "nodes" && (
         <MultiSelect
           size="xs"
           style={{ flex: 1, minWidth: 220 }}

@@ -3,7 +3,7 @@ import { useState } from "react";
 import { useNavigate } from "react-router";
 import { api, Once, type Schemas } from "../../../api/client";
 import { DONE } from "../../../components/Unsaved";
-import { requestOf, type Wanted } from "../../../lib/newRun";
+import { requestOf, selectorOf, type Wanted } from "../../../lib/newRun";
 import { rememberCommand } from "./earlier";
 
 /** Starts the run that is entered, and leads to its page. */
@@ -20,14 +20,16 @@ export function useStart(wanted: Wanted) {
           api.POST("/api/v1/clusters/{name}/run", { params: { path: { name: cluster }, header }, body }),
         );
       }
-      if (node !== undefined && others.length === 0) {
+      if (wanted.target === "nodes" && node !== undefined && others.length === 0) {
         return once.ask(["node", node, body], (header) =>
           api.POST("/api/v1/nodes/{name}/run", { params: { path: { name: node }, header }, body }),
         );
       }
-      const whole = { ...body, nodes };
+      const whole = { ...body, ...(wanted.target === "selector" ? selectorOf(wanted) : { nodes }) };
       return once.ask(whole, (header) => api.POST("/api/v1/nodes/run", { params: { header }, body: whole }));
     },
+    // The request may contain secrets.
+    gcTime: 0,
     onSuccess: ({ run }) => {
       once.done();
       if (wanted.kind === "command") {
