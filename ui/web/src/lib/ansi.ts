@@ -157,3 +157,10 @@ export function pushAnsi(ansi: Ansi, piece: string): void {
 export function plainLine(runs: Run[]): string {
   return runs.map((run) => run.text).join("");
 }
+
+/** A text without its colours and other escape sequences. */
+export function plainText(text: string): string {
+  const ansi = newAnsi();
+  pushAnsi(ansi, text);
+  return ansi.lines.map(plainLine).join("\n").trimEnd();
+}

@@ -7,10 +7,12 @@ import { run as runQuery, tasks } from "../../../api/queries";
 import { useMay } from "../../../api/session";
 import { Icon } from "../../../components/Icon";
 import { Badge, Empty, Head, Trouble, Wait } from "../../../components/parts";
-import { isAsking, NEEDS_ANSWER } from "../../../lib/questions";
-import { isTerminal } from "../../../lib/runs";
-import { CancelRun, RunAgain } from "./actions";
+import { isAsking, NEEDS_ANSWER, runState } from "../../../lib/questions";
+import { awaited, isTerminal } from "../../../lib/runs";
+import { Approval } from "./Approval";
+import { CancelRun, PauseRun } from "./actions";
 import { Details } from "./Details";
+import { RunAgain } from "./RunAgain";
 import { RunTasks } from "./RunTasks";
 import { Steps } from "./Steps";
 import { Summary } from "./Summary";
@@ -37,6 +39,7 @@ export function RunPage() {
     return query.isError ? <Trouble error={query.error} /> : <Wait lines={6} />;
   }
   const ordered = [...list].sort((a, b) => a.step - b.step || a.id - b.id);
+  const state = ordered.some(isAsking) ? NEEDS_ANSWER : runState(run);
   return (
     <>
       <Head
@@ -49,17 +52,23 @@ export function RunPage() {
                 See what happened
               </Button>
             )}
+            {mayRun && run.state === "running" && !isTerminal(run) && <PauseRun run={run} />}
             {mayRun && run.state === "running" && <CancelRun run={run} />}
-            {mayRun && run.state !== "running" && !isTerminal(run) && <RunAgain run={run} />}
+            {mayRun && run.state !== "running" && !isTerminal(run) && <RunAgain key={run.id} run={run} />}
           </>
         }
       >
         <span role="status">
-          <Badge state={ordered.some(isAsking) ? NEEDS_ANSWER : run.state} />
+          <Badge state={state} />{" "}
+          {run.paused && run.state === "running" && state !== "paused" && <Badge state="paused" />}
         </span>
       </Head>
       <Summary run={run} tasks={ordered} />
-      {run.steps.length === 1 && !isTerminal(run) && run.steps.map((step) => <Details key={run.id} step={step} />)}
+      <Approval run={run} />
+      {run.steps.length === 1 &&
+        !isTerminal(run) &&
+        !awaited(run) &&
+        run.steps.map((step) => <Details key={run.id} step={step} />)}
       {run.steps.length > 1 && <Steps run={run} />}
       {!isTerminal(run) && <RunTasks run={run} tasks={ordered} search={search} onSearch={setSearch} />}
     </>

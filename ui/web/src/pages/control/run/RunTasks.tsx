@@ -1,10 +1,12 @@
 import { SegmentedControl, TextInput } from "@mantine/core";
-import { Link, useSearchParams } from "react-router";
+import { Link } from "react-router";
 import { Badge, Empty, Meter, Section } from "../../../components/parts";
+import { useQueryString } from "../../../components/useQueryString";
 import { taskState } from "../../../lib/questions";
 import { hasEnded, hostText, tasksOf } from "../../../lib/runs";
 import type { Run } from "../Runs";
 import { type Task, TaskTerminal } from "../TaskTerminal";
+import { GroupedOutput } from "./GroupedOutput";
 
 /** At most this many terminals are open at once; the other tasks are links. */
 const OPEN_MAX = 24;
@@ -16,7 +18,12 @@ const CHOICES = [
   { value: "failed", label: "Failed" },
 ];
 
-function isChosen({ state }: Task, only: string): boolean {
+const VIEWS = [
+  { value: "each", label: "Side by side" },
+  { value: "grouped", label: "Grouped" },
+];
+
+function isChosen({ state }: Pick<Task, "state">, only: string): boolean {
   return only === "all" || (only === "failed" ? hasEnded(state) && state !== "succeeded" : !hasEnded(state));
 }
 
@@ -32,9 +39,11 @@ export function RunTasks({
   search: string;
   onSearch: (text: string) => void;
 }) {
-  const [params, setParams] = useSearchParams();
+  const { params, change } = useQueryString();
   const only = params.get("only") ?? "all";
-  const chosen = tasks.filter((task) => isChosen(task, only));
+  // Only the grouped view searches tasks whose terminals are not open.
+  const mustGroup = search !== "" && tasks.length > OPEN_MAX;
+  const isGrouped = mustGroup || params.get("view") === "grouped";
   return (
     <>
       <div className="row">
@@ -46,7 +55,15 @@ export function RunTasks({
               aria-label="Which tasks"
               data={CHOICES}
               value={only}
-              onChange={(value) => setParams(value === "all" ? {} : { only: value }, { replace: true })}
+              onChange={(value) => change({ only: value === "all" ? null : value }, true)}
+            />
+            <SegmentedControl
+              size="xs"
+              aria-label="View"
+              data={VIEWS}
+              disabled={mustGroup}
+              value={isGrouped ? "grouped" : "each"}
+              onChange={(value) => change({ view: value === "each" ? null : value }, true)}
             />
             <TextInput
               size="xs"
@@ -60,6 +77,19 @@ export function RunTasks({
           </>
         )}
       </div>
+      {isGrouped ? (
+        <GroupedOutput run={run} search={search} isChosen={(group) => isChosen(group, only)} />
+      ) : (
+        <SideBySide tasks={tasks} only={only} search={search} />
+      )}
+    </>
+  );
+}
+
+function SideBySide({ tasks, only, search }: { tasks: Task[]; only: string; search: string }) {
+  const chosen = tasks.filter((task) => isChosen(task, only));
+  return (
+    <>
       {chosen.length === 0 ? (
         <Empty title={tasks.length === 0 ? "Its tasks have not been created yet." : "No task matches."} />
       ) : (

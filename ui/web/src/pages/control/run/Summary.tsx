@@ -1,7 +1,7 @@
 import { Link } from "react-router";
 import { When, Words } from "../../../components/parts";
 import { Took } from "../../../components/Took";
-import { scalingPath } from "../../../lib/paths";
+import { scalingPath, schedulePath } from "../../../lib/paths";
 import { searchOf } from "../../../lib/range";
 import { causeText, detailsOf, evidenceText, firingRange, placeText, reasonText } from "../../../lib/runs";
 import type { Run } from "../Runs";
@@ -49,7 +49,14 @@ export function Summary({ run, tasks }: { run: Run; tasks: Task[] }) {
 
 /** Who or what started a run. A trigger leads to its graph of that time, scaling to the state of the cluster. */
 function Cause({ run }: { run: Run }) {
-  const { trigger, type } = run.cause;
+  const { trigger, schedule, type } = run.cause;
+  if (schedule) {
+    return (
+      <Link className="link" to={schedulePath(schedule)}>
+        {causeText(run.cause)}
+      </Link>
+    );
+  }
   if (type === "scaling" && run.cluster) {
     return (
       <Link className="link" to={scalingPath(run.cluster)}>

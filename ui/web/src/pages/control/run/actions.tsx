@@ -1,11 +1,8 @@
 import { Button } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
-import { useState } from "react";
-import { useNavigate } from "react-router";
-import { api, must, Once } from "../../../api/client";
+import { api, must } from "../../../api/client";
 import { say, sayProblem } from "../../../app/toast";
 import { Icon } from "../../../components/Icon";
-import { useStandstill } from "../../../components/useStandstill";
 import type { Run } from "../Runs";
 
 export function CancelRun({ run: { id, cancel_requested: isAsked } }: { run: Run }) {
@@ -24,29 +21,21 @@ export function CancelRun({ run: { id, cancel_requested: isAsked } }: { run: Run
   );
 }
 
-/** Does the same as a run that has ended, in a new run. */
-export function RunAgain({ run: { id } }: { run: Run }) {
-  const navigate = useNavigate();
-  const still = useStandstill();
-  const [once] = useState(() => new Once());
-  const again = useMutation({
-    mutationFn: () =>
-      once.ask(["again", id], (header) => api.POST("/api/v1/runs/{id}/retry", { params: { path: { id }, header } })),
-    onSuccess: ({ run }) => {
-      once.done();
-      void navigate(`/runs/${run}`);
-    },
+/** While a run is paused, no further task begins. */
+export function PauseRun({ run: { id, paused, cancel_requested: isCancelled } }: { run: Run }) {
+  const change = useMutation({
+    mutationFn: () => must(api.POST(`/api/v1/runs/{id}/${paused ? "resume" : "pause"}`, { params: { path: { id } } })),
+    onSuccess: (run) => say(run.paused ? "It is paused. Tasks that have begun will finish." : "It continues."),
     onError: sayProblem,
   });
   return (
     <Button
-      leftSection={<Icon name="retry" size={14} />}
-      disabled={still !== null}
-      title={still ? `Nothing can be started without a leader: ${still.answering}.` : undefined}
-      loading={again.isPending}
-      onClick={() => again.mutate()}
+      leftSection={<Icon name={paused ? "run" : "pause"} size={14} />}
+      disabled={isCancelled}
+      loading={change.isPending}
+      onClick={() => change.mutate()}
     >
-      Run it again
+      {paused ? "Resume" : "Pause"}
     </Button>
   );
 }

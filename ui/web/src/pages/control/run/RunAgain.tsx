@@ -1,0 +1,111 @@
+import { Button, Modal, PasswordInput } from "@mantine/core";
+import { useMutation } from "@tanstack/react-query";
+import { useState } from "react";
+import { useNavigate } from "react-router";
+import { api, fieldErrors, Once, type Schemas } from "../../../api/client";
+import { sayProblem } from "../../../app/toast";
+import { Icon } from "../../../components/Icon";
+import { Trouble, Words } from "../../../components/parts";
+import { useStandstill } from "../../../components/useStandstill";
+import { tasksOf } from "../../../lib/runs";
+import { typedSecrets } from "../../../lib/steps";
+import type { Run } from "../Runs";
+
+const ALL = "Run it again";
+const FAILED = "Again on the failed hosts";
+
+/** Does the same as a run that has ended in a new run: everywhere, or only where it has not succeeded. */
+export function RunAgain({ run }: { run: Run }) {
+  const navigate = useNavigate();
+  const still = useStandstill();
+  const [once] = useState(() => new Once());
+  const [asked, setAsked] = useState<string | null>(null);
+  const secrets = typedSecrets(run);
+  const again = useMutation({
+    mutationFn: (body: Schemas["RetryRequest"]) =>
+      once.ask(["again", run.id, body], (header) =>
+        api.POST("/api/v1/runs/{id}/retry", { params: { path: { id: run.id }, header }, body }),
+      ),
+    onSuccess: (started) => {
+      once.done();
+      void navigate(`/runs/${started.run}`);
+    },
+    onError: (error) => asked === null && sayProblem(error),
+    // The request may contain secrets.
+    gcTime: 0,
+  });
+  const start = (verb: string, values = {}) => again.mutate({ failed_only: verb === FAILED, with: values });
+  const close = () => {
+    setAsked(null);
+    again.reset();
+  };
+  const verbs = run.state !== "succeeded" && tasksOf(run).total > 1 ? [FAILED, ALL] : [ALL];
+  return (
+    <>
+      {verbs.map((verb) => (
+        <Button
+          key={verb}
+          leftSection={<Icon name="retry" size={14} />}
+          disabled={still !== null}
+          title={still ? `Nothing can be started without a leader: ${still.answering}.` : undefined}
+          loading={again.isPending}
+          onClick={() => (secrets.length > 0 ? setAsked(verb) : start(verb))}
+        >
+          {verb}
+        </Button>
+      ))}
+      <Modal opened={asked !== null} onClose={close} title={asked} size="sm">
+        {asked && (
+          <Secrets
+            names={secrets}
+            error={again.error}
+            isBusy={again.isPending}
+            onGive={(values) => start(asked, values)}
+          />
+        )}
+      </Modal>
+    </>
+  );
+}
+
+interface SecretsProps {
+  names: string[];
+  error: Error | null;
+  isBusy: boolean;
+  onGive: (values: Record<string, string>) => void;
+}
+
+function Secrets({ names, error, isBusy, onGive }: SecretsProps) {
+  const [values, setValues] = useState<Record<string, string>>({});
+  const errors = fieldErrors(error);
+  const wrong = (name: string) => errors.get(`/with/${name}`);
+  return (
+    <form
+      className="stack"
+      onSubmit={(event) => {
+        event.preventDefault();
+        onGive(values);
+      }}
+    >
+      <p>Secret values are erased when a run ends. Enter them again.</p>
+      {names.map((name) => (
+        <PasswordInput
+          key={name}
+          label={name}
+          required
+          data-autofocus
+          autoComplete="new-password"
+          value={values[name] ?? ""}
+          error={wrong(name) && <Words text={wrong(name) ?? ""} />}
+          onChange={(event) => setValues({ ...values, [name]: event.currentTarget.value })}
+        />
+      ))}
+      {error && !names.some(wrong) && <Trouble error={error} />}
+      <div>
+        <Button type="submit" variant="filled" loading={isBusy}>
+          Run
+        </Button>
+      </div>
+    </form>
+  );
+}
