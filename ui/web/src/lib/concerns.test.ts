@@ -23,6 +23,7 @@ const NOTHING: Known = {
   windows: [],
   runs: [],
   asking: [],
+  held: [],
   peers: [],
   scalings: [],
   units: {},
@@ -196,4 +197,13 @@ it("lists a renewal only while it is paused", () => {
   ] as Schemas["ClusterScaling"][];
   expect(texts({ scalings })).toEqual(["web paused: The renewal of all machines is paused: 2 old machines left."]);
   expect(concernsOf({ ...NOTHING, scalings })[0]?.to).toBe("/clusters/web?view=scaling");
+});
+
+it("lists runs that need approval or are paused", () => {
+  const steps = [{ action: "release", state: "needs-approval", target: { labels: "role=db" } }];
+  const held = [run(2, "running", "", 1, { steps }), run(1, "running", "uptime", 2, { paused: true })];
+  expect(texts({ held })).toEqual([
+    "Run 2 needs-approval: would run release on hosts with role=db",
+    "Run 1 paused: uptime on web01 waits until somebody resumes it",
+  ]);
 });

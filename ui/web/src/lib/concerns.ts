@@ -3,7 +3,7 @@ import { mutes, type Window } from "./maintenance";
 import { standText } from "./nodes";
 import { scalingPath } from "./paths";
 import { type AskingTask, NEEDS_ANSWER } from "./questions";
-import { doneText, identityOf, placeText, stepText } from "./runs";
+import { awaited, doneText, identityOf, NEEDS_APPROVAL, placeText, stepPlace, stepText } from "./runs";
 import { renewalText, type Scaling } from "./scaling";
 import { spanText } from "./time";
 import { byCause, failureText, mishapsOf } from "./triggers";
@@ -44,6 +44,8 @@ export interface Known {
   runs: readonly Run[];
   /** Tasks that wait for an answer. */
   asking: readonly AskingTask[];
+  /** Runs that need approval or are paused. */
+  held: readonly Run[];
   peers: readonly Schemas["Peer"][];
   /** One for each cluster with a scaling policy. */
   scalings: readonly Scaling[];
@@ -56,7 +58,7 @@ export interface Known {
 export const CONCERN_MS = 86_400_000;
 
 /**
- * All that is not as it should be, the worst first: triggers that fire, runs that wait for an answer, hosts and peers that do not
+ * All that is not as it should be, the worst first: triggers that fire, runs that wait for a person, hosts and peers that do not
  * answer, counters that cannot be read, runs that failed, paused renewals. Concerns that are muted come last.
  */
 export function concernsOf(known: Known): Concern[] {
@@ -69,6 +71,7 @@ export function concernsOf(known: Known): Concern[] {
   const all = [
     ...inState(known, "firing"),
     ...ofQuestions(known.asking),
+    ...known.held.map(ofHeld),
     ...away.map(ofHost),
     ...peers.flatMap(ofPeer),
     ...ofChecks(failing),
@@ -264,6 +267,21 @@ function ofQuestions(asking: readonly AskingTask[]): Concern[] {
       act: "See question",
     };
   });
+}
+
+function ofHeld(run: Run): Concern {
+  const step = awaited(run)?.step;
+  return {
+    id: JSON.stringify(["held", run.id]),
+    what: `Run ${run.id}`,
+    to: `/runs/${run.id}`,
+    state: step ? NEEDS_APPROVAL : "paused",
+    cause: step
+      ? `would run ${doneText(step)} on ${stepPlace(step, run)}`
+      : `${stepText(run)} on ${placeText(run)} waits until somebody resumes it`,
+    since: null,
+    act: step ? "Review" : "Open",
+  };
 }
 
 /** A paused renewal goes on only if a person resumes it. */

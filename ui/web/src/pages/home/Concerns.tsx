@@ -2,7 +2,7 @@ import { Button } from "@mantine/core";
 import { useQueries, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link } from "react-router";
-import { checks, nodeStates, objects, peers, running, runsSince, triggerStates } from "../../api/queries";
+import { checks, heldRuns, nodeStates, objects, peers, running, runsSince, triggerStates } from "../../api/queries";
 import { scaling } from "../../api/scaling";
 import { useNow } from "../../app/prefs";
 import { Muted } from "../../components/Muted";
@@ -23,6 +23,7 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
   const now = useNow(60_000);
   const runs = useEnded(now - CONCERN_MS);
   const asking = useAsking(useQuery(running).data?.items ?? []);
+  const held = useQuery(heldRuns).data?.items ?? [];
   const triggers = useQuery(objects("trigger")).data ?? [];
   const plane = useQuery(peers).data ?? [];
   const scalings = useScalings();
@@ -40,6 +41,7 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
     windows,
     runs: runs ?? [],
     asking,
+    held,
     peers: plane,
     scalings,
     units,
