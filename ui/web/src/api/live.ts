@@ -133,6 +133,8 @@ export function keysOf(change: Schemas["Change"]): unknown[][] {
         ["trigger-state", "list"],
         ["trigger-state", "one", name],
       ];
+    case "schedule-state":
+      return [["schedule", "list", "states"]];
     case "scaling":
       return [["scaling", name]];
     case "machine":

@@ -6,17 +6,17 @@ import { RunTable } from "./RunTable";
 
 const RUNS = 50;
 
-/** The last runs on a host or a cluster. */
-export function LastRuns({ of, name }: { of: "node" | "cluster"; name: string }) {
+/** The last runs on a host or a cluster, or those of a schedule. */
+export function LastRuns({ of, name }: { of: "node" | "cluster" | "schedule"; name: string }) {
   const query = useQuery(runs({ [of]: name }, RUNS));
   return (
     <Loaded query={query}>
       {({ items, next }) =>
         items.length === 0 ? (
-          <Empty title="Nothing has been run on it yet." />
+          <Empty title={of === "schedule" ? "It has not run yet." : "Nothing has been run on it yet."} />
         ) : (
           <>
-            <RunTable label={`Runs on ${name}`} items={items} />
+            <RunTable label={`Runs ${of === "schedule" ? "of" : "on"} ${name}`} items={items} />
             {next && (
               <p>
                 <Link className="link" to={`/runs?${of}=${encodeURIComponent(name)}`}>

@@ -8,6 +8,7 @@ import { page as jmx } from "./jmx/page";
 import { page as monitor } from "./monitor/page";
 import { page as outputs } from "./outputs/page";
 import { page as peers } from "./peers/page";
+import { page as schedules } from "./schedules/page";
 import { page as settings } from "./settings/page";
 import { page as terminals } from "./terminals/page";
 import { page as triggers } from "./triggers/page";
@@ -21,6 +22,7 @@ export const PAGES = [
   monitor,
   triggers,
   control,
+  schedules,
   terminals,
   jmx,
   settings,

@@ -2,7 +2,8 @@ import { Link } from "react-router";
 import { type Document, KINDS, type Kind } from "../../api/kinds";
 import { When } from "../../components/parts";
 import type { Column } from "../../components/Table";
-import { scalingPath } from "../../lib/paths";
+import { scalingPath, schedulePath } from "../../lib/paths";
+import { type Schedule, timesText } from "../../lib/schedules";
 import { bytesText } from "../../lib/value";
 
 const SCRIPT: Column<Document> = {
@@ -24,6 +25,10 @@ const OWN: Partial<Record<Kind, Column<Document>[]>> = {
   ],
   trigger: [
     { title: "Cluster", cell: (one) => String(one["cluster"]) },
+    { title: "Enabled", cell: (one) => (one["enabled"] === false ? "no" : "yes") },
+  ],
+  schedule: [
+    { title: "Times", cell: (one) => <Link to={schedulePath(one.name)}>{timesText(one as Partial<Schedule>)}</Link> },
     { title: "Enabled", cell: (one) => (one["enabled"] === false ? "no" : "yes") },
   ],
   action: [{ title: "Type", cell: (one) => String(one["type"]) }, SCRIPT],

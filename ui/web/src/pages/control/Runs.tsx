@@ -17,11 +17,12 @@ export type Run = Schemas["Run"];
 const RUN_STATES = ["running", "succeeded", "failed", "cancelled"];
 
 export function Runs() {
-  const { filter, set } = useFilter(["state", "cluster", "node", "trigger"]);
+  const { filter, set } = useFilter(["state", "cluster", "node", "trigger", "schedule"]);
   const query = useInfiniteQuery(pages<Run>("run", filter));
   const clusters = useNames("cluster");
   const nodes = useNames("node");
   const triggers = useNames("trigger");
+  const schedules = useNames("schedule");
   const mayRun = useMay("operator");
   return (
     <>
@@ -43,7 +44,7 @@ export function Runs() {
       <Filters
         filter={filter}
         set={set}
-        choices={{ state: RUN_STATES, cluster: clusters, node: nodes, trigger: triggers }}
+        choices={{ state: RUN_STATES, cluster: clusters, node: nodes, trigger: triggers, schedule: schedules }}
       />
       <Loaded query={query} lines={8}>
         {(items) =>

@@ -1,0 +1,96 @@
+import { Button } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { Link } from "react-router";
+import type { Schemas } from "../../api/client";
+import { heldRuns, objects } from "../../api/queries";
+import { scheduleStates } from "../../api/schedules";
+import { useMay } from "../../api/session";
+import { Icon } from "../../components/Icon";
+import { Badge, Empty, Head, Loaded, Trouble, When } from "../../components/parts";
+import { type Column, Table } from "../../components/Table";
+import { schedulePath } from "../../lib/paths";
+import { runState } from "../../lib/questions";
+import { type Schedule, timesText } from "../../lib/schedules";
+import { listText } from "../../lib/value";
+
+const NEW = "/admin/schedules/+new";
+
+/** All schedules, with the next time and the last run of each. */
+export function Schedules() {
+  const query = useQuery(objects("schedule"));
+  const states = useQuery(scheduleStates);
+  const mayConfigure = useMay("admin");
+  const byName = new Map(states.data?.map((state) => [state.name, state]));
+  const rows = (query.data ?? []).map((schedule) => ({ schedule, state: byName.get(schedule.name) }));
+  return (
+    <>
+      <Head
+        title="Schedules"
+        actions={
+          mayConfigure && (
+            <Button component={Link} to={NEW} leftSection={<Icon name="plus" size={14} />}>
+              New schedule
+            </Button>
+          )
+        }
+      />
+      {query.data && states.isError && <Trouble error={states.error} again={() => void states.refetch()} />}
+      <Loaded query={query}>
+        {(all) =>
+          all.length === 0 ? (
+            <Empty title="There are no schedules yet.">
+              A schedule runs actions at certain times, such as every night.{" "}
+              {mayConfigure && <Link to={NEW}>Create the first one</Link>}
+            </Empty>
+          ) : (
+            <Table label="Schedules" items={rows} id={({ schedule }) => schedule.name} columns={COLUMNS} />
+          )
+        }
+      </Loaded>
+    </>
+  );
+}
+
+interface Row {
+  schedule: Schedule;
+  /** `undefined` until it is read. */
+  state: Schemas["ScheduleState"] | undefined;
+}
+
+const COLUMNS: Column<Row>[] = [
+  {
+    title: "Schedule",
+    sort: ({ schedule }) => schedule.name,
+    cell: ({ schedule: { name, description } }) => (
+      <>
+        <Link to={schedulePath(name)}>{name}</Link>
+        {description && <div className="desc">{description}</div>}
+      </>
+    ),
+  },
+  {
+    title: "State",
+    tight: true,
+    cell: ({ schedule }) => <Badge state={schedule.enabled === false ? "disabled" : "enabled"} />,
+  },
+  { title: "Times", cell: ({ schedule }) => timesText(schedule) },
+  { title: "Steps", cell: ({ schedule }) => listText(schedule.steps.map(({ action }) => action)) },
+  {
+    title: "Next",
+    tight: true,
+    cell: ({ schedule, state }) =>
+      state ? <When at={schedule.enabled === false ? null : state.times[0]} as="moment" /> : "…",
+  },
+  { title: "Last run", tight: true, cell: ({ state }) => (state ? <LastRun run={state.last_run} /> : "…") },
+];
+
+function LastRun({ run }: { run: Schemas["ScheduleState"]["last_run"] }) {
+  const held = useQuery(heldRuns).data?.items.find(({ id }) => id === run?.id);
+  return run ? (
+    <Link to={`/runs/${run.id}`}>
+      <Badge state={held ? runState(held) : run.state} /> <When at={run.created} />
+    </Link>
+  ) : (
+    <span className="quiet">none</span>
+  );
+}

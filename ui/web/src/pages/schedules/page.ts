@@ -1,0 +1,28 @@
+import type { Schemas } from "../../api/client";
+import { objects } from "../../api/queries";
+import { later, type Page, things } from "../../app/page";
+import { schedulePath } from "../../lib/paths";
+
+const all = () => import(".");
+
+export const page: Page = {
+  routes: [
+    { path: "/schedules", Content: later(all, (m) => m.Schedules) },
+    { path: "/schedules/:name", Content: later(all, (m) => m.SchedulePage) },
+  ],
+  menu: [
+    {
+      to: "/schedules",
+      text: "Schedules",
+      icon: "schedule",
+      group: "Runs",
+      more: "cron times jobs",
+      under: ["/admin/schedules"],
+    },
+  ],
+  things: [
+    things(objects("schedule"), (one: Schemas["Schedule"]) => [
+      { to: schedulePath(one.name), text: one.name, what: "schedule", more: one.description },
+    ]),
+  ],
+};
