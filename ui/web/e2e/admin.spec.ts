@@ -173,6 +173,44 @@ test("a command runs on several nodes that are picked", async ({ page }) => {
   await shot(page, "run-several");
 });
 
+test("an action asks for its parameters, and the step of a schedule waits for approval", async ({ page }) => {
+  const parameters = [
+    { name: "who", required: true },
+    { name: "word", choices: ["hello", "bye"], default: "hello" },
+    { name: "pin", secret: true },
+  ];
+  expect(
+    (await ask("POST", "actions", { name: "greet", type: "command", script: 'echo "$word $who"', parameters })).ok,
+  ).toBe(true);
+  await logIn(page, "ada", 0, "/run?action=greet");
+  await page.getByText("By labels or names").click();
+  await page.getByLabel("With names").fill("web00, web?1");
+  await expect(page.getByRole("button", { name: "Run on 2 hosts" })).toBeDisabled();
+  await page.getByRole("textbox", { name: "who" }).fill("$(world)");
+  await page.getByLabel("pin", { exact: true }).fill("not-for-the-page");
+  await page.getByRole("button", { name: "Run on 2 hosts" }).click();
+  await expect(page.locator("h1").getByText("succeeded")).toBeVisible();
+  await page.getByText("Grouped", { exact: true }).click();
+  await expect(page.getByRole("log")).toHaveText(["hello $(world)"]);
+  await page.getByRole("button", { name: "Run it again" }).click();
+  await expect(page.getByRole("dialog").getByLabel("pin")).toHaveValue("");
+
+  const steps = [{ action: "greet", target: { nodes: ["web00"] }, with: { who: "all" }, approve: true }];
+  expect((await ask("POST", "schedules", { name: "often", every: "1s", steps })).ok).toBe(true);
+  await page.goto(`${peer(0)}/schedules/often`);
+  await expect(page.getByRole("list", { name: "Next times" }).getByRole("listitem")).toHaveCount(5);
+  await expect(page.getByRole("table", { name: "Runs of often" })).toContainText("needs approval");
+  await page.getByRole("button", { name: "Disable" }).click();
+  await expect(page.locator("h1").getByText("disabled")).toBeVisible();
+  await page.getByRole("link", { name: "Home", exact: true }).click();
+  await page.getByRole("listitem").filter({ hasText: "would run greet" }).getByRole("link", { name: "Review" }).click();
+  await expect(page.getByRole("region", { name: "Approval" })).toContainText("greet on hosts named web00");
+  await accessible(page);
+  await page.getByRole("button", { name: "Approve" }).click();
+  await expect(page.getByRole("log")).toContainText("hello all");
+  await expect(page.getByText("approved by ada")).toBeVisible();
+});
+
 test("a backup is saved as a file", async ({ page }) => {
   await logIn(page, "ada", 0, "/peers");
   const saved = page.waitForEvent("download");
