@@ -185,7 +185,7 @@ function readAfterFirstAnswer(queryKey: unknown[]): void {
 
 async function follow(signal: AbortSignal): Promise<void> {
   const usual = [...Object.keys(KINDS), "run", "task", "assignment", "host-keys", "session", "peer", "check"];
-  const kinds = [...usual, "trigger-state", "scaling", "machine", "event"];
+  const kinds = [...usual, "trigger-state", "schedule-state", "scaling", "machine", "event"];
   const tasks = [...new Set(followed)].slice(0, FOLLOWED_MAX);
   const output = tasks.length > 0 ? `&output_of=${tasks.join(",")}` : "";
   const response = await fetch(`/api/v1/watch?kinds=${kinds.join(",")}${output}`, {

@@ -5,6 +5,6 @@ import { all, type Schemas } from "./client";
 export const scheduleStates = queryOptions({
   queryKey: ["schedule", "list", "states"],
   queryFn: () => all<Schemas["ScheduleState"]>("/api/v1/schedule-states"),
-  // The key makes it follow changes of schedules. Times also pass, and runs end, without such a change.
+  // The key makes it follow changes of schedules. Runs also end without such a change.
   refetchInterval: 5000,
 });
