@@ -79,7 +79,10 @@ impl FabricExecutor {
         let shared = self.script(work);
         let starting = shared.started.get_or_init(|| async {
             match self.idle.take(&Source::of(&self.handle, action)) {
-                Some(script) => Ok(script),
+                Some(script) => {
+                    script.files.notes.iter().for_each(|note| work.output.note(note));
+                    Ok(script)
+                }
                 None => Script::start(&self.handle, python, action, &work.output).await,
             }
         });
@@ -94,7 +97,6 @@ impl FabricExecutor {
             }
             script = starting => script.as_ref().map_err(String::clone)?,
         };
-        script.files.notes.iter().for_each(|note| work.output.note(note));
         let password = self.targets.sudo_password(node).map_err(|error| error.to_string())?;
         if let Some(password) = &password {
             work.output.hide(password.expose().as_bytes());

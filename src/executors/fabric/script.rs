@@ -94,6 +94,7 @@ impl Script {
         let source = Source::of(handle, action);
         let files = Workspace::create(handle, &action.fabfile, "fabfile.py", &action.files).await?;
         let mut files = files.unpack(&action.files).await?;
+        files.notes.iter().for_each(|note| output.note(note));
         files.script = super::package::unpacked(&files.script).await?;
         let kind = list(python, &files.script).await?["fabric"].as_u64().unwrap_or_default();
         let runner = RUNNER.prepare(python, |_| ()).await?;
