@@ -236,6 +236,10 @@ pub(crate) fn explain(
     let wanted = verdict.wants.iter().filter_map(|want| want.nodes());
     let wanted = wanted.max().unwrap_or(desired);
     match verdict.held {
+        None if size.serving > desired => {
+            let why = "rscaler removes only nodes whose machine it has made, and that are not protected";
+            (format!("It needs only {}, but has {}: {why}.", nodes(desired), size.serving), None)
+        }
         None => ("It has as many nodes as it needs.".to_string(), None),
         Some(Held::GrowsAt(at)) => (
             format!("It needs {}. It grew a moment ago, and waits before it grows again.", nodes(wanted)),
