@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { fromPointer, isSameAt, toPointer, valueAt, withValue } from "./pointer";
+import { errorsBelow, fromPointer, isSameAt, toPointer, valueAt, withValue } from "./pointer";
 
 it("goes both ways", () => {
   expect(toPointer(["when", 0, "a/b", "c~d"])).toBe("/when/0/a~1b/c~0d");
@@ -25,4 +25,9 @@ it("tells what was changed since", () => {
     "/name",
     "/port",
   ]);
+});
+
+it("finds the errors below a path, and not those of the path or its neighbours", () => {
+  const errors = new Map(["/with", "/with/version", "/within/a"].map((pointer) => [pointer, "wrong"]));
+  expect(errorsBelow(errors, ["with"])).toEqual([{ name: "version", text: "wrong" }]);
 });

@@ -48,3 +48,10 @@ export function withValue(root: unknown, path: Path, value: unknown): unknown {
   }
   return object;
 }
+
+/** The errors below a path, each with the name of the part that it is in. */
+export function errorsBelow(errors: ReadonlyMap<string, string>, path: Path): { name: string; text: string }[] {
+  return [...errors]
+    .filter(([pointer]) => pointer.startsWith(`${toPointer(path)}/`))
+    .map(([pointer, text]) => ({ name: fromPointer(pointer)[path.length] ?? "", text }));
+}

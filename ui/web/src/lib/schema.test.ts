@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { KINDS } from "../api/kinds";
 import { placeText, refersTo, title } from "./fieldNames";
-import { blank, type Field, fieldsOf, fitted, isKept, isOffered, type Schema, typedInto } from "./schema";
+import { blank, type Field, fieldsOf, fitted, haveInputs, isKept, isOffered, type Schema, typedInto } from "./schema";
 
 const all = JSON.parse(readFileSync("openapi.json", "utf8")).components.schemas as Record<string, Schema>;
 const fields = (name: string) => fieldsOf(all[name] as Schema, all);
@@ -115,4 +115,9 @@ it("sends an amount as a number or a share, and a single word like a list", () =
 it("drops what the new type of an object does not have", () => {
   const was = { name: "a", type: "push", script: "true", unit: "load", clusters: ["web"] };
   expect(fitted(was, fields("Counter"))).toEqual({ name: "a", type: "push", unit: "load", clusters: ["web"] });
+});
+
+it("does not count on an input for a place within a field", () => {
+  const has = (pointer: string) => haveInputs([pointer], fields("Schedule"), {});
+  expect(["/cron", "/steps/0/with/version", "/other", ""].map(has)).toEqual([true, false, false, false]);
 });

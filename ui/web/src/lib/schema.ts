@@ -1,6 +1,6 @@
 /** Makes the fields of a form from the schemas in the API's description. */
 
-import { fromPointer } from "./pointer";
+import { toPointer } from "./pointer";
 
 export interface Schema {
   $ref?: string;
@@ -364,10 +364,10 @@ export function isOffered(field: Field, object: Record<string, unknown>): boolea
   return field.only === undefined || field.only.includes(String(object["type"]));
 }
 
-/** Whether a form has an input for each of these places, so that errors can be shown there. */
+/** Whether a form surely has an input for each of these places. Places within a field may have none. */
 export function haveInputs(pointers: Iterable<string>, fields: Field[], object: Record<string, unknown>): boolean {
-  const names = new Set(fields.filter((field) => isOffered(field, object)).map((field) => field.name));
-  return [...pointers].every((pointer) => names.has(fromPointer(pointer)[0] ?? ""));
+  const inputs = fields.filter((field) => isOffered(field, object) && field.type !== "object" && field.type !== "any");
+  return [...pointers].every((pointer) => inputs.some(({ name }) => pointer === toPointer([name])));
 }
 
 /** An object whose type has changed, without the fields that the new type does not have. */

@@ -1,7 +1,7 @@
 import { ActionIcon, Button, NumberInput, PasswordInput, Select, Switch, Textarea, TextInput } from "@mantine/core";
 import { type ChangeEvent, useState } from "react";
 import { labelOf, optionText } from "../../lib/fieldNames";
-import { type Path, toPointer, valueAt, withValue } from "../../lib/pointer";
+import { errorsBelow, type Path, toPointer, valueAt, withValue } from "../../lib/pointer";
 import { blank, type Field, fitted, isKept, isOffered } from "../../lib/schema";
 import { emptyIn, formOf, formsFor, isFlat } from "../../lib/variants";
 import { Icon } from "../Icon";
@@ -99,7 +99,9 @@ function Fields({ fields, path, state }: { fields: Field[]; path: Path; state: F
 function ItemFields({ fields, path, state }: { fields: Field[]; path: Path; state: FormState }) {
   const [opened, setOpened] = useState<Field["name"][]>([]);
   const isInUse = ({ name }: Field) =>
-    valueAt(state.value, [...path, name]) !== undefined || state.errors.has(toPointer([...path, name]));
+    valueAt(state.value, [...path, name]) !== undefined ||
+    state.errors.has(toPointer([...path, name])) ||
+    errorsBelow(state.errors, [...path, name]).length > 0;
   const closed = fields.filter((one) => one.isRare && !opened.includes(one.name));
   // An input stays while its value is deleted and typed again.
   if (closed.some(isInUse)) {
@@ -171,7 +173,7 @@ function FreeText(part: Part) {
     return (
       <div>
         <LazyEditor label={common.label} name={file} value={input.value} onChange={set} />
-        {common.error && <p style={{ color: "var(--firing)" }}>{common.error}</p>}
+        {common.error && <p className="field-error">{common.error}</p>}
       </div>
     );
   }
@@ -220,7 +222,7 @@ function List(part: Part) {
           />
         </div>
       ))}
-      {common.error && <p style={{ color: "var(--firing)" }}>{common.error}</p>}
+      {common.error && <p className="field-error">{common.error}</p>}
       <div>
         <Button
           size="compact-xs"
@@ -272,7 +274,14 @@ function Pairs(part: Part) {
             />
           </div>
         ))}
-      {common.error && <p style={{ color: "var(--firing)" }}>{common.error}</p>}
+      {common.error && <p className="field-error">{common.error}</p>}
+      {errorsBelow(state.errors, path)
+        .filter(({ name }) => !(name in pairs) || name === added.own)
+        .map(({ name, text }) => (
+          <p key={name + text} className="field-error">
+            {name}: <Words text={text} />
+          </p>
+        ))}
       <div className="row nowrap" style={{ alignItems: "flex-start" }}>
         <TextInput
           size="xs"
