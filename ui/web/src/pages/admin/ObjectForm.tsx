@@ -1,10 +1,12 @@
 import { Button } from "@mantine/core";
+import { useEffect, useRef } from "react";
 import { KINDS } from "../../api/kinds";
 import { SchemaForm } from "../../components/form/SchemaForm";
 import { Trouble, When } from "../../components/parts";
 import { plural } from "../../lib/value";
 import { FileFields } from "./FileFields";
 import { Notices } from "./Notices";
+import { NotSaved } from "./NotSaved";
 import { SecretFields } from "./SecretFields";
 import { TestResult } from "./TestConnection";
 import type { Edited } from "./useEdit";
@@ -18,9 +20,16 @@ interface Props {
 /** An object as a form. */
 export function ObjectForm({ edited, form }: Props) {
   const { kind, fields, saved } = edited;
-  const { state, test, problem } = form;
+  const { state, test, problem, refused, missing } = form;
+  const element = useRef<HTMLFormElement>(null);
+  useEffect(() => {
+    if (refused.size > 0 || missing.size > 0) {
+      element.current?.querySelector('[aria-invalid="true"], .field-error')?.scrollIntoView({ block: "center" });
+    }
+  }, [refused, missing]);
   return (
     <form
+      ref={element}
       className="form"
       onSubmit={(event) => {
         event.preventDefault();
@@ -37,7 +46,8 @@ export function ObjectForm({ edited, form }: Props) {
       ) : (
         <SchemaForm fields={fields} state={state} />
       )}
-      {form.lacking > 0 && <p role="alert">{plural(form.lacking, "field")} above must be filled in.</p>}
+      {form.lacking > 0 && <p role="alert">Not saved. {plural(form.lacking, "field")} above must be filled in.</p>}
+      <NotSaved errors={form.unsaved} fields={fields} />
       {problem && <Trouble error={problem} />}
       {test.data && test.variables === state.value && <TestResult result={test.data} />}
       <Notices edited={edited} form={form} />

@@ -6,6 +6,7 @@ import { LazyEditor } from "../../components/LazyEditor";
 import { download, Trouble, Wait } from "../../components/parts";
 import { mistakesIn, typed } from "../../lib/draft";
 import { Notices } from "./Notices";
+import { NotSaved } from "./NotSaved";
 import type { Edited } from "./useEdit";
 import type { ObjectFormState } from "./useObjectForm";
 
@@ -38,6 +39,7 @@ export function YamlEditor({ edited, form }: { edited: Edited; form: ObjectFormS
         onChange={(text) => type(typed(yaml, text, value))}
       />
       {save.error && !isConflict && refused.size === 0 && <Trouble error={save.error} />}
+      <NotSaved errors={form.unsaved} fields={edited.fields} />
       <Notices edited={edited} form={form} />
       <div className="row">
         {mayChange && (

@@ -43,7 +43,8 @@ export function useObjectForm(edited: Edited) {
   const sent = save.error ? save.variables : test.variables;
   // What is wrong with a field is shown until the field is changed.
   const lacking = [...missing.errors].filter(([pointer]) => isSameAt(missing.value, value, pointer));
-  const errors = new Map([...[...refused].filter(([pointer]) => isSameAt(sent, value, pointer)), ...lacking]);
+  const wrong = [...refused].filter(([pointer]) => isSameAt(sent, value, pointer));
+  const errors = new Map([...wrong, ...lacking]);
   const state: FormState = {
     value,
     onChange: edit.setValue,
@@ -66,8 +67,12 @@ export function useObjectForm(edited: Edited) {
     canUndo: isDirty && saved !== undefined,
     /** What the API refuses, by field. */
     refused,
-    /** What cannot be shown at a field. */
-    problem: refused.size > 0 && haveInputs(refused.keys(), inputs, value) ? null : problem,
+    /** What kept the object from being saved and has not been changed since, by field. */
+    unsaved: save.error ? wrong : [],
+    /** What is shown neither at a field nor in `unsaved`. */
+    problem: refused.size > 0 && (save.error || haveInputs(refused.keys(), inputs, value)) ? null : problem,
+    /** The fields that were empty at the last attempt to save. */
+    missing: missing.errors,
     /** How many fields must still be filled in. */
     lacking: lacking.length,
     submit: () => {
