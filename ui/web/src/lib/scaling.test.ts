@@ -1,6 +1,8 @@
 import { expect, it } from "vitest";
 import {
   inputsText,
+  limitQuestion,
+  limitsMore,
   type Machine,
   milestonesOf,
   peakOf,
@@ -83,4 +85,19 @@ it("warns that the rules will undo a change by hand", () => {
   const rules = [{ rule: "", nodes: 4, no_data: false }];
   expect(shrinkWarnings(rules, 2)[1]).toMatch(/want 4 hosts, so it will grow again/);
   expect(shrinkWarnings(rules, 4)).toHaveLength(1);
+});
+
+it("knows which changes of a policy allow fewer hosts", () => {
+  const policy = { cluster: "web", max: 4 };
+  expect(limitsMore(policy, { ...policy, max: 3 })).toBe(true);
+  expect(limitsMore(undefined, policy)).toBe(true);
+  expect(limitsMore({ ...policy, dry_run: true }, policy)).toBe(true);
+  expect(limitsMore(policy, policy)).toBe(false);
+  expect(limitsMore(policy, { ...policy, max: 3, dry_run: true })).toBe(false);
+});
+
+it("asks about a limit only if the cluster is larger", () => {
+  const scaling = { cluster: "web", actual: 3, coming: 1 } as Scaling;
+  expect(limitQuestion(scaling, 4)).toBeNull();
+  expect(limitQuestion(scaling, 2)).toMatchObject({ title: "Shrink web to 2 hosts?", verb: "Save and remove 2 hosts" });
 });

@@ -141,11 +141,35 @@ export function resizeText(from: number, to: number): string {
   return to === from ? "Change" : `${to > from ? "Add" : "Remove"} ${plural(Math.abs(to - from), "host")}`;
 }
 
+const DELETED = "The machines that leave are deleted with their disks.";
+
+type Limit = Partial<Pick<Schemas["ScalingPolicy"], "cluster" | "max" | "dry_run">>;
+
+/** Whether a changed policy allows fewer hosts than before. `before` is absent if the policy is new. */
+export function limitsMore(before: Limit | undefined, { cluster, max, dry_run: isDry }: Limit): boolean {
+  if (isDry || typeof max !== "number") {
+    return false;
+  }
+  return !before || before.dry_run === true || before.cluster !== cluster || max < (before.max ?? 0);
+}
+
+/** What to ask before a policy with this `max` is saved; `null` if the cluster fits. */
+export function limitQuestion({ cluster, actual, coming }: Scaling, max: number) {
+  const size = actual + coming;
+  return size <= max
+    ? null
+    : {
+        title: `Shrink ${cluster} to ${plural(max, "host")}?`,
+        text: [`It has ${plural(size, "host")}, and the policy's Max allows only ${max}.`, DELETED],
+        verb: `Save and ${resizeText(size, max).toLowerCase()}`,
+      };
+}
+
 /** What a person should know before a cluster shrinks by hand to `to` hosts. */
 export function shrinkWarnings(rules: Scaling["rules"], to: number): string[] {
   const wanted = Math.max(...rules.map(({ nodes }) => nodes ?? 0));
   const regrows = `The rules want ${plural(wanted, "host")}, so it will grow again. To prevent that, lower the policy's Max.`;
-  return ["The machines that leave are deleted with their disks.", ...(wanted > to ? [regrows] : [])];
+  return [DELETED, ...(wanted > to ? [regrows] : [])];
 }
 
 /** How far the renewal of all machines has come; `null` if there is none. */

@@ -1,5 +1,6 @@
 import { useSearchParams } from "react-router";
 import { useMay } from "../../api/session";
+import { Confirm } from "../../components/Confirm";
 import { HostCauses } from "../../components/HostCauses";
 import { type Tab, Tabs } from "../../components/Tabs";
 import { Unsaved } from "../../components/Unsaved";
@@ -24,6 +25,7 @@ export function ObjectEditor({ edited, onDelete }: { edited: Edited; onDelete: (
   const view = params.get("view") ?? (mayChange ? "form" : "yaml");
   const form = useObjectForm(edited);
   const { isBroken, isDirty, version } = form.edit;
+  const { question, agree, close } = form.shrink;
   const tabs: Tab[] = [
     {
       key: "form",
@@ -63,6 +65,7 @@ export function ObjectEditor({ edited, onDelete }: { edited: Edited; onDelete: (
       {view === "versions" && <Versions name={name} />}
       {view === "tasks" && <FabricTasks name={name} version={saved?.version} />}
       {view === "keys" && <HostKeys name={name} />}
+      {question && <Confirm open {...question} onYes={agree} onClose={close} />}
       <Unsaved dirty={isDirty} />
       <NewToken document={form.save.data} />
     </>

@@ -60,7 +60,13 @@ function Buttons({ edited: { kind, saved }, form }: Props) {
   const { save, test, edit } = form;
   return (
     <div className="row">
-      <Button type="submit" size="sm" variant="filled" loading={save.isPending} disabled={!form.canSave}>
+      <Button
+        type="submit"
+        size="sm"
+        variant="filled"
+        loading={save.isPending || form.shrink.isPending}
+        disabled={!form.canSave}
+      >
         {saved ? "Save" : `Create ${KINDS[kind].one}`}
       </Button>
       {form.canTest && (

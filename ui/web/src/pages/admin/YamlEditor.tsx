@@ -46,9 +46,9 @@ export function YamlEditor({ edited, form }: { edited: Edited; form: ObjectFormS
           <Button
             size="sm"
             variant="filled"
-            loading={save.isPending}
+            loading={save.isPending || form.shrink.isPending}
             disabled={isBroken || !form.canSave}
-            onClick={() => save.mutate(value)}
+            onClick={() => form.shrink.save(value)}
           >
             Save
           </Button>

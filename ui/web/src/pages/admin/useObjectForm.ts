@@ -10,6 +10,7 @@ import { haveInputs } from "../../lib/schema";
 import { useConnectionTest } from "./TestConnection";
 import { type Edited, useEdit } from "./useEdit";
 import { useSave } from "./useSave";
+import { useShrinkCheck } from "./useShrinkCheck";
 
 /** All that the editor of an object does: edit, save, test, and say what is wrong. */
 export function useObjectForm(edited: Edited) {
@@ -20,6 +21,7 @@ export function useObjectForm(edited: Edited) {
   const test = useConnectionTest();
   const canTest = kind === "node" && mayChange && Boolean(value["ssh_profile"]);
   const save = useSave(edited, edit, (stored) => canTest && test.mutate(stored));
+  const shrink = useShrinkCheck(edited, save.mutate);
   const [missing, setMissing] = useState({ value: start, errors: new Map<string, string>() });
   const restart = (begin: () => void) => () => {
     begin();
@@ -56,6 +58,7 @@ export function useObjectForm(edited: Edited) {
   return {
     edit,
     save,
+    shrink,
     test,
     /** What the inputs of the form need. */
     state,
@@ -80,7 +83,7 @@ export function useObjectForm(edited: Edited) {
       const found = missingIn(fields, value);
       setMissing({ value, errors: found });
       if (found.size === 0) {
-        save.mutate(value);
+        shrink.save(value);
       } else {
         save.reset();
       }
