@@ -1,18 +1,21 @@
 import { Button, Modal, PasswordInput } from "@mantine/core";
-import { useMutation } from "@tanstack/react-query";
+import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { useNavigate } from "react-router";
 import { api, fieldErrors, Once, type Schemas } from "../../../api/client";
+import { objects } from "../../../api/queries";
 import { sayProblem } from "../../../app/toast";
 import { Icon } from "../../../components/Icon";
 import { Trouble, Words } from "../../../components/parts";
 import { useStandstill } from "../../../components/useStandstill";
-import { tasksOf } from "../../../lib/runs";
+import { canRepeatFailed, changedActions, failedPartTexts } from "../../../lib/again";
 import { typedSecrets } from "../../../lib/steps";
+import { listText } from "../../../lib/value";
 import type { Run } from "../Runs";
 
 const ALL = "Run it again";
 const FAILED = "Again on the failed hosts";
+const AS_IT_WAS = "It repeats each action as it was when this run was created. To use later changes, start a new run.";
 
 /** Does the same as a run that has ended in a new run: everywhere, or only where it has not succeeded. */
 export function RunAgain({ run }: { run: Run }) {
@@ -21,6 +24,7 @@ export function RunAgain({ run }: { run: Run }) {
   const [once] = useState(() => new Once());
   const [asked, setAsked] = useState<string | null>(null);
   const secrets = typedSecrets(run);
+  const changed = changedActions(run, useQuery(objects("action")).data ?? []);
   const again = useMutation({
     mutationFn: (body: Schemas["RetryRequest"]) =>
       once.ask(["again", run.id, body], (header) =>
@@ -39,7 +43,13 @@ export function RunAgain({ run }: { run: Run }) {
     setAsked(null);
     again.reset();
   };
-  const verbs = run.state !== "succeeded" && tasksOf(run).total > 1 ? [FAILED, ALL] : [ALL];
+  const verbs = canRepeatFailed(run) ? [FAILED, ALL] : [ALL];
+  const mustAsk = (verb: string) => verb === FAILED || secrets.length > 0 || changed.length > 0;
+  const notes = [
+    ...(asked === FAILED ? failedPartTexts(run) : []),
+    ...(changed.length > 0 ? [`Changed since this run: ${listText(changed)}.`] : []),
+    AS_IT_WAS,
+  ];
   return (
     <>
       {verbs.map((verb) => (
@@ -47,16 +57,17 @@ export function RunAgain({ run }: { run: Run }) {
           key={verb}
           leftSection={<Icon name="retry" size={14} />}
           disabled={still !== null}
-          title={still ? `Nothing can be started without a leader: ${still.answering}.` : undefined}
+          title={still ? `Nothing can be started without a leader: ${still.answering}.` : AS_IT_WAS}
           loading={again.isPending}
-          onClick={() => (secrets.length > 0 ? setAsked(verb) : start(verb))}
+          onClick={() => (mustAsk(verb) ? setAsked(verb) : start(verb))}
         >
           {verb}
         </Button>
       ))}
       <Modal opened={asked !== null} onClose={close} title={asked} size="sm">
         {asked && (
-          <Secrets
+          <Question
+            notes={notes}
             names={secrets}
             error={again.error}
             isBusy={again.isPending}
@@ -68,14 +79,16 @@ export function RunAgain({ run }: { run: Run }) {
   );
 }
 
-interface SecretsProps {
+interface QuestionProps {
+  notes: string[];
+  /** The secrets to enter. */
   names: string[];
   error: Error | null;
   isBusy: boolean;
   onGive: (values: Record<string, string>) => void;
 }
 
-function Secrets({ names, error, isBusy, onGive }: SecretsProps) {
+function Question({ notes, names, error, isBusy, onGive }: QuestionProps) {
   const [values, setValues] = useState<Record<string, string>>({});
   const errors = fieldErrors(error);
   const wrong = (name: string) => errors.get(`/with/${name}`);
@@ -87,7 +100,10 @@ function Secrets({ names, error, isBusy, onGive }: SecretsProps) {
         onGive(values);
       }}
     >
-      <p>Secret values are erased when a run ends. Enter them again.</p>
+      {[...new Set(notes)].map((note) => (
+        <p key={note}>{note}</p>
+      ))}
+      {names.length > 0 && <p>Secret values are erased when a run ends. Enter them again.</p>}
       {names.map((name) => (
         <PasswordInput
           key={name}
