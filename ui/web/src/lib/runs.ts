@@ -121,9 +121,13 @@ export function detailsOf(step: Schemas["RunStep"]): { script: string | null; op
   ];
   // The name of an action does not say what its script does.
   const isTold = !step.action && !step.summary.endsWith("…") && !script?.trim().includes("\n");
-  const all = [...valuesOf(step.with), whenText(step.when), approvalText(step), ...options, ...common].filter(
-    (option) => typeof option === "string" && option !== "",
-  );
+  const all = [
+    ...valuesOf(step.with, details.parameters),
+    whenText(step.when),
+    approvalText(step),
+    ...options,
+    ...common,
+  ].filter((option) => typeof option === "string" && option !== "");
   return { script: isTold ? null : (script ?? (step.action ? step.summary : null)), options: all as string[] };
 }
 

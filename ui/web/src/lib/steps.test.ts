@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { approvalText, optionsOf, targetText, typedSecrets } from "./steps";
+import { approvalText, optionsOf, targetText, typedSecrets, valuesOf } from "./steps";
 
 it("says which hosts a selector chooses", () => {
   expect(targetText({ labels: "role=db" }, "web")).toBe("hosts with role=db");
@@ -26,4 +26,9 @@ it("says who decided", () => {
 it("asks again only for secrets that were typed, each once", () => {
   const steps = [{ with: { a: { set: true }, b: { secret: "b" }, c: "1" } }, { with: { a: { set: true } } }, {}];
   expect(typedSecrets({ steps } as never)).toEqual(["a"]);
+});
+
+it("adds the defaults of parameters that are not given", () => {
+  const parameters = [{ name: "v", default: "0" }, { name: "stage", default: "test" }, { name: "note" }];
+  expect(valuesOf({ v: "1" }, parameters)).toEqual(["v=1", "stage=test (default)"]);
 });

@@ -28,12 +28,19 @@ export function targetText(target: Schemas["Target"], cluster: string | null | u
   return parts.filter(Boolean).join(" ");
 }
 
-/** The values for the parameters of an action: `version=1.4`. */
-export function valuesOf(given: Record<string, Schemas["Argument"]> = {}): string[] {
-  return Object.entries(given).map(([name, value]) => {
+/** The values for the parameters of an action: `version=1.4`. Those that are not given have their defaults. */
+export function valuesOf(
+  given: Record<string, Schemas["Argument"]> = {},
+  parameters: readonly Schemas["Parameter"][] = [],
+): string[] {
+  const defaults = parameters
+    .filter((one) => !Object.hasOwn(given, one.name) && typeof one.default === "string")
+    .map((one) => `${one.name}=${one.secret ? "(secret)" : one.default} (default)`);
+  const values = Object.entries(given).map(([name, value]) => {
     const text = typeof value === "string" ? value : "secret" in value ? `{secret: ${value.secret}}` : "(secret)";
     return `${name}=${text}`;
   });
+  return [...values, ...defaults];
 }
 
 /** After which results a step runs; `null` for the usual case. */
