@@ -9,6 +9,7 @@ import {
   hostText,
   isAbout,
   placeText,
+  reasonsOf,
   reasonText,
   stateOn,
   stepPlace,
@@ -177,4 +178,12 @@ it("says where a step acts", () => {
   const run = { cluster: "web", node: "web01", steps: [] } as unknown as Schemas["Run"];
   const places = ["cluster", { node: "db01" }, "firing-node"].map((target) => stepPlace(step("", {}, { target }), run));
   expect(places).toEqual(["all hosts of web", "db01", "web01"]);
+});
+
+it("says why the tasks of a group failed without an exit code", () => {
+  const tasks = ["refused", "no route"].map((reason, id) => ({ id, step: 0, node: `web${id}`, reason })) as never;
+  const group = { task: 0, step: 0, state: "failed", nodes: ["web0", "web1"] };
+  expect(reasonsOf(group as never, tasks)).toEqual(["web0: refused", "web1: no route"]);
+  expect(reasonsOf({ ...group, nodes: ["web0"] } as never, tasks)).toEqual(["refused"]);
+  expect(reasonsOf({ ...group, exit_code: 3 } as never, tasks)).toEqual([]);
 });

@@ -245,6 +245,23 @@ export function reasonText({ reason, steps }: Run, tasks: readonly Schemas["Task
   return name && reason?.startsWith(`${name} `) ? `It${reason.slice(name.length)}` : (reason ?? null);
 }
 
+/** A group of outputs shows at most this many reasons. */
+const REASONS_MAX = 10;
+
+/** Why the tasks of a group did not succeed, unless an exit code says it. Reasons that differ come with their hosts. */
+export function reasonsOf(group: Schemas["OutputGroup"], tasks: readonly Schemas["Task"][]): string[] {
+  const nodes = new Set(group.nodes);
+  const hosts = new Map<string, string[]>();
+  for (const { id, step, node, reason } of group.exit_code || group.state === "succeeded" ? [] : tasks) {
+    if (reason && (id === group.task || (step === group.step && nodes.has(node ?? "")))) {
+      hosts.set(reason, [...(hosts.get(reason) ?? []), node ?? "no host"]);
+    }
+  }
+  const texts = [...hosts].map(([reason, names]) => (hosts.size > 1 ? `${listText(names)}: ${reason}` : reason));
+  const more = texts.length - REASONS_MAX;
+  return more > 0 ? [...texts.slice(0, REASONS_MAX), `and ${plural(more, "other reason")}`] : texts;
+}
+
 type Evidence = Schemas["Evidence"];
 
 /**

@@ -3,23 +3,27 @@ import { Link } from "react-router";
 import type { Schemas } from "../../../api/client";
 import { runOutput } from "../../../api/queries";
 import { Highlighted } from "../../../components/Highlighted";
-import { Badge, Empty, Loaded } from "../../../components/parts";
+import { Badge, Empty, Loaded, Words } from "../../../components/parts";
 import { useSettled } from "../../../components/useSettled";
 import { plainText } from "../../../lib/ansi";
+import { reasonsOf } from "../../../lib/runs";
 import { listText, plural } from "../../../lib/value";
 import type { Run } from "../Runs";
 
 const NAMED_MAX = 30;
 
 type Group = Schemas["OutputGroup"];
+type Task = Schemas["Task"];
 
 /** The output of all tasks. What is the same on several hosts is shown once; with a search, only the lines that match. */
 export function GroupedOutput({
   run,
+  tasks,
   search,
   isChosen,
 }: {
   run: Run;
+  tasks: Task[];
   search: string;
   isChosen: (group: Group) => boolean;
 }) {
@@ -31,7 +35,7 @@ export function GroupedOutput({
           {!groups.some(isChosen) && <Empty title={search ? "No output contains this." : "No task matches."} />}
           <div className="terms one">
             {groups.filter(isChosen).map((group) => (
-              <Output key={group.task} run={run} group={group} search={search} />
+              <Output key={group.task} run={run} group={group} tasks={tasks} search={search} />
             ))}
           </div>
           {more > 0 && (
@@ -43,7 +47,7 @@ export function GroupedOutput({
   );
 }
 
-function Output({ run, group, search }: { run: Run; group: Group; search: string }) {
+function Output({ run, group, tasks, search }: { run: Run; group: Group; tasks: Task[]; search: string }) {
   const { nodes, step, task, state, exit_code: code, text } = group;
   const names = listText(nodes, NAMED_MAX) || "no host";
   return (
@@ -58,6 +62,11 @@ function Output({ run, group, search }: { run: Run; group: Group; search: string
       </header>
       <div className="out" role="log" aria-label={`Output of ${names}`} tabIndex={0} style={{ minHeight: 0 }}>
         {text ? <Highlighted text={plainText(text)} search={search} /> : <span className="note">— no output</span>}
+        {reasonsOf(group, tasks).map((reason) => (
+          <div key={reason} className="note">
+            — <Words text={reason} />
+          </div>
+        ))}
       </div>
       {group.is_cut && (
         <footer>

@@ -78,7 +78,7 @@ export function RunTasks({
         )}
       </div>
       {isGrouped ? (
-        <GroupedOutput run={run} search={search} isChosen={(group) => isChosen(group, only)} />
+        <GroupedOutput run={run} tasks={tasks} search={search} isChosen={(group) => isChosen(group, only)} />
       ) : (
         <SideBySide tasks={tasks} only={only} search={search} />
       )}
