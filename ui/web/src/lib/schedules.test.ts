@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { timesText } from "./schedules";
+import { blockingRun, timesText } from "./schedules";
 
 it.each([
   ["0 3 * * *", "Every day at 03:00"],
@@ -18,4 +18,12 @@ it.each(["*/7 * * * *", "0 3 1 * 1", "0 3 * 6 *", "0 9-17 * * *"])("leaves %s as
 
 it("gives an interval no time zone", () => {
   expect(timesText({ every: "90m" })).toBe("Every 1 h 30 min");
+});
+
+it("is blocked by a run that has not ended only if it skips", () => {
+  const last = { id: 7, created: "2026-01-02T12:00:00Z", state: "running" } as const;
+  expect(blockingRun({}, last)).toBe(last);
+  expect(blockingRun({}, { ...last, state: "failed" })).toBeNull();
+  expect(blockingRun({ overlap: "queue" }, last)).toBeNull();
+  expect(blockingRun({ enabled: false }, last)).toBeNull();
 });

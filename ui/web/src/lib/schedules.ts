@@ -18,6 +18,14 @@ export function timesText({ cron, every, time_zone: zone }: Pick<Schedule, "cron
   return `${cronText(cron) ?? cron} (${zone ?? "UTC"})`;
 }
 
+/** The run because of which a schedule skips its times; `null` if there is none. */
+export function blockingRun(
+  { enabled = true, overlap = "skip" }: Pick<Schedule, "enabled" | "overlap">,
+  last: Schemas["LastRun"] | null | undefined,
+): Schemas["LastRun"] | null {
+  return enabled && overlap === "skip" && last?.state === "running" ? last : null;
+}
+
 function cronText(cron: string): string | null {
   const [minute = "", hour = "", day = "", month, weekday = ""] = cron.trim().split(/\s+/);
   const isNumber = (text: string) => /^\d+$/.test(text);

@@ -10,7 +10,7 @@ import { sayProblem } from "../../app/toast";
 import { LastRuns } from "../../components/LastRuns";
 import { Badge, Empty, Head, Loaded, Section, When } from "../../components/parts";
 import { StepList } from "../../components/StepList";
-import { MISSED, OVERLAP, type Schedule, timesText } from "../../lib/schedules";
+import { blockingRun, MISSED, OVERLAP, type Schedule, timesText } from "../../lib/schedules";
 import { plural } from "../../lib/value";
 
 const CRUMBS = [{ to: "/schedules", text: "Schedules" }];
@@ -30,6 +30,7 @@ export function SchedulePage() {
         {() =>
           schedule ? (
             <>
+              <Skipping schedule={schedule} />
               <Facts schedule={schedule} />
               <NextTimes schedule={schedule} />
               <Section title="Last runs">
@@ -61,6 +62,22 @@ function Actions({ schedule: { name, enabled = true } }: { schedule: Schedule })
         Edit
       </Button>
     </>
+  );
+}
+
+function Skipping({ schedule }: { schedule: Schedule }) {
+  const state = useQuery(scheduleStates).data?.find((one) => one.name === schedule.name);
+  const run = blockingRun(schedule, state?.last_run);
+  return (
+    run && (
+      <p role="status">
+        <Badge state="pending" text="skipping" />{" "}
+        <Link className="link" to={`/runs/${run.id}`}>
+          Run {run.id}
+        </Link>{" "}
+        began <When at={run.created} /> and has not ended. Until it ends, every time of this schedule is skipped.
+      </p>
+    )
   );
 }
 
