@@ -207,3 +207,12 @@ it("lists runs that need approval or are paused", () => {
     "Run 1 paused: uptime on web01 waits until somebody resumes it",
   ]);
 });
+
+it("lists a cluster that lacks hosts only if a new one has failed", () => {
+  const scalings = [
+    { cluster: "shop", desired: 3, actual: 2, failed_run: 7 },
+    { cluster: "web", desired: 3, actual: 2, failed_run: null },
+  ] as Schemas["ClusterScaling"][];
+  expect(texts({ scalings })).toEqual(["shop failing: lacks 1 host: run 7 could not add one"]);
+  expect(concernsOf({ ...NOTHING, scalings })[0]?.to).toBe("/clusters/shop?view=scaling");
+});

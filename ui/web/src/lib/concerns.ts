@@ -59,7 +59,8 @@ export const CONCERN_MS = 86_400_000;
 
 /**
  * All that is not as it should be, the worst first: triggers that fire, runs that wait for a person, hosts and peers that do not
- * answer, counters that cannot be read, runs that failed, paused renewals. Concerns that are muted come last.
+ * answer, counters that cannot be read, clusters that cannot grow, runs that failed, paused renewals.
+ * Concerns that are muted come last.
  */
 export function concernsOf(known: Known): Concern[] {
   const { states, hosts, checks, runs, peers, now } = known;
@@ -75,6 +76,7 @@ export function concernsOf(known: Known): Concern[] {
     ...away.map(ofHost),
     ...peers.flatMap(ofPeer),
     ...ofChecks(failing),
+    ...known.scalings.flatMap(ofLack),
     ...unmended(runs, now).map(ofRuns),
     ...states.flatMap((state) => withoutRun(state, now)),
     ...known.scalings.flatMap(ofRenewal),
@@ -282,6 +284,17 @@ function ofHeld(run: Run): Concern {
     since: null,
     act: step ? "Review" : "Open",
   };
+}
+
+/** A cluster that is too small because a new host has failed. */
+function ofLack({ cluster, desired, actual, failed_run: run }: Scaling): Concern[] {
+  const lacking = (desired ?? 0) - actual;
+  if (typeof run !== "number" || lacking <= 0) {
+    return [];
+  }
+  const id = JSON.stringify(["lack", cluster]);
+  const cause = `lacks ${plural(lacking, "host")}: run ${run} could not add one`;
+  return [{ id, what: cluster, to: scalingPath(cluster), state: "failing", cause, since: null, act: "Open" }];
 }
 
 /** A paused renewal goes on only if a person resumes it. */
