@@ -2,7 +2,18 @@ import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { KINDS } from "../api/kinds";
 import { placeText, refersTo, title } from "./fieldNames";
-import { blank, type Field, fieldsOf, fitted, haveInputs, isKept, isOffered, type Schema, typedInto } from "./schema";
+import {
+  blank,
+  type Field,
+  fieldsOf,
+  fitted,
+  haveInputs,
+  isKept,
+  isOffered,
+  refitted,
+  type Schema,
+  typedInto,
+} from "./schema";
 
 const all = JSON.parse(readFileSync("openapi.json", "utf8")).components.schemas as Record<string, Schema>;
 const fields = (name: string) => fieldsOf(all[name] as Schema, all);
@@ -120,4 +131,11 @@ it("drops what the new type of an object does not have", () => {
 it("does not count on an input for a place within a field", () => {
   const has = (pointer: string) => haveInputs([pointer], fields("Schedule"), {});
   expect(["/cron", "/steps/0/with/version", "/other", ""].map(has)).toEqual([true, false, false, false]);
+});
+
+it("brings back what was typed when the type is changed back", () => {
+  const pause = refitted({ type: "pause", script: "uptime" }, {}, fields("Action"));
+  expect(pause.value).toEqual({ type: "pause" });
+  const back = refitted({ type: "command", for: "1m" }, pause.aside, fields("Action"));
+  expect(back).toEqual({ value: { type: "command", script: "uptime" }, aside: { for: "1m" } });
 });

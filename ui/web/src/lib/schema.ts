@@ -377,6 +377,13 @@ export function fitted(object: Record<string, unknown>, fields: Field[]): Record
   return Object.fromEntries(Object.entries(object).filter(([name]) => offered.has(name) || !known.has(name)));
 }
 
+/** Like `fitted`, but what the new type does not have is set aside, and comes back with a type that has it. */
+export function refitted(object: Record<string, unknown>, aside: Record<string, unknown>, fields: Field[]) {
+  const all = { ...aside, ...object };
+  const value = fitted(all, fields);
+  return { value, aside: Object.fromEntries(Object.entries(all).filter(([name]) => !(name in value))) };
+}
+
 /** The value for a typed text; `undefined` removes the field. */
 export function typedInto(field: Field, text: string): string | number | undefined {
   if (field.type === "text" && field.isAmount && /^\d+$/.test(text)) {

@@ -1,4 +1,5 @@
-import { type Field, fitted, isOffered } from "../../lib/schema";
+import { useRef } from "react";
+import { type Field, isOffered, refitted } from "../../lib/schema";
 import { FieldInput } from "./FieldInput";
 import type { FormState } from "./field";
 import "./form.css";
@@ -11,9 +12,16 @@ function isShort(field: Field): boolean {
 
 /** A form made from the API's description of an object. Short fields stand side by side. */
 export function SchemaForm({ fields, state: given }: { fields: Field[]; state: FormState }) {
+  // What was typed for other types of the object.
+  const aside = useRef({});
+  const retype = (next: FormState["value"]) => {
+    const changed = refitted(next, aside.current, fields);
+    aside.current = changed.aside;
+    return changed.value;
+  };
   const state: FormState = {
     ...given,
-    onChange: (next) => given.onChange(next["type"] === given.value["type"] ? next : fitted(next, fields)),
+    onChange: (next) => given.onChange(next["type"] === given.value["type"] ? next : retype(next)),
   };
   const groups: Field[][] = [];
   for (const field of fields.filter((one) => !state.fixed?.has(one.name) && isOffered(one, state.value))) {
