@@ -139,3 +139,9 @@ it("brings back what was typed when the type is changed back", () => {
   const back = refitted({ type: "command", for: "1m" }, pause.aside, fields("Action"));
   expect(back).toEqual({ value: { type: "command", script: "uptime" }, aside: { for: "1m" } });
 });
+
+it("offers canaries only for actions that run on many hosts", () => {
+  const canary = one(fields("Action"), "canary") as Field;
+  const types = ["command", "copy", "pause", "deploy-node"];
+  expect(types.filter((type) => isOffered(canary, { type }))).toEqual(["command", "copy"]);
+});

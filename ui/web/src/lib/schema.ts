@@ -221,6 +221,11 @@ export function fieldOf(name: string, given: Schema, all: Schemas, required = fa
 /** Types of objects that only the control plane creates. */
 const NOT_OFFERED = new Set(["terminal"]);
 
+/** Types of actions that run on no host or on one machine. */
+const SINGLE = new Set(["pause", "add-node", "deploy-node", "remove-node", "webhook", "email"]);
+/** Fields that say how an action goes through many hosts. */
+const ROLLING = new Set(["canary", "batch", "batch_pause", "order", "health", "parallelism", "max_failures"]);
+
 /** Fields that are shown last, in this order. */
 const LAST = ["description", "labels"];
 /** Fields in the order in which people think of them. All others follow. */
@@ -338,7 +343,8 @@ function fieldsOfTypes(described: Schema[], all: Schemas, depth: number): Field[
   const names = types.map(nameOf);
   const found = new Map<string, { field: Field; only: string[] }>();
   for (const [at, one] of types.entries()) {
-    for (const field of ownFields(one, all, depth)) {
+    const isOfUse = ({ name }: Field) => !(SINGLE.has(nameOf(one)) && ROLLING.has(name));
+    for (const field of ownFields(one, all, depth).filter(isOfUse)) {
       const key = field.name === "type" ? "type" : JSON.stringify(field);
       const known = found.get(key) ?? { field, only: [] };
       known.only.push(names[at] ?? "");
