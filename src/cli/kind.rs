@@ -123,6 +123,8 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
             ("name", name),
             ("cluster", |i| field(i, "cluster")),
             ("node", |i| field(i, "node")),
+            ("trigger", |i| field(i, "trigger")),
+            ("labels", |i| field(i, "node_labels")),
             ("from", |i| moment(&i["from"])),
             ("to", |i| moment(&i["to"])),
             ("reason", |i| field(i, "reason")),

@@ -23,6 +23,7 @@ mod jmx;
 mod kind;
 mod login;
 mod nodes;
+mod notifications;
 mod objects;
 mod output;
 mod peers;
@@ -56,6 +57,7 @@ use self::context::Where;
 use self::failure::{Done, Failure};
 use self::output::Format;
 use crate::demo;
+use crate::executors::messages::template;
 
 /// The control plane for your fleet: monitor, decide, act
 #[derive(Parser, Debug)]
@@ -122,6 +124,13 @@ enum Command {
     /// Show triggers, run them by hand, and test them against past data
     #[command(subcommand)]
     Trigger(triggers::TriggerCommand),
+    /// Keep a trigger from firing for some time, or all triggers for some nodes
+    Mute(notifications::MuteArgs),
+    /// End what `mute` has begun
+    Unmute(notifications::Muted),
+    /// Test actions that send messages. To list actions, use `get actions`
+    #[command(subcommand, alias = "action")]
+    Actions(notifications::ActionsCommand),
     /// Show when schedules run next, and how their last runs went
     #[command(subcommand, alias = "schedule")]
     Schedules(schedules::SchedulesCommand),
@@ -182,6 +191,9 @@ enum Command {
         /// Java's library
         libjvm: PathBuf,
     },
+    /// Fill in the template of a message. Started by a peer
+    #[command(name = template::COMMAND, hide = true)]
+    FillIn,
     /// Run a program with restricted rights. Started by a peer
     #[command(name = crate::confine::COMMAND, hide = true)]
     Confined {
@@ -250,6 +262,9 @@ pub fn main() -> ExitCode {
     let cli = Cli::try_parse().unwrap_or_else(|error| with_hint(error).exit());
     if let Command::Confined { confinement, level, command } = &cli.command {
         return crate::confine::run(confinement, *level, command);
+    }
+    if let Command::FillIn = &cli.command {
+        return template::run();
     }
     if let Command::JvmWorker { libjvm } = &cli.command {
         return crate::jvm::run_worker(libjvm);
@@ -322,7 +337,9 @@ async fn dispatch(cli: Cli) -> Done {
     let Cli { at, format, command } = cli;
     let connect = || connection::open(&at);
     match command {
-        Command::Confined { .. } | Command::JvmWorker { .. } | Command::JvmShop { .. } => Ok(()),
+        Command::Confined { .. } | Command::FillIn | Command::JvmWorker { .. } | Command::JvmShop { .. } => {
+            Ok(())
+        }
         Command::Server(args) => server::run(*args).await,
         Command::Demo(args) => run_demo(args, format).await,
         Command::Restore(args) => backup::restore(args).await,
@@ -359,6 +376,9 @@ async fn dispatch(cli: Cli) -> Done {
         Command::Trigger(command) => {
             shown(&connect()?, async |to| triggers::run(to, format, command).await).await
         }
+        Command::Mute(args) => notifications::mute(&connect()?, format, args).await,
+        Command::Unmute(what) => notifications::unmute(&connect()?, what).await,
+        Command::Actions(command) => notifications::actions(&connect()?, format, command).await,
         Command::Schedules(command) => {
             shown(&connect()?, async |to| schedules::schedules(to, format, command).await).await
         }

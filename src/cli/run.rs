@@ -148,7 +148,7 @@ impl RunArgs {
 }
 
 /// The parameters of an action and of its inner steps. If one can't be read, the request to run it says why.
-async fn parameters_of(client: &Client, name: &Name) -> Vec<Parameter> {
+pub(super) async fn parameters_of(client: &Client, name: &Name) -> Vec<Parameter> {
     let get = async |name: &Name| {
         Some(client.get::<Resource<Action>>(Kind::Action, name.as_str()).await.ok()?.spec)
     };

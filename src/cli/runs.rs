@@ -217,7 +217,7 @@ pub(super) fn state(state: &impl Serialize) -> String {
 fn cause(cause: &Cause) -> String {
     let from = cause.address.as_ref().map(|address| format!(" from {address}")).unwrap_or_default();
     if let Some(reason) = &cause.reason {
-        return format!("scaling: {}", output::printable(reason));
+        return format!("{}: {}", cause.kind, output::printable(reason));
     }
     if let Some(schedule) = &cause.schedule {
         return format!("schedule {schedule}");

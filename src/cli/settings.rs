@@ -58,7 +58,12 @@ pub(crate) async fn settings(client: &Client, format: Format, command: SettingsC
                 let (name, value) = change.split_once('=').ok_or_else(|| {
                     Failure::Usage(format!("`{change}` has no value: write NAME=VALUE, such as keep_raw=30d"))
                 })?;
-                patch.insert(name.to_string(), Value::String(value.to_string()));
+                let value = match name {
+                    "notify" => value.split(',').filter(|action| !action.is_empty()).collect(),
+                    _ if value.is_empty() => Value::Null,
+                    _ => Value::from(value),
+                };
+                patch.insert(name.to_string(), value);
             }
             output::object(format, &client.change_settings(&Value::Object(patch)).await?)
         }

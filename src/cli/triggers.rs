@@ -1,10 +1,10 @@
 //! `trigger`: shows states, runs steps by hand, and tests triggers against stored samples.
 
 use clap::Subcommand;
-use rscaler_api::client::{Client, ITEMS_MAX};
+use rscaler_api::client::{Client, ITEMS_MAX, RunFilter, TaskFilter};
 use rscaler_api::types::{
-    Evidence, ExecuteTrigger, Kind, Name, RunState, Span, Standing, TestFiring, TestTrigger, TriggerFiring,
-    TriggerState, TriggerSubject,
+    Acknowledge, Evidence, ExecuteTrigger, Kind, Name, RunState, Span, Standing, TestFiring, TestTrigger,
+    TriggerFiring, TriggerState, TriggerSubject,
 };
 use serde::Serialize;
 use serde_json::Value;
@@ -34,6 +34,16 @@ pub(crate) enum TriggerCommand {
         /// The node for steps with the target `firing-node`
         #[arg(long, value_parser = values::name, add = complete::names(Kind::Node))]
         node: Option<Name>,
+    },
+    /// Say that you take care of what a trigger has reported; it then neither repeats nor escalates
+    #[command(alias = "ack")]
+    Acknowledge {
+        /// The trigger
+        #[arg(value_parser = values::name, add = complete::names(Kind::Trigger))]
+        name: Name,
+        /// What others should know
+        #[arg(long, default_value = "")]
+        note: String,
     },
     /// Show when the trigger would have fired, according to past data
     Test {
@@ -174,6 +184,33 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
             for firing in &shown.firings {
                 output::say(&format!("  {}", last_fired(firing)))?;
             }
+            if let Some(one) = &shown.acknowledged {
+                output::say(&format!(
+                    "  acknowledged by {} at {}: {}",
+                    one.by,
+                    moment(&one.at),
+                    printable(&one.note)
+                ))?;
+            }
+            let filter = RunFilter { messages_of: Some(name.clone()), ..RunFilter::default() };
+            for run in client.runs(&filter, 5).await? {
+                let (to, title) =
+                    (cell(&run.steps.first().map(|step| &step.action)), cell(&run.cause.reason));
+                // While it is being tried again, only its task knows what went wrong.
+                let task = client
+                    .tasks(&TaskFilter::of_run(run.id), 1)
+                    .await?
+                    .pop()
+                    .filter(|_| run.state == RunState::Running);
+                let why = run.reason.clone().or_else(|| task?.history.pop()?.reason);
+                let result =
+                    cell(&run.state) + &why.map(|why| format!(", {}", printable(&why))).unwrap_or_default();
+                output::say(&format!(
+                    "  message to {to} at {}, run {}: {title}: {result}",
+                    moment(&run.created),
+                    run.id
+                ))?;
+            }
             output::items(format, &shown.subjects, SUBJECTS)
         }
         TriggerCommand::Execute { name, node } => {
@@ -192,6 +229,13 @@ pub(crate) async fn run(client: &Client, format: Format, command: TriggerCommand
                 output::say(&format!("run {}", started.run))
             } else {
                 output::object(format, &started)
+            }
+        }
+        TriggerCommand::Acknowledge { name, note } => {
+            let state = client.acknowledge(name.as_str(), &Acknowledge { note }).await?;
+            match format {
+                Format::Table => output::say(&format!("{name} is acknowledged")),
+                _ => output::object(format, &state),
             }
         }
         TriggerCommand::Test { name, since } => {

@@ -28,6 +28,7 @@ pub(crate) mod fabric;
 mod jmx_invoke;
 mod kept_files;
 mod machines;
+pub(crate) mod messages;
 mod output;
 mod pause;
 mod prompts;
@@ -109,6 +110,7 @@ pub(crate) struct Executors {
     ansible: ansible::AnsibleExecutor,
     add_node: add_node::AddNodeExecutor,
     machines: machines::MachineExecutor,
+    messages: messages::MessageExecutor,
     terminals: Arc<Terminals>,
 }
 
@@ -126,6 +128,7 @@ impl Executors {
             ),
             ansible: ansible::AnsibleExecutor::new(handle.clone(), targets.clone(), pool.clone(), python),
             add_node: add_node::AddNodeExecutor::new(handle.clone(), targets.clone(), pool.clone()),
+            messages: messages::MessageExecutor(handle.clone()),
             machines: machines::MachineExecutor::new(handle, targets, pool, providers),
             terminals,
         }
@@ -147,6 +150,8 @@ impl Executor<ActionKind> for Executors {
             ActionKind::Terminal(action) => self.terminals.execute(action, work).await,
             ActionKind::DeployNode(action) => self.machines.execute(action, work).await,
             ActionKind::RemoveNode(action) => self.machines.execute(action, work).await,
+            ActionKind::Webhook(action) => self.messages.execute(action, work).await,
+            ActionKind::Email(action) => self.messages.execute(action, work).await,
         };
         match &work.action.spread.health {
             Some(health) if ended.result == EndingResult::Succeeded => {

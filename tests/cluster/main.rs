@@ -25,6 +25,7 @@ mod jmx;
 mod jvms;
 mod keys;
 mod membership;
+mod notifications;
 mod parameters;
 mod plane;
 mod ports;

@@ -81,6 +81,7 @@ pub(crate) fn all() -> Command {
         clusters: vec![ClusterSelector::All],
     };
     let trigger = Trigger {
+        notify: Default::default(),
         cluster: name("web"),
         conditions: vec![Condition {
             counter: name("load"),

@@ -8,6 +8,7 @@ use rscaler_raft::model::{
     OnExecutorLoss, OnFailure, References, Role, RunId, Scope, Spec, Spread, Target, ValidationErrors, Value,
 };
 use rscaler_raft::state::State;
+use utoipa::openapi::Required;
 use warp::http::StatusCode;
 
 use super::endpoint::{Answer, Endpoint};
@@ -15,7 +16,9 @@ use super::{arguments, reply};
 use crate::auth::{self, Access};
 use crate::error::Problem;
 use crate::request::{Request, missing};
-use crate::types::{FieldError, Percent, RunRequest, RunStarted, Selected, Span, Text, read_order};
+use crate::types::{
+    FieldError, Percent, RunRequest, RunStarted, Selected, Span, TestAction, Text, read_order,
+};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let describe = "Give `command`, `action` or `invoke`. A `command` that uses `{secret: NAME}` needs role admin, because a \
@@ -48,6 +51,10 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .describe(describe)
         .body::<RunRequest>()
         .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
+        Endpoint::post("/api/v1/actions/{name}/test", Access::OPERATOR, "Sends a test message with an action", test)
+            .describe("For actions of type email or webhook. The result of the run says whether the receiver has taken it.")
+            .body_as::<TestAction>(&["application/json"], Required::False)
+            .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
         Endpoint::get(
             "/api/v1/selected-nodes",
             Access::VIEWER,
@@ -84,6 +91,20 @@ fn checked(selector: NodeSelector) -> Result<NodeSelector, Problem> {
         }
         None => Ok(selector),
     }
+}
+
+async fn test(mut request: Request) -> Answer {
+    request.query()?.finish()?;
+    let name = existing(&request, Kind::Action).await?;
+    let TestAction { with } = request.json_or_default().await?;
+    let is_message = |state: &State| {
+        Some(state.spec(Kind::Action, &name)?.get::<model::Action>()?.kind.content().is_message())
+    };
+    if request.ctx.handle().read(is_message) == Some(false) {
+        return Err(Problem::field("", format!("`{name}` sends no message: run it on a node instead")));
+    }
+    let body = RunRequest { action: Some(name), with, ..RunRequest::default() };
+    start(&request, body, Scope::default(), Target::Nowhere).await
 }
 
 async fn on_cluster(mut request: Request) -> Answer {

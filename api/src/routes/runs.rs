@@ -25,6 +25,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .pages()
             .query("state", "`running`, `succeeded`, `failed` or `cancelled`.")
             .query("schedule", "Only runs that this schedule started.")
+            .query("messages_of", "Only runs that send a message about the trigger, schedule or cluster of this name.")
             .query("held", "`true`: only runs that are paused or wait for an approval.")
             .query("cluster", "Only runs that were started for this cluster.")
             .query("node", "Only runs that were started for this node.")
@@ -117,6 +118,7 @@ async fn list_runs(request: Request) -> Answer {
     let trigger = query.value::<Name>("trigger")?;
     let schedule = query.value::<Name>("schedule")?;
     let held = query.flag("held")?;
+    let messages_of = query.value::<Name>("messages_of")?;
     query.finish()?;
     let passes = |run: &&Arc<model::Run>| {
         state.is_none_or(|state| RunState::from(run.state) == state)
@@ -124,10 +126,16 @@ async fn list_runs(request: Request) -> Answer {
             && node.as_ref().is_none_or(|wanted| is_about(run, wanted))
             && trigger.as_ref().is_none_or(|wanted| match &run.cause {
                 Cause::Trigger { trigger, .. } | Cause::Execute { trigger, .. } => trigger == wanted,
-                Cause::Person(_) | Cause::Scaling { .. } | Cause::Schedule { .. } => false,
+                Cause::Person(_)
+                | Cause::Scaling { .. }
+                | Cause::Schedule { .. }
+                | Cause::Notification(_) => false,
             })
             && schedule.as_ref().is_none_or(
                 |wanted| matches!(&run.cause, Cause::Schedule { schedule, .. } if schedule == wanted),
+            )
+            && messages_of.as_ref().is_none_or(
+                |wanted| matches!(&run.cause, Cause::Notification(message) if message.source.1 == *wanted),
             )
             && (!held
                 || run.is_paused

@@ -13,8 +13,8 @@ use super::{act, reply, trigger_test};
 use crate::auth::Access;
 use crate::request::{Request, missing};
 use crate::types::{
-    ExecuteTrigger, List, RunStarted, Standing, TestTrigger, TriggerFiring, TriggerState, TriggerSubject,
-    TriggerTest,
+    Acknowledge, Acknowledgement, ExecuteTrigger, List, RunStarted, Standing, TestTrigger, TriggerFiring,
+    TriggerState, TriggerSubject, TriggerTest,
 };
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
@@ -31,6 +31,10 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .describe("Regardless of its conditions, its cooldown and maintenance windows.")
             .body_as::<ExecuteTrigger>(&["application/json"], Required::False)
             .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
+        Endpoint::post("/api/v1/triggers/{name}/acknowledge", Access::OPERATOR, "Says that somebody takes care of a firing", acknowledge)
+            .describe("The trigger then neither repeats its message nor escalates, until it fires for another node.")
+            .body_as::<Acknowledge>(&["application/json"], Required::False)
+            .answers::<TriggerState>(200, "Its state."),
         Endpoint::post("/api/v1/triggers/{name}/test", Access::VIEWER, "Tests when a trigger would have fired", trigger_test::test)
             .describe(
                 "Evaluates stored samples in the same way as new ones. It changes nothing and runs no actions. With `trigger` in \
@@ -49,10 +53,21 @@ async fn execute(mut request: Request) -> Answer {
     act::started(&request, &reply).await
 }
 
+async fn acknowledge(mut request: Request) -> Answer {
+    let trigger = request.name(0, Kind::Trigger)?;
+    request.query()?.finish()?;
+    let Acknowledge { note } = request.json_or_default().await?;
+    request.submit(0, Command::Acknowledge { trigger, note }).await?;
+    // The command is committed, even if this peer does not catch up in time.
+    let _ = request.ctx.handle().linearize().await;
+    state(request).await
+}
+
 async fn state(request: Request) -> Answer {
     let name = request.name(0, Kind::Trigger)?;
     request.query()?.finish()?;
-    let found = request.ctx.handle().read(|state| Some(Found::new(state, state.trigger_state(&name)?)));
+    let found =
+        request.ctx.handle().read(|state| Some(Found::new(state, &name, state.trigger_state(&name)?)));
     let found = found.ok_or_else(|| missing(Kind::Trigger, &name))?;
     reply::ok(&show(name, found))
 }
@@ -79,8 +94,10 @@ async fn states(request: Request) -> Answer {
     // Locks the state for each trigger separately. There may be thousands, and the state cannot change while it is
     // locked.
     let found = names.into_iter().filter_map(|name| {
-        let found =
-            request.ctx.handle().read(|state| Some(Found::new(state, state.trigger_summary(&name)?)))?;
+        let found = request
+            .ctx
+            .handle()
+            .read(|state| Some(Found::new(state, &name, state.trigger_summary(&name)?)))?;
         Some((name, found))
     });
     let found = found.filter(|(_, found)| wanted.is_none_or(|wanted| found.report.standing() == wanted));
@@ -94,16 +111,18 @@ struct Found {
     report: TriggerReport,
     /// One entry for each of the report's `alarms`.
     runs: Vec<Option<Arc<model::Run>>>,
+    /// See [`State::acknowledgement`].
+    acknowledged: Option<Option<Acknowledgement>>,
 }
 
 impl Found {
-    fn new(state: &State, report: TriggerReport) -> Found {
+    fn new(state: &State, name: &Name, report: TriggerReport) -> Found {
         let runs = report.alarms.iter().map(|one| state.run(one.alarm.run?).cloned()).collect();
-        Found { report, runs }
+        Found { report, runs, acknowledged: state.acknowledgement(name).map(|one| one.map(Into::into)) }
     }
 }
 
-fn show(trigger: Name, Found { report, runs }: Found) -> TriggerState {
+fn show(trigger: Name, Found { report, runs, acknowledged }: Found) -> TriggerState {
     let firing = |(report, run): (model::AlarmReport, Option<Arc<model::Run>>)| TriggerFiring {
         node: report.node,
         active: report.alarm.raised,
@@ -131,6 +150,8 @@ fn show(trigger: Name, Found { report, runs }: Found) -> TriggerState {
         firings: report.alarms.into_iter().zip(runs).map(firing).collect(),
         subjects: report.subjects.into_iter().map(subject).collect(),
         more: report.more,
+        notified: acknowledged.is_some(),
+        acknowledged: acknowledged.flatten(),
     }
 }
 

@@ -145,6 +145,10 @@ pub enum EventType {
     RunChanged,
     /// A time of a schedule got no run.
     ScheduleSkipped,
+    /// Somebody takes care of what a trigger has reported.
+    TriggerAcknowledged,
+    /// A message was not sent, because no run could be started for it.
+    NotificationDropped,
 }
 
 impl From<&model::Event> for Event {
@@ -257,6 +261,14 @@ impl From<&model::Event> for Event {
             EventKind::ScheduleSkipped(schedule) => {
                 shown.name = Some(schedule.clone());
                 EventType::ScheduleSkipped
+            }
+            EventKind::TriggerAcknowledged(trigger) => {
+                shown.name = Some(trigger.clone());
+                EventType::TriggerAcknowledged
+            }
+            EventKind::NotificationDropped(_, name) => {
+                shown.name = Some(name.clone());
+                EventType::NotificationDropped
             }
         };
         shown

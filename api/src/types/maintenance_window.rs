@@ -2,20 +2,28 @@ use rscaler_raft::model::{self, Kind, Name, Spec, WindowScope};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Document, FieldError, Fields, Filter, Time};
+use super::{Document, FieldError, Fields, Filter, Labels, Time};
 
-/// A period in which the triggers of a cluster, or those for one node, do not fire.
+/// A period in which triggers do not fire, and send no reminders of what has fired before.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MaintenanceWindow {
-    /// The cluster whose triggers stay silent. Give a cluster or a node.
+    /// The cluster whose triggers stay silent. Give one of `cluster`, `node`, `trigger` and `node_labels`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub cluster: Option<Name>,
-    /// The node whose values make no trigger fire. Give a cluster or a node.
+    /// The node whose values make no trigger fire.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub node: Option<Name>,
+    /// The trigger that stays silent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub trigger: Option<Name>,
+    /// The values of the nodes with these labels make no trigger fire.
+    #[serde(default, skip_serializing_if = "Labels::is_empty")]
+    #[schema(value_type = String, example = "zone=b", required = false)]
+    pub node_labels: Labels,
     /// When it begins, such as `2026-02-03T04:05:06Z`.
     pub from: Time,
     /// When it ends; must be after `from`. Triggers can fire again from this time on.
@@ -27,28 +35,35 @@ pub struct MaintenanceWindow {
 
 impl Document for MaintenanceWindow {
     const KIND: Kind = Kind::MaintenanceWindow;
-    const FILTERS: &'static [Filter<model::MaintenanceWindow>] =
-        &[("cluster", "Only windows of this cluster or its nodes.", |window, state, wanted| {
+    const FILTERS: &'static [Filter<model::MaintenanceWindow>] = &[(
+        "cluster",
+        "Only windows of this cluster, its nodes or its triggers, and those for labels.",
+        |window, state, wanted| {
             let cluster = match &window.scope {
                 WindowScope::Cluster(cluster) => Some(cluster),
                 WindowScope::Node(node) => state.node(node).map(|node| &node.cluster),
+                WindowScope::Trigger(trigger) => state.trigger(trigger).map(|trigger| &trigger.cluster),
+                WindowScope::Labels(_) => return true,
             };
             cluster.is_some_and(|cluster| cluster.as_str() == wanted)
-        })];
+        },
+    )];
     type Content = model::MaintenanceWindow;
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
-        let scope = match (self.cluster, self.node) {
-            (Some(cluster), None) => WindowScope::Cluster(cluster),
-            (None, Some(node)) => WindowScope::Node(node),
-            (None, None) => {
-                return Err(vec![FieldError::new(
-                    "/cluster",
-                    "give the `cluster` or the `node` that it silences",
-                )]);
-            }
-            (Some(_), Some(_)) => {
-                return Err(vec![FieldError::new("/node", "give `cluster` or `node`, not both")]);
+        let labels = Some(self.node_labels).filter(|labels| !labels.is_empty());
+        let scopes = [
+            ("/cluster", self.cluster.map(WindowScope::Cluster)),
+            ("/node", self.node.map(WindowScope::Node)),
+            ("/trigger", self.trigger.map(WindowScope::Trigger)),
+            ("/node_labels", labels.map(|labels| WindowScope::Labels(labels.0))),
+        ];
+        let mut given = scopes.into_iter().filter_map(|(field, scope)| Some((field, scope?)));
+        let scope = match (given.next(), given.next()) {
+            (Some((_, scope)), None) => scope,
+            (_, second) => {
+                let detail = "give one of `cluster`, `node`, `trigger` and `node_labels`";
+                return Err(vec![FieldError::new(second.map_or("/cluster", |(field, _)| field), detail)]);
             }
         };
         let window =
@@ -57,16 +72,21 @@ impl Document for MaintenanceWindow {
     }
 
     fn show(window: &model::MaintenanceWindow) -> Self {
-        let (cluster, node) = match &window.scope {
-            WindowScope::Cluster(cluster) => (Some(cluster.clone()), None),
-            WindowScope::Node(node) => (None, Some(node.clone())),
-        };
-        MaintenanceWindow {
-            cluster,
-            node,
+        let mut shown = MaintenanceWindow {
+            cluster: None,
+            node: None,
+            trigger: None,
+            node_labels: Labels::default(),
             from: window.from.into(),
             to: window.to.into(),
             reason: window.reason.clone(),
+        };
+        match window.scope.clone() {
+            WindowScope::Cluster(cluster) => shown.cluster = Some(cluster),
+            WindowScope::Node(node) => shown.node = Some(node),
+            WindowScope::Trigger(trigger) => shown.trigger = Some(trigger),
+            WindowScope::Labels(labels) => shown.node_labels = Labels(labels),
         }
+        shown
     }
 }

@@ -106,10 +106,10 @@ pub use terminal::{TerminalEnd, TerminalMessage, TerminalSize};
 pub use terminal_session::{TaskFile, TerminalSession};
 pub use token::{Expiry, Token};
 pub use transcript::Transcript;
-pub use trigger::{Aggregate, Condition, Match, NoData, Operator, Per, Trigger};
+pub use trigger::{Aggregate, Condition, Escalation, Match, NoData, Operator, Per, Trigger};
 pub use trigger_state::{
-    ExecuteTrigger, Standing, TestFiring, TestTrigger, TriggerFiring, TriggerState, TriggerSubject,
-    TriggerTest,
+    Acknowledge, Acknowledgement, ExecuteTrigger, Standing, TestFiring, TestTrigger, TriggerFiring,
+    TriggerState, TriggerSubject, TriggerTest,
 };
 pub use typed::Typed;
 pub use unique::UniqueFields;

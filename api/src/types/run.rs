@@ -244,7 +244,8 @@ same_variants! {
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Cause {
     /// `person`: a user or a client started it; `trigger`: a trigger fired; `execute`: somebody ran the steps of a
-    /// trigger by hand; `scaling`: a cluster grows, shrinks or replaces a node; `schedule`: the time of a schedule has come.
+    /// trigger by hand; `scaling`: a cluster grows, shrinks or replaces a node; `schedule`: the time of a schedule has come;
+    /// `notification`: a message is sent, with its title as `reason`.
     #[serde(rename = "type")]
     pub kind: String,
     /// Who started it: `user/NAME` or `token/NAME`. Absent if a trigger fired.
@@ -345,6 +346,11 @@ impl From<&model::Cause> for Cause {
                 (shown.trigger, shown.actor) = (Some(trigger.clone()), Some(actor_text(&actor)));
             }
             model::Cause::Scaling { reason, .. } => shown.reason = Some(reason.clone()),
+            model::Cause::Notification(message) => {
+                let named = |kind| (message.source.0 == kind).then(|| message.source.1.clone());
+                (shown.trigger, shown.schedule) = (named(model::Kind::Trigger), named(model::Kind::Schedule));
+                shown.reason = Some(message.title());
+            }
             model::Cause::Schedule { schedule, at } => {
                 (shown.schedule, shown.at) = (Some(schedule.clone()), Some((*at).into()))
             }

@@ -34,6 +34,10 @@ pub struct Schedule {
     /// What happens if a time comes before the last run has ended.
     #[serde(default)]
     pub overlap: Overlap,
+    /// Actions of type email or webhook that send a message when its runs fail. Absent: those of the settings. An empty list: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Vec<String>>)]
+    pub notify: Option<Vec<Name>>,
     /// Turn this off to stop the schedule without deleting it.
     #[serde(default = "yes")]
     #[schema(default = true)]
@@ -106,6 +110,7 @@ impl Document for Schedule {
             missed: self.missed.into(),
             overlap: self.overlap.into(),
             enabled: self.enabled,
+            notify: self.notify,
         }))))
     }
 
@@ -123,6 +128,7 @@ impl Document for Schedule {
             missed: schedule.missed.into(),
             overlap: schedule.overlap.into(),
             enabled: schedule.enabled,
+            notify: schedule.notify.clone(),
         }
     }
 }

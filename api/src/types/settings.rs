@@ -17,6 +17,12 @@ pub struct Settings {
     /// How long one value per hour is kept. At least as long as one value per 5 minutes.
     #[schema(default = "730d")]
     pub keep_hours: Span,
+    /// Actions of type email or webhook that send the messages of triggers and schedules that name none, and those about failed scaling.
+    #[schema(value_type = Vec<String>)]
+    pub notify: Vec<model::Name>,
+    /// The address at which people reach the web page, such as `https://rscaler.example.com`. Messages link to it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub public_url: Option<String>,
     /// Increases with each change. Also used as the ETag. Ignored in requests.
     #[schema(read_only)]
     pub version: u64,
@@ -34,6 +40,8 @@ impl Settings {
             keep_raw: settings.keep_raw.into(),
             keep_five_minutes: settings.keep_five_minutes.into(),
             keep_hours: settings.keep_hours.into(),
+            notify: settings.notify.clone(),
+            public_url: settings.public_url.clone(),
             version,
         }
     }
@@ -45,6 +53,8 @@ impl From<Settings> for model::Settings {
             keep_raw: settings.keep_raw.into(),
             keep_five_minutes: settings.keep_five_minutes.into(),
             keep_hours: settings.keep_hours.into(),
+            notify: settings.notify,
+            public_url: settings.public_url,
         }
     }
 }

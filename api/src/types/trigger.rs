@@ -31,7 +31,7 @@ pub struct Trigger {
     #[serde(default)]
     pub aggregate: Aggregate,
     /// Whether it fires once for the whole cluster (`trigger`), or for each node by itself (`node`). Empty: for each node if a step
-    /// acts on the node that fired.
+    /// acts on the node that fired, or if it has no steps.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub per: Option<Per>,
     /// How long it waits after it has fired until it may fire again.
@@ -45,8 +45,49 @@ pub struct Trigger {
     #[serde(default = "yes")]
     #[schema(default = true)]
     pub enabled: bool,
-    /// The actions that run when it fires, one after the other: 1 to 64.
+    /// The actions that run when it fires, one after the other: up to 64. It needs these or `notify`.
+    #[serde(default)]
     pub steps: Vec<Step>,
+    /// Actions of type email or webhook that send a message when it fires, when it recovers, and when its runs fail. Absent: those of the
+    /// settings. An empty list: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Vec<String>>)]
+    pub notify: Option<Vec<Name>>,
+    /// How long it gathers news for one message, at most 1h. Empty: 1m if it fires for each node or has `depends_on`, otherwise 0s.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group_wait: Option<Span>,
+    /// The time after which it sends a message again, while it fires and nobody has acknowledged that. Empty: never.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repeat: Option<Span>,
+    /// Whom else it tells if nobody acknowledges.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub escalate: Option<Escalation>,
+    /// Other triggers. While one of them fires for a node, or for its whole cluster, this one sends no message about it. Its steps still run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<String>)]
+    pub depends_on: Vec<Name>,
+    /// After this many firings and recoveries in an hour, it says once that it flaps, and then nothing until it has been calm for 15 minutes.
+    /// 0: never. Empty: 6.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub flapping: Option<u8>,
+}
+
+/// Further receivers of the messages of a trigger.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Escalation {
+    /// How long after the first message they are told.
+    pub after: Span,
+    /// Actions of type email or webhook.
+    #[schema(value_type = Vec<String>)]
+    pub to: Vec<Name>,
+}
+
+const FLAPPING: u8 = 6;
+
+/// The usual `group_wait`. Other nodes, or a trigger that it depends on, may be about to fire.
+fn group_wait(per: model::Per, depends_on: &[Name]) -> Span {
+    Span::secs(if per == model::Per::Node || !depends_on.is_empty() { 60 } else { 0 })
 }
 
 fn yes() -> bool {
@@ -68,6 +109,7 @@ impl Document for Trigger {
     }
 
     fn show(trigger: &model::Trigger) -> Self {
+        let notify = &trigger.notify;
         let condition = |condition: &model::Condition| Condition {
             counter: condition.counter.clone(),
             instance: condition.instance.clone(),
@@ -92,6 +134,16 @@ impl Document for Trigger {
             },
             enabled: trigger.enabled,
             steps: trigger.steps.iter().map(Into::into).collect(),
+            notify: notify.to.clone(),
+            group_wait: Some(notify.group_wait.into())
+                .filter(|wait| *wait != group_wait(trigger.per, &notify.depends_on)),
+            repeat: notify.repeat.map(Into::into),
+            escalate: notify
+                .escalate
+                .as_ref()
+                .map(|one| Escalation { after: one.after.into(), to: one.to.clone() }),
+            depends_on: notify.depends_on.clone(),
+            flapping: Some(notify.flapping).filter(|flapping| *flapping != FLAPPING),
         }
     }
 }
@@ -259,14 +311,18 @@ same_variants! {
 
 impl Trigger {
     /// The value of `per` that is used if the trigger does not set it: if a step runs on the node that fired, it should
-    /// run on each such node, not only on the first.
+    /// run on each such node, not only on the first. If it only sends messages, they should name each node.
     fn fires_per(&self) -> Per {
         let is_each = self.aggregate == Aggregate::Each;
         let acts_where_it_fired = self
             .steps
             .iter()
             .any(|step| matches!(step.target, Some(Target::FiringNode | Target::OtherNodes)));
-        self.per.unwrap_or(if is_each && acts_where_it_fired { Per::Node } else { Per::Trigger })
+        self.per.unwrap_or(if is_each && (acts_where_it_fired || self.steps.is_empty()) {
+            Per::Node
+        } else {
+            Per::Trigger
+        })
     }
 }
 
@@ -299,6 +355,16 @@ impl TryFrom<Trigger> for model::Trigger {
             },
             enabled: trigger.enabled,
             steps: Step::convert_all(trigger.steps)?,
+            notify: model::Notify {
+                to: trigger.notify,
+                group_wait: trigger.group_wait.unwrap_or(group_wait(per, &trigger.depends_on)).into(),
+                repeat: trigger.repeat.map(Into::into),
+                escalate: trigger
+                    .escalate
+                    .map(|one| model::Escalation { after: one.after.into(), to: one.to }),
+                depends_on: trigger.depends_on,
+                flapping: trigger.flapping.unwrap_or(FLAPPING),
+            },
         })
     }
 }

@@ -58,6 +58,37 @@ pub struct TriggerState {
     pub subjects: Vec<TriggerSubject>,
     /// How many subjects were left out of `subjects`.
     pub more: usize,
+    /// Whether it has sent a message about something that still fires. Only then can it be acknowledged.
+    #[serde(default)]
+    pub notified: bool,
+    /// Who takes care of that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub acknowledged: Option<Acknowledgement>,
+}
+
+/// Somebody takes care of what a trigger has reported.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Acknowledgement {
+    /// `user/NAME` or `token/NAME`.
+    pub by: String,
+    /// When they said so.
+    pub at: Time,
+    /// What they want others to know.
+    pub note: String,
+}
+
+impl From<&model::Acknowledgement> for Acknowledgement {
+    fn from(one: &model::Acknowledgement) -> Self {
+        Acknowledgement { by: super::event::actor_text(&one.by), at: one.at.into(), note: one.note.clone() }
+    }
+}
+
+/// A request to acknowledge what a trigger has reported.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct Acknowledge {
+    /// What others should know: at most 1024 bytes.
+    pub note: String,
 }
 
 /// The last firing of a trigger, or with `per: node` that of one node.

@@ -271,7 +271,7 @@ async fn a_wrong_field_is_pointed_at() {
             "maintenance-windows",
             json!({"name": "x", "from": "2026-01-01T00:00:00Z", "to": "2026-01-02T00:00:00Z"}),
             "/cluster",
-            "give the `cluster` or the `node`",
+            "give one of `cluster`, `node`, `trigger` and `node_labels`",
         ),
         (
             "maintenance-windows",

@@ -414,7 +414,7 @@ async fn settings_are_shown_and_changed() {
     let first = fixture.get("/api/v1/settings").await;
     assert_eq!(
         first.json(),
-        json!({"keep_raw": "15d", "keep_five_minutes": "90d", "keep_hours": "730d", "version": 0})
+        json!({"keep_raw": "15d", "keep_five_minutes": "90d", "keep_hours": "730d", "notify": [], "version": 0})
     );
     let changed = fixture.send(Method::PATCH, "/api/v1/settings", json!({"keep_raw": "30d"})).await;
     assert_eq!((changed.status, &changed.json()["keep_raw"]), (200, &json!("30d")));

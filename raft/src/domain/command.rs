@@ -286,6 +286,13 @@ pub enum Command {
     },
     /// Starts the runs of schedules whose times have come. Only the leader proposes it. Times that were applied before are ignored.
     RunSchedules(Vec<DueTimes>),
+    /// Says that somebody takes care of what a trigger has reported. It then sends no reminders until something else fires.
+    Acknowledge {
+        /// A trigger that has sent a message, and still fires.
+        trigger: Name,
+        /// What others should know.
+        note: String,
+    },
 }
 
 /// What a user did with a login.

@@ -130,6 +130,7 @@ pub(crate) fn check(command: &Command) -> Result<(), Rejection> {
         | Command::ScheduleScaling { .. }
         | Command::DecideStep { .. }
         | Command::PauseRun { .. }
+        | Command::Acknowledge { .. }
         | Command::RunSchedules(_)
         | Command::SeeMachines(_)
         | Command::AdmitPeer { .. }

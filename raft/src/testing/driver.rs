@@ -445,6 +445,7 @@ pub(crate) fn trigger(change: impl FnOnce(&mut Trigger)) -> Spec {
         cooldown: Duration::ZERO,
         no_data: NoData::Ignore,
         enabled: true,
+        notify: Notify::default(),
         steps: vec![Step {
             action: name("tidy"),
             target: Target::FiringNode,
@@ -463,6 +464,21 @@ pub(crate) fn step(action: &str, target: Target, change: impl FnOnce(&mut StepOp
 }
 
 /// Runs `tidy` on cluster `web` every ten seconds.
+pub(crate) fn webhook() -> Spec {
+    Spec::Action(Arc::new(command(|action| {
+        action.kind = ActionKind::Webhook(WebhookAction {
+            preset: None,
+            url: Some(Value::Inline("https://example.com".to_string())),
+            token: None,
+            chat: None,
+            body: None,
+            headers: Default::default(),
+            signing_key: None,
+            ca: None,
+        });
+    })))
+}
+
 pub(crate) fn schedule(change: impl FnOnce(&mut Schedule)) -> Spec {
     let mut schedule = Schedule {
         times: Times::Every(secs(10)),
@@ -470,6 +486,7 @@ pub(crate) fn schedule(change: impl FnOnce(&mut Schedule)) -> Spec {
         steps: vec![step("tidy", Target::Cluster, |_| ())],
         missed: Missed::Once,
         overlap: Overlap::Allow,
+        notify: None,
         enabled: true,
     };
     change(&mut schedule);

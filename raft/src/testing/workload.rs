@@ -60,6 +60,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         | Command::CancelRun(_)
         | Command::DecideStep { .. }
         | Command::PauseRun { .. }
+        | Command::Acknowledge { .. }
         // All nodes of a cluster are read.
         | Command::SetDesired { .. }
         | Command::Renew { .. }
@@ -338,6 +339,12 @@ impl Workload<'_> {
         self.apply("a run on all nodes is tried again", retry(run)).unwrap();
         self.settle("a run on all nodes is tried again");
         let (trigger, node) = (name(&self.counter(0)), Some(name(&self.node(0))));
+        // It has sent no message.
+        self.apply(
+            "a trigger is acknowledged",
+            Command::Acknowledge { trigger: trigger.clone(), note: String::new() },
+        )
+        .unwrap_err();
         self.apply("a trigger is executed", Command::ExecuteTrigger { trigger, node }).unwrap();
     }
 

@@ -170,6 +170,7 @@ fn largest(kind: Kind, more: usize) -> Spec {
                 options: Default::default(),
             };
             Spec::Trigger(Box::new(Trigger {
+                notify: Default::default(),
                 cluster: name("web"),
                 conditions: vec![condition],
                 matching: Matching::Any,
@@ -195,6 +196,7 @@ fn largest(kind: Kind, more: usize) -> Spec {
                 steps: vec![step],
                 missed: Missed::All,
                 overlap: Overlap::Queue,
+                notify: None,
                 enabled: false,
             }))
         }),

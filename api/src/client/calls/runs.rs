@@ -23,6 +23,8 @@ pub struct RunFilter {
     pub trigger: Option<Name>,
     /// Only runs that this schedule started.
     pub schedule: Option<Name>,
+    /// Only runs that send a message about this trigger, schedule or cluster.
+    pub messages_of: Option<Name>,
 }
 
 /// Which tasks are listed.

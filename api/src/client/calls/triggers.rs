@@ -2,7 +2,9 @@
 
 use super::objects::object_path;
 use crate::client::{Call, Client, Error, ITEMS_MAX};
-use crate::types::{ExecuteTrigger, Kind, RunStarted, TestTrigger, TriggerState, TriggerTest};
+use crate::types::{
+    Acknowledge, ExecuteTrigger, Kind, RunStarted, TestAction, TestTrigger, TriggerState, TriggerTest,
+};
 
 impl Client {
     /// The state of every trigger.
@@ -18,6 +20,17 @@ impl Client {
     /// Runs the steps of a trigger now.
     pub async fn execute_trigger(&self, name: &str, request: &ExecuteTrigger) -> Result<RunStarted, Error> {
         self.fetch(Call::post(format!("{}/execute", object_path(Kind::Trigger, name))).json(request)?).await
+    }
+
+    /// Says that the caller takes care of what a trigger has reported.
+    pub async fn acknowledge(&self, name: &str, request: &Acknowledge) -> Result<TriggerState, Error> {
+        self.fetch(Call::post(format!("{}/acknowledge", object_path(Kind::Trigger, name))).json(request)?)
+            .await
+    }
+
+    /// Sends a test message with an action.
+    pub async fn test_action(&self, name: &str, request: &TestAction) -> Result<RunStarted, Error> {
+        self.fetch(Call::post(format!("{}/test", object_path(Kind::Action, name))).json(request)?).await
     }
 
     /// Replays stored samples and tells when a trigger would have fired.

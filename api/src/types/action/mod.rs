@@ -6,6 +6,7 @@ mod ansible;
 mod command;
 mod copy;
 mod deploy_node;
+mod email;
 mod fabric;
 mod jmx_invoke;
 mod pause;
@@ -13,6 +14,7 @@ mod puppet;
 mod remove_node;
 mod retry;
 mod terminal;
+mod webhook;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -32,6 +34,7 @@ pub use self::ansible::AnsibleAction;
 pub use self::command::CommandAction;
 pub use self::copy::CopyAction;
 pub use self::deploy_node::{DeployNodeAction, NodeStep, Provider};
+pub use self::email::{EmailAction, SmtpSecurity};
 pub use self::fabric::FabricAction;
 pub use self::jmx_invoke::JmxInvokeAction;
 pub use self::pause::PauseAction;
@@ -39,6 +42,7 @@ pub use self::puppet::PuppetAction;
 pub use self::remove_node::{Choose, RemoveNodeAction};
 pub use self::retry::{Retry, RetryOn};
 pub use self::terminal::TerminalAction;
+pub use self::webhook::{Preset, WebhookAction};
 use super::typed::Typed;
 use super::{Document, FieldError, Fields, Filter, Parameter, Span, Text};
 
@@ -73,6 +77,19 @@ pub enum ActionKind {
     DeployNode(DeployNodeAction),
     /// Removes a node and its machine.
     RemoveNode(RemoveNodeAction),
+    /// Posts a message as JSON, to a chat, a pager or a program of your own.
+    Webhook(WebhookAction),
+    /// Sends a message by mail.
+    Email(EmailAction),
+}
+
+/// A request to send a test message.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct TestAction {
+    /// Values for the parameters of the action.
+    #[schema(value_type = std::collections::BTreeMap<String, super::Argument>)]
+    pub with: super::Arguments,
 }
 
 /// The parts of an action that may be too long to show in a run.
@@ -102,6 +119,8 @@ impl ActionKind {
             ActionKind::Terminal(action) => action,
             ActionKind::DeployNode(action) => action,
             ActionKind::RemoveNode(action) => action,
+            ActionKind::Webhook(action) => action,
+            ActionKind::Email(action) => action,
         }
     }
 }
@@ -120,6 +139,8 @@ impl From<ActionKind> for model::ActionKind {
             ActionKind::Terminal(action) => model::ActionKind::Terminal(action.into()),
             ActionKind::DeployNode(action) => model::ActionKind::DeployNode(action.into()),
             ActionKind::RemoveNode(action) => model::ActionKind::RemoveNode(action.into()),
+            ActionKind::Webhook(action) => model::ActionKind::Webhook(action.into()),
+            ActionKind::Email(action) => model::ActionKind::Email(action.into()),
         }
     }
 }
@@ -138,6 +159,8 @@ impl From<&model::ActionKind> for ActionKind {
             model::ActionKind::Terminal(action) => ActionKind::Terminal(action.into()),
             model::ActionKind::DeployNode(action) => ActionKind::DeployNode(action.into()),
             model::ActionKind::RemoveNode(action) => ActionKind::RemoveNode(action.into()),
+            model::ActionKind::Webhook(action) => ActionKind::Webhook(action.into()),
+            model::ActionKind::Email(action) => ActionKind::Email(action.into()),
         }
     }
 }

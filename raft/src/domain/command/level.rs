@@ -52,6 +52,7 @@ impl Command {
             | Command::ScheduleScaling { .. }
             | Command::DecideStep { .. }
             | Command::PauseRun { .. }
+            | Command::Acknowledge { .. }
             | Command::RunSchedules(_)
             | Command::SeeMachines(_) => FIRST,
         }

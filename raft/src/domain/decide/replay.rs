@@ -188,7 +188,7 @@ impl Environment for Past {
     fn resumed(&self) -> Timestamp {
         self.from
     }
-    fn silenced(&self, _: &Name, _: Option<&Name>) -> Option<Name> {
+    fn silenced(&self, _: Option<&Name>, _: &Name, _: Option<&Name>) -> Option<Name> {
         None
     }
     fn is_measured(&self, counter: &Name, node: &Name) -> bool {

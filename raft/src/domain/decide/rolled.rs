@@ -127,6 +127,7 @@ mod tests {
         let condition =
             Condition { counter: name("load1"), instance: None, op, threshold: 4.0, recover: None };
         let trigger = Trigger {
+            notify: Default::default(),
             cluster: name("web"),
             conditions: vec![condition],
             matching: Matching::Any,

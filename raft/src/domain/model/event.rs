@@ -32,9 +32,10 @@ impl Event {
             EventKind::TriggerFired { trigger, .. }
             | EventKind::TriggerSilenced(trigger)
             | EventKind::TriggerRecovered(trigger) => EventSource::Trigger(trigger.clone()),
-            EventKind::RunFinished(_) | EventKind::TaskLost(_) | EventKind::ScheduleSkipped(_) => {
-                EventSource::Runs
-            }
+            EventKind::RunFinished(_)
+            | EventKind::TaskLost(_)
+            | EventKind::ScheduleSkipped(_)
+            | EventKind::NotificationDropped(..) => EventSource::Runs,
             EventKind::RunStarted(_) | EventKind::RunChanged(_) if self.origin.actor == Actor::System => {
                 EventSource::Runs
             }
@@ -154,6 +155,10 @@ pub enum EventKind {
     RunChanged(RunId),
     /// A time of a schedule got no run.
     ScheduleSkipped(Name),
+    /// Somebody takes care of what a trigger has reported.
+    TriggerAcknowledged(Name),
+    /// No run could be started for a message about this object.
+    NotificationDropped(Kind, Name),
 }
 
 /// A sample that made a trigger fire.

@@ -12,6 +12,7 @@ mod ids;
 mod machine;
 mod name;
 mod needs;
+mod notification;
 mod object;
 mod parameter;
 mod peer;
@@ -39,6 +40,7 @@ pub use ids::{EventId, LogPosition, PeerId, RequestId, RunId, TaskId};
 pub use machine::{Machine, MachineReport, MachineSource, MachineStage, ReplaceReason};
 pub use name::{InvalidName, Name};
 pub use needs::{Need, Needs};
+pub use notification::{Acknowledgement, Detail, Escalation, Named, Notification, Notify, Occasion, Status};
 pub use object::*;
 pub use parameter::{Argument, Arguments, Parameter};
 pub use peer::{

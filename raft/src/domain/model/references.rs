@@ -13,6 +13,13 @@ impl References {
         self.found.push(((kind, name.clone()), pointer.into()));
     }
 
+    /// Adds a reference for each entry of the list at `pointer`.
+    pub fn add_all(&mut self, pointer: &str, kind: Kind, names: &[Name]) {
+        for (position, name) in names.iter().enumerate() {
+            self.add(format!("{pointer}/{position}"), kind, name);
+        }
+    }
+
     /// Adds the secret or file that a value refers to, if it does.
     pub fn value(&mut self, pointer: impl Into<String>, value: &Value) {
         match value {

@@ -1,10 +1,12 @@
 //! Runs: executions of ordered steps.
 
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Action, Actor, Approval, Arguments, Elapsed, Evidence, Name, OnFailure, Origin, RunId, Target, TaskId,
-    Timestamp, When,
+    Action, Actor, Approval, Arguments, Elapsed, Evidence, Kind, Name, Notification, OnFailure, Origin,
+    RunId, Target, TaskId, Timestamp, When,
 };
 
 /// One execution of ordered steps.
@@ -73,6 +75,8 @@ pub enum Cause {
         /// The time that the run is for. It may begin later.
         at: Timestamp,
     },
+    /// The control plane tells one receiver what has happened.
+    Notification(Arc<Notification>),
 }
 
 impl Cause {
@@ -80,7 +84,10 @@ impl Cause {
     pub fn origin(&self) -> Origin {
         match self {
             Cause::Person(origin) | Cause::Execute { origin, .. } => origin.clone(),
-            Cause::Trigger { .. } | Cause::Scaling { .. } | Cause::Schedule { .. } => Actor::System.into(),
+            Cause::Trigger { .. }
+            | Cause::Scaling { .. }
+            | Cause::Schedule { .. }
+            | Cause::Notification(_) => Actor::System.into(),
         }
     }
 
@@ -91,6 +98,7 @@ impl Cause {
             Cause::Trigger { trigger, .. } => RunOwner::Trigger(trigger.clone()),
             Cause::Scaling { cluster, .. } => RunOwner::Cluster(cluster.clone()),
             Cause::Schedule { schedule, .. } => RunOwner::Schedule(schedule.clone()),
+            Cause::Notification(message) => RunOwner::Messages(message.source.clone()),
         }
     }
 
@@ -102,6 +110,7 @@ impl Cause {
             Cause::Execute { .. } => "execute",
             Cause::Scaling { .. } => "scaling",
             Cause::Schedule { .. } => "schedule",
+            Cause::Notification(_) => "notification",
         }
     }
 }
@@ -118,6 +127,8 @@ pub enum RunOwner {
     Cluster(Name),
     /// The schedule whose time has come.
     Schedule(Name),
+    /// The object that messages are about. They get out even if its own runs have used up its share.
+    Messages((Kind, Name)),
 }
 
 /// The cluster and node that the targets of a run's steps refer to.

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::DAY;
+use super::{DAY, Name};
 
 /// Settings of the whole control plane.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -13,10 +13,20 @@ pub struct Settings {
     pub keep_five_minutes: Duration,
     /// How long hourly rollups are kept; 2 years by default, never shorter than 5-minute rollups.
     pub keep_hours: Duration,
+    /// The actions that send messages, unless a trigger or a schedule names its own.
+    pub notify: Vec<Name>,
+    /// The address of the web page, for links in messages.
+    pub public_url: Option<String>,
 }
 
 impl Default for Settings {
     fn default() -> Self {
-        Settings { keep_raw: DAY * 15, keep_five_minutes: DAY * 90, keep_hours: DAY * 730 }
+        Settings {
+            keep_raw: DAY * 15,
+            keep_five_minutes: DAY * 90,
+            keep_hours: DAY * 730,
+            notify: Vec::new(),
+            public_url: None,
+        }
     }
 }

@@ -55,6 +55,16 @@ impl ValidationErrors {
         }
     }
 
+    /// Checks that a value is not in the document or in a file, where every viewer could read it.
+    pub fn secret(&mut self, pointer: &str, value: Option<&Value>) {
+        let is_hidden = value.is_none_or(|value| matches!(value, Value::Secret(_)));
+        self.need(
+            is_hidden,
+            pointer,
+            "every viewer could read this: store it with `rscaler secret set`, and write `{secret: NAME}`",
+        );
+    }
+
     /// Checks a name that is not an rscaler object's, such as that of a Java operation: 1 to 1024 bytes on one line.
     pub fn word(&mut self, pointer: &str, text: &str) {
         let fits = !text.is_empty() && text.len() <= WORD_BYTES_MAX && !text.contains(char::is_control);

@@ -56,6 +56,8 @@ impl State {
         self.begin_scheduled_runs();
         self.tick_triggers();
         self.begin_due_runs();
+        self.send_alerts();
+        self.send_failures();
         self.begin_removals();
         self.scale_by_time(before);
         self.record_scaling(index, before);

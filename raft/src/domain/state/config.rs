@@ -275,6 +275,7 @@ impl State {
         }
         self.check_referrers(draft, keys)?;
         validate::steps_of_others(draft, keys)?;
+        validate::receivers::check_default(draft)?;
         self.check_admin_left(draft, keys)
     }
 

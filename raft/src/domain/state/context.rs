@@ -1,7 +1,7 @@
 //! What a task knows about its run: the values of its parameters, and the variables `RSCALER_*`.
 
 use super::{State, firing};
-use crate::model::{Actor, Argument, Arguments, Cause, Task};
+use crate::model::{Actor, Argument, Arguments, Cause, Run, Task};
 
 /// How many retries of retries still know what started the first run.
 const RETRIES_FOLLOWED: usize = 32;
@@ -20,6 +20,12 @@ impl State {
         values.collect()
     }
 
+    /// A retry acts for the same reason as the run that it repeats.
+    pub(super) fn first_cause<'a>(&'a self, run: &'a Run) -> &'a Cause {
+        let repeated = std::iter::successors(Some(run), |run| self.run(run.retry_of?).map(|run| &**run));
+        &repeated.take(RETRIES_FOLLOWED).last().unwrap_or(run).cause
+    }
+
     /// The variables that tell a script where and why it runs.
     pub fn context_of(&self, task: &Task) -> Vec<(&'static str, String)> {
         let Some(run) = self.run(task.run) else { return Vec::new() };
@@ -35,16 +41,14 @@ impl State {
         if let Actor::User(name) | Actor::Token(name) = run.cause.origin().actor {
             all.push(("RSCALER_USER", name.to_string()));
         }
-        // A retry acts for the same reason as the run that it repeats.
-        let repeated = std::iter::successors(Some(run), |run| self.run(run.retry_of?));
-        let cause = repeated.take(RETRIES_FOLLOWED).last().map_or(&run.cause, |first| &first.cause);
+        let cause = self.first_cause(run);
         match cause {
             Cause::Schedule { schedule, .. } => all.push(("RSCALER_SCHEDULE", schedule.to_string())),
             Cause::Trigger { trigger, .. } | Cause::Execute { trigger, .. } => {
                 all.push(("RSCALER_TRIGGER", trigger.to_string()));
                 all.extend(run.scope.node.as_ref().map(|node| ("RSCALER_FIRING_NODE", node.to_string())));
             }
-            Cause::Person(_) | Cause::Scaling { .. } => {}
+            Cause::Person(_) | Cause::Scaling { .. } | Cause::Notification(_) => {}
         }
         let Cause::Trigger { trigger, evidence } = cause else { return all };
         let compared = match self.trigger(trigger) {

@@ -111,12 +111,14 @@ impl State {
             return false;
         }
         let alarm = (due.trigger.clone(), due.unit.clone());
-        if due.node.as_ref().is_some_and(|node| self.node(node).is_none()) {
+        let has_steps = self.trigger(&due.trigger).is_some_and(|trigger| !trigger.steps.is_empty());
+        if !has_steps || due.node.as_ref().is_some_and(|node| self.node(node).is_none()) {
             self.forget_due_run(&alarm);
             return true;
         }
         let cluster = self.trigger(&due.trigger).map(|trigger| trigger.cluster.clone());
-        let window = cluster.and_then(|cluster| Around::new(self).silenced(&cluster, due.node.as_ref()));
+        let window = cluster
+            .and_then(|cluster| Around::new(self).silenced(Some(&due.trigger), &cluster, due.node.as_ref()));
         if let Some(window) = window {
             self.forget_due_run(&alarm);
             let mut found = Vec::new();

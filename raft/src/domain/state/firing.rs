@@ -1,6 +1,7 @@
 //! The message of the event that records a firing. It has the values that were compared, and their thresholds.
 
-use crate::model::{Aggregate, Condition, Evidence, Matching, Name, Trigger};
+use super::tasks::shorten;
+use crate::model::{Aggregate, Condition, Detail, Evidence, Matching, Name, RunId, Timestamp, Trigger};
 
 /// Says that a trigger fired, why, and what followed: a run, or the reason why there is none.
 pub(super) fn message(
@@ -11,12 +12,26 @@ pub(super) fn message(
     followed: &str,
 ) -> String {
     let on = node.map_or_else(String::new, |node| format!(" on node `{node}`"));
-    let told: Vec<String> = compared(trigger, evidence)
-        .into_iter()
-        .map(|(one, condition)| tell(trigger, node, one, condition))
-        .collect();
-    let why = if told.is_empty() { String::new() } else { format!(": {}", told.join(" and ")) };
-    format!("trigger `{name}` fired{on}{why}; {followed}")
+    let why = Some(why(trigger, node, evidence)).filter(|why| !why.is_empty()).map(|why| format!(": {why}"));
+    format!("trigger `{name}` fired{on}{}; {followed}", why.unwrap_or_default())
+}
+
+/// What a notification says about a firing.
+pub(super) fn detail(
+    trigger: &Trigger,
+    node: Option<Name>,
+    evidence: &[Evidence],
+    at: Timestamp,
+    run: Option<RunId>,
+) -> Detail {
+    let text = shorten(&why(trigger, node.as_ref(), evidence), 500);
+    Detail { node, text, at, series: evidence.first().map(|sample| sample.series.clone()), run }
+}
+
+fn why(trigger: &Trigger, node: Option<&Name>, evidence: &[Evidence]) -> String {
+    let told =
+        compared(trigger, evidence).into_iter().map(|(one, condition)| tell(trigger, node, one, condition));
+    told.collect::<Vec<_>>().join(" and ")
 }
 
 /// The samples that were compared, each with its condition. With `match: all` one for each condition, otherwise only the one

@@ -9,8 +9,9 @@
 //! - objects: `config`, `config_size`, `validate`, `files` (their versions), `host_keys`, `logins`, `settings`,
 //!   `pending_deletions` (data of deleted objects);
 //! - samples and checks: `samples`;
-//! - triggers: `triggers`, `watches` (building what evaluates them), `forget`, `firing` (messages), `due` (runs that
+//! - triggers: `triggers`, `watches` (building what evaluates them), `forget`, `firing` (its words), `due` (runs that
 //!   wait for room);
+//! - messages to people: `alerts` (when a trigger sends one), `notifications` (their runs);
 //! - runs: `runs`, `tasks`, `task_files`, `terminals`, `plans` (their actions), `targets` (their nodes), `results`,
 //!   `context` (their variables), `approvals`, `retries`, `schedules`; which peer gets a task:
 //!   `dispatch`, `queue`, `shares`, `needs`;
@@ -20,8 +21,9 @@
 //!   (keys), `levels`;
 //! - time: `clock` (what happens as time passes);
 //! - what users can look up later: `events`, `history`, `kept`; answers to repeated requests: `requests`;
-//! - storage and comparison: `table`, `keys`, `trigger_keys`, `sizes`, `views`, `digest`; notifications: `notice`.
+//! - storage and comparison: `table`, `keys`, `trigger_keys`, `sizes`, `views`, `digest`; what has changed: `notice`.
 
+mod alerts;
 mod approvals;
 mod clock;
 mod config;
@@ -50,6 +52,7 @@ mod logins;
 mod machines;
 mod needs;
 mod notice;
+mod notifications;
 mod peers;
 mod pending_deletions;
 mod places;
@@ -80,6 +83,8 @@ mod validate;
 mod views;
 mod watches;
 
+#[cfg(test)]
+mod alerts_test;
 #[cfg(test)]
 mod apply_test;
 #[cfg(test)]
@@ -193,6 +198,12 @@ pub struct State {
     scaling: Table<Name, Scaling>,
     /// How far each schedule has come.
     schedules: Table<Name, ScheduleProgress>,
+    /// What the receivers of each trigger know about its alarms.
+    alerts: Table<(Name, Option<Name>), alerts::Alert>,
+    /// Triggers that have alerts.
+    alerting: Table<Name, alerts::Alerting>,
+    /// Failed runs that wait for their message, by what started them.
+    failures: Table<(Kind, Name), notifications::Failures>,
     series: SeriesStore,
 
     indexes: Indexes,
@@ -302,6 +313,8 @@ struct Indexes {
     paused_runs: BTreeSet<RunId>,
     /// Runs that wait for an approval, by when they stop waiting.
     approvals: BTreeSet<(Elapsed, RunId)>,
+    /// Runs that send a message and have not ended.
+    messages: BTreeMap<notifications::Line, BTreeSet<RunId>>,
     /// Schedules with times that wait for their runs.
     waiting_schedules: BTreeSet<Name>,
     /// The plan of each action: a hash of its current content.
@@ -355,6 +368,9 @@ mod prefix {
     pub(super) const MACHINES: u8 = b'Z';
     pub(super) const SCALING: u8 = b'a';
     pub(super) const SCHEDULES: u8 = b'b';
+    pub(super) const ALERTS: u8 = b'c';
+    pub(super) const ALERTING: u8 = b'e';
+    pub(super) const FAILURES: u8 = b'f';
 }
 
 /// All tables of a state, borrowed in the way in which the state is given. The macro names every field of [`State`], either
@@ -364,7 +380,7 @@ macro_rules! tables {
         tables!($state;
             objects file_versions host_keys checks peers join_tokens sessions assignments runs tasks outputs events requests watched
             tracked alarms drained plans pending_deletions due_runs partly_watched
-            forgetting acknowledged task_files machines scaling schedules;
+            forgetting acknowledged task_files machines scaling schedules alerts alerting failures;
             globals globals_changed series indexes memories watching notices tasks_made changes_made views)
     };
     ($state:expr; $($table:ident)*; $($other:ident)*) => {{
@@ -412,6 +428,9 @@ impl State {
             machines: Table::new(prefix::MACHINES),
             scaling: Table::new(prefix::SCALING),
             schedules: Table::new(prefix::SCHEDULES),
+            alerts: Table::new(prefix::ALERTS),
+            alerting: Table::new(prefix::ALERTING),
+            failures: Table::new(prefix::FAILURES),
             series: SeriesStore::new(),
             indexes: Indexes::default(),
             memories: requests::Memories::default(),
@@ -467,6 +486,7 @@ impl State {
             Command::RetryRun(retry) => self.retry_run(origin, retry),
             Command::DecideStep { run, step, approved } => self.decide_step(origin, *run, *step, *approved),
             Command::PauseRun { run, paused } => self.pause_run(origin, *run, *paused),
+            Command::Acknowledge { trigger, note } => self.acknowledge(origin, trigger, note),
             Command::RunSchedules(due) => self.run_schedules(due),
             Command::TaskReports(reports) => self.take_reports(index, reports),
             Command::RecordHostKey { node, path, key } => self.record_host_key(node, path, key),
@@ -515,11 +535,11 @@ impl State {
         std::mem::take(&mut self.notices)
     }
 
-    fn tables(&self) -> [&dyn Rows; 27] {
+    fn tables(&self) -> [&dyn Rows; 30] {
         tables!(self)
     }
 
-    fn tables_mut(&mut self) -> [&mut dyn Rows; 27] {
+    fn tables_mut(&mut self) -> [&mut dyn Rows; 30] {
         tables!(self)
     }
 

@@ -75,6 +75,9 @@ impl State {
         };
         let scope = Scope { cluster: Some(trigger.cluster.clone()), node: node.cloned() };
         let steps = trigger.steps.clone();
+        if steps.is_empty() {
+            return Err(Rejection::conflict(format!("trigger `{name}` has no steps")));
+        }
         match node {
             Some(node) => self.check_is_of(node, &trigger.cluster)?,
             None => self.check_needs_no_node(&steps)?,
@@ -180,6 +183,9 @@ impl State {
         if step.approval.as_ref().is_some_and(|approval| approval.decision.is_none()) {
             drop(run);
             return self.ask_for_approval(id, index);
+        }
+        if self.waits_for_message(&run) {
+            return;
         }
         let owner = run.cause.owner();
         if self.tasks_made >= TASKS_MADE_MAX || !self.indexes.shares.has_room_for_tasks(&owner) {
@@ -396,7 +402,12 @@ impl State {
         }
         let unknown = if lost > 0 { ": what it did there is not known" } else { "" };
         let how = how.join(", ") + unknown;
-        let given = || self.plan(&step.plan).map_or_else(String::new, |action| action.summary());
+        let action = self.plan(&step.plan);
+        let is_message = action.is_some_and(|action| action.kind.content().is_message());
+        let why =
+            self.tasks.get(&step.tasks.first).and_then(|task| task.reason.as_ref()).filter(|_| is_message);
+        let how = why.map_or(how, |why| format!("was not delivered: {why}"));
+        let given = || action.map_or_else(String::new, |action| action.summary());
         format!("`{}` {how}", step.action.as_ref().map_or_else(given, Name::to_string))
     }
 
@@ -435,6 +446,7 @@ impl State {
         self.notify(Notice::Run(id));
         self.close_plans(id);
         self.leave_machines(id);
+        self.notify_after(id);
     }
 
     pub(super) fn cancel_run(&mut self, id: RunId) -> Outcome {
@@ -444,10 +456,13 @@ impl State {
         }
         run.cancel_requested = true;
         let tasks = run.steps[run.current as usize].tasks;
-        let waited = self.indexes.shares.stop_waiting(&run.cause.owner(), id) | self.stop_asking(id);
+        let waited = run.steps[run.current as usize].state != StepState::Running;
+        self.indexes.shares.stop_waiting(&run.cause.owner(), id);
+        self.stop_asking(id);
         self.notify(Notice::Run(id));
         if waited {
             self.finish_run(id);
+            self.dispatch();
             return Ok(Reply::Done);
         }
         // Waiting tasks are cancelled first. Otherwise one of them could start when another task ends.
@@ -520,12 +535,15 @@ impl State {
 
     /// Rebuilds what is derived from runs and tasks.
     pub(super) fn index_runs(&mut self) {
+        self.index_messages();
         for (id, run) in self.runs.iter() {
             if run.state == RunState::Running {
                 self.indexes.open_runs.insert(*id);
                 self.indexes.paused_runs.extend(run.is_paused.then_some(*id));
                 self.indexes.shares.add(&run.cause.owner(), Budget::Runs, 1);
-                if run.steps.get(run.current as usize).is_some_and(|step| step.state == StepState::Waiting) {
+                if run.steps.get(run.current as usize).is_some_and(|step| step.state == StepState::Waiting)
+                    && !self.waits_for_message(run)
+                {
                     self.indexes.shares.wait(&run.cause.owner(), *id);
                 }
             }

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use super::State;
+use super::validate::receivers;
 use crate::command::{FieldError, Outcome, Rejection, RejectionKind, Reply};
-use crate::model::{EventKind, Origin, Settings};
+use crate::model::{EventKind, Kind, Origin, Settings, ValidationErrors};
 use crate::series::Retention;
 
 const KEEP_LEAST: Duration = Duration::from_secs(3600);
@@ -29,21 +30,42 @@ impl State {
             ("/keep_five_minutes", settings.keep_five_minutes),
             ("/keep_hours", settings.keep_hours),
         ];
-        let fields: Vec<FieldError> = kept
+        let mut errors = ValidationErrors::default();
+        for (pointer, kept) in kept {
+            errors.need(
+                (KEEP_LEAST..=KEEP_MOST).contains(&kept),
+                pointer,
+                "samples are kept for an hour to ten years",
+            );
+        }
+        receivers::check(|action| self.spec(Kind::Action, action), &settings.notify, "/notify", &mut errors);
+        if let Some(unknown) =
+            settings.notify.iter().find(|action| self.object(Kind::Action, action).is_none())
+        {
+            errors.fail("/notify", format!("there is no action `{unknown}`"));
+        }
+        let is_url =
+            |url: &String| url.len() <= 255 && (url.starts_with("https://") || url.starts_with("http://"));
+        errors.need(
+            settings.public_url.iter().all(is_url),
+            "/public_url",
+            "an address such as https://rscaler.example.com",
+        );
+        let fields: Vec<FieldError> = errors
+            .found
             .into_iter()
-            .filter(|(_, kept)| *kept < KEEP_LEAST || *kept > KEEP_MOST)
-            .map(|(pointer, _)| FieldError {
-                document: 0,
-                pointer: pointer.to_string(),
-                detail: "samples are kept for an hour to ten years".to_string(),
-            })
+            .map(|(pointer, detail)| FieldError { document: 0, pointer, detail })
             .collect();
         if !fields.is_empty() {
             let message = format!("{}: {}", fields[0].pointer, fields[0].detail);
             return Err(Rejection { kind: RejectionKind::Invalid, message, fields });
         }
         if self.globals.settings != *settings {
-            self.globals.settings = settings.clone();
+            let before = std::mem::replace(&mut self.globals.settings, settings.clone());
+            if before.notify.is_empty() && !settings.notify.is_empty() {
+                let triggers: Vec<_> = self.objects_of(Kind::Trigger).map(|(name, _)| name.clone()).collect();
+                triggers.iter().for_each(|trigger| self.receivers_changed(trigger));
+            }
             self.globals.settings_version += 1;
             self.globals_changed.set();
             self.record(origin.clone(), EventKind::SettingsChanged, "settings were changed".to_string());

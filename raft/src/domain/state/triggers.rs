@@ -82,10 +82,15 @@ impl Environment for Around<'_> {
         self.state.globals.resumed
     }
 
-    fn silenced(&self, cluster: &Name, node: Option<&Name>) -> Option<Name> {
+    fn silenced(&self, trigger: Option<&Name>, cluster: &Name, node: Option<&Name>) -> Option<Name> {
         let silences = |window: &MaintenanceWindow| match &window.scope {
             WindowScope::Cluster(name) => name == cluster,
             WindowScope::Node(name) => Some(name) == node,
+            WindowScope::Trigger(name) => Some(name) == trigger,
+            WindowScope::Labels(labels) => {
+                let node = node.and_then(|node| self.state.object(Kind::Node, node));
+                node.is_some_and(|node| labels.matches(&node.meta.labels))
+            }
         };
         let found = self.windows().0.iter().find(|(_, window)| silences(window));
         found.map(|(name, _)| (*name).clone())
@@ -203,6 +208,7 @@ impl State {
                     _ => None,
                 };
                 self.trigger_changed(&key.1, watched(before), watched(after));
+                self.receivers_changed(&key.1);
             }
             Kind::Counter => self.counter_changed(&key.1, before, after),
             Kind::Node => {
@@ -324,6 +330,7 @@ impl State {
                     self.record(Actor::System, EventKind::TriggerSilenced(name), message);
                 }
                 TriggerEvent::Recovered { unit, at: _ } => {
+                    self.lower_alert(&name, &unit);
                     let on = unit.map_or_else(String::new, |node| format!(" on node `{node}`"));
                     let message = format!("trigger `{name}` recovered{on}");
                     self.record(Actor::System, EventKind::TriggerRecovered(name), message);
@@ -335,23 +342,26 @@ impl State {
     fn fire(&mut self, name: &Name, unit: &Unit, node: Option<Name>, evidence: Vec<Evidence>) {
         let Some(trigger) = self.trigger(name).cloned() else { return };
         let due = DueRun { trigger: name.clone(), unit: unit.clone(), node, evidence };
-        let run = self.begin_run_of(&due);
+        let run = (!trigger.steps.is_empty()).then(|| self.begin_run_of(&due));
         let followed = match &run {
-            Ok(run) => format!("run {run}"),
-            Err(why) if why.kind == RejectionKind::TooMany && self.keep_due_run(due.clone()) => {
+            None => "it has no steps".to_string(),
+            Some(Ok(run)) => format!("run {run}"),
+            Some(Err(why)) if why.kind == RejectionKind::TooMany && self.keep_due_run(due.clone()) => {
                 format!("its run begins as soon as there is room: {}", why.message)
             }
-            Err(why) => format!("no run was started: {}", why.message),
+            Some(Err(why)) => format!("no run was started: {}", why.message),
         };
         let message = firing::message(name, &trigger, due.node.as_ref(), &due.evidence, &followed);
-        let fired = EventKind::TriggerFired {
-            trigger: name.clone(),
-            run: run.as_ref().ok().copied(),
-            evidence: due.evidence,
-        };
+        let started = run.clone().and_then(Result::ok);
+        self.raise_alert(
+            name,
+            unit,
+            firing::detail(&trigger, due.node, &due.evidence, self.globals.clock.wall, started),
+        );
+        let fired = EventKind::TriggerFired { trigger: name.clone(), run: started, evidence: due.evidence };
         self.record(Actor::System, fired, message);
         self.notify(Notice::Trigger(name.clone()));
-        if let Some(watch) = self.watching.watches.get_mut(name) {
+        if let Some((watch, run)) = self.watching.watches.get_mut(name).zip(run) {
             watch.record_run(unit, run.map_err(|why| why.message));
         }
     }

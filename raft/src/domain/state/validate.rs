@@ -4,6 +4,7 @@
 mod ec2_profile;
 mod machine_steps;
 mod node;
+pub(super) mod receivers;
 mod scaling_policy;
 mod steps;
 mod trigger;
@@ -58,8 +59,15 @@ pub(super) fn object(
                 errors.fail("/jump", why);
             }
         }
-        Spec::Trigger(trigger) => trigger::check(draft, trigger, &mut errors),
-        Spec::Schedule(schedule) => steps::check(draft, &schedule.steps, &mut errors),
+        Spec::Trigger(trigger) => {
+            trigger::check(draft, trigger, &mut errors);
+            receivers::check_trigger(draft, name, trigger, &mut errors);
+        }
+        Spec::Schedule(schedule) => {
+            steps::check(draft, &schedule.steps, &mut errors);
+            let notify = schedule.notify.as_deref().unwrap_or_default();
+            receivers::check(|action| draft.spec(Kind::Action, action), notify, "/notify", &mut errors);
+        }
         Spec::Action(action) => machine_steps::check(draft, action, &mut errors),
         Spec::Ec2Profile(profile) => ec2_profile::check(draft, name, profile, &mut errors),
         Spec::ScalingPolicy(policy) => scaling_policy::check(draft, name, policy, &mut errors),

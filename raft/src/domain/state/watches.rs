@@ -320,7 +320,7 @@ impl State {
 
     fn plan_of_watch(&self, name: &Name) -> Option<Plan> {
         let interval = |c: &Name| self.counter(c).map_or(INTERVAL_UNKNOWN, |counter| counter.interval);
-        Some(Plan::new(self.trigger(name)?, interval))
+        Some(Plan::new(self.trigger(name)?, interval).named(name))
     }
 
     /// The nodes of a trigger's cluster from `from` on, each with when it was last changed.

@@ -191,6 +191,7 @@ variants!(pub(crate) commands: Command {
     Command::DecideStep { .. } => Command::DecideStep { run: RunId(7), step: 1, approved: true },
     Command::PauseRun { .. } => Command::PauseRun { run: RunId(7), paused: true },
     Command::RunSchedules(_) => Command::RunSchedules(vec![DueTimes { schedule: name("nightly"), version: (9, 3), times: vec![Timestamp(7)] }]),
+    Command::Acknowledge { .. } => Command::Acknowledge { trigger: name("hot"), note: "mine".to_string() },
 });
 
 pub(crate) fn capabilities() -> Capabilities {

@@ -117,7 +117,79 @@ variants!(pub(crate) action_kinds: ActionKind {
         part: RemovePart::Terminate,
         source: Some(MachineSource::Demo),
     }),
+    ActionKind::Webhook(_) => ActionKind::Webhook(WebhookAction {
+        preset: Some(Preset::Telegram),
+        url: Some(Value::Inline("https://example.com".to_string())),
+        token: Some(Value::Secret(name("key"))),
+        chat: Some("7".to_string()),
+        body: Some("{}".to_string()),
+        headers: [("A".to_string(), Value::Inline("b".to_string()))].into(),
+        signing_key: Some(Value::Secret(name("sign"))),
+        ca: Some(Value::File(name("ca.pem"))),
+    }),
+    ActionKind::Email(_) => ActionKind::Email(EmailAction {
+        host: "mail".to_string(),
+        port: Some(2525),
+        security: SmtpSecurity::Tls,
+        ca: Some(Value::File(name("ca.pem"))),
+        username: Some("ops".to_string()),
+        password: Some(Value::Secret(name("key"))),
+        from: "a@example.com".to_string(),
+        to: vec!["b@example.com".to_string()],
+        subject: Some("hot".to_string()),
+        body: Some("very".to_string()),
+    }),
 });
+variants!(presets: Preset {
+    Preset::Slack => Preset::Slack,
+    Preset::Mattermost => Preset::Mattermost,
+    Preset::Teams => Preset::Teams,
+    Preset::Pagerduty => Preset::Pagerduty,
+    Preset::Opsgenie => Preset::Opsgenie,
+    Preset::Telegram => Preset::Telegram,
+    Preset::Alertmanager => Preset::Alertmanager,
+});
+variants!(smtp_securities: SmtpSecurity {
+    SmtpSecurity::Starttls => SmtpSecurity::Starttls,
+    SmtpSecurity::Tls => SmtpSecurity::Tls,
+    SmtpSecurity::None => SmtpSecurity::None,
+});
+variants!(statuses: Status {
+    Status::Firing => Status::Firing,
+    Status::Recovered => Status::Recovered,
+    Status::Failed => Status::Failed,
+});
+variants!(occasions: Occasion {
+    Occasion::Change => Occasion::Change,
+    Occasion::Brief => Occasion::Brief,
+    Occasion::Repeat => Occasion::Repeat,
+    Occasion::Escalation => Occasion::Escalation,
+    Occasion::Unwatched => Occasion::Unwatched,
+    Occasion::Step => Occasion::Step,
+});
+
+pub(crate) fn notification() -> Notification {
+    let named = |count| Named { count, nodes: vec![name("web01")] };
+    let (node, series) = (Some(name("web01")), Some(evidence().series));
+    Notification {
+        source: (Kind::Trigger, name("hot")),
+        cluster: Some(name("web")),
+        status: Status::Recovered,
+        occasion: Occasion::Repeat,
+        incident: Timestamp(7),
+        firing: named(1),
+        recovered: named(2),
+        flapping: named(3),
+        details: vec![Detail {
+            node,
+            text: "why".to_string(),
+            at: Timestamp(8),
+            series,
+            run: Some(RunId(7)),
+        }],
+        failures: 4,
+    }
+}
 
 pub(crate) fn task_file() -> TaskFile {
     TaskFile { name: "app.log".to_string(), content: (*b"hello").into() }
@@ -170,6 +242,8 @@ variants!(pub(crate) host_keys: HostKeyPolicy {
 variants!(pub(crate) scopes: WindowScope {
     WindowScope::Cluster(_) => WindowScope::Cluster(name("web")),
     WindowScope::Node(_) => WindowScope::Node(name("web01")),
+    WindowScope::Trigger(_) => WindowScope::Trigger(name("hot")),
+    WindowScope::Labels(_) => WindowScope::Labels(LabelSelector(vec![("zone".to_string(), LabelCondition::Present)])),
 });
 variants!(pub(crate) parses: Parse {
     Parse::Number => Parse::Number,
@@ -319,6 +393,14 @@ pub(crate) fn trigger() -> Trigger {
                 retry: Some(action().retry),
             },
         }],
+        notify: Notify {
+            to: Some(vec![name("tell")]),
+            group_wait: Duration::from_secs(30),
+            repeat: Some(Duration::from_secs(600)),
+            escalate: Some(Escalation { after: Duration::from_secs(900), to: vec![name("page")] }),
+            depends_on: vec![name("down")],
+            flapping: 6,
+        },
     }
 }
 
@@ -434,6 +516,7 @@ variants!(pub(crate) specs: Spec {
         steps: trigger().steps,
         missed: Missed::All,
         overlap: Overlap::Queue,
+        notify: Some(vec![name("tell")]),
         enabled: true,
     })),
 });
@@ -600,6 +683,8 @@ variants!(pub(crate) event_kinds: EventKind {
     EventKind::Scaled(_) => EventKind::Scaled(name("web")),
     EventKind::RunChanged(_) => EventKind::RunChanged(RunId(7)),
     EventKind::ScheduleSkipped(_) => EventKind::ScheduleSkipped(name("nightly")),
+    EventKind::TriggerAcknowledged(_) => EventKind::TriggerAcknowledged(name("hot")),
+    EventKind::NotificationDropped(..) => EventKind::NotificationDropped(Kind::Trigger, name("hot")),
 });
 variants!(pub(crate) causes: Cause {
     Cause::Person(_) => Cause::Person(origin(Actor::User(name("ada")))),
@@ -607,6 +692,7 @@ variants!(pub(crate) causes: Cause {
     Cause::Execute { .. } => Cause::Execute { trigger: name("hot"), origin: origin(Actor::Token(name("ci"))) },
     Cause::Scaling { .. } => Cause::Scaling { cluster: name("web"), reason: "why".to_string() },
     Cause::Schedule { .. } => Cause::Schedule { schedule: name("nightly"), at: Timestamp(7) },
+    Cause::Notification(_) => Cause::Notification(Arc::new(notification())),
 });
 variants!(pub(crate) run_states: RunState {
     RunState::Running => RunState::Running,
@@ -682,6 +768,8 @@ pub(crate) fn settings() -> Settings {
         keep_raw: Duration::from_secs(86_400),
         keep_five_minutes: Duration::from_secs(864_000),
         keep_hours: Duration::from_secs(8_640_000),
+        notify: vec![name("tell")],
+        public_url: Some("https://example.com".to_string()),
     }
 }
 
@@ -722,6 +810,10 @@ pub(super) fn family() -> Vec<Entry> {
         entries("times", times()),
         entries("missed", misses()),
         entries("overlap", overlaps()),
+        entries("preset", presets()),
+        entries("smtp-security", smtp_securities()),
+        entries("status", statuses()),
+        entries("occasion", occasions()),
         entries("on-failure", on_failures()),
         entries("spec", specs()),
         entries("kind", Kind::ALL.to_vec()),

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::alerts::{self, Alert, Alerting, Incident};
 use super::due::DueRun;
 use super::forget::{AlarmsLeft, Forgetting};
 use super::table::{RowKey, Rows, Table};
@@ -41,6 +42,12 @@ where
         Ok(bytes(&again))
     })
 }
+
+variants!(alert_phases: alerts::Phase {
+    alerts::Phase::Ok => alerts::Phase::Ok,
+    alerts::Phase::Firing => alerts::Phase::Firing,
+    alerts::Phase::Flapping => alerts::Phase::Flapping,
+});
 
 fn globals() -> Globals {
     Globals {
@@ -281,6 +288,31 @@ pub(crate) fn family() -> Vec<Entry> {
         run: Some(RunId(7)),
     };
     all.push(row("schedule", prefix::SCHEDULES, name("nightly"), progress));
+    let (detail, changes) = (samples::notification().details.remove(0), vec![Elapsed(3)]);
+    for (at, phase) in alert_phases().into_iter().enumerate() {
+        let alert = Alert {
+            detail: detail.clone(),
+            phase,
+            told: alerts::Phase::Firing,
+            has_fired: true,
+            is_unwatched: false,
+            changes: changes.clone(),
+        };
+        all.push(row(&format!("alert-{at}"), prefix::ALERTS, (name("hot"), Some(name("web01"))), alert));
+    }
+    let incident = Incident {
+        id: Timestamp(1),
+        cluster: Some(name("web")),
+        since: Elapsed(2),
+        last_message: Elapsed(3),
+        is_escalated: true,
+        acknowledged: Some(Acknowledgement { by: Actor::System, at: Timestamp(4), note: "mine".to_string() }),
+        receivers: [name("tell")].into(),
+    };
+    let alerting = Alerting { next_look: Elapsed(5), news_since: Some(Elapsed(6)), incident: Some(incident) };
+    all.push(row("alerting", prefix::ALERTING, name("hot"), alerting));
+    let failures = super::notifications::Failures { due: Elapsed(7), message: samples::notification() };
+    all.push(row("failures", prefix::FAILURES, (Kind::Schedule, name("nightly")), failures));
     all.push(row("watched", prefix::WATCHED, name("hot"), watched));
     let due = DueRun {
         trigger: name("hot"),

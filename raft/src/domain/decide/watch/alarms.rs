@@ -18,7 +18,7 @@ impl Watch {
             return;
         }
         let node = self.node_of(subject).cloned();
-        let held = match env.silenced(&self.plan.trigger.cluster, node.as_ref()) {
+        let held = match env.silenced(self.plan.name.as_ref(), &self.plan.trigger.cluster, node.as_ref()) {
             Some(window) => Some(Held::Maintenance(window)),
             None => {
                 let fired = alarm.and_then(|alarm| alarm.fired);
@@ -145,7 +145,7 @@ impl Watch {
                 continue;
             }
             let node = self.node_of(subject);
-            if let Some(window) = env.silenced(&self.plan.trigger.cluster, node) {
+            if let Some(window) = env.silenced(self.plan.name.as_ref(), &self.plan.trigger.cluster, node) {
                 reason.get_or_insert((node.cloned(), Held::Maintenance(window)));
                 continue;
             }

@@ -93,8 +93,8 @@ pub trait Environment {
     fn wall(&self) -> Timestamp;
     /// Since when the control plane has run without a pause.
     fn resumed(&self) -> Timestamp;
-    /// The open maintenance window, if any, of `cluster` or, if it is given, of `node`.
-    fn silenced(&self, cluster: &Name, node: Option<&Name>) -> Option<Name>;
+    /// The open maintenance window, if any, of `cluster`, or of `trigger` or `node` if they are given.
+    fn silenced(&self, trigger: Option<&Name>, cluster: &Name, node: Option<&Name>) -> Option<Name>;
     /// When the next maintenance window begins or ends. If that is not known, any earlier time will do.
     fn windows_change(&self) -> Timestamp {
         Timestamp(i64::MIN)
@@ -157,6 +157,8 @@ enum Mode {
 /// A trigger, with the intervals of its counters.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Plan {
+    /// `None` if the trigger is only tried out.
+    name: Option<Name>,
     trigger: Trigger,
     /// The interval of each condition's counter.
     intervals: Vec<Duration>,
@@ -172,7 +174,13 @@ impl Plan {
             _ => Mode::Cluster,
         };
         let intervals = trigger.conditions.iter().map(|c| interval(&c.counter)).collect();
-        Plan { trigger: trigger.clone(), intervals, mode }
+        Plan { name: None, trigger: trigger.clone(), intervals, mode }
+    }
+
+    /// The same plan for the stored trigger of this name.
+    #[must_use]
+    pub fn named(self, name: &Name) -> Plan {
+        Plan { name: Some(name.clone()), ..self }
     }
 
     fn interval_max(&self) -> Duration {

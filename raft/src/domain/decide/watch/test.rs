@@ -28,6 +28,7 @@ fn over(counter: &str, threshold: f64) -> Condition {
 
 fn trigger(change: impl FnOnce(&mut Trigger)) -> Trigger {
     let mut trigger = Trigger {
+        notify: Default::default(),
         cluster: name("web"),
         conditions: vec![over("load1", 4.0)],
         matching: Matching::Any,
@@ -78,7 +79,7 @@ impl Environment for World {
     fn resumed(&self) -> Timestamp {
         self.resumed
     }
-    fn silenced(&self, _: &Name, node: Option<&Name>) -> Option<Name> {
+    fn silenced(&self, _: Option<&Name>, _: &Name, node: Option<&Name>) -> Option<Name> {
         let hit = self.silent.contains("") || node.is_some_and(|node| self.silent.contains(node.as_str()));
         hit.then(|| name("upgrade"))
     }

@@ -2,12 +2,12 @@ use serde::{Deserialize, Serialize};
 
 use super::{Kind, KindInfo, ObjectContent};
 use crate::level::FIRST;
-use crate::model::{KIB, Name, References, Timestamp, ValidationErrors};
+use crate::model::{KIB, LabelSelector, Name, References, Timestamp, ValidationErrors};
 
-/// A period in which triggers of a cluster or a node do not fire.
+/// A period in which triggers do not fire, and remind nobody of what has fired before.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct MaintenanceWindow {
-    /// The cluster or node.
+    /// What it silences.
     pub scope: WindowScope,
     /// Start, inclusive.
     pub from: Timestamp,
@@ -24,6 +24,10 @@ pub enum WindowScope {
     Cluster(Name),
     /// One node. Its values still count for triggers on the whole cluster.
     Node(Name),
+    /// One trigger.
+    Trigger(Name),
+    /// The nodes with these labels, each as with [`WindowScope::Node`].
+    Labels(LabelSelector),
 }
 
 impl ObjectContent for MaintenanceWindow {
@@ -40,11 +44,15 @@ impl ObjectContent for MaintenanceWindow {
         match &self.scope {
             WindowScope::Cluster(cluster) => references.add("/cluster", Kind::Cluster, cluster),
             WindowScope::Node(node) => references.add("/node", Kind::Node, node),
+            WindowScope::Trigger(trigger) => references.add("/trigger", Kind::Trigger, trigger),
+            WindowScope::Labels(_) => {}
         }
     }
 
     fn check(&self, errors: &mut ValidationErrors) {
         errors.need(self.from < self.to, "/to", "it must be after `from`");
+        let is_all = matches!(&self.scope, WindowScope::Labels(labels) if labels.0.is_empty());
+        errors.need(!is_all, "/node_labels", "give at least one condition, such as `zone=b`");
         errors.need(self.reason.len() <= 1024, "/reason", "at most 1024 bytes");
     }
 }

@@ -23,6 +23,8 @@ pub struct Schedule {
     pub overlap: Overlap,
     /// Times that pass while it is disabled do not count as missed.
     pub enabled: bool,
+    /// The actions that tell of its failed runs. `None` for those of the settings.
+    pub notify: Option<Vec<Name>>,
 }
 
 /// The times of a [`Schedule`].
@@ -78,6 +80,7 @@ impl ObjectContent for Schedule {
             references.add("/cluster", Kind::Cluster, cluster);
         }
         Step::refer_all(&self.steps, references);
+        references.add_all("/notify", Kind::Action, self.notify.as_deref().unwrap_or_default());
     }
 
     fn check(&self, errors: &mut ValidationErrors) {

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Kind, KindInfo, ObjectContent};
 use crate::level::FIRST;
-use crate::model::{DAY, KIB, Name, References, Step, ValidationErrors};
+use crate::model::{DAY, KIB, Name, Notify, References, Step, ValidationErrors};
 
 /// Conditions that must hold for some time, and the steps that are run then. [`crate::decide::watch`] explains how they
 /// are evaluated.
@@ -32,6 +32,8 @@ pub struct Trigger {
     pub enabled: bool,
     /// The steps that are run when it fires, in order.
     pub steps: Vec<Step>,
+    /// Whom it tells.
+    pub notify: Notify,
 }
 
 impl ObjectContent for Trigger {
@@ -45,12 +47,15 @@ impl ObjectContent for Trigger {
             references.add(format!("/when/{position}/counter"), Kind::Counter, &condition.counter);
         }
         Step::refer_all(&self.steps, references);
+        self.notify.refer(references);
     }
 
     /// `state/validate/trigger.rs` validates the conditions and steps, together with their counters and actions.
     fn check(&self, errors: &mut ValidationErrors) {
         errors.need((1..=16).contains(&self.conditions.len()), "/when", "give 1 to 16 conditions");
-        errors.need(!self.steps.is_empty(), "/steps", "give 1 to 64 steps");
+        let notifies = self.notify.to.as_ref().is_some_and(|to| !to.is_empty());
+        errors.need(!self.steps.is_empty() || notifies, "/steps", "give 1 to 64 steps, or `notify`");
+        self.notify.check(errors);
         Step::check_all(&self.steps, errors);
         errors.duration("/for", self.hold, Duration::ZERO, DAY * 7);
         errors.duration("/cooldown", self.cooldown, Duration::ZERO, DAY * 30);

@@ -9,6 +9,7 @@ mod ansible;
 mod command;
 mod copy;
 mod deploy_node;
+mod email;
 mod fabric;
 mod jmx_invoke;
 mod pause;
@@ -16,6 +17,7 @@ mod puppet;
 mod remove_node;
 mod spread;
 mod terminal;
+mod webhook;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -27,6 +29,7 @@ pub use self::ansible::AnsibleAction;
 pub use self::command::CommandAction;
 pub use self::copy::CopyAction;
 pub use self::deploy_node::{DeployNodeAction, DeployPart};
+pub use self::email::{EmailAction, SmtpSecurity};
 pub use self::fabric::FabricAction;
 pub use self::jmx_invoke::JmxInvokeAction;
 pub use self::pause::PauseAction;
@@ -34,6 +37,7 @@ pub use self::puppet::PuppetAction;
 pub use self::remove_node::{Choose, RemoveNodeAction, RemovePart};
 pub use self::spread::{Order, Spread};
 pub use self::terminal::TerminalAction;
+pub use self::webhook::{Preset, WebhookAction};
 use super::{KindInfo, ObjectContent};
 use crate::level;
 use crate::model::{DAY, MIB, Name, Need, Parameter, References, Summary, TaskState, ValidationErrors};
@@ -144,6 +148,10 @@ pub enum ActionKind {
     DeployNode(DeployNodeAction),
     /// Deletes a node with its machine.
     RemoveNode(RemoveNodeAction),
+    /// Posts a message as JSON.
+    Webhook(WebhookAction),
+    /// Sends a message by mail.
+    Email(EmailAction),
 }
 
 /// What a kind of action has to define. Other code uses this trait, so that it does not depend on the kinds.
@@ -185,6 +193,11 @@ pub trait ActionContent {
     /// Whether running it twice does no harm. If its executor dies, another peer then runs it again, even if its options say
     /// otherwise.
     fn is_harmless_twice(&self) -> bool {
+        self.is_message()
+    }
+
+    /// Whether it sends a message, and so can be named in `notify`.
+    fn is_message(&self) -> bool {
         false
     }
 
@@ -236,6 +249,8 @@ impl ActionKind {
             ActionKind::Terminal(terminal) => terminal,
             ActionKind::DeployNode(deploy) => deploy,
             ActionKind::RemoveNode(remove) => remove,
+            ActionKind::Webhook(webhook) => webhook,
+            ActionKind::Email(email) => email,
         }
     }
 }

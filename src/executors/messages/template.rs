@@ -1,0 +1,136 @@
+//! Fills in Jinja templates. A few lines of one can use up all memory or the stack, so those of users run in a child process.
+
+use std::io::Read;
+use std::process::{ExitCode, Stdio};
+
+use minijinja::{AutoEscape, Environment, UndefinedBehavior};
+use rustix::process::{Resource, Rlimit, setrlimit};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use tokio::io::AsyncWriteExt;
+
+use super::message::Message;
+
+/// The hidden command of the child process.
+pub(crate) const COMMAND: &str = "fill-in";
+const MEMORY_BYTES_MAX: u64 = 128 << 20;
+const CPU_SECONDS_MAX: u64 = 2;
+const FILLED_BYTES_MAX: usize = 256 << 10;
+
+/// What a template makes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(super) enum Syntax {
+    /// Values are written as they are.
+    Text,
+    /// Values are escaped.
+    Html,
+    /// Values are written as JSON, and the whole has to be JSON.
+    Json,
+}
+
+/// Like [`fill_in`], in a child process.
+pub(super) async fn fill_in_apart(
+    template: &str,
+    syntax: Syntax,
+    message: &Message,
+) -> Result<String, String> {
+    let failed = |error: std::io::Error| format!("the process for the template has failed: {error}");
+    let mut command = tokio::process::Command::new(crate::confine::SELF);
+    command.arg(COMMAND).env_clear().stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+    let mut child = command.kill_on_drop(true).spawn().map_err(failed)?;
+    if let Some(mut input) = child.stdin.take() {
+        input.write_all(json!([template, syntax, message]).to_string().as_bytes()).await.map_err(failed)?;
+    }
+    let output = child.wait_with_output().await.map_err(failed)?;
+    serde_json::from_slice(&output.stdout)
+        .unwrap_or(Err("the template needs too much memory or time".to_string()))
+}
+
+/// The child process.
+pub(crate) fn run() -> ExitCode {
+    for (resource, most) in
+        [(Resource::Data, MEMORY_BYTES_MAX), (Resource::Cpu, CPU_SECONDS_MAX), (Resource::Core, 0)]
+    {
+        // It fails if the limit is lower already.
+        let _ = setrlimit(resource, Rlimit { current: Some(most), maximum: Some(most) });
+    }
+    let mut input = String::new();
+    let request =
+        std::io::stdin().read_to_string(&mut input).ok().and_then(|_| serde_json::from_str(&input).ok());
+    let Some((template, syntax, message)): Option<(String, Syntax, Value)> = request else {
+        return ExitCode::FAILURE;
+    };
+    serde_json::to_writer(std::io::stdout(), &fill_in(&template, syntax, &message))
+        .map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
+}
+
+/// A value that the message lacks is empty.
+pub(super) fn fill_in(template: &str, syntax: Syntax, message: &impl Serialize) -> Result<String, String> {
+    let mut environment = Environment::new();
+    environment.set_undefined_behavior(UndefinedBehavior::Chainable);
+    environment.set_auto_escape_callback(move |_| match syntax {
+        Syntax::Text => AutoEscape::None,
+        Syntax::Html => AutoEscape::Html,
+        Syntax::Json => AutoEscape::Json,
+    });
+    environment.set_formatter(move |out, state, value| {
+        if value.is_none() && syntax != Syntax::Json {
+            Ok(())
+        } else {
+            minijinja::escape_formatter(out, state, value)
+        }
+    });
+    let wrong = |error: minijinja::Error| format!("the template is wrong: {error}");
+    let template = environment.template_from_str(template).map_err(wrong)?;
+    let variables = minijinja::Value::from_serialize(message);
+    let known: Vec<String> =
+        variables.try_iter().into_iter().flatten().map(|name| name.to_string()).collect();
+    let is_known =
+        |name: &String| known.contains(name) || environment.globals().any(|(global, _)| global == name);
+    if let Some(unknown) =
+        template.undeclared_variables(false).into_iter().filter(|name| !is_known(name)).min()
+    {
+        return Err(format!(
+            "the template has an unknown variable `{unknown}`; there are: {}",
+            known.join(", ")
+        ));
+    }
+    let text = template.render(&variables).map_err(wrong)?;
+    if text.len() > FILLED_BYTES_MAX {
+        return Err("the template makes more than 256 KiB".to_string());
+    }
+    match serde_json::from_str::<serde::de::IgnoredAny>(&text) {
+        Err(error) if syntax == Syntax::Json => Err(format!(
+            "the template makes no JSON ({error}); values bring their own quotes, as in {{\"text\": {{{{ title }}}} }}"
+        )),
+        _ => Ok(text),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn a_value_stays_data_and_a_wrong_template_says_why() {
+        let title = "\", \"to\": <b>{{ id }}\n".to_string();
+        let message = Message { title: title.clone(), ..Message::default() };
+        let filled = |template, syntax| fill_in(template, syntax, &message);
+        let text =
+            filled(r#"{"text": {{ "! " ~ title }}, "host": {{ details[0].host }} }"#, Syntax::Json).unwrap();
+        assert_eq!(
+            serde_json::from_str::<Value>(&text).unwrap(),
+            json!({"text": format!("! {title}"), "host": null})
+        );
+        assert!(!filled("{{ title }}", Syntax::Html).unwrap().contains('<'));
+        assert_eq!(filled("[{{ cluster }}]", Syntax::Text).unwrap(), "[]");
+        for (template, why) in [
+            (r#"{"text": "{{ title }}"}"#, "own quotes"),
+            ("{{ titel }}", "variable `titel`"),
+            ("{{ title", "syntax error"),
+        ] {
+            assert!(filled(template, Syntax::Json).unwrap_err().contains(why), "{template}");
+        }
+    }
+}
