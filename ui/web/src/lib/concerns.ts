@@ -1,5 +1,6 @@
 import type { Schemas } from "../api/client";
-import { mutes, type Window } from "./maintenance";
+import { type Labelled, mutes, type Window } from "./maintenance";
+import { isMessage, receiverOf, titleOf } from "./messages";
 import { standText } from "./nodes";
 import { scalingPath } from "./paths";
 import { type AskingTask, NEEDS_ANSWER } from "./questions";
@@ -40,6 +41,8 @@ export interface Known {
   /** Readings that failed. */
   checks: readonly Check[];
   windows: readonly Window[];
+  /** For windows that mute hosts by their labels. */
+  nodes?: readonly Labelled[];
   /** Runs that failed or succeeded within `CONCERN_MS`, the newest first. */
   runs: readonly Run[];
   /** Tasks that wait for an answer. */
@@ -77,7 +80,11 @@ export function concernsOf(known: Known): Concern[] {
     ...peers.flatMap(ofPeer),
     ...ofChecks(failing),
     ...known.scalings.flatMap(ofLack),
-    ...unmended(runs, now).map(ofRuns),
+    ...undelivered(runs, now),
+    ...unmended(
+      runs.filter((run) => !isMessage(run)),
+      now,
+    ).map(ofRuns),
     ...states.flatMap((state) => withoutRun(state, now)),
     ...known.scalings.flatMap(ofRenewal),
     ...inState(known, "no-data", isTold),
@@ -96,7 +103,10 @@ function inState(known: Known, state: string, isTold: (subject: Subject) => bool
     const byWindow = new Map<Window | undefined, Subject[]>();
     for (const subject of one.enabled ? one.subjects : []) {
       if (subject.state === state && !isTold(subject)) {
-        const muted = mutes(windows, trigger?.cluster, subject.node, now);
+        const muted = mutes(windows, trigger?.cluster, subject.node, now, {
+          trigger: one.trigger,
+          nodes: known.nodes ?? [],
+        });
         byWindow.set(muted, [...(byWindow.get(muted) ?? []), subject]);
       }
     }
@@ -215,13 +225,36 @@ function unmended(runs: readonly Run[], now: number): [Run, ...Run[]][] {
   return [...groups.values()];
 }
 
+/** Receivers whose last message was not delivered. */
+function undelivered(runs: readonly Run[], now: number): Concern[] {
+  const newest = new Map(
+    runs
+      .filter(isMessage)
+      .toReversed()
+      .map((run) => [receiverOf(run), run]),
+  );
+  return [...newest]
+    .filter(([, run]) => run.state === "failed" && now - Date.parse(run.created) < CONCERN_MS)
+    .map(([receiver, run]) => ({
+      id: JSON.stringify(["message", receiver]),
+      what: receiver,
+      to: `/runs/${run.id}`,
+      state: run.state,
+      cause: `“${titleOf(run)}”: ${run.reason ?? "it was not delivered"}`,
+      since: run.finished ?? run.created,
+      act: "See message",
+    }));
+}
+
 function ofRuns([run, ...others]: [Run, ...Run[]]): Concern {
   const { trigger } = run.cause;
   const by = trigger ? `, started by ${trigger}` : "";
   const since = run.finished ?? run.created;
   if (others.length === 0) {
     // If there is a reason, it names the command.
-    const cause = run.reason ? `on ${placeText(run)}: ${run.reason}` : `${stepText(run)} on ${placeText(run)}`;
+    const place = placeText(run);
+    const where = place === "–" ? "" : `on ${place}: `;
+    const cause = run.reason ? where + run.reason : `${stepText(run)} on ${place}`;
     return {
       id: JSON.stringify(["run", run.id]),
       what: `Run ${run.id}`,

@@ -11,6 +11,8 @@ const TITLES: Record<Event["type"], string> = {
   "trigger-fired": "Trigger fired",
   "trigger-recovered": "Trigger recovered",
   "trigger-silenced": "Trigger silenced",
+  "trigger-acknowledged": "Trigger acknowledged",
+  "notification-dropped": "Message dropped",
   "run-started": "Run started",
   "run-changed": "Run paused, resumed or decided",
   "schedule-skipped": "Schedule skipped a time",
@@ -66,7 +68,7 @@ export function withoutRepeats(events: readonly Event[]): News[] {
 }
 
 export function eventTone(event: Event): string {
-  if (["trigger-fired", "task-lost", "peer-removed", "peer-lost"].includes(event.type)) {
+  if (["trigger-fired", "task-lost", "peer-removed", "peer-lost", "notification-dropped"].includes(event.type)) {
     return "firing";
   }
   if (event.type === "node-reachability") {

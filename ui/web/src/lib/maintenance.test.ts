@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { mutes, mutesAll, type Window } from "./maintenance";
+import { type Labelled, mutes, mutesAll, type Window } from "./maintenance";
 
 const window = (name: string, scope: object, from: number, to: number) =>
   ({ name, ...scope, from: new Date(from).toISOString(), to: new Date(to).toISOString() }) as Window;
@@ -26,4 +26,22 @@ it("mutes a trigger where all hosts that it fires on are muted, not where some a
   expect(mutesAll(windows, trigger, firing("db01"), 150)?.name).toBe("one");
   expect(mutesAll(windows, trigger, firing("db01", "db02"), 150)).toBeUndefined();
   expect(mutesAll(windows, trigger, { state: "ok", subjects: [] } as never, 150)).toBeUndefined();
+});
+
+it("mutes one trigger, or the hosts with some labels", () => {
+  const some = [
+    window("one", { trigger: "full" }, 100, 200),
+    window("b", { node_labels: "zone=b,role!=db" }, 100, 200),
+  ];
+  const nodes: Labelled[] = [
+    { name: "web01", labels: { zone: "b" } },
+    { name: "db01", labels: { zone: "b", role: "db" } },
+  ];
+  const name = (trigger: string, node: string | null) => mutes(some, "web", node, 150, { trigger, nodes })?.name;
+  expect([name("full", null), name("slow", "web01"), name("slow", "db01"), name("slow", null)]).toEqual([
+    "one",
+    "b",
+    undefined,
+    undefined,
+  ]);
 });

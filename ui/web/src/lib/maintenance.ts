@@ -2,31 +2,57 @@ import type { Schemas } from "../api/client";
 
 export type Window = Schemas["MaintenanceWindow"];
 
+export type Labelled = Pick<Schemas["Node"], "name" | "labels">;
+
+/** What a window mutes, in words. */
+export function scopeText({ cluster, node, trigger, node_labels }: Partial<Window>): string {
+  return trigger ? `trigger ${trigger}` : (node ?? cluster ?? `hosts with ${node_labels}`);
+}
+
+/** Whether labels fit a selector such as `role=db,zone!=b,ssd,!spare`. */
+function fits(selector: string, labels: Record<string, string>): boolean {
+  return selector.split(",").every((term) => {
+    const [key = "", value] = term.split(/!=|==?/).map((part) => part.trim());
+    if (value === undefined) {
+      return key.startsWith("!") ? !Object.hasOwn(labels, key.slice(1)) : Object.hasOwn(labels, key);
+    }
+    return (labels[key] === value) !== term.includes("!=");
+  });
+}
+
 /** The maintenance window, if any, that keeps the triggers of a cluster silent now, or those for one node. */
 export function mutes(
   windows: readonly Window[],
   cluster: string | undefined,
   node: string | null | undefined,
   now: number,
+  { trigger, nodes = [] }: { trigger?: string; nodes?: readonly Labelled[] } = {},
 ): Window | undefined {
-  return windows.find(
-    (one) =>
-      Date.parse(one.from) <= now &&
-      now < Date.parse(one.to) &&
-      (one.cluster ? one.cluster === cluster : Boolean(node) && one.node === node),
-  );
+  const covers = (one: Window) => {
+    if (one.node_labels) {
+      const host = nodes.find(({ name }) => name === node);
+      return host !== undefined && fits(one.node_labels, host.labels ?? {});
+    }
+    if (one.trigger) {
+      return one.trigger === trigger;
+    }
+    return one.cluster ? one.cluster === cluster : Boolean(node) && one.node === node;
+  };
+  return windows.find((one) => Date.parse(one.from) <= now && now < Date.parse(one.to) && covers(one));
 }
 
 /** The maintenance window that keeps a trigger silent: for its whole cluster, or for each host on which it is not ok. */
 export function mutesAll(
   windows: readonly Window[],
-  { cluster }: Schemas["Trigger"],
+  { name, cluster }: Schemas["Trigger"],
   state: Schemas["TriggerState"] | undefined,
   now: number,
+  nodes: readonly Labelled[] = [],
 ): Window | undefined {
+  const about = { trigger: name, nodes };
   const worst = state?.subjects.filter((one) => one.state === state.state && one.state !== "ok") ?? [];
-  const found = worst.map(({ node }) => mutes(windows, cluster, node, now));
-  return mutes(windows, cluster, null, now) ?? (found.every(Boolean) ? found[0] : undefined);
+  const found = worst.map(({ node }) => mutes(windows, cluster, node, now, about));
+  return mutes(windows, cluster, null, now, about) ?? (found.every(Boolean) ? found[0] : undefined);
 }
 
 /** When the cooldown or the maintenance ends that holds a firing back. */

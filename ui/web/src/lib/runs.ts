@@ -1,4 +1,5 @@
 import type { Schemas } from "../api/client";
+import { isMessage, receiverOf, titleOf } from "./messages";
 import { around, type Range } from "./range";
 import { approvalText, targetText, valuesOf, whenText } from "./steps";
 import { parseSpan, spanText } from "./time";
@@ -13,6 +14,9 @@ export function doneText({ action, summary }: { action?: string | null; summary:
 
 /** What a run does: its first steps. */
 export function stepText(run: Run): string {
+  if (isMessage(run)) {
+    return `Message: ${titleOf(run)}`;
+  }
   const text = listText(run.steps.map(doneText));
   return isTerminal(run) && text !== "terminal" ? `terminal: ${text}` : text;
 }
@@ -32,6 +36,9 @@ export function hostText({ node, type }: Pick<Schemas["Task"], "node" | "type">)
 
 /** Where a run acts: its node, the nodes that were named or selected, or its cluster. */
 export function placeText(run: Run): string {
+  if (isMessage(run)) {
+    return receiverOf(run);
+  }
   const named = listText(run.steps[0]?.nodes ?? []);
   const target = run.steps.find((step) => step.target)?.target;
   const chosen = target && typeof target === "object" ? targetText(target, run.cluster) : null;
@@ -227,6 +234,8 @@ export function causeText(cause: Schemas["Cause"]): string {
       return `${actor ?? "somebody"} executed ${cause.trigger}`;
     case "schedule":
       return `schedule ${cause.schedule}`;
+    case "notification":
+      return "notification";
     case "scaling":
       return `Scaling: ${(cause.reason ?? "").replaceAll("`", "")}`;
     default:

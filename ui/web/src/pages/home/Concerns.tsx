@@ -29,6 +29,7 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
   const scalings = useScalings();
   const counters = useQuery(objects("counter")).data ?? [];
   const windows = useQuery(objects("maintenance-window")).data ?? [];
+  const labelled = useQuery(objects("node")).data ?? [];
   const failing = hosts?.filter((host) => host.state === "failing").length ?? 0;
   const failed = useQuery({ ...checks({ failing: "true" }), enabled: failing > 0 }).data;
   const [showsAll, setShowsAll] = useState(false);
@@ -39,6 +40,7 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
     hosts: hosts ?? [],
     checks: (failing > 0 && failed) || [],
     windows,
+    nodes: labelled,
     runs: runs ?? [],
     asking,
     held,

@@ -8,7 +8,7 @@ import { Icon } from "../../components/Icon";
 import { Empty, Head, Loaded, Section, When } from "../../components/parts";
 import { Table } from "../../components/Table";
 import { unitsOf } from "../../lib/fleet";
-import { mutesAll, type Window } from "../../lib/maintenance";
+import { mutesAll, scopeText, type Window } from "../../lib/maintenance";
 import { WORST_FIRST } from "../../lib/triggers";
 import { triggerColumns } from "./columns";
 
@@ -17,13 +17,14 @@ export function Triggers() {
   const query = useQuery(objects("trigger"));
   const units = unitsOf(useQuery(objects("counter")).data ?? []);
   const windows = useQuery(objects("maintenance-window")).data ?? [];
+  const nodes = useQuery(objects("node")).data;
   const states = useQuery(triggerStates).data;
   const mayConfigure = useMay("admin");
   const now = useNow(30_000);
   const rows = (query.data ?? [])
     .map((trigger) => {
       const state = states?.find((one) => one.trigger === trigger.name);
-      return { trigger, state, muted: mutesAll(windows, trigger, state, now) };
+      return { trigger, state, muted: mutesAll(windows, trigger, state, now, nodes) };
     })
     .sort((a, b) => WORST_FIRST.indexOf(a.state?.state ?? "ok") - WORST_FIRST.indexOf(b.state?.state ?? "ok"));
   const open = windows.filter((one) => Date.parse(one.to) > now);
@@ -43,8 +44,8 @@ export function Triggers() {
         {(all) =>
           all.length === 0 ? (
             <Empty title="There are no triggers yet.">
-              A trigger waits until a counter has been beyond a threshold for a time, and then runs its steps.{" "}
-              {mayConfigure && <Link to="/admin/triggers/+new">Create the first one</Link>}
+              A trigger waits until a counter has been beyond a threshold for a time, and then runs its steps or sends a
+              message. {mayConfigure && <Link to="/admin/triggers/+new">Create the first one</Link>}
             </Empty>
           ) : (
             <Table label="Triggers" items={rows} id={({ trigger }) => trigger.name} columns={triggerColumns(units)} />
@@ -65,7 +66,7 @@ function Maintenance({ windows }: { windows: Window[] }) {
         id={(one) => one.name}
         columns={[
           { title: "Window", cell: (one) => <Link to={`/admin/maintenance-windows/${one.name}`}>{one.name}</Link> },
-          { title: "Silences", cell: (one) => one.node ?? one.cluster },
+          { title: "Silences", cell: (one) => scopeText(one) },
           { title: "From", cell: (one) => <When at={one.from} as="moment" /> },
           { title: "To", cell: (one) => <When at={one.to} as="moment" /> },
           { title: "Why", cell: (one) => one.reason },

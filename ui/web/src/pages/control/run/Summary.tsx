@@ -1,6 +1,7 @@
 import { Link } from "react-router";
 import { When, Words } from "../../../components/parts";
 import { Took } from "../../../components/Took";
+import { isMessage, titleOf } from "../../../lib/messages";
 import { scalingPath, schedulePath } from "../../../lib/paths";
 import { searchOf } from "../../../lib/range";
 import { causeText, detailsOf, evidenceText, firingRange, placeText, reasonText } from "../../../lib/runs";
@@ -15,12 +16,15 @@ export function Summary({ run, tasks }: { run: Run; tasks: Task[] }) {
   const [first, ...others] = run.steps;
   // A single command whose script is shown below is not named here, too.
   const isShownBelow = first && others.length === 0 && !first.action && detailsOf(first).script !== null;
+  const place = placeText(run);
+  const about = isMessage(run) ? `“${titleOf(run)}” · ` : place === "–" ? "" : `on ${place} · `;
   return (
     <>
       <div className="row wide">
         {!isShownBelow && <StepNames steps={run.steps} />}
         <span className="quiet">
-          on {placeText(run)} · <Cause run={run} /> · <When at={run.created} as="moment" /> ·{" "}
+          {about}
+          <Cause run={run} /> · <When at={run.created} as="moment" /> ·{" "}
           <Took begin={run.created} end={run.state === "running" ? null : run.finished} />
           {run.retry_of && (
             <>
