@@ -12,7 +12,8 @@ import type { Trigger } from "../../lib/triggers";
 export function Execute({ trigger, nodes }: { trigger: Trigger; nodes: string[] }) {
   const [open, setOpen] = useState(false);
   const still = useStandstill();
-  const needsNode = trigger.steps.some((step) => step.target === "firing-node" || step.target === "node");
+  const { steps = [] } = trigger;
+  const needsNode = steps.some((step) => step.target === "firing-node" || step.target === "node");
   const [chosen, setChosen] = useState<string | null>(null);
   // The host may have left the cluster since it was chosen.
   const node = nodes.find((name) => name === chosen) ?? null;
@@ -43,7 +44,7 @@ export function Execute({ trigger, nodes }: { trigger: Trigger; nodes: string[] 
         <div className="stack">
           <p>
             Its steps run now, whatever its condition, its cooldown and maintenance say:{" "}
-            {trigger.steps.map((step) => step.action).join(", ")}.
+            {steps.map((step) => step.action).join(", ")}.
           </p>
           {needsNode && (
             <Select

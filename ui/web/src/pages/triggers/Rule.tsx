@@ -4,10 +4,12 @@ import { StepList } from "../../components/StepList";
 import { unitsOf } from "../../lib/fleet";
 import { parseSpan, spanText } from "../../lib/time";
 import { conditionText, type Trigger } from "../../lib/triggers";
+import { Receivers } from "./Messages";
 
 /** When a trigger fires, and what it does then. */
 export function Rule({ trigger }: { trigger: Trigger }) {
   const units = unitsOf(useQuery(objects("counter")).data ?? []);
+  const { steps = [] } = trigger;
   const cooldown = parseSpan(trigger.cooldown ?? "0s") ?? 0;
   return (
     <dl className="facts">
@@ -16,9 +18,17 @@ export function Rule({ trigger }: { trigger: Trigger }) {
         <span className="mono">{conditionText(trigger, units)}</span> on {trigger.cluster}
         {trigger.per === "node" ? ", each node by itself" : ""}
       </dd>
-      <dt>Then</dt>
+      {steps.length > 0 && (
+        <>
+          <dt>Then</dt>
+          <dd>
+            <StepList steps={steps} cluster={trigger.cluster} />
+          </dd>
+        </>
+      )}
+      <dt>Tells</dt>
       <dd>
-        <StepList steps={trigger.steps} cluster={trigger.cluster} />
+        <Receivers trigger={trigger} />
       </dd>
       <dt>Cooldown</dt>
       <dd>{cooldown > 0 ? spanText(cooldown) : "none"}</dd>

@@ -1,6 +1,7 @@
 import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
+import type { Schemas } from "../../api/client";
 import { events, objects, triggerState } from "../../api/queries";
 import { useMay } from "../../api/session";
 import { useNow } from "../../app/prefs";
@@ -13,8 +14,11 @@ import { Badge, Empty, Head, Loaded, Section, When } from "../../components/part
 import { heldUntil, mutesAll } from "../../lib/maintenance";
 import { absolute, refreshOf } from "../../lib/range";
 import { mishapsOf, type Trigger } from "../../lib/triggers";
+import { Acknowledge, Acknowledged } from "./Acknowledge";
 import { Execute, Silence } from "./Act";
+import { Messages } from "./Messages";
 import { Mishaps } from "./Mishaps";
+import { Mute } from "./Mute";
 import { Rule } from "./Rule";
 import { Subjects } from "./Subjects";
 import { Test } from "./Test";
@@ -44,17 +48,19 @@ function Content({ trigger }: { trigger: Trigger }) {
   const query = useQuery(triggerState(trigger.name));
   const state = query.data;
   const windows = useQuery(objects("maintenance-window")).data ?? [];
-  const muted = mutesAll(windows, trigger, state, useNow(30_000));
+  const nodes = useQuery(objects("node")).data;
+  const muted = mutesAll(windows, trigger, state, Math.max(useNow(30_000), Date.now()), nodes);
   const shown = trigger.enabled === false ? "disabled" : state?.state;
   const mishaps = state ? mishapsOf(state) : [];
   const heldBack = state?.firings.filter((firing) => firing.held_back) ?? [];
   return (
     <>
-      <Head title={trigger.name} crumbs={CRUMBS} actions={<Actions trigger={trigger} />}>
+      <Head title={trigger.name} crumbs={CRUMBS} actions={<Actions trigger={trigger} state={state} />}>
         {shown && <Badge state={shown} />}
         {muted && <Muted by={muted} />}
       </Head>
       <Rule trigger={trigger} />
+      {state?.acknowledged && <Acknowledged by={state.acknowledged} />}
       {mishaps.length > 0 && <Mishaps mishaps={mishaps} />}
       {heldBack.map((firing) => (
         <p key={firing.node ?? ""} className="small">
@@ -63,6 +69,7 @@ function Content({ trigger }: { trigger: Trigger }) {
         </p>
       ))}
       <HostCauses cluster={trigger.cluster} />
+      <Messages name={trigger.name} />
       <Graph trigger={trigger} />
       <div className="columns">
         <Section title="Now">
@@ -75,13 +82,15 @@ function Content({ trigger }: { trigger: Trigger }) {
   );
 }
 
-function Actions({ trigger }: { trigger: Trigger }) {
+function Actions({ trigger, state }: { trigger: Trigger; state: Schemas["TriggerState"] | undefined }) {
   const nodes = useQuery(objects("node")).data?.filter((node) => node.cluster === trigger.cluster) ?? [];
   const mayRun = useMay("operator");
   const mayConfigure = useMay("admin");
   return (
     <>
-      {mayRun && <Execute trigger={trigger} nodes={nodes.map((node) => node.name)} />}
+      {mayRun && state?.notified && !state.acknowledged && <Acknowledge name={trigger.name} />}
+      {mayConfigure && <Mute name={trigger.name} />}
+      {mayRun && Boolean(trigger.steps?.length) && <Execute trigger={trigger} nodes={nodes.map((node) => node.name)} />}
       {mayConfigure && <Silence trigger={trigger} />}
       {mayConfigure && (
         <Button component={Link} to={`/admin/triggers/${trigger.name}`}>
