@@ -23,6 +23,8 @@ export function refersTo(name: string): Kind | null {
     jvms: "jvm-profile",
     counter: "counter",
     action: "action",
+    trigger: "trigger",
+    depends_on: "trigger",
     secret: "secret",
     file: "file",
     files: "file",

@@ -1,5 +1,6 @@
 /** Makes the fields of a form from the schemas in the API's description. */
 
+import { MESSAGE_TYPES } from "./messages";
 import { toPointer } from "./pointer";
 
 export interface Schema {
@@ -226,6 +227,9 @@ const SINGLE = new Set(["pause", "add-node", "deploy-node", "remove-node", "webh
 /** Fields that say how an action goes through many hosts. */
 const ROLLING = new Set(["canary", "batch", "batch_pause", "order", "health", "parallelism", "max_failures"]);
 
+/** The fields of actions that send messages. They follow the type, in this order. */
+const MESSAGE_FIRST = "preset url token chat host port security username password from to subject body".split(" ");
+
 /** Fields that are shown last, in this order. */
 const LAST = ["description", "labels"];
 /** Fields in the order in which people think of them. All others follow. */
@@ -301,10 +305,16 @@ const FIRST = [
     "match",
     "for",
     "steps",
+    "notify",
     "per",
     "aggregate",
     "cooldown",
     "no_data",
+    "group_wait",
+    "repeat",
+    "escalate",
+    "depends_on",
+    "flapping",
     "enabled",
     "deploy",
     "add",
@@ -319,6 +329,10 @@ const FIRST = [
 export function fieldsOf(schema: Schema, all: Schemas, depth = 0): Field[] {
   const fields = schema.oneOf ? fieldsOfTypes(schema.oneOf, all, depth) : ownFields(schema, all, depth);
   const rank = (field: Field) => {
+    const message = field.only?.every((type) => MESSAGE_TYPES.includes(type)) ? MESSAGE_FIRST.indexOf(field.name) : -1;
+    if (message >= 0) {
+      return FIRST.indexOf("type") - 100 + (message + 1) / 100;
+    }
     const first = FIRST.indexOf(field.name);
     if (first >= 0) {
       return first - 100;
@@ -410,7 +424,9 @@ export function isKept(value: unknown): boolean {
 export function blank(fields: Field[], given: Record<string, unknown> = {}): Record<string, unknown> {
   const start = { ...given };
   for (const field of fields) {
-    if (!field.required || field.name in start || !isOffered(field, start)) {
+    // A trigger can do without steps, but most have some.
+    const isUsual = field.name === "steps" && field.only === undefined;
+    if (!(field.required || isUsual) || field.name in start || !isOffered(field, start)) {
       continue;
     }
     if (field.type === "list") {

@@ -58,3 +58,15 @@ export function formsFor(field: Variants, form: string, wasKept: boolean): { val
     })),
   ];
 }
+
+/** Services whose address is a credential. */
+const SECRET_URL = new Set<unknown>(["slack", "mattermost", "teams"]);
+
+/** A field with only the forms that its object allows. A value in another form stays in sight, so that it can be corrected. */
+export function narrowed(field: Variants, form: string, object: Record<string, unknown>): Variants {
+  if (field.name !== "url" || !SECRET_URL.has(object["preset"])) {
+    return field;
+  }
+  const shapes = field.shapes.filter(({ name }) => name === "secret" || form === `of:${name}`);
+  return { ...field, free: form === "text", shapes };
+}

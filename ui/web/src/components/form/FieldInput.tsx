@@ -3,13 +3,13 @@ import { type ChangeEvent, useState } from "react";
 import { labelOf, optionText } from "../../lib/fieldNames";
 import { errorsBelow, type Path, toPointer, valueAt, withValue } from "../../lib/pointer";
 import { blank, type Field, fitted, isKept, isOffered } from "../../lib/schema";
-import { emptyIn, formOf, formsFor, isFlat } from "../../lib/variants";
+import { emptyIn, formOf, formsFor, isFlat, narrowed } from "../../lib/variants";
 import { Icon } from "../Icon";
 import { LazyEditor } from "../LazyEditor";
 import { Words } from "../parts";
 import { type FormState, MONO, type Part, useField } from "./field";
 import { Masked } from "./Masked";
-import { Lines, Text, Texts } from "./TextInputs";
+import { Lines, Notify, Text, Texts } from "./TextInputs";
 import { useNewPair } from "./useNewPair";
 
 /** The input for a field, with inputs for all that it contains. */
@@ -20,7 +20,7 @@ export function FieldInput(part: Part) {
     case "text":
       return <Text {...part} />;
     case "texts":
-      return <Texts {...part} />;
+      return field.name === "notify" ? <Notify {...part} /> : <Texts {...part} />;
     case "lines":
       return <Lines {...part} />;
     case "variants":
@@ -69,13 +69,22 @@ export function FieldInput(part: Part) {
           <legend>{common.label}</legend>
           {common.description && <p className="hint">{common.description}</p>}
           <div className="two">
-            <Fields fields={field.fields} path={path} state={state} />
+            <Fields fields={field.fields} path={path} state={removedIfEmpty(field, path, state)} />
           </div>
         </fieldset>
       );
     default:
       return null;
   }
+}
+
+/** An optional object with required fields is not valid if it is empty, so it is removed with its last value. */
+function removedIfEmpty(field: Extract<Field, { type: "object" }>, path: Path, state: FormState): FormState {
+  const onChange = (form: Record<string, unknown>) => {
+    const isEmpty = Object.keys(valueAt(form, path) ?? {}).length === 0;
+    state.onChange(isEmpty ? (withValue(form, path, undefined) as Record<string, unknown>) : form);
+  };
+  return field.optional && field.fields.some(({ required }) => required) ? { ...state, onChange } : state;
 }
 
 /** The inputs for an object within a form. Which fields it has may depend on its type. */
@@ -137,7 +146,7 @@ function Variants(part: Part) {
       <Select
         {...common}
         error={form === "text" || (shape && !isFlat(shape)) ? undefined : common.error}
-        data={formsFor(field, form, wasKept)}
+        data={formsFor(narrowed(field, form, state.value), form, wasKept)}
         value={form === "" && !field.optional ? null : form}
         onChange={(next) => set(emptyIn(field, next))}
       />

@@ -1,5 +1,6 @@
 import {
   Autocomplete,
+  Checkbox,
   defaultOptionsFilter,
   type OptionsFilter,
   PasswordInput,
@@ -13,7 +14,7 @@ import { ACTION_TYPES, refersTo } from "../../lib/fieldNames";
 import { linesIn, linesText } from "../../lib/lines";
 import { typedInto } from "../../lib/schema";
 import { inputMoment, inputText } from "../../lib/time";
-import { useNames } from "../useNames";
+import { useNames, useReceivers } from "../useNames";
 import { MONO, type Part, useField } from "./field";
 
 /** Offers all names if one is chosen already, so that another can be picked. The chosen one is first: Enter takes the first. */
@@ -97,16 +98,41 @@ export function Text(part: Part) {
 /** The input for a list of texts, such as the names of clusters. */
 export function Texts(part: Part) {
   const { value, set, common } = useField(part);
-  const names = useNames(refersTo(part.field.name));
+  const named = useNames(refersTo(part.field.name));
+  const receivers = useReceivers();
+  // An empty list would keep an escalation that somebody wants to remove.
+  const isEscalation = part.path.join(".") === "escalate.to";
+  const names = isEscalation ? receivers : named;
   return (
     <TagsInput
       {...common}
       data={part.field.name === "clusters" ? ["*", ...names] : names}
       value={[value ?? []].flat().map(String)}
       placeholder="Enter adds one"
-      onChange={(next) => set(next.length === 0 && part.field.optional ? undefined : next)}
+      onChange={(next) => set(next.length === 0 && (part.field.optional || isEscalation) ? undefined : next)}
       clearable
     />
+  );
+}
+
+/** The input for receivers. Without a value, those of the settings are told; with an empty list, nobody is. */
+export function Notify(part: Part) {
+  const { value, set, common } = useField(part);
+  const isNobody = Array.isArray(value) && value.length === 0;
+  const names = Array.isArray(value) ? value.map(String) : [];
+  return (
+    <div>
+      <TagsInput
+        {...common}
+        data={useReceivers()}
+        value={names}
+        placeholder={isNobody ? "nobody" : names.length > 0 ? "Enter adds one" : "as in the settings"}
+        onChange={(next) => set(next.length === 0 ? undefined : next)}
+      />
+      {names.length === 0 && (
+        <Checkbox mt={8} label="Tell nobody" checked={isNobody} onChange={() => set(isNobody ? undefined : [])} />
+      )}
+    </div>
   );
 }
 

@@ -1,5 +1,7 @@
 import type { Hints } from "./hint";
 
+const SECRET_ONLY = { without: ["text", "file"], options: { secret: "of a secret" } };
+
 export const action: Hints = {
   type: {
     about: {
@@ -13,6 +15,8 @@ export const action: Hints = {
       "add-node": "Adds a machine that your own script has created to the cluster.",
       "deploy-node": "Launches a machine, sets it up and puts it into service. A scaling policy needs this to grow.",
       "remove-node": "Takes a host out of service and deletes its machine.",
+      webhook: "Sends a message to a chat, a pager or a program of your own.",
+      email: "Sends a message by mail.",
     },
   },
   timeout:
@@ -54,7 +58,7 @@ export const action: Hints = {
     label: "Pass output on as",
     hint: "Commands of later steps get what it printed in an environment variable of this name.",
   },
-  retry: "Leave this empty to try only once.",
+  retry: "If empty, it is tried once. A notification is tried ten times.",
   "retry.attempts": "Including the first one.",
   "retry.backoff": { label: "First pause", hint: "It doubles after each attempt, up to 1h." },
   "retry.on": { label: "Try again after", hint: "If empty, after a failure or a timeout." },
@@ -154,4 +158,42 @@ export const action: Hints = {
     hint: "They run on the host before it is deleted, such as to save its logs. It is deleted even if they fail.",
   },
   "remove-node:steps.action": "",
+
+  "webhook:preset": {
+    label: "Service",
+    hint: "If empty, it posts rscaler's own JSON.",
+    options: {
+      slack: "Slack",
+      mattermost: "Mattermost",
+      teams: "Microsoft Teams",
+      pagerduty: "PagerDuty",
+      opsgenie: "Opsgenie",
+      telegram: "Telegram",
+      alertmanager: "Alertmanager",
+    },
+  },
+  "webhook:url": {
+    hint: "Slack, Mattermost and Teams need it in a secret. PagerDuty, Opsgenie and Telegram need it only for another region.",
+    options: SECRET_ONLY.options,
+  },
+  "webhook:token": {
+    hint: "The key for PagerDuty or Opsgenie, or the token of a Telegram bot. Others get it as a bearer token.",
+    ...SECRET_ONLY,
+  },
+  "webhook:chat": "Only for Telegram: the ID of the chat.",
+  "webhook:signing_key": { hint: "Signs each request, as Standard Webhooks describes.", ...SECRET_ONLY },
+  "webhook:headers": "Take passwords from a secret.",
+  "webhook:body":
+    "A Jinja template for the JSON. Values such as {{ title }} bring their own quotes. If empty, the usual message.",
+
+  "email:host": { label: "SMTP server" },
+  "email:port": "If empty, 587 for STARTTLS, 465 for TLS, and 25 without encryption.",
+  "email:security": { label: "Encryption", hint: "If empty, STARTTLS.", options: { starttls: "STARTTLS", tls: "TLS" } },
+  "email:username": { label: "Log in as", hint: "If empty, it does not log in." },
+  "email:password": SECRET_ONLY,
+  "email:from": "The address of the sender.",
+  "email:to": "Up to 50 addresses.",
+  "email:subject": "A Jinja template, such as [prod] {{ title }}. If empty, the title of the message.",
+  "email:body": "A Jinja template. If empty, the usual text.",
+  ca: { label: "Trusted certificates", hint: "In PEM. Needed only if the server has a private certificate." },
 };

@@ -9,7 +9,7 @@ export type Hint =
       options?: Record<string, string>;
       /** The hint that is shown while an option is chosen, by its value. */
       about?: Record<string, string>;
-      /** Options that the API refuses for this field. */
+      /** Options that the API refuses for this field. `text` is the form in which a text is entered directly. */
       without?: string[];
       /** See `Field.isRare`. */
       isRare?: true;

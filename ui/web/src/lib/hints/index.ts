@@ -78,7 +78,12 @@ function hinted(field: Field, hints: Hints, within: string): Field {
     case "object":
       return { ...own, fields: own.fields.map(inner) };
     case "variants":
-      return { ...own, words: own.words.filter(isOption), shapes: own.shapes.map(inner) };
+      return {
+        ...own,
+        words: own.words.filter(isOption),
+        free: own.free && isOption("text"),
+        shapes: own.shapes.filter(({ name }) => own.words.includes(name) || isOption(name)).map(inner),
+      };
     case "list": {
       const item = { ...own.item, description: "" };
       return {

@@ -1,8 +1,10 @@
 import type { Hints } from "./hint";
 
 export const maintenanceWindow: Hints = {
-  cluster: "Mutes all triggers of this cluster. Choose a cluster or a host.",
+  cluster: "Mutes all triggers of this cluster. Choose only one: a cluster, a host, a trigger or labels of hosts.",
   node: { label: "Host", hint: "Mutes only this host." },
+  trigger: "Mutes only this trigger.",
+  node_labels: { label: "Hosts with labels", hint: "Mutes all hosts that have these labels." },
   from: "",
   to: { label: "Until" },
   reason: "",

@@ -10,6 +10,7 @@ export const schedule: Hints = {
   steps: "What runs at each time, one after the other.",
   ...STEPS,
   "steps.target": { ...TARGET, without: ["node", "firing-node", "other-nodes"] },
+  notify: { label: "Notify", hint: "Mail or webhook actions that send a message if a run fails." },
   missed: {
     label: "Missed times",
     hint: "Times at which the control plane was down. If empty, one run for all.",

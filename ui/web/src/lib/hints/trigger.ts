@@ -18,11 +18,11 @@ export const trigger: Hints = {
     options: { any: "one is enough", all: "all must hold at once" },
   },
   for: { label: "Must hold for", hint: "Enter a time such as 5m to ignore short peaks. If empty, it fires at once." },
-  steps: "What runs when it fires, one after the other.",
+  steps: "What runs when it fires, one after the other. Remove all steps if it should only send messages.",
   ...STEPS,
   per: {
     label: "Fires",
-    hint: "If empty, for each host if a step runs on the host that fired, otherwise once.",
+    hint: "If empty, for each host if it has no steps or a step runs on the host that fired, otherwise once.",
     options: { trigger: "once for the cluster", node: "for each host" },
   },
   aggregate: {
@@ -44,5 +44,23 @@ export const trigger: Hints = {
     options: { ignore: "do nothing", fire_after: "fire after a time…" },
   },
   "no_data.fire_after": "",
+  notify: {
+    label: "Notify",
+    hint: "Mail or webhook actions that send a message when it fires or recovers, and if a run fails.",
+  },
+  group_wait: {
+    label: "Gather news for",
+    hint: "Hosts that fire within this time share one message. At most 1h. If empty, 1m if it fires for each host or depends on others.",
+  },
+  repeat: { label: "Remind every", hint: "While it fires and nobody has acknowledged it. If empty, never." },
+  escalate: "Tells more people if nobody acknowledges in time.",
+  "escalate.after": "Counted from the first message, such as 30m.",
+  "escalate.to": "Mail or webhook actions.",
+  depends_on:
+    "While one of these triggers fires for a host, this one sends no message about that host. Its steps still run.",
+  flapping: {
+    label: "Flapping limit",
+    hint: "After this many firings and recoveries in an hour, it sends nothing more until it has been calm for 15 minutes. If empty, 6; with 0 there is no limit.",
+  },
   enabled: "Turn this off to stop the trigger without deleting it.",
 };

@@ -1,4 +1,4 @@
-import { Button, TextInput } from "@mantine/core";
+import { Button, TagsInput, TextInput } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { ApiError, fieldErrors, send } from "../../api/client";
@@ -8,6 +8,7 @@ import { say } from "../../app/toast";
 import "../../components/form/form.css";
 import { Head, Loaded, Trouble } from "../../components/parts";
 import { Unsaved } from "../../components/Unsaved";
+import { useReceivers } from "../../components/useNames";
 import { toPointer } from "../../lib/pointer";
 
 const WORDS: Record<string, { label: string; hint: string }> = {
@@ -23,19 +24,24 @@ const WORDS: Record<string, { label: string; hint: string }> = {
     label: "Rollups of an hour are kept for",
     hint: "Averages and extremes of each hour, for graphs of months and years. At least as long as the rollups of 5 minutes.",
   },
+  public_url: {
+    label: "Address of this page",
+    hint: "Messages link to it, such as https://rscaler.example.com. If empty, they have no links.",
+  },
 };
 
 export function SettingsPage() {
   const query = useQuery(settings);
   const mayChange = useMay("admin");
   const { value, set, save, isOutdated } = useChanges();
+  const receivers = useReceivers();
   const errors = fieldErrors(save.error);
   const isDirty = Object.keys(value).length > 0;
   return (
     <>
       <Head title="Settings" crumbs={[{ to: "/peers", text: "Control plane" }]} />
       <Loaded query={query}>
-        {({ version, ...stored }) => (
+        {({ version, notify = [], public_url = null, ...stored }) => (
           <form
             className="form"
             onSubmit={(event) => {
@@ -43,17 +49,26 @@ export function SettingsPage() {
               save.mutate();
             }}
           >
-            {Object.entries(stored).map(([key, now]) => (
+            {Object.entries({ ...stored, public_url }).map(([key, now]) => (
               <TextInput
                 key={key}
                 label={WORDS[key]?.label ?? key}
                 description={WORDS[key]?.hint}
                 disabled={!mayChange}
-                value={value[key] ?? String(now)}
+                value={value[key] ?? String(now ?? "")}
                 error={errors.get(toPointer([key]))}
                 onChange={(event) => set(key, event.currentTarget.value, version)}
               />
             ))}
+            <TagsInput
+              label="Notify"
+              description="Mail or webhook actions for triggers and schedules that name none, and for failed scaling."
+              disabled={!mayChange}
+              data={receivers}
+              value={[value["notify"] ?? notify].flat()}
+              error={[...errors].find(([pointer]) => pointer.startsWith("/notify"))?.[1]}
+              onChange={(names) => set("notify", names, version)}
+            />
             {isOutdated && (
               <div className="problem" role="alert">
                 Somebody else has changed the settings meanwhile. Save again to replace what they set here.
@@ -78,7 +93,7 @@ export function SettingsPage() {
 /** The settings that were changed here and are not saved yet. */
 function useChanges() {
   const query = useQuery(settings);
-  const [value, setValue] = useState<Record<string, string>>({});
+  const [value, setValue] = useState<Record<string, string | string[]>>({});
   // The version that was on the screen when the first field was changed.
   const [version, setVersion] = useState<number | null>(null);
   const isMoved = (problem: unknown) => problem instanceof ApiError && problem.status === 412;
@@ -102,7 +117,7 @@ function useChanges() {
   });
   return {
     value,
-    set: (key: string, text: string, shown: number | undefined) => {
+    set: (key: string, text: string | string[], shown: number | undefined) => {
       setVersion(version ?? shown ?? null);
       setValue({ ...value, [key]: text });
     },
