@@ -100,6 +100,20 @@ test("the tasks of a Fabric script are listed with their arguments and docstring
   await shot(page, "fabric-tasks");
 });
 
+test("a test message to a closed port shows why it was not delivered", async ({ page }) => {
+  await logIn(page, "ada", 0, "/admin/actions/+new");
+  await page.getByRole("textbox", { name: "Name" }).fill("tell-nobody");
+  await page.locator('input[data-pointer="/type"]').click();
+  await page.getByRole("option", { name: "webhook" }).click();
+  await page.locator('input[data-pointer="/url"]').click();
+  await page.getByRole("option", { name: "enter it here" }).click();
+  await page.locator('textarea[aria-label="URL"]').fill("http://127.0.0.1:1/");
+  await page.getByRole("button", { name: "Create action" }).click();
+  await page.getByRole("button", { name: "Send a test message" }).click();
+  await expect(page).toHaveURL(/runs\/\d+$/);
+  await expect(page.getByText(/refused/i).first()).toBeVisible();
+});
+
 test("settings are refused where they are wrong, and kept where they are right", async ({ page, complaints }) => {
   await logIn(page, "ada", 0, "/admin/settings");
   const raw = page.getByLabel("Raw samples are kept for");

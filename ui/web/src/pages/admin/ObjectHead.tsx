@@ -5,7 +5,9 @@ import { type Document, KINDS, type Kind } from "../../api/kinds";
 import { useMay } from "../../api/session";
 import { Icon } from "../../components/Icon";
 import { Head } from "../../components/parts";
+import { MESSAGE_TYPES } from "../../lib/messages";
 import { clusterPath, mbeansPath, scalingPath } from "../../lib/paths";
+import { TestMessage } from "./TestMessage";
 
 /** The name under which the address has an object that is not created yet. */
 export const NEW = "+new";
@@ -43,6 +45,9 @@ export function ObjectLinks({ kind, object }: { kind: Kind; object: Document }) 
           </LinkButton>
         ))}
       {kind === "trigger" && <LinkButton to={`/triggers/${name}`}>State</LinkButton>}
+      {kind === "action" && mayRun && MESSAGE_TYPES.includes(String(object["type"])) && (
+        <TestMessage name={object.name} />
+      )}
       {kind === "action" && <LinkButton to={`/run?action=${name}`}>Run</LinkButton>}
       {mayChange && kind !== "token" && kind !== "secret" && (
         <LinkButton to={`/admin/${KINDS[kind].path}/${NEW}?copy=${name}`}>Copy</LinkButton>
