@@ -1,4 +1,4 @@
-//! Authentication, roles and rate limits.
+//! Authentication and rate limits. [`crate::access`] decides what a caller may do.
 //!
 //! Every request carries `Authorization: Bearer TOKEN` or the cookie of a browser session. Of a token only a MAC is
 //! stored. A token from a login can never do more than its user can at present, and it stops working when the user's
@@ -7,12 +7,15 @@
 
 use std::net::IpAddr;
 use std::num::NonZeroU32;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use governor::clock::{Clock, DefaultClock};
 use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
-use rscaler_raft::model::{Actor, Kind, Name, Object, Role, Spec, Timestamp, Token, TokenHash, User};
+use rscaler_raft::model::{
+    Actor, FederatedLogin, Grant, Group, Kind, Name, Object, Rights, Timestamp, Token, TokenHash, User,
+};
 use rscaler_raft::secrets::sha256;
 use rscaler_raft::state::State;
 use warp::http::header::{AUTHORIZATION, COOKIE, HOST, ORIGIN};
@@ -20,11 +23,10 @@ use warp::http::{HeaderMap, HeaderValue, Method};
 
 use crate::context::{Context, Limits};
 use crate::error::Problem;
-use crate::types;
 
 /// Labels with this prefix are set by the API. Documents may not set them.
 pub(crate) const OWN_LABELS: &str = "rscaler/";
-/// On the token of a login: the name of the user.
+/// On the token of a login: the name of the user, or `oidc/PROVIDER/NAME`.
 pub(crate) const LOGIN_LABEL: &str = "rscaler/login";
 /// On the token of a browser session that was started with a token: the name of that token.
 pub(crate) const SESSION_LABEL: &str = "rscaler/session";
@@ -35,60 +37,36 @@ pub(crate) const BEGUN_LABEL: &str = "rscaler/begun-with";
 pub(crate) const SESSION_COOKIE: &str = "rscaler_session";
 /// The header which proves that a write comes from the UI's own page.
 pub(crate) const CSRF_HEADER: &str = "x-csrf-token";
-/// The mark of the user's password ([`password_mark`]) or of the session's base token ([`token_mark`]) when this token
-/// was created. If it has changed, this token no longer works.
+/// The mark of the user's password ([`password_mark`]), of the identity provider ([`provider_mark`]) or of the session's base
+/// token ([`token_mark`]) when this token was created. If it has changed, this token no longer works.
 pub(crate) const PASSWORD_LABEL: &str = "rscaler/password";
-
-/// Who may call a route.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Access {
-    /// Anybody, without a token.
-    Public,
-    /// Callers that have at least this role.
-    Role(Role),
-}
-
-impl Access {
-    pub(crate) const VIEWER: Access = Access::Role(Role::Viewer);
-    pub(crate) const OPERATOR: Access = Access::Role(Role::Operator);
-    pub(crate) const ADMIN: Access = Access::Role(Role::Admin);
-}
 
 /// The sender of a request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Caller {
     pub(crate) actor: Actor,
-    pub(crate) role: Role,
+    /// Its own grants and those of its groups.
+    pub(crate) grants: Arc<[Grant]>,
     /// The name of the token that was sent.
     pub(crate) token: Name,
     pub(crate) expires: Option<Timestamp>,
     /// Whether the token comes from a login.
     pub(crate) login: bool,
     /// Distinguishes the token from a later one of the same name.
-    hash: TokenHash,
+    pub(crate) hash: TokenHash,
 }
 
-/// What a stream needs for as long as it is open: a token that works, and the role that its route requires.
-#[derive(Clone)]
-pub(crate) struct Grant {
-    pub(crate) caller: Caller,
-    pub(crate) wanted: Role,
-}
-
-impl Grant {
-    /// Checks that the token still works and still has the role.
-    ///
-    /// # Errors
-    /// 401 or 403, as for a new request.
-    pub(crate) fn check(&self, state: &State) -> Result<(), Problem> {
-        let known = state.token_by_hash(&self.caller.hash);
-        let caller = known.and_then(|(name, _)| caller(state, name)).ok_or_else(|| {
-            Problem::unauthenticated(
-                "this token no longer works: it was deleted, it has expired, or its user's password was changed",
-            )
-        })?;
-        authorize(&caller, self.wanted)
-    }
+/// The caller with the rights that its token has by now.
+///
+/// # Errors
+/// 401 if the token no longer works.
+pub(crate) fn again(state: &State, earlier: &Caller) -> Result<Caller, Problem> {
+    let known = state.token_by_hash(&earlier.hash);
+    known.and_then(|(name, _)| caller(state, name)).ok_or_else(|| {
+        Problem::unauthenticated(
+            "this token no longer works: it was deleted, it has expired, or its user's password was changed",
+        )
+    })
 }
 
 /// Rate limits per token and per address. Idle entries are removed.
@@ -233,10 +211,14 @@ pub(crate) fn check_origin(headers: &HeaderMap) -> Result<(), Problem> {
 
 /// The token in a browser's session cookie.
 pub(crate) fn session_cookie(headers: &HeaderMap) -> Option<&str> {
+    cookie(headers, SESSION_COOKIE)
+}
+
+pub(crate) fn cookie<'a>(headers: &'a HeaderMap, wanted: &str) -> Option<&'a str> {
     let cookies = headers.get_all(COOKIE).iter().filter_map(|value| value.to_str().ok());
     let mut pairs =
         cookies.flat_map(|cookies| cookies.split(';')).filter_map(|pair| pair.trim().split_once('='));
-    pairs.find_map(|(name, value)| (name == SESSION_COOKIE && !value.is_empty()).then_some(value))
+    pairs.find_map(|(name, value)| (name == wanted && !value.is_empty()).then_some(value))
 }
 
 /// The value that the UI must send in the CSRF header. It is derived from the text of the session's token, which is
@@ -258,7 +240,12 @@ pub(crate) async fn authenticate(
     headers: &HeaderMap,
     address: IpAddr,
 ) -> Result<Caller, Problem> {
-    let caller = identify(ctx, method, headers, address).await?;
+    let caller = identify(ctx, method, headers, address).await.inspect_err(|problem| {
+        // A browser whose session has ended is no attempt to get in.
+        if problem.status == 403 || problem.status == 401 && headers.contains_key(AUTHORIZATION) {
+            ctx.login_failures().count(address, None);
+        }
+    })?;
     ctx.limiter().check_request(&caller.token)?;
     Ok(caller)
 }
@@ -303,50 +290,42 @@ pub(crate) async fn find_caller(ctx: &Context, token: &str, address: IpAddr) -> 
     }
 }
 
-/// Refuses callers whose role is too low.
-pub(crate) fn authorize(caller: &Caller, wanted: Role) -> Result<(), Problem> {
-    if caller.role >= wanted {
-        return Ok(());
+/// What the token `name` may do now. `None` if the token was deleted or has expired, if the user's password or the identity
+/// provider has changed since the login, or if the token from which the session was started no longer works.
+pub(crate) fn caller(state: &State, name: &Name) -> Option<Caller> {
+    let labels = &state.object(Kind::Token, name)?.meta.labels;
+    let token = state.valid_token(name)?;
+    let found = |actor, rights: &Rights, login| {
+        let group = |name: &Name| Some(&state.spec(Kind::Group, name)?.get::<Group>()?.rights);
+        let grants = rights.grants(group).cloned().collect();
+        Caller { actor, grants, token: name.clone(), expires: token.expires, login, hash: token.hash }
+    };
+    let mark = labels.get(PASSWORD_LABEL);
+    if let Some(base) = labels.get(SESSION_LABEL) {
+        let (base_name, base) = unchanged_token(state, base, mark?)?;
+        return Some(found(Actor::Token(base_name), &base.rights, true));
     }
-    Err(Problem::forbidden(format!(
-        "this needs role {}; {} has role {}",
-        types::Role::from(wanted).as_str(),
-        types::actor_text(&caller.actor),
-        types::Role::from(caller.role).as_str(),
-    )))
+    let Some(login) = labels.get(LOGIN_LABEL) else {
+        return Some(found(Actor::Token(name.clone()), &token.rights, false));
+    };
+    if let Some(begun) = labels.get(BEGUN_LABEL) {
+        let (name, mark) = begun.split_once('/')?;
+        unchanged_token(state, name, mark)?;
+    }
+    if let Some(FederatedLogin { provider, user, groups }) = &token.federated {
+        let is_same = mark == Some(&provider_mark(state.object(Kind::IdentityProvider, provider)?));
+        let rights = Rights { groups: groups.clone(), ..Rights::default() };
+        return is_same
+            .then(|| found(Actor::Federated(provider.clone(), user.as_str().into()), &rights, true));
+    }
+    let user_name = Name::new(login).ok()?;
+    let user: &User = state.spec(Kind::User, &user_name)?.get()?;
+    (mark == Some(&password_mark(user))).then(|| found(Actor::User(user_name), &user.rights, true))
 }
 
-/// What the token `name` may do now. `None` if the token was deleted or has expired, if the user's password has changed
-/// since the login, or if the token from which the session was started no longer works.
-pub(crate) fn caller(state: &State, name: &Name) -> Option<Caller> {
-    let object = state.object(Kind::Token, name)?;
-    let token = state.valid_token(name)?;
-    let caller = Caller {
-        actor: Actor::Token(name.clone()),
-        role: token.role,
-        token: name.clone(),
-        expires: token.expires,
-        login: false,
-        hash: token.hash,
-    };
-    let mark = object.meta.labels.get(PASSWORD_LABEL);
-    if let Some(base) = object.meta.labels.get(SESSION_LABEL) {
-        let (base_name, base) = unchanged_token(state, base, mark?)?;
-        let role = caller.role.min(base.role);
-        return Some(Caller { actor: Actor::Token(base_name), role, login: true, ..caller });
-    }
-    let Some(login) = object.meta.labels.get(LOGIN_LABEL) else { return Some(caller) };
-    let user_name = Name::new(login).ok()?;
-    let Some(Spec::User(user)) = state.spec(Kind::User, &user_name) else { return None };
-    if mark != Some(&password_mark(user)) {
-        return None;
-    }
-    let mut role = caller.role.min(user.role);
-    if let Some(begun) = object.meta.labels.get(BEGUN_LABEL) {
-        let (name, mark) = begun.split_once('/')?;
-        role = role.min(unchanged_token(state, name, mark)?.1.role);
-    }
-    Some(Caller { actor: Actor::User(user_name), role, login: true, ..caller })
+/// Changes with every change of an identity provider. Its logins then end, because their groups may no longer be right.
+pub(crate) fn provider_mark(provider: &Object) -> String {
+    format!("{}.{}", provider.meta.uid, provider.meta.version)
 }
 
 /// The token from which a session was started, if it still exists unchanged and has not expired.
@@ -374,10 +353,10 @@ pub(crate) fn is_login(object: &Object) -> bool {
 #[cfg(test)]
 impl Caller {
     /// A caller whose token exists in no state.
-    pub(crate) fn for_tests(actor: Actor, role: Role, token: Name) -> Caller {
+    pub(crate) fn for_tests(actor: Actor, role: rscaler_raft::model::Role, token: Name) -> Caller {
         Caller {
             actor,
-            role,
+            grants: [role.into()].into(),
             token,
             expires: None,
             login: false,

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rscaler_raft::handle::Handle;
-use rscaler_raft::model::Kind;
 use rscaler_raft::shared_state::Committed;
 use rscaler_raft::state::Notice;
 use tokio::sync::broadcast::error::RecvError;
@@ -96,7 +95,8 @@ impl Ring {
         }
         drop(kept);
         self.newest.send_replace(committed.index);
-        let is_credential = |notice: &Notice| matches!(notice, Notice::Object(Kind::Token | Kind::User, _));
+        let is_credential =
+            |notice: &Notice| matches!(notice, Notice::Object(kind, _) if kind.is_of_access());
         if committed.notices.iter().any(is_credential) {
             self.credentials.send_replace(committed.index);
         }

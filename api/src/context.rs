@@ -22,6 +22,7 @@ use crate::fair::FairSemaphore;
 use crate::metrics::Metrics;
 use crate::node_access::NodeAccess;
 use crate::puts::Puts;
+use crate::refusals::RefusedRequests;
 use crate::streams::Streams;
 use crate::untaken::Untaken;
 
@@ -150,6 +151,7 @@ struct Inner {
     streams: Arc<Streams>,
     untaken: Arc<Untaken>,
     login_failures: LoginFailures,
+    refusals: RefusedRequests,
     hashing: Arc<Semaphore>,
     bodies: Arc<Bodies>,
     parsing: FairSemaphore,
@@ -186,6 +188,7 @@ impl Context {
                 streams: Arc::new(Streams::new(&limits)),
                 untaken: Arc::new(Untaken::new(&limits)),
                 login_failures: LoginFailures::default(),
+                refusals: RefusedRequests::default(),
                 hashing: Arc::new(Semaphore::new(HASHING_MAX)),
                 bodies: Bodies::new(limits.bodies_bytes_max),
                 parsing: FairSemaphore::new(PARSING_MAX, PARSING_MAX / 2),
@@ -237,6 +240,10 @@ impl Context {
 
     pub(crate) fn login_failures(&self) -> &LoginFailures {
         &self.inner.login_failures
+    }
+
+    pub(crate) fn refusals(&self) -> &RefusedRequests {
+        &self.inner.refusals
     }
 
     pub(crate) fn hashing(&self) -> &Arc<Semaphore> {

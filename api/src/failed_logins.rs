@@ -37,40 +37,48 @@ impl LoginFailures {
 
     /// Records failures until `closing` is cancelled.
     pub(crate) async fn run(&self, handle: &Handle, closing: &CancellationToken) {
-        loop {
-            tokio::select! {
-                biased;
-                () = closing.cancelled() => break,
-                () = self.more.notified() => {}
-            }
-            self.record(handle, closing).await;
-            tokio::select! {
-                biased;
-                () = closing.cancelled() => break,
-                () = tokio::time::sleep(WINDOW) => {}
-            }
-        }
-        self.record(handle, closing).await;
+        let take = || {
+            let failed = std::mem::take(&mut *self.tally.lock()).into_places();
+            (!failed.is_empty()).then_some(Command::RecordFailedLogins(failed)).into_iter().collect()
+        };
+        record_in_windows(handle, closing, &self.more, WINDOW, take).await;
     }
+}
 
-    /// Retries until there is a leader. All attempts have the same request id, so that the failures are not recorded
-    /// twice if the answer to an attempt was lost.
-    async fn record(&self, handle: &Handle, closing: &CancellationToken) {
-        let failed = std::mem::take(&mut *self.tally.lock()).into_places();
-        if failed.is_empty() {
+/// Submits the commands that `take` returns: as soon as there is `more`, but only once in each `window`, and at the end.
+pub(crate) async fn record_in_windows(
+    handle: &Handle,
+    closing: &CancellationToken,
+    more: &Notify,
+    window: Duration,
+    take: impl Fn() -> Vec<Command>,
+) {
+    loop {
+        closing.run_until_cancelled(more.notified()).await;
+        let is_last = closing.is_cancelled();
+        for command in take() {
+            record(handle, closing, command).await;
+        }
+        if is_last {
             return;
         }
-        let (command, request) = (Command::RecordFailedLogins(failed), RequestId::passing(rand::random()));
-        loop {
-            let peer = Actor::Peer(handle.local());
-            let told = handle.submit_within(PATIENCE, Some(request), peer, command.clone()).await;
-            let Err(error) = told else { return };
-            tracing::warn!(%error, "failed logins could not be recorded as an event yet");
-            if matches!(error, SubmitError::Rejected(_)) || closing.is_cancelled() {
-                return;
-            }
-            tokio::time::sleep(PAUSE).await;
+        closing.run_until_cancelled(tokio::time::sleep(window)).await;
+    }
+}
+
+/// Retries until there is a leader. All attempts have the same request id, so that nothing is recorded twice if the answer to
+/// an attempt was lost.
+async fn record(handle: &Handle, closing: &CancellationToken, command: Command) {
+    let request = RequestId::passing(rand::random());
+    loop {
+        let peer = Actor::Peer(handle.local());
+        let told = handle.submit_within(PATIENCE, Some(request), peer, command.clone()).await;
+        let Err(error) = told else { return };
+        tracing::warn!(%error, "failed logins or refused requests could not be recorded as events yet");
+        if matches!(error, SubmitError::Rejected(_)) || closing.is_cancelled() {
+            return;
         }
+        tokio::time::sleep(PAUSE).await;
     }
 }
 

@@ -19,13 +19,16 @@ pub mod openapi;
 pub mod server;
 pub mod types;
 
+mod access;
 mod auth;
 mod bodies;
 mod changes;
 mod failed_logins;
 mod fair;
+mod oidc;
 mod puts;
 mod query;
+mod refusals;
 mod request;
 mod routes;
 mod shared;

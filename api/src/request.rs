@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use bytes::{Buf, Bytes, BytesMut};
 use futures::{Stream, StreamExt};
-use rscaler_raft::command::{Command, Expect, Reply};
+use rscaler_raft::command::{Activity, Change, Command, Expect, Reply};
 use rscaler_raft::handle::SubmitError;
 use rscaler_raft::limits::size_text;
 use rscaler_raft::model::{Actor, Kind, Name, Object, Origin, RequestId};
@@ -17,7 +17,8 @@ use rscaler_raft::state::State;
 use serde::de::DeserializeOwned;
 use warp::http::{HeaderMap, Method, header};
 
-use crate::auth::{self, Access, Caller, Grant};
+use crate::access::{ADMINISTER, Access, Permit};
+use crate::auth::{self, Caller};
 use crate::bodies::{BodyRoom, Client};
 use crate::context::Context;
 use crate::error::Problem;
@@ -97,26 +98,40 @@ impl Request {
         }
     }
 
-    /// The token and role that a stream needs for as long as it is open.
-    pub(crate) fn grant(&self) -> Result<Grant, Problem> {
+    /// What the route needs of the caller.
+    pub(crate) fn permit(&self) -> Result<Permit, Problem> {
         let caller = self.caller()?.clone();
         match self.access {
-            Access::Role(wanted) => Ok(Grant { caller, wanted }),
-            Access::Public => Err(Problem::internal(&"a stream for anybody has no end")),
+            Access::Needs(right, on) => {
+                Ok(Permit { caller, right, on, parameter: self.param(0).to_string() })
+            }
+            Access::Public => Err(Problem::internal(&"a route for anybody needs no permit")),
         }
     }
 
-    /// The caller and its address.
+    /// Checks that the caller may make these changes, and makes them depend on what was checked.
+    pub(crate) fn authorize(&self, changes: &mut [Change]) -> Result<(), Problem> {
+        let caller = self.caller()?;
+        let check = |change: &mut Change| self.ctx.handle().read(|state| caller.may_change(state, change));
+        if caller.has(ADMINISTER) { Ok(()) } else { changes.iter_mut().try_for_each(check) }
+    }
+
+    /// The caller, its login and its address.
     pub(crate) fn origin(&self) -> Result<Origin, Problem> {
-        Ok(self.origin_of(self.caller()?.actor.clone()))
+        let caller = self.caller()?;
+        Ok(self.origin_of(caller.actor.clone(), caller.login.then(|| caller.token.clone())))
     }
 
     /// Like [`Request::origin`], for requests that authenticate with their body, such as a login.
-    pub(crate) fn origin_of(&self, actor: Actor) -> Origin {
-        Origin {
-            actor,
-            address: Some(self.address.to_canonical()).filter(|address| !address.is_unspecified()),
-        }
+    pub(crate) fn origin_of(&self, actor: Actor, login: Option<Name>) -> Origin {
+        let address = Some(self.address.to_canonical()).filter(|address| !address.is_unspecified());
+        Origin { actor, address, login }
+    }
+
+    /// Records what the caller is about to do, in the audit trail.
+    pub(crate) async fn record(&self, activity: Activity) -> Result<(), Problem> {
+        self.ctx.handle().submit(self.origin()?, Command::RecordActivity(activity)).await?;
+        Ok(())
     }
 
     /// The path parameter at `index`, counted from 0. Empty if the route has fewer parameters.
@@ -195,7 +210,7 @@ impl Request {
     /// the same caller, method, path and key have the same id; if their query or body differs, they are refused. `part`
     /// distinguishes several commands of one request.
     pub(crate) fn request_id(&self, part: u32) -> Result<Option<RequestId>, Problem> {
-        let who = self.caller.as_ref().map_or_else(String::new, |caller| types::actor_text(&caller.actor));
+        let who = self.caller.as_ref().map_or_else(String::new, |caller| caller.actor.to_string());
         let digest = self.digest("rscaler request", &who, part)?;
         let asked = sha256(&[self.query.as_bytes(), &self.body_digest]);
         Ok(digest.map(|digest| {

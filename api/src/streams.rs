@@ -16,14 +16,12 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use rscaler_raft::handle::Handle;
-use rscaler_raft::model::Role;
 use tokio::sync::{oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
-use crate::auth::Grant;
+use crate::access::{ADMINISTER, Permit};
 use crate::context::Limits;
 use crate::error::Problem;
-use crate::types::actor_text;
 
 /// How often tokens are checked for having expired. Changes of tokens and users are checked at once.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -44,7 +42,7 @@ struct Open {
 }
 
 struct Stream {
-    grant: Grant,
+    permit: Permit,
     end: oneshot::Sender<Problem>,
 }
 
@@ -76,19 +74,19 @@ impl Streams {
     /// 429 if the caller has too many open streams, 503 if this peer has.
     pub(crate) fn open(
         self: &Arc<Self>,
-        grant: Grant,
+        permit: Permit,
     ) -> Result<(Held, oneshot::Receiver<Problem>), Problem> {
         let mut open = self.open.lock();
-        let caller = &grant.caller;
-        let own = open.streams.values().filter(|other| other.grant.caller.actor == caller.actor).count();
+        let caller = &permit.caller;
+        let own = open.streams.values().filter(|other| other.permit.caller.actor == caller.actor).count();
         if own >= self.of_one_max {
             return Err(Problem::too_many_streams(format!(
                 "{} has {own} streams open at this peer, as many as one caller may have: close some first. Streams are \
                  watches, followed outputs, backups, puts and terminals",
-                actor_text(&caller.actor)
+                caller.actor
             )));
         }
-        let for_admins = if caller.role == Role::Admin { 0 } else { self.all_max / ADMINS_SHARE };
+        let for_admins = if caller.has(ADMINISTER) { 0 } else { self.all_max / ADMINS_SHARE };
         if open.streams.len() >= self.all_max - for_admins {
             return Err(Problem::unavailable(
                 "too many streams are open at this peer: ask another, or try again",
@@ -97,7 +95,7 @@ impl Streams {
         let (end, ended) = oneshot::channel();
         let id = open.next;
         open.next += 1;
-        open.streams.insert(id, Stream { grant, end });
+        open.streams.insert(id, Stream { permit, end });
         Ok((Held { streams: Arc::clone(self), id }, ended))
     }
 
@@ -122,20 +120,20 @@ impl Streams {
 
     fn review(&self, handle: &Handle) {
         // Copied, so that the two locks are never held at the same time.
-        let grants: Vec<(u64, Grant)> = {
+        let permits: Vec<(u64, Permit)> = {
             let open = self.open.lock();
-            open.streams.iter().map(|(id, stream)| (*id, stream.grant.clone())).collect()
+            open.streams.iter().map(|(id, stream)| (*id, stream.permit.clone())).collect()
         };
-        if grants.is_empty() {
+        if permits.is_empty() {
             return;
         }
         let refused: Vec<(u64, Problem)> = handle.read(|state| {
-            grants.iter().filter_map(|(id, grant)| Some((*id, grant.check(state).err()?))).collect()
+            permits.iter().filter_map(|(id, permit)| Some((*id, permit.check_again(state).err()?))).collect()
         });
         let mut open = self.open.lock();
         for (id, why) in refused {
             if let Some(stream) = open.streams.remove(&id) {
-                tracing::info!(caller = %actor_text(&stream.grant.caller.actor), %why, "a stream is ended");
+                tracing::info!(caller = %stream.permit.caller.actor, %why, "a stream is ended");
                 // The stream may have ended in the meantime.
                 let _ = stream.end.send(why);
             }
@@ -148,19 +146,27 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use rscaler_raft::model::{Actor, Name};
 
+    use rscaler_raft::model::Role;
+
     use super::*;
+    use crate::access::{On, VIEW};
     use crate::auth::Caller;
 
-    fn grant(user: &str, role: Role) -> Grant {
+    fn permit(user: &str, role: Role) -> Permit {
         let name = Name::new(user).unwrap();
-        Grant { caller: Caller::for_tests(Actor::User(name.clone()), role, name), wanted: Role::Viewer }
+        Permit {
+            caller: Caller::for_tests(Actor::User(name.clone()), role, name),
+            right: VIEW,
+            on: On::Everything,
+            parameter: String::new(),
+        }
     }
 
     #[test]
     fn nobody_takes_more_than_a_share_and_admins_find_room() {
         let limits = Limits { streams_max: 16, streams_per_caller_max: 6, ..Limits::default() };
         let streams = Arc::new(Streams::new(&limits));
-        let open = |user: &str, role| streams.open(grant(user, role)).map(|(held, _)| held);
+        let open = |user: &str, role| streams.open(permit(user, role)).map(|(held, _)| held);
         let mut held = Vec::new();
         let mut fill = |user: &str, role| loop {
             match open(user, role) {

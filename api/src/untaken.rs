@@ -9,7 +9,6 @@ use rscaler_raft::model::Actor;
 
 use crate::context::Limits;
 use crate::error::Problem;
-use crate::types::actor_text;
 
 /// Smaller answers are not counted, because the socket buffers of the operating system take them at once.
 const COUNTED_BYTES_MIN: u64 = 64 << 10;
@@ -72,7 +71,7 @@ impl Untaken {
         let mut waiting = self.waiting.lock();
         let own = waiting.by_caller.get(actor).copied().unwrap_or(0);
         if own > 0 && own + bytes > self.of_one_max {
-            let whose = actor_text(actor);
+            let whose = actor.to_string();
             return Err(Problem {
                 detail: format!(
                     "{whose} has {own} bytes of unread answers, and this one has another {bytes}: read those first"

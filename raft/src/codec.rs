@@ -105,6 +105,17 @@ pub fn size_plain<T: Serialize + ?Sized>(value: &T) -> usize {
     usize::try_from(size).unwrap_or(usize::MAX)
 }
 
+/// SHA-256 of the concatenated parts.
+pub fn sha256(parts: &[&[u8]]) -> [u8; 32] {
+    let mut context = ring::digest::Context::new(&ring::digest::SHA256);
+    for part in parts {
+        context.update(part);
+    }
+    let mut out = [0; 32];
+    out.copy_from_slice(context.finish().as_ref());
+    out
+}
+
 /// SHA-256 of what [`encode_plain`] returns.
 pub fn fingerprint<T: Serialize + ?Sized>(value: &T) -> [u8; 32] {
     struct Hashing(ring::digest::Context);

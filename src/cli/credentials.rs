@@ -3,9 +3,11 @@
 
 use std::io::{IsTerminal, Read};
 
-use clap::{Subcommand, ValueEnum};
+use clap::{Args, Subcommand, ValueEnum};
 use rscaler_api::client::{Client, ITEMS_MAX};
-use rscaler_api::types::{self, Expiry, Kind, Name, Resource, Secret, Token, User};
+use rscaler_api::types::{
+    self, Expiry, GivenRights, Grant, Kind, Labels, Name, Resource, Secret, Token, User,
+};
 use serde_json::{Value, json};
 
 use super::complete;
@@ -20,7 +22,7 @@ use crate::prompt;
 pub(crate) enum Role {
     /// Read everything except secrets
     Viewer,
-    /// Also run commands, actions and triggers, and push samples
+    /// Also run commands, actions and triggers, scale, mute, and push samples
     Operator,
     /// Everything
     Admin,
@@ -36,6 +38,60 @@ impl From<Role> for types::Role {
     }
 }
 
+/// The rights of a new user or token. Documents can say more.
+#[derive(Args, Debug)]
+pub(crate) struct RightsArgs {
+    /// The role in the whole control plane
+    #[arg(long, value_enum, required_unless_present_any = ["grant", "group"])]
+    role: Option<Role>,
+    /// A role for some clusters or labels, such as operator:web,shop or viewer:zone=b
+    #[arg(long, value_name = "ROLE:WHERE", value_parser = grant)]
+    grant: Vec<Grant>,
+    /// A group whose rights are added
+    #[arg(long, value_name = "NAME", value_parser = values::name, add = complete::names(Kind::Group))]
+    group: Vec<Name>,
+    /// Give or withhold terminals, in --role and each --grant. Default: operators and admins have them
+    #[arg(long, value_name = "true|false", hide_possible_values = true)]
+    terminals: Option<bool>,
+    /// Give or withhold setting and using secrets, in --role and each --grant. Default: admins may
+    #[arg(long, value_name = "true|false", hide_possible_values = true)]
+    secrets: Option<bool>,
+}
+
+fn grant(text: &str) -> Result<Grant, String> {
+    let wrong = "it takes a role with clusters or labels, such as operator:web,shop or viewer:zone=b";
+    let (role, place) = text.split_once(':').ok_or(wrong)?;
+    let role = Grant::from(types::Role::from(Role::from_str(role, false).map_err(|_| wrong)?));
+    if place.contains('=') {
+        return Ok(Grant { labels: Labels(place.parse()?), ..role });
+    }
+    Ok(Grant { clusters: place.split(',').map(values::name).collect::<Result<_, _>>()?, ..role })
+}
+
+impl From<RightsArgs> for GivenRights {
+    fn from(RightsArgs { role, grant, group, terminals, secrets }: RightsArgs) -> GivenRights {
+        // With groups alone, the API says that there is no role for them to go with.
+        let is_meant = role.is_some() || grant.is_empty();
+        GivenRights {
+            role: role.map(Into::into),
+            terminals: terminals.filter(|_| is_meant),
+            secrets: secrets.filter(|_| is_meant),
+            grants: grant.into_iter().map(|grant| Grant { terminals, secrets, ..grant }).collect(),
+            groups: group,
+        }
+    }
+}
+
+/// The rights in the document of a user, token or group, in a few words.
+pub(super) fn rights(document: &Value) -> String {
+    let rights: GivenRights = serde_json::from_value(document.clone()).unwrap_or_default();
+    let labels = &document["labels"];
+    match labels["rscaler/login"].as_str().or(labels["rscaler/session"].as_str()) {
+        Some(whose) => cell(&format!("login of {whose}")),
+        None => cell(&rights.to_string()),
+    }
+}
+
 /// What can be done with users.
 #[derive(Subcommand, Debug)]
 pub(crate) enum UserCommand {
@@ -46,9 +102,8 @@ pub(crate) enum UserCommand {
         /// Name to log in with
         #[arg(value_parser = values::name)]
         name: Name,
-        /// The role of the user
-        #[arg(long, value_enum)]
-        role: Role,
+        #[command(flatten)]
+        rights: RightsArgs,
     },
     /// Change a password; asks for it, or reads it from standard input
     Password {
@@ -77,9 +132,8 @@ pub(crate) enum TokenCommand {
         /// The name of the token
         #[arg(value_parser = values::name)]
         name: Name,
-        /// The role of the token
-        #[arg(long, value_enum)]
-        role: Role,
+        #[command(flatten)]
+        rights: RightsArgs,
         /// When it expires, such as 90d. Default: never
         #[arg(long, value_name = "DURATION", value_parser = values::expiry)]
         expires: Option<Expiry>,
@@ -119,7 +173,7 @@ pub(crate) enum SecretCommand {
 
 const WITH_ROLE: &[Column<Value>] = &[
     ("name", |i| field(i, "name")),
-    ("role", |i| field(i, "role")),
+    ("role", rights),
     ("expires", |i| moment(&i["expires"])),
     ("age", |i| ago(&i["created"])),
 ];
@@ -163,8 +217,8 @@ async fn delete(client: &Client, kind: Kind, name: &Name, yes: bool) -> Done {
 pub(crate) async fn users(client: &Client, format: Format, command: UserCommand) -> Done {
     match command {
         UserCommand::List => list(client, Kind::User, format, WITH_ROLE).await,
-        UserCommand::Create { name, role } => {
-            let user = User { role: role.into(), password: Some(read_password("password")?) };
+        UserCommand::Create { name, rights } => {
+            let user = User::new(rights.into(), Some(read_password("password")?));
             client.create(Kind::User, &Resource::draft(name.clone(), user)).await?;
             eprintln!("user `{name}` created");
             Ok(())
@@ -182,8 +236,8 @@ pub(crate) async fn users(client: &Client, format: Format, command: UserCommand)
 pub(crate) async fn tokens(client: &Client, format: Format, command: TokenCommand) -> Done {
     match command {
         TokenCommand::List => list(client, Kind::Token, format, WITH_ROLE).await,
-        TokenCommand::Create { name, role, expires } => {
-            let token = Token { role: role.into(), expires, token: None };
+        TokenCommand::Create { name, rights, expires } => {
+            let token = Token::new(rights.into(), expires);
             let made = client.create(Kind::Token, &Resource::draft(name, token)).await?;
             if format != Format::Table {
                 return output::object(format, &made);

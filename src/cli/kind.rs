@@ -112,10 +112,13 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
             ("max", |i| field(i, "max")),
             ("deploy", |i| field(i, "deploy")),
         ],
-        Kind::User => &[("name", name), ("role", |i| field(i, "role")), ("age", age)],
+        Kind::IdentityProvider => {
+            &[("name", name), ("issuer", |i| field(i, "issuer")), ("client id", |i| field(i, "client_id"))]
+        }
+        Kind::User | Kind::Group => &[("name", name), ("role", super::credentials::rights), ("age", age)],
         Kind::Token => &[
             ("name", name),
-            ("role", |i| field(i, "role")),
+            ("role", super::credentials::rights),
             ("expires", |i| moment(&i["expires"])),
             ("age", age),
         ],

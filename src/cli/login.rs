@@ -33,7 +33,7 @@ pub(crate) async fn login(at: &Where, args: LoginArgs) -> Done {
     eprintln!(
         "logged in as {} ({}) until {}; kept in context `{name}`, which is in use now",
         args.user,
-        given.role.as_str(),
+        given.grants.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "),
         moment(&given.expires)
     );
     if at.token().is_some() {

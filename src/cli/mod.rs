@@ -151,7 +151,7 @@ enum Command {
     /// Show, add, drain and remove peers of the control plane
     #[command(subcommand)]
     Peers(peers::PeersCommand),
-    /// Show who did what, and what fired or failed
+    /// Show who did what, and what fired or failed; export and verify the audit trail
     Events(events::EventsArgs),
     /// Show the health of the control plane
     Status,
@@ -386,7 +386,7 @@ async fn dispatch(cli: Cli) -> Done {
         Command::Jmx(command) => jmx::run(connect, format, command).await,
         Command::Import(command) => import::run(format, command),
         Command::Peers(command) => peers::run(&connect()?, format, command).await,
-        Command::Events(args) => shown(&connect()?, async |to| events::events(to, format, args).await).await,
+        Command::Events(args) => events::events(connect, format, args).await,
         Command::Status => status::show(&at, format).await,
         Command::Backup(args) => backup::backup(&connect()?, args).await,
         Command::User(command) => credentials::users(&connect()?, format, command).await,

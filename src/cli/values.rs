@@ -15,11 +15,12 @@ pub(crate) fn name(text: &str) -> Result<Name, String> {
 
 /// The actor of an event.
 pub(crate) fn actor(text: &str) -> Result<String, String> {
-    let is_one = text == "system" || ["user/", "token/", "peer/"].iter().any(|kind| text.starts_with(kind));
+    let is_one =
+        text == "system" || ["user/", "token/", "oidc/", "peer/"].iter().any(|kind| text.starts_with(kind));
     if is_one {
         Ok(text.to_string())
     } else {
-        Err("it takes user/NAME, token/NAME, peer/ID or system".to_string())
+        Err("it takes user/NAME, token/NAME, oidc/PROVIDER/NAME, peer/ID or system".to_string())
     }
 }
 

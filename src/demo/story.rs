@@ -143,7 +143,9 @@ impl Story {
             EventType::TriggerRecovered | EventType::TriggerSilenced => (Tag::Trigger, message),
             // The trigger's event already mentions this run.
             EventType::RunStarted if event.actor == "system" => return None,
-            EventType::RunStarted => (Tag::Run, format!("{message}, by {}", event.actor)),
+            EventType::RunStarted | EventType::TerminalOpened => {
+                (Tag::Run, format!("{message}, by {}", event.actor))
+            }
             EventType::RunFinished => match event.run.and_then(|run| Some((run, ended.get(&run)?))) {
                 Some((id, ended)) => self.run_text(id, ended),
                 None => (Tag::Run, message),

@@ -156,7 +156,7 @@ async fn give_admin_token(handle: &Handle, data_dir: &Path) -> anyhow::Result<()
         }
     };
     let name = Name::new(ADMIN_TOKEN).expect("`admin` follows the grammar of names");
-    let token = Token { role: Role::Admin, hash: handle.keyring().token_hash(&text), expires: None };
+    let token = Box::new(Token::new(Role::Admin, handle.keyring().token_hash(&text), None));
     let put = Change::Put {
         name,
         spec: Spec::Token(token),

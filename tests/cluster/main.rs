@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, missing_docs)]
 
 mod ansible;
+mod audit;
 mod backup;
 mod cli;
 mod confine;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rscaler_raft::command::{Change, Command, Expect, Reply, StartRun, StartStep, What};
 use rscaler_raft::model::{
     self, ActionKind, CommandAction, JmxInvokeAction, Kind, LabelSelector, Name, NodeSelector,
-    OnExecutorLoss, OnFailure, References, Role, RunId, Scope, Spec, Spread, Target, ValidationErrors, Value,
+    OnExecutorLoss, OnFailure, References, RunId, Scope, Spec, Spread, Target, ValidationErrors, Value,
 };
 use rscaler_raft::state::State;
 use utoipa::openapi::Required;
@@ -13,7 +13,8 @@ use warp::http::StatusCode;
 
 use super::endpoint::{Answer, Endpoint};
 use super::{arguments, reply};
-use crate::auth::{self, Access};
+use crate::access::Access;
+use crate::auth::Caller;
 use crate::error::Problem;
 use crate::request::{Request, missing};
 use crate::types::{
@@ -21,12 +22,13 @@ use crate::types::{
 };
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
-    let describe = "Give `command`, `action` or `invoke`. A `command` that uses `{secret: NAME}` needs role admin, because a \
-                    script can print the secrets that it is given. Operators can run stored actions that use secrets.";
+    let describe = "Give `command`, `action` or `invoke`. A `command` that uses `{secret: NAME}` needs the right `secrets`, because a \
+                    script can print the secrets that it is given. Operators of the whole control plane can run stored actions that use \
+                    secrets without it.";
     vec![
         Endpoint::post(
             "/api/v1/clusters/{name}/run",
-            Access::OPERATOR,
+            Access::OPERATOR.of(Kind::Cluster),
             "Runs a command, action or MBean operation on all nodes of a cluster",
             on_cluster,
         )
@@ -35,7 +37,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
         Endpoint::post(
             "/api/v1/nodes/{name}/run",
-            Access::OPERATOR,
+            Access::OPERATOR.of(Kind::Node),
             "Runs a command, action or MBean operation on a node",
             on_node,
         )
@@ -44,7 +46,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
         Endpoint::post(
             "/api/v1/nodes/run",
-            Access::OPERATOR,
+            Access::OPERATOR.somewhere(),
             "Runs a command, action or MBean operation on several nodes",
             on_nodes,
         )
@@ -57,7 +59,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
         Endpoint::get(
             "/api/v1/selected-nodes",
-            Access::VIEWER,
+            Access::VIEWER.somewhere(),
             "Shows the nodes that a run would be started on",
             selected,
         )
@@ -76,10 +78,18 @@ async fn selected(request: Request) -> Answer {
     let labels = query.value::<LabelSelector>("labels")?.unwrap_or_default();
     query.finish()?;
     let selector = checked(NodeSelector { cluster, names, labels })?;
-    let mut nodes = request.ctx.handle().read(|state| state.select(&selector));
+    let caller = request.caller()?;
+    let mut nodes = request.ctx.handle().read(|state| seen(state, caller, &selector));
     let count = nodes.len();
     nodes.truncate(100);
     reply::ok(&Selected { count, nodes })
+}
+
+/// The nodes that a selector chooses among those that the caller may see.
+fn seen(state: &State, caller: &Caller, selector: &NodeSelector) -> Vec<Name> {
+    let mut nodes = state.select(selector);
+    nodes.retain(|node| caller.sees_node(state, node));
+    nodes
 }
 
 fn checked(selector: NodeSelector) -> Result<NodeSelector, Problem> {
@@ -147,11 +157,17 @@ async fn on_nodes(mut request: Request) -> Answer {
         (named.clone(), Target::These(named))
     } else {
         let selector = checked(selector)?;
-        let select = |state: &State| match state.select(&selector) {
+        let caller = request.caller()?;
+        let select = |state: &State| match seen(state, caller, &selector) {
             nodes if nodes.is_empty() => Err(Problem::field("/nodes", format!("there are no {selector}"))),
             nodes => Ok(nodes),
         };
-        (request.referred(select).await?, Target::Selected(Box::new(selector)))
+        let nodes = request.referred(select).await?;
+        // Otherwise the selector could choose other nodes than those for which the rights are checked.
+        let is_open = request.ctx.handle().read(|state| caller.operates_all(state, &selector));
+        let target =
+            if is_open { Target::Selected(Box::new(selector)) } else { Target::These(nodes.clone()) };
+        (nodes, target)
     };
     let cluster = request.ctx.handle().read(|state| common_cluster(state, &nodes));
     start(&request, body, Scope { cluster, node: None }, target).await
@@ -190,7 +206,9 @@ async fn start(request: &Request, mut body: RunRequest, scope: Scope, target: Ta
         }
     };
     let steps = vec![StartStep { what, target, on_failure: OnFailure::Stop, with }];
-    let reply = request.submit(0, Command::StartRun(StartRun { scope, steps })).await?;
+    let (start, caller) = (StartRun { scope, steps }, request.caller()?);
+    request.ctx.handle().read(|state| caller.may_start(state, &start))?;
+    let reply = request.submit(0, Command::StartRun(start)).await?;
     started(request, &reply).await
 }
 
@@ -290,11 +308,7 @@ fn only_inline(body: &RunRequest) -> impl Iterator<Item = (&'static str, bool)> 
 
 /// An action that is part of the request. The same rules apply to it as to a stored one.
 fn inline(request: &Request, kind: ActionKind, body: &RunRequest) -> Result<What, Problem> {
-    if holds_secret(&kind) {
-        auth::authorize(request.caller()?, Role::Admin).map_err(|problem| {
-            Problem::forbidden(format!("a command with secrets of its own: {}", problem.detail))
-        })?;
-    }
+    check_secrets(request, &kind)?;
     let retry = crate::types::Retry::default();
     let action = Arc::new(model::Action {
         kind,
@@ -318,10 +332,11 @@ fn inline(request: &Request, kind: ActionKind, body: &RunRequest) -> Result<What
     Ok(What::Inline(action))
 }
 
-fn holds_secret(kind: &ActionKind) -> bool {
-    let mut references = References::default();
+fn check_secrets(request: &Request, kind: &ActionKind) -> Result<(), Problem> {
+    let (mut references, caller) = (References::default(), request.caller()?);
     kind.content().refer(&mut references);
-    references.found.iter().any(|((kind, _), _)| *kind == Kind::Secret)
+    let mut secrets = references.found.iter().filter(|((kind, _), _)| *kind == Kind::Secret);
+    request.ctx.handle().read(|state| secrets.try_for_each(|((_, secret), _)| caller.may_give(state, secret)))
 }
 
 /// Validates the action as if it were about to be stored.

@@ -1,8 +1,7 @@
 //! Prepares the values that a person gives for parameters. Secret ones must be sealed before they enter the log.
 
-use rscaler_raft::model::{self, Credential, Parameter, Role};
+use rscaler_raft::model::{self, Credential, Parameter};
 
-use crate::auth;
 use crate::error::Problem;
 use crate::request::Request;
 use crate::types::{Argument, Arguments, FieldError};
@@ -20,10 +19,8 @@ pub(super) fn prepare(
             _ if named.is_empty() => Err(Parameter::unknown(&parameters.iter().collect::<Vec<_>>(), &name)),
             Argument::Text(text) => named.iter().try_for_each(|parameter| parameter.accept(text)),
             Argument::Secret(secret) => {
-                // The script could send it anywhere.
-                auth::authorize(request.caller()?, Role::Admin).map_err(|problem| {
-                    Problem::forbidden(format!("a stored secret as a parameter: {}", problem.detail))
-                })?;
+                let caller = request.caller()?;
+                request.ctx.handle().read(|state| caller.may_give(state, secret))?;
                 let exists =
                     request.ctx.handle().read(|state| state.object(model::Kind::Secret, secret).is_some());
                 if exists { Ok(()) } else { Err(format!("there is no secret `{secret}`")) }

@@ -8,7 +8,7 @@ use rscaler_raft::model::{Kind, Name, Needs, Spec};
 use super::ask::{ask, worker_of};
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
-use crate::auth::Access;
+use crate::access::Access;
 use crate::error::Problem;
 use crate::request::{Request, missing};
 use crate::types::{
@@ -33,7 +33,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .answers::<ConnectionTest>(200, "The result of each step."),
         Endpoint::post(
             "/api/v1/nodes/{name}/test-connection",
-            Access::OPERATOR,
+            Access::OPERATOR.of(Kind::Node),
             "Tests the connection to a node",
             test_saved,
         )

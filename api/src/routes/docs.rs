@@ -5,7 +5,7 @@ use warp::reply::Response;
 
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
-use crate::auth::Access;
+use crate::access::Access;
 use crate::context::Context;
 use crate::openapi;
 use crate::request::Request;

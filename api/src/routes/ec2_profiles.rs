@@ -7,7 +7,7 @@ use rscaler_raft::model::{Capabilities, Kind, Needs};
 use super::ask::{ask, peer_with};
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
-use crate::auth::Access;
+use crate::access::Access;
 use crate::error::Problem;
 use crate::request::{Request, missing};
 use crate::types::{Ec2Check, Ec2Checked, Ec2Instances, Ec2Running, Subject};
@@ -19,7 +19,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::post(
             "/api/v1/ec2-profiles/{name}/check",
-            Access::OPERATOR,
+            Access::OPERATOR.of(Kind::Ec2Profile),
             "Checks an EC2 profile and the permissions of its credentials",
             check,
         )

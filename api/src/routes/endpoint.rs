@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use hyper::body::Body as _;
+use rscaler_raft::model::{Right, Role};
 use utoipa::openapi::content::ContentBuilder;
 use utoipa::openapi::extensions::ExtensionsBuilder;
 use utoipa::openapi::path::{Operation, ParameterBuilder, ParameterIn};
@@ -20,7 +21,8 @@ use utoipa::{PartialSchema, ToSchema};
 use warp::http::{HeaderMap, HeaderValue, Method};
 use warp::reply::Response;
 
-use crate::auth::{self, Access};
+use crate::access::Access;
+use crate::auth;
 use crate::context::Context;
 use crate::error::Problem;
 use crate::request::{Query, Request, RequestName};
@@ -68,9 +70,18 @@ impl Endpoint {
         operation.summary = Some(summary.to_string());
         operation.operation_id = Some(operation_id(&method, path));
         operation.tags = Some(vec![tag(path)]);
-        if let Access::Role(role) = access {
-            let role = types::Role::from(role).as_str();
-            operation.extensions = Some(ExtensionsBuilder::new().add("x-role", role).build());
+        if let Access::Needs(right, on) = access {
+            let (role, right) = match right {
+                Right::Role(role) => (role, None),
+                Right::Terminals => (Role::Operator, Some("terminals")),
+                Right::Secrets => (Role::Admin, Some("secrets")),
+            };
+            // `x-role` is the least role that has the right unless it was given or taken away by itself.
+            let needs = ExtensionsBuilder::new()
+                .add("x-role", types::Role::from(role).as_str())
+                .add("x-where", on.as_str());
+            operation.extensions =
+                Some(right.into_iter().fold(needs, |needs, right| needs.add("x-right", right)).build());
             let ways = ["bearer", "session"];
             operation.security =
                 Some(ways.map(|way| SecurityRequirement::new(way, Vec::<String>::new())).into());
@@ -265,6 +276,7 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
     let ctx = request.ctx.clone();
     let reads = endpoint.method == Method::GET;
     let patience = endpoint.patience.unwrap_or(ctx.limits().request_timeout);
+    let (mut sender, path) = (None, request.path.clone());
     let work = async {
         match endpoint.access {
             // Health checks must not fail because another client at the same address sends too many requests.
@@ -272,11 +284,10 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
                 ctx.limiter().check_visit(request.address)?
             }
             Access::Public => {}
-            Access::Role(role) => {
-                let caller =
-                    auth::authenticate(&ctx, &request.method, &request.headers, request.address).await?;
-                auth::authorize(&caller, role)?;
-                request.caller = Some(caller);
+            Access::Needs(..) => {
+                request.caller =
+                    Some(auth::authenticate(&ctx, &request.method, &request.headers, request.address).await?);
+                sender = Some(request.origin()?);
             }
         }
         for param in &mut request.params {
@@ -284,6 +295,7 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
         }
         if endpoint.access != Access::Public {
             catch_up(&ctx, &request.headers).await?;
+            authorize(&request).await?;
             if reads {
                 consistent(&ctx, &request.query).await?;
             }
@@ -310,6 +322,10 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
     let (mut response, applied) = match answered {
         Ok(answered) => answered,
         Err(mut problem) => {
+            if let (403, Some(sender)) = (problem.status, sender) {
+                let path = &path[..path.floor_char_boundary(160)];
+                ctx.refusals().count(sender, format!("{} {path}: {}", endpoint.method, problem.detail));
+            }
             problem.request_id = name.map_or_else(String::new, |name| name.0.to_string());
             (problem.into_response(), ctx.handle().applied())
         }
@@ -317,6 +333,22 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
     response.headers_mut().insert(APPLIED, HeaderValue::from(applied));
     response.extensions_mut().insert(Matched(Arc::clone(&endpoint.path)));
     response
+}
+
+/// Checks what the endpoint declares.
+async fn authorize(request: &Request) -> Result<(), Problem> {
+    let permit = request.permit()?;
+    if permit.caller.has(permit.right) {
+        return Ok(());
+    }
+    if request.method != Method::GET && permit.caller.has_somewhere(permit.right) {
+        // Handlers judge by what this peer knows, and a node may have just moved to another cluster.
+        request.ctx.handle().linearize().await?;
+    }
+    match request.ctx.handle().read(|state| permit.check(state)) {
+        Err(problem) if problem.status == 404 => request.referred(|state| permit.check(state)).await,
+        checked => checked,
+    }
 }
 
 /// Waits until this peer has applied everything that the client has seen at other peers. Otherwise a client that
@@ -359,10 +391,10 @@ fn parameter_schema(name: &str, place: ParameterIn) -> ObjectBuilder {
         (ParameterIn::Path, _) => text().pattern(Some(types::NAME_PATTERN)),
         (_, "consistency") => text().enum_values(Some(["local", "linearizable"])),
         (_, "limit") => number().minimum(Some(1)).maximum(Some(1000)),
-        (_, "dry_run" | "prune" | "failing" | "follow" | "held") => {
+        (_, "dry_run" | "prune" | "failing" | "follow" | "held" | "audit") => {
             ObjectBuilder::new().schema_type(Type::Boolean)
         }
-        (_, "version" | "run" | "peer") => number(),
+        (_, "version" | "run" | "peer" | "after") => number(),
         (_, "columns" | "rows") => number().minimum(Some(1)).maximum(Some(1000)),
         (_, "Idempotency-Key") => text().min_length(Some(1)).max_length(Some(255)),
         (_, "If-Match") => text().pattern(Some(r#"^(\*|(W/)?"[0-9]{1,18}")$"#)),

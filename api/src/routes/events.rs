@@ -1,63 +1,204 @@
-//! Events: a history of what users, triggers and peers did.
+//! Events: a history of what users, triggers and peers did, and the export of the audit trail.
 
+use std::net::IpAddr;
+use std::ops::Range;
 use std::sync::Arc;
 
-use rscaler_raft::model::{self, EventId};
+use bytes::Bytes;
+use futures::stream;
+use rscaler_raft::model::{self, EventId, Kind, Name};
+use rscaler_raft::state::State;
+use warp::http::{HeaderValue, header};
 
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
-use super::resources::cursor;
+use super::resources::{PAGE_BYTES_MAX, cursor, revised_fields, weight};
+use super::runs::is_about;
 use super::samples::moment;
-use crate::auth::Access;
-use crate::request::Request;
+use super::stream::{Form, StreamError, place};
+use crate::access::{About, Access};
+use crate::error::Problem;
+use crate::request::{Query, Request};
 use crate::types::{Event, EventType, List};
 
+/// How many events are looked at while the state is locked.
+const LOOKED_AT_ONCE: usize = 2_000;
+/// How many events an export renders at once. Each may have two objects of 128 KiB.
+const EXPORTED_AT_ONCE: usize = 32;
+
 pub(crate) fn endpoints() -> Vec<Endpoint> {
-    vec![
-        Endpoint::get("/api/v1/events", Access::VIEWER, "Lists events, newest first", list)
-            .pages()
+    let filtered = |endpoint: Endpoint| {
+        endpoint
             .query("type", "Only events of this type.")
-            .query("actor", "Only what this actor did: `user/NAME`, `token/NAME`, `peer/ID`, `system`.")
+            .query("actor", "Only what this actor did: `user/NAME`, `token/NAME`, `oidc/PROVIDER/NAME`, `peer/ID`, `system`.")
             .query("address", "Only events that were caused from this IP address.")
+            .query("token", "Only what was requested with the token, login or browser session of this name.")
             .query("object", "Only events about this kind of object, such as `node`.")
-            .query("name", "Only events about the object with this name.")
+            .query(
+                "name",
+                "Only events about the object with this name. With `object`, also those of the kept runs that were started for this node \
+                 or cluster, or with this action.",
+            )
             .query(
                 "from",
                 "Only events since this time: RFC 3339, ms since the Unix epoch, or relative to now, such as `-1h`.",
             )
             .query("to", "Only events before this time.")
+    };
+    vec![
+        filtered(Endpoint::get("/api/v1/events", Access::VIEWER.somewhere(), "Lists events, newest first", list))
+            .pages()
+            .query("audit", "`true`: only the audit trail, which has what people and their programs did.")
             .answers::<List<Event>>(200, "One page of the list."),
+        filtered(Endpoint::get("/api/v1/events/export", Access::VIEWER, "Exports the audit trail, oldest first", export))
+            .describe("One event on each line, up to the newest one at the time of the request. Only without filters is the chain of hashes whole.")
+            .query("after", "Only events whose `audit.number` is greater, to continue an earlier export.")
+            .answers_as(200, "JSON lines.", "application/x-ndjson"),
     ]
+}
+
+struct Filter {
+    kind: Option<EventType>,
+    actor: Option<String>,
+    address: Option<IpAddr>,
+    token: Option<Name>,
+    object: Option<Kind>,
+    name: Option<Name>,
+    times: Range<i64>,
+}
+
+impl Filter {
+    fn read(query: &mut Query, now: i64) -> Result<Filter, Problem> {
+        let unknown = || Problem::malformed("parameter `object` is a kind of object, such as `node`");
+        Ok(Filter {
+            kind: query.word("type")?,
+            actor: query.text("actor"),
+            address: query.value("address")?,
+            token: query.value("token")?,
+            object: query.text("object").map(|word| Kind::meant_by(&word).ok_or_else(unknown)).transpose()?,
+            name: query.value("name")?,
+            times: moment(query, "from", now)?.unwrap_or(i64::MIN)
+                ..moment(query, "to", now)?.unwrap_or(i64::MAX),
+        })
+    }
+
+    fn passes(&self, state: &State, event: &model::Event) -> bool {
+        self.times.contains(&event.at.0)
+            && self.kind.is_none_or(|kind| kind == (&event.kind).into())
+            && self.address.is_none_or(|address| event.origin.address == Some(address))
+            && self.token.as_ref().is_none_or(|token| event.origin.token_name() == Some(token))
+            && self.actor.as_ref().is_none_or(|actor| event.origin.actor.to_string() == *actor)
+            && self.fits_object(state, event)
+    }
+
+    fn fits_object(&self, state: &State, event: &model::Event) -> bool {
+        if self.object.is_none() && self.name.is_none() {
+            return true;
+        }
+        let about = match &event.kind {
+            model::EventKind::LoginFailed(Some(user)) => Some(About::Object(Kind::User, user.clone())),
+            other => About::of_event(other),
+        };
+        match (about, self.object, &self.name) {
+            (Some(About::Object(kind, name)), object, wanted) => {
+                object.is_none_or(|object| object == kind)
+                    && wanted.as_ref().is_none_or(|wanted| *wanted == name)
+            }
+            (Some(About::Run(run)), Some(kind), Some(name)) => state.run(run).is_some_and(|run| match kind {
+                Kind::Node => is_about(run, name),
+                Kind::Cluster => run.scope.cluster.as_ref() == Some(name),
+                Kind::Action => run.steps.iter().any(|step| step.action.as_ref() == Some(name)),
+                _ => false,
+            }),
+            _ => false,
+        }
+    }
+}
+
+/// Up to `most` events that pass, and the last one that was looked at; `None` if there was none.
+fn some<'a>(
+    events: impl Iterator<Item = &'a Arc<model::Event>>,
+    most: usize,
+    passes: impl Fn(&model::Event) -> bool,
+) -> (Vec<Arc<model::Event>>, Option<EventId>) {
+    let mut last = None;
+    let looked_at = events.take(LOOKED_AT_ONCE).inspect(|event| last = Some(event.id));
+    let found = looked_at.filter(|event| passes(event)).take(most).cloned().collect();
+    (found, last)
+}
+
+fn show(event: &model::Event) -> Result<Event, Problem> {
+    let mut shown = Event::from(event);
+    if let Some(revision) = &event.revision {
+        shown.changes = revised_fields(shown.name.as_ref(), revision)?;
+    }
+    Ok(shown)
 }
 
 async fn list(request: Request) -> Answer {
     let mut query = request.query()?;
     let limit = query.limit()?;
-    let before = cursor::<EventId>(&mut query)?;
-    let kind = query.word::<EventType>("type")?;
-    let actor = query.text("actor");
-    let address = query.value::<std::net::IpAddr>("address")?.map(|address| address.to_string());
-    let object = query.text("object");
-    let name = query.text("name");
-    let now = request.ctx.now().0;
-    let from = moment(&mut query, "from", now)?.unwrap_or(i64::MIN);
-    let to = moment(&mut query, "to", now)?.unwrap_or(i64::MAX);
+    let mut before = cursor::<EventId>(&mut query)?;
+    let only_audit = query.flag("audit")?;
+    let filter = Filter::read(&mut query, request.ctx.now().0)?;
     query.finish()?;
-    // The events are shared, so copying the list is cheap. They are filtered without holding the lock of the state.
-    // There are at most 20,000.
-    let events: Vec<Arc<model::Event>> =
-        request.ctx.handle().read(|state| state.events_before(before).cloned().collect());
-    let is = |wanted: &Option<String>, found: Option<&str>| wanted.is_none() || wanted.as_deref() == found;
-    let found: Vec<Event> = events
-        .iter()
-        .filter(|event| (from..to).contains(&event.at.0))
-        .map(|event| Event::from(&**event))
-        .filter(|event| kind.is_none_or(|kind| event.kind == kind) && is(&actor, Some(&event.actor)))
-        .filter(|event| is(&address, event.address.as_deref()))
-        .filter(|event| {
-            is(&object, event.object.as_deref()) && is(&name, event.name.as_ref().map(|name| name.as_str()))
-        })
-        .take(limit + 1)
-        .collect();
-    reply::page(found, limit, |event| event.id.to_string())
+    let (caller, mut found) = (request.caller()?, Vec::new());
+    while found.len() <= limit {
+        let (more, last) = request.ctx.handle().read(|state| {
+            some(state.events_before(before), limit + 1 - found.len(), |event| {
+                (!only_audit || event.link.is_some())
+                    && filter.passes(state, event)
+                    && caller.sees_event(state, event)
+            })
+        });
+        found.extend(more);
+        let Some(last) = last else { break };
+        before = Some(last);
+        tokio::task::yield_now().await;
+    }
+    let (mut items, mut bytes) = (Vec::new(), 0);
+    for event in &found {
+        if items.len() == limit || bytes > PAGE_BYTES_MAX {
+            break;
+        }
+        let shown = show(event)?;
+        bytes +=
+            shown.changes.iter().flat_map(|it| it.before.iter().chain(&it.after)).map(weight).sum::<usize>();
+        items.push(shown);
+    }
+    let next = items.last().filter(|_| items.len() < found.len()).map(|last| last.id.to_string());
+    reply::ok(&List { items, next })
+}
+
+async fn export(request: Request) -> Answer {
+    let mut query = request.query()?;
+    let after = query.value::<u64>("after")?.unwrap_or(0);
+    let filter = Filter::read(&mut query, request.ctx.now().0)?;
+    query.finish()?;
+    let (place, handle) = (place(&request)?, request.ctx.handle().clone());
+    let numbers = after.saturating_add(1)..=handle.read(|state| state.last_link().number);
+    let mut from = EventId(0);
+    let pieces = std::iter::from_fn(move || {
+        let (found, last) = handle.read(|state| {
+            some(state.events_after(from), EXPORTED_AT_ONCE, |event| {
+                event.link.as_ref().is_some_and(|link| numbers.contains(&link.number))
+                    && filter.passes(state, event)
+            })
+        });
+        from = last?;
+        Some(lines(&found))
+    });
+    let mut response = place.answer(Form::Lines, Box::pin(stream::iter(pieces)));
+    let attachment = HeaderValue::from_static("attachment; filename=\"rscaler-audit.jsonl\"");
+    response.headers_mut().insert(header::CONTENT_DISPOSITION, attachment);
+    Ok(response)
+}
+
+fn lines(events: &[Arc<model::Event>]) -> Result<Bytes, StreamError> {
+    let mut text = Vec::new();
+    for event in events {
+        serde_json::to_writer(&mut text, &show(event)?)?;
+        text.push(b'\n');
+    }
+    Ok(text.into())
 }

@@ -11,7 +11,7 @@ use warp::reply::Reply as _;
 use super::ask::ask;
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
-use crate::auth::Access;
+use crate::access::Access;
 use crate::error::Problem;
 use crate::puts::SMALL_BYTES_MAX;
 use crate::request::{Request, missing};
@@ -24,16 +24,16 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::get(
             "/api/v1/files/{name}/versions",
-            Access::VIEWER,
+            Access::VIEWER.somewhere(),
             "Lists the stored versions of a file",
             versions,
         )
         .pages()
         .answers::<List<FileVersion>>(200, "Oldest first; at most 10."),
-        Endpoint::get("/api/v1/files/{name}/content", Access::VIEWER, "Returns the content of a file", content)
+        Endpoint::get("/api/v1/files/{name}/content", Access::VIEWER.somewhere(), "Returns the content of a file", content)
             .query("version", "The number of a stored version. Default: the newest one.")
             .answers_as(200, "The content.", "application/octet-stream"),
-        Endpoint::get("/api/v1/files/{name}/tasks", Access::VIEWER, "Lists the tasks of a Fabric script", tasks)
+        Endpoint::get("/api/v1/files/{name}/tasks", Access::VIEWER.somewhere(), "Lists the tasks of a Fabric script", tasks)
             .describe("The script is parsed, not run. Tasks that it imports or makes while it runs are missing.")
             .answers::<FabricTasks>(200, "Sorted by name."),
         Endpoint::put("/api/v1/files/{name}/content", Access::ADMIN, "Writes the content of a file", put)

@@ -9,7 +9,7 @@ use warp::http::{HeaderValue, header};
 
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
-use crate::auth::Access;
+use crate::access::Access;
 use crate::context::Context;
 use crate::error::Problem;
 use crate::request::Request;

@@ -3,22 +3,24 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use rscaler_raft::command::Activity;
 use rscaler_raft::model::TaskId;
 
 use super::ask::ask;
 use super::endpoint::{Answer, Endpoint};
 use super::{reply, runs};
-use crate::auth::Access;
+use crate::access::Access;
+use crate::access::On;
 use crate::error::Problem;
 use crate::request::Request;
-use crate::types::{GivenAnswer, Input, Subject, Task, TaskInput, actor_text};
+use crate::types::{GivenAnswer, Input, Subject, Task, TaskInput};
 
 /// How long the task's peer may take to accept the answer.
 const LIMIT: Duration = Duration::from_secs(5);
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::post("/api/v1/tasks/{id}/input", Access::OPERATOR, "Answers the question of a task", answer)
+        Endpoint::post("/api/v1/tasks/{id}/input", Access::OPERATOR.on(On::Task), "Answers the question of a task", answer)
             .describe(
                 "For example a prompt of a Fabric script. The task's `question` says what it asks. If several people answer, \
                  the first answer counts. Answers are not stored.",
@@ -41,9 +43,10 @@ async fn answer(mut request: Request) -> Answer {
     let asked =
         asked.ok_or_else(|| Problem::conflict(format!("task {id} does not ask this, or no longer")))?;
     let text = if input.text.is_empty() { asked.default.clone().unwrap_or_default() } else { input.text };
-    let by = actor_text(&request.caller()?.actor);
+    let by = request.caller()?.actor.to_string();
     let answer = TaskInput { task: id.0, question: asked.number, text, by };
     let peer = task.executor.map(|executor| executor.peer);
+    request.record(Activity::Answer(id)).await?;
     let given: GivenAnswer = ask(&request, peer, Subject::Input(answer), LIMIT).await?;
     given.map_err(Problem::conflict)?;
     request

@@ -9,7 +9,7 @@ use super::ask::{ask, worker_of};
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
 use super::resources::cursor;
-use crate::auth::Access;
+use crate::access::Access;
 use crate::error::Problem;
 use crate::request::{Request, missing};
 use crate::types::{JvmAnswer, JvmQuestion, Mbeans, Subject};
@@ -21,7 +21,7 @@ const PAGE_MAX: usize = 500;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::get("/api/v1/nodes/{name}/jvms/{jvm}/mbeans", Access::OPERATOR, "Lists the MBeans of a JVM", mbeans)
+        Endpoint::get("/api/v1/nodes/{name}/jvms/{jvm}/mbeans", Access::OPERATOR.of(Kind::Node), "Lists the MBeans of a JVM", mbeans)
             .describe(
                 "Each with its attributes, their present values, and its operations, as the JVM reports them now. Needs role \
                  operator, because the values may contain secrets of the JVM, such as passwords.",

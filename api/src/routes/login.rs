@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use rscaler_raft::command::{Change, Command, Expect, LoginEvent};
-use rscaler_raft::model::{self, Actor, Kind, Name, Object, Role, Spec, Timestamp, TokenHash};
+use rscaler_raft::model::{self, Actor, FederatedLogin, Kind, Name, Object, Rights, Spec, Timestamp};
 use rscaler_raft::secrets::random;
 use rscaler_raft::state::State;
 use warp::http::{HeaderValue, header};
@@ -13,10 +13,11 @@ use warp::http::{HeaderValue, header};
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
 use super::resources::{token_text, verify_password};
-use crate::auth::{self, Access, LOGIN_LABEL, PASSWORD_LABEL, SESSION_LABEL, password_mark};
+use crate::access::Access;
+use crate::auth::{self, Caller, LOGIN_LABEL, PASSWORD_LABEL, SESSION_LABEL, password_mark};
 use crate::error::Problem;
 use crate::request::Request;
-use crate::types::{Identity, Login, LoginAnswer, Span, Time, actor_text};
+use crate::types::{Identity, Login, LoginAnswer, Span, Time};
 
 const LIFE_DEFAULT: Duration = Duration::from_secs(12 * 3600);
 const LIFE_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
@@ -34,9 +35,12 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             )
             .body::<Login>()
             .answers::<LoginAnswer>(200, "The token. It is returned only once."),
-        Endpoint::post("/api/v1/logout", Access::VIEWER, "Logs out: deletes the token of this login", logout)
+        Endpoint::post("/api/v1/login/token", Access::VIEWER.somewhere(), "Returns another token for the present login", another)
+            .describe("With it, people who log in at an identity provider use the command line. It ends with the login that asked for it.")
+            .answers::<LoginAnswer>(200, "The token. It is returned only once."),
+        Endpoint::post("/api/v1/logout", Access::VIEWER.somewhere(), "Logs out: deletes the token of this login", logout)
             .answers_nothing(204, "The token no longer works."),
-        Endpoint::get("/api/v1/whoami", Access::VIEWER, "Returns the identity and role of the caller", whoami)
+        Endpoint::get("/api/v1/whoami", Access::VIEWER.somewhere(), "Returns the identity and the roles of the caller", whoami)
             .answers::<Identity>(200, "The caller."),
     ]
 }
@@ -48,11 +52,25 @@ async fn login(mut request: Request) -> Answer {
     let life = life(body.ttl)?;
     let basis = verified(&request, &body.user, body.password).await?;
     let issued = issue(&request, LoginEvent::LoggedIn, basis, request.ctx.now() + life).await?;
-    let answer = LoginAnswer {
-        token: issued.text,
-        expires: Time(issued.token.expires),
-        role: issued.token.role.into(),
+    hand_out(issued)
+}
+
+async fn another(request: Request) -> Answer {
+    request.query()?.finish()?;
+    let caller = request.caller()?;
+    let basis = request.ctx.handle().read(|state| super::session::same_rights(state, &caller.token));
+    let (Some(basis), Some(expires), true) = (basis, caller.expires, caller.login) else {
+        return Err(Problem::conflict(format!(
+            "token `{}` was not given by a login: use it as it is",
+            caller.token
+        )));
     };
+    hand_out(issue(&request, LoginEvent::Continued, basis, expires).await?)
+}
+
+fn hand_out(issued: Issued) -> Answer {
+    let Identity { role, grants, .. } = identity(&issued.caller);
+    let answer = LoginAnswer { token: issued.text, expires: Time(issued.expires), role, grants };
     let mut response = reply::ok(&answer)?;
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     Ok(response)
@@ -70,7 +88,7 @@ pub(super) fn life(asked: Option<Span>) -> Result<Duration, Problem> {
 /// The identity and rights for which a token is issued.
 pub(super) struct Basis {
     pub(super) actor: Actor,
-    pub(super) role: Role,
+    pub(super) federated: Option<FederatedLogin>,
     pub(super) labels: BTreeMap<String, String>,
     pub(super) description: String,
 }
@@ -89,7 +107,7 @@ pub(super) async fn verified(request: &Request, name: &Name, password: String) -
     };
     Ok(Basis {
         actor: Actor::User(name.clone()),
-        role: user.role,
+        federated: None,
         labels: BTreeMap::from([
             (LOGIN_LABEL.to_string(), name.to_string()),
             (PASSWORD_LABEL.to_string(), password_mark(&user)),
@@ -101,14 +119,7 @@ pub(super) async fn verified(request: &Request, name: &Name, password: String) -
 /// A new token with its secret text.
 pub(super) struct Issued {
     pub(super) text: String,
-    pub(super) token: IssuedToken,
-}
-
-/// The part of a new token that is stored.
-pub(super) struct IssuedToken {
-    pub(super) name: Name,
-    pub(super) hash: TokenHash,
-    pub(super) role: Role,
+    pub(super) caller: Caller,
     pub(super) expires: Timestamp,
 }
 
@@ -126,7 +137,12 @@ pub(super) async fn issue(
         Name::new(&format!("login-{}", hex::encode(suffix))).map_err(|error| Problem::internal(&error))?;
     let text = token_text(ctx, "login", &name, None)?;
     let hash = ctx.handle().keyring().token_hash(&text);
-    let token = model::Token { role: basis.role, hash, expires: Some(expires) };
+    let token = Box::new(model::Token {
+        rights: Rights::default(),
+        hash,
+        expires: Some(expires),
+        federated: basis.federated,
+    });
     let mut changes = ctx.handle().read(|state| to_clear(state, &basis.labels));
     changes.push(Change::Put {
         name: name.clone(),
@@ -136,9 +152,14 @@ pub(super) async fn issue(
         expect: Expect::Absent,
     });
     let login = Command::ChangeLogins { event, changes };
-    ctx.handle().submit(request.origin_of(basis.actor), login).await.map_err(Problem::from)?;
-    ctx.wait_for(|state| state.object(Kind::Token, &name).map(|_| ())).await;
-    Ok(Issued { text, token: IssuedToken { name, hash, role: basis.role, expires } })
+    ctx.handle()
+        .submit(request.origin_of(basis.actor, Some(name.clone())), login)
+        .await
+        .map_err(Problem::from)?;
+    let caller = ctx.wait_for(|state| auth::caller(state, &name)).await;
+    let caller = caller
+        .ok_or_else(|| Problem::unavailable("this peer does not know the new login yet: log in again"))?;
+    Ok(Issued { text, caller, expires })
 }
 
 /// The deletion of expired logins, and of those with the same user or base token as `labels` that exceed the limit.
@@ -185,17 +206,21 @@ async fn logout(request: Request) -> Answer {
     request.ctx.wait_for(|state| state.object(Kind::Token, &token).is_none().then_some(())).await;
     let mut response = reply::no_content()?;
     if auth::session_cookie(&request.headers).is_some() {
-        super::session::forget(&mut response);
+        super::session::set_cookie(&request, &mut response, auth::SESSION_COOKIE, "", Duration::ZERO)?;
     }
     Ok(response)
 }
 
 async fn whoami(request: Request) -> Answer {
     request.query()?.finish()?;
-    let caller = request.caller()?;
-    reply::ok(&Identity {
-        actor: actor_text(&caller.actor),
-        role: caller.role.into(),
+    reply::ok(&identity(request.caller()?))
+}
+
+pub(super) fn identity(caller: &Caller) -> Identity {
+    Identity {
+        actor: caller.actor.to_string(),
+        role: caller.role().map(Into::into),
+        grants: caller.grants.iter().map(Into::into).collect(),
         expires: caller.expires.map(Time),
-    })
+    }
 }

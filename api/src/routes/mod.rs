@@ -22,13 +22,14 @@
 //! | `terminals` | `GET /api/v1/nodes/{name}/ssh`, `/nodes/{name}/terminal` |
 //! | `scaling` | `GET /api/v1/clusters/{name}/scaling`, `POST /api/v1/clusters/{name}/scale`, `/clusters/{name}/renew` |
 //! | `triggers` | `GET /api/v1/trigger-states`, `/triggers/{name}/state`, `POST .../execute`, `.../test` |
-//! | `events` | `GET /api/v1/events` |
+//! | `events` | `GET /api/v1/events`, `/events/export` |
 //! | `peers` | `GET /api/v1/peers`, `POST /peers/{id}/promote`, `/demote`, `/drain`, `/resume`, `DELETE /peers/{id}`, `POST /peers/leader`, `/peers/join-tokens`, `GET /backup` |
 //! | `settings` | `GET PATCH /api/v1/settings` |
 //! | `usage` | `GET /api/v1/usage` |
 //! | `watch` | `GET /api/v1/watch` |
-//! | `login` | `POST /api/v1/login`, `/logout`, `GET /whoami` |
+//! | `login` | `POST /api/v1/login`, `/login/token`, `/logout`, `GET /whoami` |
 //! | `session` | `POST GET /api/v1/session` |
+//! | `providers` | `GET /api/v1/login/providers`, `POST /api/v1/login/providers/{name}` |
 //! | `health` | `GET /healthz`, `/readyz`, `/metrics` |
 //! | `docs` | `GET /api/openapi.json`, `/api/docs`, the UI |
 //!
@@ -55,6 +56,7 @@ mod node_states;
 mod nodes;
 mod output;
 mod peers;
+mod providers;
 mod push;
 mod puts;
 mod resources;
@@ -110,6 +112,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         watch::endpoints(),
         login::endpoints(),
         session::endpoints(),
+        providers::endpoints(),
         health::endpoints(),
         docs::endpoints(),
     ]

@@ -9,7 +9,7 @@ use super::endpoint::{Answer, Endpoint};
 use super::nodes::newest_sample;
 use super::reply;
 use super::resources::cursor;
-use crate::auth::Access;
+use crate::access::Access;
 use crate::request::Request;
 use crate::types::{CheckFailure, List, NodeState};
 
@@ -18,11 +18,16 @@ const REPORTED_WITHIN: Duration = Duration::from_secs(90);
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::get("/api/v1/node-states", Access::VIEWER, "Lists the health of all nodes", states)
-            .describe("For all details of a node, see `GET /api/v1/nodes/{name}/checks`.")
-            .pages()
-            .query("cluster", "Only nodes of this cluster.")
-            .answers::<List<NodeState>>(200, "Sorted by name."),
+        Endpoint::get(
+            "/api/v1/node-states",
+            Access::VIEWER.somewhere(),
+            "Lists the health of all nodes",
+            states,
+        )
+        .describe("For all details of a node, see `GET /api/v1/nodes/{name}/checks`.")
+        .pages()
+        .query("cluster", "Only nodes of this cluster.")
+        .answers::<List<NodeState>>(200, "Sorted by name."),
     ]
 }
 
@@ -32,12 +37,14 @@ async fn states(request: Request) -> Answer {
     let after = cursor::<Name>(&mut query)?;
     let cluster = query.value::<Name>("cluster")?;
     query.finish()?;
+    let caller = request.caller()?;
     let names: Vec<Name> = request.ctx.handle().read(|state| {
         let nodes = state.objects_of(Kind::Node).map(|(name, _)| name);
         let nodes = nodes.filter(|name| after.as_ref().is_none_or(|after| *name > after));
         let is_of = |name: &Name, cluster: &Name| state.node(name).is_some_and(|one| one.cluster == *cluster);
         nodes
             .filter(|name| cluster.as_ref().is_none_or(|cluster| is_of(name, cluster)))
+            .filter(|name| caller.sees_node(state, name))
             .take(limit + 1)
             .cloned()
             .collect()

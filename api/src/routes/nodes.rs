@@ -9,7 +9,7 @@ use rscaler_raft::state::State;
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
 use super::resources::cursor;
-use crate::auth::Access;
+use crate::access::Access;
 use crate::error::Problem;
 use crate::request::{Request, missing};
 use crate::types::{Check, FieldError, HostKeys, List, Time};
@@ -24,7 +24,7 @@ const LOOKED_AT_ONCE: usize = 10_000;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::get("/api/v1/nodes/{name}/host-keys", Access::VIEWER, "Shows the recorded SSH host keys of a node", host_keys)
+        Endpoint::get("/api/v1/nodes/{name}/host-keys", Access::VIEWER.of(Kind::Node), "Shows the recorded SSH host keys of a node", host_keys)
             .answers::<HostKeys>(200, "The recorded keys."),
         Endpoint::put("/api/v1/nodes/{name}/host-keys", Access::ADMIN, "Sets the SSH host keys of a node", set_host_keys)
             .body::<HostKeys>()
@@ -32,11 +32,11 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::delete("/api/v1/nodes/{name}/host-keys", Access::ADMIN, "Deletes the recorded SSH host keys of a node", forget_host_keys)
             .describe("Do this after a host was reinstalled. With `host_key: accept-new`, its next key is then recorded.")
             .answers_nothing(204, "No key is recorded any more."),
-        Endpoint::get("/api/v1/nodes/{name}/checks", Access::VIEWER, "Shows the results of the last readings on a node", checks)
+        Endpoint::get("/api/v1/nodes/{name}/checks", Access::VIEWER.of(Kind::Node), "Shows the results of the last readings on a node", checks)
             .describe("One for each counter that is read on the node: whether it produced samples, why not, and the output of its script.")
             .pages()
             .answers::<List<Check>>(200, "Sorted by counter."),
-        Endpoint::get("/api/v1/checks", Access::VIEWER, "Searches the last readings of all nodes", search)
+        Endpoint::get("/api/v1/checks", Access::VIEWER.somewhere(), "Searches the last readings of all nodes", search)
             .pages()
             .query("search", "Only readings whose output or failure message contains this text.")
             .query("failing", "`true`: only readings that failed.")
@@ -172,6 +172,7 @@ async fn search(request: Request) -> Answer {
         },
         Some(None) => return Err(Problem::malformed("parameter `cursor` is the `next` of the last page")),
     };
+    let caller = request.caller()?;
     let is_wanted = |state: &State, node: &Name, of: &Name, status: &CheckStatus| {
         counter.as_ref().is_none_or(|wanted| of == wanted)
             && state.is_measured(node, of)
@@ -179,6 +180,7 @@ async fn search(request: Request) -> Answer {
             && cluster
                 .as_ref()
                 .is_none_or(|wanted| state.node(node).is_some_and(|node| node.cluster == *wanted))
+            && caller.sees_node(state, node)
     };
     // The rows are shared, so collecting them is cheap. Their text is searched later, without holding the lock of the
     // state. While they are collected, the lock is released now and then, because log entries cannot be applied while

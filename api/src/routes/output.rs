@@ -14,7 +14,8 @@ use super::endpoint::{Answer, Endpoint};
 use super::reply;
 use super::runs::find_task;
 use super::stream::{Form, place};
-use crate::auth::Access;
+use crate::access::Access;
+use crate::access::On;
 use crate::error::Problem;
 use crate::request::Request;
 use crate::types::{Output, OutputChunk, Stream, TaskOutput, Transcript};
@@ -27,7 +28,7 @@ const NDJSON: &str = "application/x-ndjson";
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::get("/api/v1/tasks/{id}/output", Access::VIEWER, "Returns the output of a task", output)
+        Endpoint::get("/api/v1/tasks/{id}/output", Access::VIEWER.on(On::Task), "Returns the output of a task", output)
             .describe(
                 "The output is text by default. If a part of it was removed, a line says so at that place. With \
                  `Accept: application/json` it is JSON, divided into chunks. With `follow`, there is one JSON object per line \

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::StreamExt;
+use rscaler_raft::command::Activity;
 use rscaler_raft::command::Command;
 use rscaler_raft::handle::EngineError;
 use rscaler_raft::model::{self, PeerId};
@@ -17,7 +18,7 @@ use super::endpoint::{Answer, Endpoint};
 use super::reply;
 use super::resources::derive_secret;
 use super::stream::{Form, StreamError, place};
-use crate::auth::Access;
+use crate::access::Access;
 use crate::error::Problem;
 use crate::request::Request;
 use crate::types::{IssuedToken, JoinToken, List, NewLeader, Peer, PeerRole, Span, Time};
@@ -33,9 +34,12 @@ const VOTE_INTERVAL: Duration = Duration::from_millis(100);
 /// How long it may take to create the snapshot for a backup.
 const BACKUP_MAX: Duration = Duration::from_secs(120);
 
+/// How long a backup waits for its event.
+const RECORDING_MAX: Duration = Duration::from_secs(2);
+
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::get("/api/v1/peers", Access::VIEWER, "Lists the peers of the control plane", list)
+        Endpoint::get("/api/v1/peers", Access::VIEWER.somewhere(), "Lists the peers of the control plane", list)
             .describe("The log positions come from the leader, if it answers within half a second.")
             .pages()
             .answers::<List<Peer>>(200, "Sorted by number."),
@@ -275,6 +279,7 @@ async fn transfer(mut request: Request) -> Answer {
     if handle.leadership().borrow().leader == Some(to) {
         return reply::no_content();
     }
+    request.record(Activity::LeaderTransfer(to)).await?;
     handle.transfer_leader(to).await.map_err(|error| match error {
         EngineError::Refused(why) => Problem::conflict(why),
         other => other.into(),
@@ -310,6 +315,10 @@ async fn join_token(mut request: Request) -> Answer {
 async fn backup(request: Request) -> Answer {
     request.query()?.finish()?;
     let place = place(&request)?;
+    // A backup is needed most when the control plane is broken, so it does not depend on its event.
+    if !matches!(tokio::time::timeout(RECORDING_MAX, request.record(Activity::Backup)).await, Ok(Ok(()))) {
+        tracing::warn!(caller = %request.caller()?.actor, "a backup is taken, which could not be recorded as an event");
+    }
     let copy = request
         .ctx
         .hooks()

@@ -1,7 +1,7 @@
 //! Stores samples that clients send. Their series are looked up before the samples are submitted to the log.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use rscaler_raft::command::{Command, Reply, RowSeries, SampleBatch, SampleRow, SampleSource};
@@ -11,6 +11,7 @@ use rscaler_raft::state::State;
 
 use super::endpoint::Answer;
 use super::reply;
+use crate::access::{About, OPERATE};
 use crate::error::Problem;
 use crate::request::Request;
 use crate::types::{FieldError, Pushed, Sample, SamplesPushed};
@@ -48,6 +49,7 @@ async fn push_all(request: &Request, samples: &[Measured<'_>]) -> Answer {
         let detail = format!("1 to {} samples at once, not {}", SampleBatch::ROWS_MAX, samples.len());
         return Err(Problem::field("/samples", detail));
     }
+    authorize(request, samples)?;
     let now = request.ctx.now_exactly().0;
     let latest = request.ctx.now_at_latest().0.saturating_add(AHEAD_MAX_MS);
     let (batch, untimely) =
@@ -77,6 +79,16 @@ async fn push_all(request: &Request, samples: &[Measured<'_>]) -> Answer {
         }
         other => Err(Problem::internal(&format!("an unexpected reply: {other:?}"))),
     }
+}
+
+fn authorize(request: &Request, samples: &[Measured<'_>]) -> Result<(), Problem> {
+    let caller = request.caller()?;
+    if caller.has(OPERATE) {
+        return Ok(());
+    }
+    let nodes: BTreeSet<Name> = samples.iter().filter_map(|sample| Name::new(&sample.node).ok()).collect();
+    let mut nodes = nodes.into_iter().map(|node| About::Object(Kind::Node, node));
+    request.ctx.handle().read(|state| nodes.try_for_each(|node| caller.need_for(state, OPERATE, &node)))
 }
 
 /// The message if the store refused samples for which no reason was found beforehand.

@@ -9,13 +9,14 @@ use bytes::{Buf, Bytes, BytesMut};
 use futures::{FutureExt, StreamExt};
 use rscaler_raft::command::{Expect, FilePut, Stored};
 use rscaler_raft::limits::size_text;
-use rscaler_raft::model::{File, Name, Origin, Role};
+use rscaler_raft::model::{File, Name, Origin};
 use tokio::time::sleep;
 use warp::http::{HeaderMap, Method};
 
 use super::endpoint::{Answer, Endpoint};
 use super::stream::{Form, place};
-use crate::auth::{self, Access};
+use crate::access::{ADMINISTER, Access};
+use crate::auth;
 use crate::context::Context;
 use crate::error::Problem;
 use crate::puts::SMALL_BYTES_MAX;
@@ -147,7 +148,7 @@ impl Session {
         let count = u32::try_from(count).unwrap_or(u32::MAX);
         loop {
             let caller = auth::identify(&self.ctx, &Method::POST, &self.headers, self.address).await?;
-            auth::authorize(&caller, Role::Admin)?;
+            caller.need(ADMINISTER)?;
             match self.ctx.limiter().count_requests(&caller.token, count) {
                 Ok(()) => return Ok(()),
                 Err(wait) => sleep(wait).await,

@@ -9,7 +9,8 @@ use tokio::sync::Semaphore;
 
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
-use crate::auth::Access;
+use crate::access::Access;
+use crate::access::On;
 use crate::error::Problem;
 use crate::request::Request;
 use crate::types::{OutputGroup, RunOutput};
@@ -24,7 +25,7 @@ static TURN: Semaphore = Semaphore::const_new(1);
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::get("/api/v1/runs/{id}/output", Access::VIEWER, "Shows the output of a run, the same output once", show)
+        Endpoint::get("/api/v1/runs/{id}/output", Access::VIEWER.on(On::Run), "Shows the output of a run, the same output once", show)
             .query("search", "Only lines that contain this text, in upper or lower case. Tasks without such a line are left out.")
             .answers::<RunOutput>(200, "The output until now."),
     ]

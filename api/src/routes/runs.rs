@@ -4,14 +4,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rscaler_raft::command::{Command, Rejection, RetryRun};
-use rscaler_raft::model::{self, Cause, Name, PeerId, RunId, Target, TaskId};
+use rscaler_raft::model::{self, Cause, Name, PeerId, Right, RunId, Target, TaskId};
 use rscaler_raft::state::State;
 use utoipa::openapi::Required;
 
 use super::endpoint::{Answer, Endpoint};
 use super::resources::cursor;
 use super::{act, arguments, reply};
-use crate::auth::{self, Access};
+use crate::access::About;
+use crate::access::Access;
+use crate::access::On;
 use crate::error::Problem;
 use crate::request::{Query, Request};
 use crate::types::{Decision, List, RetryRequest, Run, RunStarted, RunState, Task, TaskState, read};
@@ -21,7 +23,7 @@ const SCANNED_MAX: usize = 20_000;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::get("/api/v1/runs", Access::VIEWER, "Lists runs, newest first", list_runs)
+        Endpoint::get("/api/v1/runs", Access::VIEWER.somewhere(), "Lists runs, newest first", list_runs)
             .pages()
             .query("state", "`running`, `succeeded`, `failed` or `cancelled`.")
             .query("schedule", "Only runs that this schedule started.")
@@ -34,37 +36,37 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
                 200,
                 "One page. It may have fewer than `limit` items although `next` is not `null`.",
             ),
-        Endpoint::get("/api/v1/runs/{id}", Access::VIEWER, "Shows a run", show_run)
+        Endpoint::get("/api/v1/runs/{id}", Access::VIEWER.on(On::Run), "Shows a run", show_run)
             .answers::<Run>(200, "The run."),
         Endpoint::post(
             "/api/v1/runs/{id}/cancel",
-            Access::OPERATOR,
+            Access::OPERATOR.on(On::Run),
             "Cancels a run and its tasks",
             cancel_run,
         )
         .answers::<Run>(202, "It will end soon."),
         Endpoint::post(
             "/api/v1/runs/{id}/retry",
-            Access::OPERATOR,
+            Access::OPERATOR.on(On::Run),
             "Starts a new run with the same steps",
             retry_run,
         )
         .body_as::<RetryRequest>(&["application/json"], Required::False)
         .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
-        Endpoint::post("/api/v1/runs/{id}/pause", Access::OPERATOR, "Pauses a run", |request| pause(request, true))
+        Endpoint::post("/api/v1/runs/{id}/pause", Access::OPERATOR.on(On::Run), "Pauses a run", |request| pause(request, true))
             .describe("Tasks that peers have already go on; no other begins.")
             .answers::<Run>(200, "The run."),
-        Endpoint::post("/api/v1/runs/{id}/resume", Access::OPERATOR, "Resumes a paused run", |request| pause(request, false))
+        Endpoint::post("/api/v1/runs/{id}/resume", Access::OPERATOR.on(On::Run), "Resumes a paused run", |request| pause(request, false))
             .answers::<Run>(200, "The run."),
-        Endpoint::post("/api/v1/runs/{id}/approve", Access::OPERATOR, "Approves the step that a run waits at", |request| decide(request, true))
+        Endpoint::post("/api/v1/runs/{id}/approve", Access::OPERATOR.on(On::Run), "Approves the step that a run waits at", |request| decide(request, true))
             .describe("The step may ask for the role admin.")
             .body_as::<Decision>(&["application/json"], Required::False)
             .answers::<Run>(200, "The run."),
-        Endpoint::post("/api/v1/runs/{id}/reject", Access::OPERATOR, "Rejects the step that a run waits at", |request| decide(request, false))
+        Endpoint::post("/api/v1/runs/{id}/reject", Access::OPERATOR.on(On::Run), "Rejects the step that a run waits at", |request| decide(request, false))
             .describe("The step fails. It may ask for the role admin.")
             .body_as::<Decision>(&["application/json"], Required::False)
             .answers::<Run>(200, "The run."),
-        Endpoint::get("/api/v1/tasks", Access::VIEWER, "Lists tasks, newest first", list_tasks)
+        Endpoint::get("/api/v1/tasks", Access::VIEWER.somewhere(), "Lists tasks, newest first", list_tasks)
             .pages()
             .query("run", "Only tasks of this run.")
             .query("state", "Only tasks in this state. `open`: all that have not ended. `asking`: those that wait for an answer.")
@@ -75,9 +77,9 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
                 200,
                 "One page. It may have fewer than `limit` items although `next` is not `null`.",
             ),
-        Endpoint::get("/api/v1/tasks/{id}", Access::VIEWER, "Shows a task", show_task)
+        Endpoint::get("/api/v1/tasks/{id}", Access::VIEWER.on(On::Task), "Shows a task", show_task)
             .answers::<Task>(200, "The task."),
-        Endpoint::post("/api/v1/tasks/{id}/cancel", Access::OPERATOR, "Cancels a task", cancel_task)
+        Endpoint::post("/api/v1/tasks/{id}/cancel", Access::OPERATOR.on(On::Task), "Cancels a task", cancel_task)
             .answers::<Task>(202, "It will end soon."),
     ]
 }
@@ -141,7 +143,9 @@ async fn list_runs(request: Request) -> Answer {
                 || run.is_paused
                 || run.steps.iter().any(|step| step.state == model::StepState::NeedsApproval))
     };
+    let caller = request.caller()?;
     let (found, next) = request.ctx.handle().read(|state| {
+        let passes = |run: &&Arc<model::Run>| passes(run) && caller.sees(state, &About::Run(run.id));
         let page = page(state.runs_before(before).map(|run| (run.id.0, run)), limit, passes);
         (page.found.into_iter().map(|run| Found::new(state, run)).collect::<Vec<_>>(), page.next)
     });
@@ -151,7 +155,7 @@ async fn list_runs(request: Request) -> Answer {
 }
 
 /// Whether a run was started for a node, alone or together with others.
-fn is_about(run: &model::Run, node: &Name) -> bool {
+pub(super) fn is_about(run: &model::Run, node: &Name) -> bool {
     let names = |step: &model::RunStep| matches!(&step.target, Target::These(nodes) if nodes.contains(node));
     run.scope.node.as_ref() == Some(node) || run.steps.iter().any(names)
 }
@@ -209,6 +213,8 @@ async fn retry_run(mut request: Request) -> Answer {
         let detail = "only secret parameters are given again: for other values, start a new run";
         return Err(Problem::field(format!("/with/{name}"), detail));
     }
+    let caller = request.caller()?;
+    request.ctx.handle().read(|state| state.run(id).map_or(Ok(()), |run| caller.may_repeat(state, run)))?;
     let with = arguments::prepare(&request, &parameters, with)?;
     let reply = request.submit(0, Command::RetryRun(RetryRun { run: id, failed_only, with })).await?;
     act::started(&request, &reply).await
@@ -236,7 +242,8 @@ async fn decide(mut request: Request, approved: bool) -> Answer {
         Ok::<_, Problem>((step, approval.ok_or_else(none)?.rule))
     };
     let (step, rule) = request.referred(rule).await?;
-    auth::authorize(request.caller()?, rule.role)?;
+    let caller = request.caller()?;
+    request.ctx.handle().read(|state| caller.need_for(state, Right::Role(rule.role), &About::Run(id)))?;
     request.submit(0, Command::DecideStep { run: id, step, approved }).await?;
     let is_decided = |state: &State| {
         state.run(id)?.steps.get(step as usize)?.approval.as_ref()?.decision.as_ref().map(drop)
@@ -284,6 +291,7 @@ async fn list_tasks(request: Request) -> Answer {
     let peer = query.value::<u64>("peer")?.map(PeerId);
     let action = query.value::<Name>("action")?;
     query.finish()?;
+    let caller = request.caller()?;
     let (found, next) = request.ctx.handle().read(|state| {
         let passes = |task: &&Arc<model::Task>| {
             node.as_ref().is_none_or(|wanted| task.node.as_ref() == Some(wanted))
@@ -298,6 +306,7 @@ async fn list_tasks(request: Request) -> Answer {
                     let step = state.run(task.run).and_then(|run| run.steps.get(task.step as usize));
                     step.is_some_and(|step| step.action.as_ref() == Some(wanted))
                 })
+                && caller.sees(state, &About::Task(task.id))
         };
         let earlier = |task: &TaskId| before.is_none_or(|before| *task < before);
         let page = match (run, &wanted) {

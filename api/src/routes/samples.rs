@@ -9,7 +9,8 @@ use rscaler_raft::state::{SCALING_COUNTER, State, scaling_place};
 
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
-use crate::auth::Access;
+use crate::access::Access;
+use crate::access::{About, On};
 use crate::context::Context;
 use crate::error::Problem;
 use crate::fair::FairPermit;
@@ -25,8 +26,8 @@ const PLANS_MAX: usize = 5;
 const HOUR_MS: i64 = 3_600_000;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
-    let samples = |path: &str, summary: &str, handler| {
-        Endpoint::get(path, Access::VIEWER, summary, handler)
+    let samples = |path: &str, on: On, summary: &str, handler| {
+        Endpoint::get(path, Access::VIEWER.on(on), summary, handler)
             .query(
                 "from",
                 "Start of the time range, inclusive: RFC 3339, ms since the Unix epoch, or relative to now, such as \
@@ -45,7 +46,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     let of_node: Handler = |request| Box::pin(of_node(request));
     let of_jvm: Handler = |request| Box::pin(of_jvm(request));
     vec![
-        Endpoint::get("/api/v1/series", Access::VIEWER, "Lists series, sorted by node", list)
+        Endpoint::get("/api/v1/series", Access::VIEWER.somewhere(), "Lists series, sorted by node", list)
             .pages()
             .query("cluster", "Only series on nodes of this cluster.")
             .query("node", "Only series on this node.")
@@ -53,12 +54,12 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .query("counter", "Only series of this counter.")
             .answers::<List<SeriesInfo>>(200, "One page of the list."),
         samples(
-            "/api/v1/clusters/{name}/counters/{counter}/samples",
+            "/api/v1/clusters/{name}/counters/{counter}/samples", On::Something,
             "Returns the samples of a counter on all nodes of a cluster",
             of_cluster,
         ),
         samples(
-            "/api/v1/clusters/{name}/scaling/samples",
+            "/api/v1/clusters/{name}/scaling/samples", On::Object(Kind::Cluster),
             "Returns the recorded sizes of a cluster, and what the rules of its scaling policy measured",
             of_scaling,
         )
@@ -67,18 +68,18 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
              service), `desired`, and one for each measure, such as `avg(load1)`.",
         ),
         samples(
-            "/api/v1/nodes/{name}/counters/{counter}/samples",
+            "/api/v1/nodes/{name}/counters/{counter}/samples", On::Object(Kind::Node),
             "Returns the samples of a counter on a node",
             of_node,
         ),
         samples(
-            "/api/v1/nodes/{name}/jvms/{jvm}/counters/{counter}/samples",
+            "/api/v1/nodes/{name}/jvms/{jvm}/counters/{counter}/samples", On::Object(Kind::Node),
             "Returns the samples of a counter from a JVM of a node",
             of_jvm,
         ),
         Endpoint::post(
             "/api/v1/samples",
-            Access::OPERATOR,
+            Access::OPERATOR.somewhere(),
             "Stores samples of push counters",
             super::push::push,
         )
@@ -120,6 +121,7 @@ async fn list(request: Request) -> Answer {
     let jvm = query.text("jvm");
     let counter = query.value::<Name>("counter")?;
     query.finish()?;
+    let caller = request.caller()?;
     let (items, next) = request.ctx.handle().read(|state| {
         let nodes: Vec<Name> = match (&node, &cluster) {
             (Some(node), _) => vec![node.clone()],
@@ -135,7 +137,7 @@ async fn list(request: Request) -> Answer {
         let mut found = Vec::new();
         let mut last: Option<(Name, u32)> = None;
         let mut looked_at = 0;
-        for name in nodes.iter().filter(|name| in_cluster(name)) {
+        for name in nodes.iter().filter(|name| in_cluster(name) && caller.sees_node(state, name)) {
             if after.as_ref().is_some_and(|Place(node, _)| name < node) {
                 continue;
             }
@@ -181,11 +183,13 @@ fn unit(state: &State, counter: &str) -> String {
 async fn of_cluster(request: Request) -> Answer {
     let cluster = request.name(0, Kind::Cluster)?;
     let counter = request.name(1, Kind::Counter)?;
+    let caller = request.caller()?;
     let nodes = request.ctx.handle().read(|state| {
-        state.object(Kind::Cluster, &cluster)?;
-        Some(state.nodes_of(&cluster).map(Name::to_string).collect::<Vec<_>>())
-    });
-    let nodes = nodes.ok_or_else(|| missing(Kind::Cluster, &cluster))?;
+        state.object(Kind::Cluster, &cluster).ok_or_else(|| missing(Kind::Cluster, &cluster))?;
+        caller.need_to_see(state, &About::Object(Kind::Cluster, cluster.clone()))?;
+        let seen = state.nodes_of(&cluster).filter(|node| caller.sees_node(state, node));
+        Ok::<_, Problem>(seen.map(Name::to_string).collect())
+    })?;
     samples(&request, &counter, nodes, None).await
 }
 

@@ -11,7 +11,7 @@ use warp::http::StatusCode;
 
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
-use crate::auth::Access;
+use crate::access::Access;
 use crate::request::{Request, missing};
 use crate::types::{
     ClusterScaling, Desired, Forecast, Machine, Renewal, RenewalRequest, RenewalStep, ScalingTest,
@@ -22,14 +22,14 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::get(
             "/api/v1/clusters/{name}/scaling",
-            Access::VIEWER,
+            Access::VIEWER.of(Kind::Cluster),
             "Shows how many nodes a cluster has and should have, and why",
             show,
         )
         .answers::<ClusterScaling>(200, "Its size, its last decisions, and its machines."),
         Endpoint::post(
             "/api/v1/clusters/{name}/scale",
-            Access::OPERATOR,
+            Access::OPERATOR.of(Kind::Cluster),
             "Changes how many nodes a cluster should have",
             set_desired,
         )
@@ -38,7 +38,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .answers::<ClusterScaling>(202, "The cluster begins to change."),
         Endpoint::post(
             "/api/v1/clusters/{name}/renew",
-            Access::OPERATOR,
+            Access::OPERATOR.of(Kind::Cluster),
             "Replaces all machines of a cluster, some at a time",
             renew,
         )
@@ -49,7 +49,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .answers::<ClusterScaling>(202, "The renewal begins or changes."),
         Endpoint::post(
             "/api/v1/scaling-policies/{name}/test",
-            Access::VIEWER,
+            Access::VIEWER.of(Kind::ScalingPolicy),
             "Finds out what a scaling policy would have done",
             super::scaling_test::test,
         )

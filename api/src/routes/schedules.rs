@@ -6,7 +6,8 @@ use rscaler_raft::state::State;
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
 use super::resources::cursor;
-use crate::auth::Access;
+use crate::access::About;
+use crate::access::Access;
 use crate::cron::Calendar;
 use crate::request::{Request, missing};
 use crate::types::{LastRun, List, ScheduleState};
@@ -17,14 +18,14 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::get(
             "/api/v1/schedules/{name}/next",
-            Access::VIEWER,
+            Access::VIEWER.of(Kind::Schedule),
             "Shows the next times of a schedule",
             next,
         )
         .answers::<ScheduleState>(200, "Its next five times, and its last run."),
         Endpoint::get(
             "/api/v1/schedule-states",
-            Access::VIEWER,
+            Access::VIEWER.somewhere(),
             "Lists the next times and last runs of all schedules",
             list,
         )
@@ -45,9 +46,11 @@ async fn list(request: Request) -> Answer {
     let limit = query.limit()?;
     let after = cursor::<Name>(&mut query)?;
     query.finish()?;
+    let caller = request.caller()?;
     let found: Vec<Found> = request.ctx.handle().read(|state| {
         let names = state.objects_of(Kind::Schedule).map(|(name, _)| name);
         let names = names.filter(|name| after.as_ref().is_none_or(|after| *name > after));
+        let names = names.filter(|name| caller.sees(state, &About::Object(Kind::Schedule, (*name).clone())));
         names.take(limit).filter_map(|name| Found::new(state, name)).collect()
     });
     let next = found.last().filter(|_| found.len() == limit).map(|last| last.state.name.to_string());

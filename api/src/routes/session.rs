@@ -20,13 +20,14 @@ use warp::http::{HeaderValue, header};
 use warp::reply::Response;
 
 use super::endpoint::{Answer, Endpoint};
-use super::login::{self, Basis, IssuedToken};
-use super::reply;
-use crate::auth::{self, Access, BEGUN_LABEL, LOGIN_LABEL, PASSWORD_LABEL, SESSION_COOKIE, SESSION_LABEL};
+use super::login::{self, Basis};
+use super::{providers, reply};
+use crate::access::Access;
+use crate::auth::{self, BEGUN_LABEL, Caller, LOGIN_LABEL, PASSWORD_LABEL, SESSION_COOKIE, SESSION_LABEL};
 use crate::context::Context;
 use crate::error::Problem;
 use crate::request::Request;
-use crate::types::{NewSession, Session, Time, actor_text};
+use crate::types::{Identity, NewSession, Session};
 
 /// How long a ticket is valid.
 const TICKET_LIFE: Duration = Duration::from_secs(15 * 60);
@@ -35,14 +36,14 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::post("/api/v1/session", Access::Public, "Starts a browser session", begin)
             .describe(
-                "Give `user` and `password`, or `token`, or `ticket`. The answer sets a cookie (HttpOnly, SameSite=Strict) \
+                "Give `user` and `password`, or `token`, or `ticket`, or `provider`. The answer sets a cookie (HttpOnly, SameSite=Strict) \
                  that replaces the token in all other requests. Requests that change something also need the header \
                  `X-CSRF-Token` with the value of `csrf`. `POST /api/v1/logout` ends the session. `Idempotency-Key` is ignored \
                  here.",
             )
             .body::<NewSession>()
             .answers::<Session>(200, "The session."),
-        Endpoint::get("/api/v1/session", Access::VIEWER, "Returns the present session, with its CSRF token", show)
+        Endpoint::get("/api/v1/session", Access::VIEWER.somewhere(), "Returns the present session, with its CSRF token", show)
             .answers::<Session>(200, "The session. Without `csrf` and `ticket` if the request has a token instead of the cookie."),
     ]
 }
@@ -60,10 +61,14 @@ async fn begin(mut request: Request) -> Answer {
     let ctx = request.ctx.clone();
     let now = ctx.now();
     let (event, basis, until) = match body {
-        NewSession { user: Some(user), password: Some(password), token: None, ticket: None } => {
-            (LoginEvent::LoggedIn, login::verified(&request, &user, password).await?, None)
-        }
-        NewSession { user: None, password: None, token: Some(token), ticket: None } => {
+        NewSession {
+            user: Some(user),
+            password: Some(password),
+            token: None,
+            ticket: None,
+            provider: None,
+        } => (LoginEvent::LoggedIn, login::verified(&request, &user, password).await?, None),
+        NewSession { user: None, password: None, token: Some(token), ticket: None, provider: None } => {
             let caller = auth::find_caller(&ctx, token.trim(), request.address).await;
             if caller.as_ref().is_err_and(|problem| problem.status == 401) {
                 ctx.login_failures().count(request.address, None);
@@ -72,74 +77,59 @@ async fn begin(mut request: Request) -> Answer {
             let basis = ctx.handle().read(|state| same_rights(state, &caller.token));
             (LoginEvent::LoggedIn, basis.ok_or_else(ended)?, caller.expires)
         }
-        NewSession { user: None, password: None, token: None, ticket: Some(ticket) } => {
+        NewSession { user: None, password: None, token: None, ticket: Some(ticket), provider: None } => {
             let name = opened(&ctx, &ticket).await?;
             let found = ctx.handle().read(|state| auth::caller(state, &name).zip(same_rights(state, &name)));
             let (caller, basis) = found.ok_or_else(ended)?;
             (LoginEvent::Continued, basis, caller.expires)
         }
-        _ => return Err(Problem::malformed("give `user` and `password`, or `token`, or `ticket`")),
+        NewSession { user: None, password: None, token: None, ticket: None, provider: Some(answer) } => {
+            (LoginEvent::LoggedIn, providers::finish(&request, answer).await?, None)
+        }
+        _ => {
+            return Err(Problem::malformed(
+                "give `user` and `password`, or `token`, or `ticket`, or `provider`",
+            ));
+        }
     };
-    let actor = actor_text(&basis.actor);
     let expires = (now + login::life(None)?).min(until.unwrap_or(Timestamp(i64::MAX)));
     let issued = login::issue(&request, event, basis, expires).await?;
-    let mut response = reply::ok(&Session {
-        actor,
-        role: issued.token.role.into(),
-        expires: Some(Time(expires)),
-        peer: ctx.handle().local().0,
-        csrf: Some(auth::csrf_token(&issued.text)),
-        ticket: ticket(&ctx, &issued.token, now),
-    })?;
-    // Use the scheme that the browser sees. A proxy may terminate TLS before this peer.
-    let origin = request.headers.get(header::ORIGIN).and_then(|value| value.to_str().ok()).unwrap_or("");
-    let secure = if origin.starts_with("https://") { "; Secure" } else { "" };
-    let seconds = (expires.0 - now.0).max(0) / 1000;
-    let cookie = HeaderValue::from_str(&cookie(&issued.text, seconds, secure))
-        .map_err(|error| Problem::internal(&error))?;
-    response.headers_mut().insert(header::SET_COOKIE, cookie);
-    response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    let mut response = described(&ctx, &issued.caller, Some(&issued.text))?;
+    set_cookie(&request, &mut response, SESSION_COOKIE, &issued.text, expires.since(now))?;
     Ok(response)
 }
 
 async fn show(request: Request) -> Answer {
     request.query()?.finish()?;
-    let caller = request.caller()?;
-    let ctx = &request.ctx;
     let has_header = request.headers.contains_key(header::AUTHORIZATION);
-    let cookie = auth::session_cookie(&request.headers).filter(|_| !has_header);
-    let hash = ctx.handle().read(|state| match state.spec(Kind::Token, &caller.token) {
-        Some(Spec::Token(token)) => Some(token.hash),
-        _ => None,
-    });
-    let session = cookie.and(hash).zip(caller.expires).map(|(hash, expires)| IssuedToken {
-        name: caller.token.clone(),
-        hash,
-        role: caller.role,
-        expires,
-    });
-    let mut response = reply::ok(&Session {
-        actor: actor_text(&caller.actor),
-        role: caller.role.into(),
-        expires: caller.expires.map(Time),
-        peer: ctx.handle().local().0,
-        csrf: cookie.map(auth::csrf_token),
-        ticket: session.and_then(|session| ticket(ctx, &session, ctx.now())),
-    })?;
+    described(&request.ctx, request.caller()?, auth::session_cookie(&request.headers).filter(|_| !has_header))
+}
+
+fn described(ctx: &Context, caller: &Caller, cookie: Option<&str>) -> Answer {
+    let Identity { actor, role, grants, expires } = login::identity(caller);
+    let (csrf, ticket) = (cookie.map(auth::csrf_token), cookie.and_then(|_| ticket(ctx, caller)));
+    let mut response =
+        reply::ok(&Session { actor, role, grants, expires, peer: ctx.handle().local().0, csrf, ticket })?;
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     Ok(response)
 }
 
 /// Scripts cannot read the cookie, and browsers do not send it with requests from other sites.
-fn cookie(value: &str, seconds: i64, secure: &str) -> String {
-    format!("{SESSION_COOKIE}={value}; Path=/; HttpOnly; SameSite=Strict; Max-Age={seconds}{secure}")
-}
-
-/// Makes the browser delete the session cookie.
-pub(super) fn forget(response: &mut Response) {
-    if let Ok(gone) = HeaderValue::from_str(&cookie("", 0, "")) {
-        response.headers_mut().insert(header::SET_COOKIE, gone);
-    }
+pub(super) fn set_cookie(
+    request: &Request,
+    response: &mut Response,
+    name: &str,
+    value: &str,
+    life: Duration,
+) -> Result<(), Problem> {
+    // Use the scheme that the browser sees. A proxy may terminate TLS before this peer.
+    let origin = request.headers.get(header::ORIGIN).map_or(&[][..], HeaderValue::as_bytes);
+    let secure = if origin.starts_with(b"https://") { "; Secure" } else { "" };
+    let cookie =
+        format!("{name}={value}; Path=/; HttpOnly; SameSite=Strict; Max-Age={}{secure}", life.as_secs());
+    let cookie = HeaderValue::from_str(&cookie).map_err(|error| Problem::internal(&error))?;
+    response.headers_mut().append(header::SET_COOKIE, cookie);
+    Ok(())
 }
 
 fn ended() -> Problem {
@@ -147,15 +137,12 @@ fn ended() -> Problem {
 }
 
 /// The rights of a token, for a new token that stops working together with it.
-fn same_rights(state: &State, name: &Name) -> Option<Basis> {
+pub(super) fn same_rights(state: &State, name: &Name) -> Option<Basis> {
     let object = state.object(Kind::Token, name)?;
     let Spec::Token(token) = &object.spec else { return None };
     let (labels, whose) = basis_labels(object, name, token);
-    let actor = match labels.get(LOGIN_LABEL) {
-        Some(user) => rscaler_raft::model::Actor::User(Name::new(user).ok()?),
-        None => rscaler_raft::model::Actor::Token(Name::new(labels.get(SESSION_LABEL)?).ok()?),
-    };
-    Some(Basis { actor, role: token.role, labels, description: format!("a browser's session of {whose}") })
+    let (actor, federated) = (auth::caller(state, name)?.actor, token.federated.clone());
+    Some(Basis { actor, federated, labels, description: format!("a session of {whose}") })
 }
 
 fn basis_labels(
@@ -192,11 +179,11 @@ fn signs(ctx: &Context, key_id: u32) -> bool {
 
 /// Creates a ticket: `NAME.MS.KEY.MAC`, with the name of the session, its expiry time, the id of the key, and a MAC
 /// that only peers can create. `None` if the ticket would not be accepted.
-fn ticket(ctx: &Context, session: &IssuedToken, now: Timestamp) -> Option<String> {
-    let until = (now + TICKET_LIFE).min(session.expires).0;
-    let signed = signed(&session.name, until, &session.hash);
+fn ticket(ctx: &Context, session: &Caller) -> Option<String> {
+    let until = (ctx.now() + TICKET_LIFE).min(session.expires?).0;
+    let signed = signed(&session.token, until, &session.hash);
     let (key_id, mac) = ctx.handle().keyring().mac(Purpose::SessionTicket, signed.as_bytes());
-    signs(ctx, key_id).then(|| format!("{}.{until}.{key_id}.{}", session.name, URL_SAFE_NO_PAD.encode(mac)))
+    signs(ctx, key_id).then(|| format!("{}.{until}.{key_id}.{}", session.token, URL_SAFE_NO_PAD.encode(mac)))
 }
 
 /// The text that the MAC of a ticket is computed from. The hash distinguishes the session from a later one of the same

@@ -8,15 +8,20 @@ use warp::http::StatusCode;
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
 use super::resources::{TRIES_MAX, merge};
-use crate::auth::Access;
+use crate::access::Access;
 use crate::error::Problem;
 use crate::request::{Guard, Request, read_as};
 use crate::types::{Patch, Settings};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::get("/api/v1/settings", Access::VIEWER, "Shows the control plane's settings", show)
-            .answers::<Settings>(200, "All settings, with their ETag."),
+        Endpoint::get(
+            "/api/v1/settings",
+            Access::VIEWER.somewhere(),
+            "Shows the control plane's settings",
+            show,
+        )
+        .answers::<Settings>(200, "All settings, with their ETag."),
         Endpoint::patch("/api/v1/settings", Access::ADMIN, "Changes settings", change)
             .describe("Only the settings in the body are changed. `null` resets a setting to its default.")
             .guarded()

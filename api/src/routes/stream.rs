@@ -94,7 +94,7 @@ impl Drop for Level {
 /// # Errors
 /// The caller or this peer has too many open streams.
 pub(crate) fn place(request: &Request) -> Result<Place, Problem> {
-    let (held, ended) = request.ctx.streams().open(request.grant()?)?;
+    let (held, ended) = request.ctx.streams().open(request.permit()?)?;
     let metrics = request.ctx.metrics().clone();
     metrics.streams(1);
     Ok(Place { held, ended, closing: request.ctx.closing().clone(), level: Level(metrics) })

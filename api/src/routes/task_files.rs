@@ -7,7 +7,8 @@ use warp::reply::Reply as _;
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
 use super::runs::find_task;
-use crate::auth::Access;
+use crate::access::Access;
+use crate::access::On;
 use crate::error::Problem;
 use crate::request::Request;
 use crate::types::{List, TaskFile};
@@ -16,7 +17,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::get(
             "/api/v1/tasks/{id}/files",
-            Access::VIEWER,
+            Access::VIEWER.on(On::Task),
             "Lists the files that a task has left behind",
             list,
         )
@@ -27,7 +28,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .answers::<List<TaskFile>>(200, "One page."),
         Endpoint::get(
             "/api/v1/tasks/{id}/files/{name}",
-            Access::OPERATOR,
+            Access::OPERATOR.on(On::Task),
             "Returns a file that a task has left behind",
             content,
         )

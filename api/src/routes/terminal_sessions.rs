@@ -9,16 +9,18 @@ use super::endpoint::{Answer, Endpoint};
 use super::reply;
 use super::resources::cursor;
 use super::runs::page;
-use crate::auth::Access;
+use crate::access::About;
+use crate::access::Access;
+use crate::access::On;
 use crate::error::Problem;
 use crate::request::Request;
-use crate::types::{List, TerminalSession, actor_text};
+use crate::types::{List, TerminalSession};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::get(
             "/api/v1/terminal-sessions",
-            Access::VIEWER,
+            Access::VIEWER.somewhere(),
             "Lists what people did in terminals, newest first",
             list,
         )
@@ -30,7 +32,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         ),
         Endpoint::get(
             "/api/v1/terminal-sessions/{id}/recording",
-            Access::OPERATOR,
+            Access::TERMINALS.on(On::Run),
             "Returns the recording of a session",
             recording,
         )
@@ -50,7 +52,7 @@ fn session(state: &State, run: &model::Run) -> Option<TerminalSession> {
     Some(TerminalSession {
         id: run.id.0,
         node: run.scope.node.clone()?,
-        by: actor_text(&origin.actor),
+        by: origin.actor.to_string(),
         from: origin.address.map(|address| address.to_string()),
         command: terminal.command.clone(),
         started: run.created.into(),
@@ -68,10 +70,12 @@ async fn list(request: Request) -> Answer {
     let before = cursor::<u64>(&mut query)?.map(RunId);
     let node = query.value::<Name>("node")?;
     query.finish()?;
+    let caller = request.caller()?;
     let page = request.ctx.handle().read(|state| {
         let runs = state.runs_before(before).map(|run| {
             let is_wanted = node.is_none() || run.scope.node == node;
-            (run.id.0, if is_wanted { session(state, run) } else { None })
+            let found = if is_wanted { session(state, run) } else { None };
+            (run.id.0, found.filter(|_| caller.sees(state, &About::Run(run.id))))
         });
         page(runs, limit, Option::is_some)
     });

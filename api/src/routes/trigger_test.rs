@@ -13,6 +13,7 @@ use rscaler_raft::state::State;
 
 use super::endpoint::Answer;
 use super::{reply, samples};
+use crate::access::{About, VIEW};
 use crate::context::Context;
 use crate::error::Problem;
 use crate::fair::FairPermit;
@@ -39,6 +40,8 @@ pub(super) async fn test(mut request: Request) -> Answer {
             stored.ok_or_else(|| missing(Kind::Trigger, &name))?
         }
     };
+    let (caller, cluster) = (request.caller()?, About::Object(Kind::Cluster, trigger.cluster.clone()));
+    request.ctx.handle().read(|state| caller.need_for(state, VIEW, &cluster))?;
     let to = request.ctx.now();
     let from = to - since;
     let past = request.ctx.handle().read(|state| Past::new(state, &trigger, from, to));

@@ -10,7 +10,8 @@ use utoipa::openapi::Required;
 use super::endpoint::{Answer, Endpoint};
 use super::resources::cursor;
 use super::{act, reply, trigger_test};
-use crate::auth::Access;
+use crate::access::About;
+use crate::access::Access;
 use crate::request::{Request, missing};
 use crate::types::{
     Acknowledge, Acknowledgement, ExecuteTrigger, List, RunStarted, Standing, TestTrigger, TriggerFiring,
@@ -19,23 +20,23 @@ use crate::types::{
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::get("/api/v1/triggers/{name}/state", Access::VIEWER, "Shows the state of a trigger", state)
+        Endpoint::get("/api/v1/triggers/{name}/state", Access::VIEWER.of(Kind::Trigger), "Shows the state of a trigger", state)
             .answers::<TriggerState>(200, "Its state, its last firings, and everything that it watches."),
-        Endpoint::get("/api/v1/trigger-states", Access::VIEWER, "Lists the states of all triggers", states)
+        Endpoint::get("/api/v1/trigger-states", Access::VIEWER.somewhere(), "Lists the states of all triggers", states)
             .describe("Sorted by name. Of each trigger, only subjects that are not `ok` are included, at most 50.")
             .pages()
             .query("cluster", "Only triggers of this cluster.")
             .query("state", "Only triggers in this state: `firing`, `no-data`, `recovering`, `pending`, `waiting`, `ok`.")
             .answers::<List<TriggerState>>(200, "One page of the list."),
-        Endpoint::post("/api/v1/triggers/{name}/execute", Access::OPERATOR, "Runs the steps of a trigger now", execute)
+        Endpoint::post("/api/v1/triggers/{name}/execute", Access::OPERATOR.of(Kind::Trigger), "Runs the steps of a trigger now", execute)
             .describe("Regardless of its conditions, its cooldown and maintenance windows.")
             .body_as::<ExecuteTrigger>(&["application/json"], Required::False)
             .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
-        Endpoint::post("/api/v1/triggers/{name}/acknowledge", Access::OPERATOR, "Says that somebody takes care of a firing", acknowledge)
+        Endpoint::post("/api/v1/triggers/{name}/acknowledge", Access::OPERATOR.of(Kind::Trigger), "Says that somebody takes care of a firing", acknowledge)
             .describe("The trigger then neither repeats its message nor escalates, until it fires for another node.")
             .body_as::<Acknowledge>(&["application/json"], Required::False)
             .answers::<TriggerState>(200, "Its state."),
-        Endpoint::post("/api/v1/triggers/{name}/test", Access::VIEWER, "Tests when a trigger would have fired", trigger_test::test)
+        Endpoint::post("/api/v1/triggers/{name}/test", Access::VIEWER.somewhere(), "Tests when a trigger would have fired", trigger_test::test)
             .describe(
                 "Evaluates stored samples in the same way as new ones. It changes nothing and runs no actions. With `trigger` in \
                  the body, you can test a definition before you save it.",
@@ -49,6 +50,8 @@ async fn execute(mut request: Request) -> Answer {
     let trigger = request.name(0, Kind::Trigger)?;
     request.query()?.finish()?;
     let body: ExecuteTrigger = request.json_or_default().await?;
+    let caller = request.caller()?;
+    request.ctx.handle().read(|state| caller.may_execute(state, &trigger))?;
     let reply = request.submit(0, Command::ExecuteTrigger { trigger, node: body.node }).await?;
     act::started(&request, &reply).await
 }
@@ -84,11 +87,14 @@ async fn states(request: Request) -> Answer {
     {
         return Err(missing(Kind::Cluster, cluster));
     }
+    let caller = request.caller()?;
     let names: Vec<Name> = request.ctx.handle().read(|state| {
         let is_of =
             |name: &Name, cluster: &Name| state.trigger(name).is_some_and(|one| one.cluster == *cluster);
         let triggers = state.objects_of(Kind::Trigger).map(|(name, _)| name);
         let triggers = triggers.filter(|name| after.as_ref().is_none_or(|after| *name > after));
+        let triggers =
+            triggers.filter(|name| caller.sees(state, &About::Object(Kind::Trigger, (*name).clone())));
         triggers.filter(|name| cluster.as_ref().is_none_or(|cluster| is_of(name, cluster))).cloned().collect()
     });
     // Locks the state for each trigger separately. There may be thousands, and the state cannot change while it is

@@ -2,7 +2,7 @@
 
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
-use crate::auth::Access;
+use crate::access::Access;
 use crate::request::Request;
 use crate::types::{List, Usage};
 
@@ -10,7 +10,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::get(
             "/api/v1/usage",
-            Access::VIEWER,
+            Access::VIEWER.somewhere(),
             "Shows how much space stored data takes, and how much it may take",
             show,
         )

@@ -6,13 +6,18 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::stream;
+use rscaler_raft::model::{EventId, RunId, TaskId};
+use rscaler_raft::state::State;
 use tokio::sync::watch;
 use warp::sse::Event;
 
 use super::endpoint::{Answer, Endpoint};
 use super::stream::{Form, place};
-use crate::auth::Access;
+use crate::access::Access;
+use crate::access::{About, VIEW};
+use crate::auth::{self, Caller};
 use crate::changes::{Found, Ring};
+use crate::context::Context;
 use crate::error::Problem;
 use crate::request::Request;
 use crate::types::{Change, Changes, Kind};
@@ -51,7 +56,7 @@ const OUTPUT_TASKS_MAX: usize = 100;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::get("/api/v1/watch", Access::VIEWER, "Streams changes as server-sent events", follow)
+        Endpoint::get("/api/v1/watch", Access::VIEWER.somewhere(), "Streams changes as server-sent events", follow)
             .describe(
                 "An event `changes` lists what changed, as an object of type `Changes`. Its id is the log index up to which changes \
                  have been reported. To continue after an interruption, send the last id as `Last-Event-ID` to any peer. If there \
@@ -136,7 +141,8 @@ async fn follow(request: Request) -> Answer {
     let cursor = last.unwrap_or_else(|| ring.newest());
     let place = place(&request)?;
     let newest = ring.subscribe();
-    let watcher = Watcher { ring, newest, wanted, output_of, cursor, sent: 0, greeted: false };
+    let (ctx, caller) = (request.ctx.clone(), request.caller()?.clone());
+    let watcher = Watcher { ctx, caller, ring, newest, wanted, output_of, cursor, sent: 0, greeted: false };
     let events = stream::unfold(watcher, |mut watcher| async move {
         let bytes = watcher.next().await?;
         Some((Ok(bytes), watcher))
@@ -145,6 +151,8 @@ async fn follow(request: Request) -> Answer {
 }
 
 struct Watcher {
+    ctx: Context,
+    caller: Caller,
     ring: Arc<Ring>,
     newest: watch::Receiver<u64>,
     wanted: Wanted,
@@ -196,6 +204,22 @@ impl Watcher {
         }
     }
 
+    /// The changes that the caller may know of by now.
+    fn seen(&self, changes: Vec<Change>) -> Vec<Change> {
+        if changes.is_empty() {
+            return changes;
+        }
+        self.ctx.handle().read(|state| {
+            // If the token is gone, the stream is about to be ended with the reason.
+            let Ok(caller) = auth::again(state, &self.caller) else { return Vec::new() };
+            if caller.has(VIEW) {
+                changes
+            } else {
+                changes.into_iter().filter_map(|it| seen(state, &caller, it)).collect()
+            }
+        })
+    }
+
     /// Converts the wanted changes of these batches to events, until they reach the size of a piece.
     fn tell(&mut self, batches: &[Arc<Changes>]) -> Option<Vec<u8>> {
         let mut text = Vec::new();
@@ -205,7 +229,8 @@ impl Watcher {
             let is_last = wanted.next().is_none();
             let count = changes.len();
             let index = if is_last { batch.index } else { self.cursor };
-            if count > 0 {
+            let changes = self.seen(changes);
+            if !changes.is_empty() {
                 text.extend_from_slice(&event("changes", &Changes { index, changes })?);
             }
             (self.cursor, self.sent) = (index, if is_last { 0 } else { self.sent + count });
@@ -214,6 +239,29 @@ impl Watcher {
             }
         }
         Some(text)
+    }
+}
+
+/// A change as a caller with limited rights gets it. It is not known whose a deleted object was, so its name is left out.
+fn seen(state: &State, caller: &Caller, change: Change) -> Option<Change> {
+    let object = |kind| change.name.clone().map(|name| About::Object(kind, name));
+    let about = match change.kind.as_str() {
+        "peer" | "session" => return Some(change),
+        "event" => return caller.sees_event(state, state.event(EventId(change.id?))?).then_some(change),
+        "run" => About::Run(RunId(change.id?)),
+        "task" | "output" => About::Task(TaskId(change.id?)),
+        "assignment" | "host-keys" | "samples" | "check" | "machine" => object(Kind::Node)?,
+        "trigger-state" => object(Kind::Trigger)?,
+        "schedule-state" => object(Kind::Schedule)?,
+        "scaling" => object(Kind::Cluster)?,
+        kind => object(Kind::ALL.into_iter().find(|known| known.as_str() == kind)?)?,
+    };
+    match &about {
+        _ if caller.sees(state, &about) => Some(change),
+        About::Object(kind, name) if state.object(*kind, name).is_none() => {
+            Some(Change { name: None, counter: None, ..change })
+        }
+        _ => None,
     }
 }
 

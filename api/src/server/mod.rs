@@ -80,8 +80,9 @@ impl Server {
         let changes = ring.run(ctx.handle(), ctx.closing());
         let rights = ctx.streams().run(ctx.handle(), ring.subscribe_to_credentials(), ctx.closing());
         let failures = ctx.login_failures().run(ctx.handle(), ctx.closing());
+        let refusals = ctx.refusals().run(ctx.handle(), ctx.closing());
         let serving = serve(listener, tls.map(TlsAcceptor::from), &ctx, &shutdown);
-        tokio::join!(changes, rights, failures, serving);
+        tokio::join!(changes, rights, failures, refusals, serving);
     }
 }
 

@@ -48,17 +48,17 @@ impl std::fmt::Debug for Applied {
     }
 }
 
-/// A field whose value would change.
+/// A field whose value changes.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Difference {
     /// JSON pointer to the field.
     pub pointer: String,
-    /// The present value; absent if the field is not set. Secret values are shown as `***`.
+    /// The old value; absent if the field was not set. Secret values are shown as `***`.
     #[serde(default, deserialize_with = "read_present", skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<Object>)]
+    #[schema(value_type = Option<Value>)]
     pub before: Option<serde_json::Value>,
-    /// The new value; absent if the field would be removed.
+    /// The new value; absent if the field is removed.
     #[serde(default, deserialize_with = "read_present", skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<Object>)]
+    #[schema(value_type = Option<Value>)]
     pub after: Option<serde_json::Value>,
 }

@@ -1,23 +1,28 @@
-use rscaler_raft::model::{self, Actor, EventKind, Name};
+use rscaler_raft::model::{self, ChainedFields, EventKind, Name};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::Time;
+use super::{Difference, Time};
+use crate::access::About;
 
-/// Something that happened, such as a change of the configuration, a login, or a trigger that fired. At most 20,000
-/// events are kept; the oldest ones of the user or trigger with the most events are deleted first.
+/// Something that happened, such as a change of the configuration, a login, or a trigger that fired. What people and their programs
+/// did forms the audit trail, which is kept as long as the settings say. Of other events, at most 20,000 are kept.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Event {
     /// The number of the event. Later events have greater numbers.
     pub id: u64,
     /// When it happened, by the control plane's clock.
     pub at: Time,
-    /// Who caused it: `user/NAME`, `token/NAME`, `peer/ID`, or `system` for the control plane itself.
+    /// Who caused it: `user/NAME`, `token/NAME`, `oidc/PROVIDER/NAME`, `peer/ID`, or `system` for the control plane itself.
     pub actor: String,
     /// The client's IP address, as the peer that took the request saw it; it may be that of a proxy. Absent for what
     /// the control plane did itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
+    /// The name of the token that the request came with. Each login and each browser session has its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub token: Option<Name>,
     /// The type of the event, for programs. `message` is for people.
     #[serde(rename = "type")]
     pub kind: EventType,
@@ -42,6 +47,47 @@ pub struct Event {
     /// The samples that made a trigger fire.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub evidence: Vec<Evidence>,
+    /// The fields that a person has set, changed or deleted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub changes: Vec<Difference>,
+    /// Its position in the audit trail, if it belongs to it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub audit: Option<AuditLink>,
+}
+
+/// The position of an event in the audit trail. Hashes are SHA-256, in hexadecimal.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct AuditLink {
+    /// Counts from 1, without gaps.
+    pub number: u64,
+    /// The `hash` of the event before it; zeros for the first one.
+    pub previous: String,
+    /// A hash of what the event is about and of its changes, as the control plane stores them.
+    pub details: String,
+    /// The hash of these texts, with line breaks between them: `number`, `previous`, `details`, `at` in ms since the Unix epoch, `actor`,
+    /// `address`, `token`, `message`. Absent ones are empty.
+    pub hash: String,
+}
+
+impl Event {
+    /// Whether it belongs to the audit trail, and its hash fits its fields.
+    pub fn fits_its_hash(&self) -> bool {
+        let computed = |link: &AuditLink| {
+            let bytes = |text: &str| hex::decode(text).ok()?.try_into().ok();
+            let fields = ChainedFields {
+                number: link.number,
+                previous: bytes(&link.previous)?,
+                details: bytes(&link.details)?,
+                at: self.at.0.0,
+                actor: &self.actor,
+                address: self.address.as_deref().unwrap_or_default(),
+                token: self.token.as_ref().map_or("", Name::as_str),
+                message: &self.message,
+            };
+            Some(hex::encode(fields.hash()))
+        };
+        self.audit.as_ref().is_some_and(|link| computed(link).as_ref() == Some(&link.hash))
+    }
 }
 
 /// A sample that made a trigger fire, or a value that was computed over the cluster.
@@ -74,16 +120,6 @@ impl From<&model::Evidence> for Evidence {
             at: evidence.at.into(),
             value: evidence.value,
         }
-    }
-}
-
-/// An actor as the API shows it, such as `user/ada`.
-pub(crate) fn actor_text(actor: &Actor) -> String {
-    match actor {
-        Actor::System => "system".to_string(),
-        Actor::User(name) => format!("user/{name}"),
-        Actor::Token(name) => format!("token/{name}"),
-        Actor::Peer(peer) => format!("peer/{peer}"),
     }
 }
 
@@ -141,7 +177,7 @@ pub enum EventType {
     Machine,
     /// A cluster grows or shrinks.
     Scaled,
-    /// A run was paused or resumed, or one of its steps needs approval, was approved or was rejected.
+    /// A run was paused, resumed or cancelled, or one of its steps needs approval, was approved or was rejected.
     RunChanged,
     /// A time of a schedule got no run.
     ScheduleSkipped,
@@ -149,16 +185,69 @@ pub enum EventType {
     TriggerAcknowledged,
     /// A message was not sent, because no run could be started for it.
     NotificationDropped,
+    /// A person has cancelled a task, or sent an answer to its question.
+    TaskChanged,
+    /// A request was refused, because its sender lacks a right.
+    Refused,
+    /// A person has opened a terminal, or copies files. `run` has the number of the session.
+    TerminalOpened,
+    /// A token was created with which a new peer can join.
+    JoinTokenCreated,
+    /// A person has downloaded a backup.
+    BackupTaken,
 }
 
+impl From<&EventKind> for EventType {
+    fn from(kind: &EventKind) -> EventType {
+        match kind {
+            EventKind::Created { .. } => EventType::Created,
+            EventKind::Updated { .. } => EventType::Updated,
+            EventKind::Deleted { .. } => EventType::Deleted,
+            EventKind::TriggerFired { .. } => EventType::TriggerFired,
+            EventKind::TriggerSilenced { .. } => EventType::TriggerSilenced,
+            EventKind::TriggerRecovered { .. } => EventType::TriggerRecovered,
+            EventKind::RunStarted { .. } => EventType::RunStarted,
+            EventKind::RunFinished { .. } => EventType::RunFinished,
+            EventKind::TaskLost { .. } => EventType::TaskLost,
+            EventKind::PeerJoined { .. } => EventType::PeerJoined,
+            EventKind::PeerChanged { .. } => EventType::PeerChanged,
+            EventKind::PeerRemoved { .. } => EventType::PeerRemoved,
+            EventKind::PeerLost { .. } => EventType::PeerLost,
+            EventKind::PeerStarted { .. } => EventType::PeerStarted,
+            EventKind::HostKey { .. } => EventType::HostKey,
+            EventKind::NodeReachability { .. } => EventType::NodeReachability,
+            EventKind::SettingsChanged => EventType::SettingsChanged,
+            EventKind::PeerClock { .. } => EventType::PeerClock,
+            EventKind::ClockSetBack => EventType::ClockSetBack,
+            EventKind::KeysChanged => EventType::KeysChanged,
+            EventKind::LoggedIn => EventType::LoggedIn,
+            EventKind::LoggedOut => EventType::LoggedOut,
+            EventKind::LoginFailed { .. } => EventType::LoginFailed,
+            EventKind::Machine { .. } => EventType::Machine,
+            EventKind::Scaled { .. } => EventType::Scaled,
+            EventKind::RunChanged { .. } => EventType::RunChanged,
+            EventKind::ScheduleSkipped { .. } => EventType::ScheduleSkipped,
+            EventKind::TriggerAcknowledged { .. } => EventType::TriggerAcknowledged,
+            EventKind::NotificationDropped { .. } => EventType::NotificationDropped,
+            EventKind::TaskChanged { .. } => EventType::TaskChanged,
+            EventKind::Refused => EventType::Refused,
+            EventKind::TerminalOpened { .. } => EventType::TerminalOpened,
+            EventKind::JoinTokenCreated => EventType::JoinTokenCreated,
+            EventKind::BackupTaken => EventType::BackupTaken,
+        }
+    }
+}
+
+/// Without `changes`, which need the documents of all kinds.
 impl From<&model::Event> for Event {
     fn from(event: &model::Event) -> Self {
         let mut shown = Event {
             id: event.id.0,
             at: event.at.into(),
-            actor: actor_text(&event.origin.actor),
+            actor: event.origin.actor.to_string(),
             address: event.origin.address.map(|address| address.to_string()),
-            kind: EventType::Created,
+            token: event.origin.token_name().cloned(),
+            kind: (&event.kind).into(),
             message: event.message.clone(),
             object: None,
             name: None,
@@ -166,111 +255,37 @@ impl From<&model::Event> for Event {
             task: None,
             peer: None,
             evidence: Vec::new(),
+            changes: Vec::new(),
+            audit: event.link.as_ref().map(|link| AuditLink {
+                number: link.number,
+                previous: hex::encode(link.previous),
+                details: hex::encode(link.details),
+                hash: hex::encode(link.hash),
+            }),
         };
-        shown.kind = match &event.kind {
-            EventKind::Created(kind, name)
-            | EventKind::Updated(kind, name)
-            | EventKind::Deleted(kind, name) => {
-                shown.object = Some(kind.as_str().to_string());
-                shown.name = Some(name.clone());
-                match &event.kind {
-                    EventKind::Created(..) => EventType::Created,
-                    EventKind::Updated(..) => EventType::Updated,
-                    _ => EventType::Deleted,
-                }
+        match About::of_event(&event.kind) {
+            Some(About::Object(kind, name)) => {
+                (shown.object, shown.name) = (Some(kind.to_string()), Some(name))
             }
-            EventKind::TriggerFired { trigger, run, evidence } => {
-                shown.name = Some(trigger.clone());
+            Some(About::Run(run)) => shown.run = Some(run.0),
+            Some(About::Task(task)) => shown.task = Some(task.0),
+            None => {}
+        }
+        match &event.kind {
+            EventKind::TriggerFired { run, evidence, .. } => {
                 shown.run = run.map(|run| run.0);
                 shown.evidence = evidence.iter().map(Into::into).collect();
-                EventType::TriggerFired
             }
-            EventKind::TriggerSilenced(trigger) => {
-                shown.name = Some(trigger.clone());
-                EventType::TriggerSilenced
-            }
-            EventKind::TriggerRecovered(trigger) => {
-                shown.name = Some(trigger.clone());
-                EventType::TriggerRecovered
-            }
-            EventKind::RunStarted(run) => {
-                shown.run = Some(run.0);
-                EventType::RunStarted
-            }
-            EventKind::RunFinished(run) => {
-                shown.run = Some(run.0);
-                EventType::RunFinished
-            }
-            EventKind::TaskLost(task) => {
-                shown.task = Some(task.0);
-                EventType::TaskLost
-            }
-            EventKind::PeerJoined(peer) => {
-                shown.peer = Some(peer.0);
-                EventType::PeerJoined
-            }
-            EventKind::PeerChanged(peer) => {
-                shown.peer = Some(peer.0);
-                EventType::PeerChanged
-            }
-            EventKind::PeerRemoved(peer) => {
-                shown.peer = Some(peer.0);
-                EventType::PeerRemoved
-            }
-            EventKind::PeerLost(peer) => {
-                shown.peer = Some(peer.0);
-                EventType::PeerLost
-            }
-            EventKind::PeerStarted(peer) => {
-                shown.peer = Some(peer.0);
-                EventType::PeerStarted
-            }
-            EventKind::HostKey(node) => {
-                shown.name = Some(node.clone());
-                EventType::HostKey
-            }
-            EventKind::SettingsChanged => EventType::SettingsChanged,
-            EventKind::PeerClock(peer) => {
-                shown.peer = Some(peer.0);
-                EventType::PeerClock
-            }
-            EventKind::ClockSetBack => EventType::ClockSetBack,
-            EventKind::KeysChanged => EventType::KeysChanged,
-            EventKind::LoggedIn => EventType::LoggedIn,
-            EventKind::LoggedOut => EventType::LoggedOut,
-            EventKind::LoginFailed(user) => {
-                shown.name = user.clone();
-                EventType::LoginFailed
-            }
-            EventKind::NodeReachability(node) => {
-                shown.name = Some(node.clone());
-                EventType::NodeReachability
-            }
-            EventKind::Machine(node) => {
-                shown.name = Some(node.clone());
-                EventType::Machine
-            }
-            EventKind::Scaled(cluster) => {
-                shown.name = Some(cluster.clone());
-                EventType::Scaled
-            }
-            EventKind::RunChanged(run) => {
-                shown.run = Some(run.0);
-                EventType::RunChanged
-            }
-            EventKind::ScheduleSkipped(schedule) => {
-                shown.name = Some(schedule.clone());
-                EventType::ScheduleSkipped
-            }
-            EventKind::TriggerAcknowledged(trigger) => {
-                shown.name = Some(trigger.clone());
-                EventType::TriggerAcknowledged
-            }
-            EventKind::NotificationDropped(_, name) => {
-                shown.name = Some(name.clone());
-                EventType::NotificationDropped
-            }
-        };
+            EventKind::TerminalOpened(_, run) => shown.run = Some(run.0),
+            EventKind::PeerJoined(peer)
+            | EventKind::PeerChanged(peer)
+            | EventKind::PeerRemoved(peer)
+            | EventKind::PeerLost(peer)
+            | EventKind::PeerStarted(peer)
+            | EventKind::PeerClock(peer) => shown.peer = Some(peer.0),
+            EventKind::LoginFailed(user) => shown.name = user.clone(),
+            _ => {}
+        }
         shown
     }
 }

@@ -2,7 +2,7 @@ use rscaler_raft::model::Name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Role, Span, Time};
+use super::{Grant, Role, Span, Time};
 
 /// A user's name and password.
 #[derive(Clone, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -33,8 +33,10 @@ pub struct LoginAnswer {
     pub token: String,
     /// When the token expires.
     pub expires: Time,
-    /// The role that decides what the token may do.
-    pub role: Role,
+    /// The highest role that holds for the whole control plane. `null` if there are only limited ones.
+    pub role: Option<Role>,
+    /// All roles and where they hold, with those of groups. Those without `clusters` and `labels` hold everywhere.
+    pub grants: Vec<Grant>,
 }
 
 impl std::fmt::Debug for LoginAnswer {
@@ -46,16 +48,18 @@ impl std::fmt::Debug for LoginAnswer {
 /// The caller, as the API sees it.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Identity {
-    /// `user/NAME` or `token/NAME`.
+    /// `user/NAME`, `token/NAME` or `oidc/PROVIDER/NAME`.
     pub actor: String,
-    /// The role that decides what the caller may do.
-    pub role: Role,
+    /// The highest role that holds for the whole control plane. `null` if there are only limited ones.
+    pub role: Option<Role>,
+    /// All roles and where they hold, with those of groups. Those without `clusters` and `labels` hold everywhere.
+    pub grants: Vec<Grant>,
     /// When the token expires; absent if it never does.
     pub expires: Option<Time>,
 }
 
 /// Credentials for a new browser session: `user` and `password`, or a `token`, or the `ticket` of a session at another
-/// peer.
+/// peer, or what an identity `provider` has answered.
 #[derive(Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewSession {
@@ -75,6 +79,42 @@ pub struct NewSession {
     #[schema(write_only)]
     #[serde(default)]
     pub ticket: Option<String>,
+    /// What an identity provider has sent the browser back with, instead of user and password.
+    #[serde(default)]
+    pub provider: Option<ProviderAnswer>,
+}
+
+/// The parameters with which an identity provider sends a browser back to `/login/callback`.
+#[derive(Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ProviderAnswer {
+    /// Proves that the person has logged in. It works once.
+    #[schema(write_only)]
+    pub code: String,
+    /// Ties the answer to the browser that began the login.
+    pub state: String,
+}
+
+/// The identity providers at which people can log in.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct LoginProviders {
+    /// By name.
+    pub providers: Vec<LoginProvider>,
+}
+
+/// What anybody may know about an identity provider.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct LoginProvider {
+    /// The name of the object.
+    #[schema(value_type = String)]
+    pub name: Name,
+}
+
+/// Where a browser has to go to log in.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Redirect {
+    /// An address of the identity provider.
+    pub url: String,
 }
 
 impl std::fmt::Debug for NewSession {
@@ -86,10 +126,12 @@ impl std::fmt::Debug for NewSession {
 /// The login of a browser: its user or token, its role and when it expires.
 #[derive(Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Session {
-    /// `user/NAME` or `token/NAME`.
+    /// `user/NAME`, `token/NAME` or `oidc/PROVIDER/NAME`.
     pub actor: String,
-    /// The role that decides what the session may do.
-    pub role: Role,
+    /// The highest role that holds for the whole control plane. `null` if there are only limited ones.
+    pub role: Option<Role>,
+    /// All roles and where they hold, with those of groups. Those without `clusters` and `labels` hold everywhere.
+    pub grants: Vec<Grant>,
     /// When the session expires; absent if it never does.
     pub expires: Option<Time>,
     /// The peer that answered.

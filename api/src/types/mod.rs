@@ -17,10 +17,13 @@ mod cluster;
 mod counter;
 mod ec2_profile;
 mod file;
+mod group;
+mod identity_provider;
 mod jvm_profile;
 mod maintenance_window;
 mod node;
 mod parameter;
+mod rights;
 mod scaling_policy;
 mod schedule;
 mod secret;
@@ -63,13 +66,17 @@ pub use connection_test::{ConnectionQuestion, ConnectionStage, ConnectionStep, C
 pub use counter::{Counter, CounterOptions, CounterSource, JmxCounter, Parse, PushCounter, SshCounter};
 pub use ec2_check::{Ec2Check, Ec2Checked, Ec2Finding, Ec2Instance, Ec2Instances, Ec2Running};
 pub use ec2_profile::{Ec2Address, Ec2Disk, Ec2Profile, OneOrMore};
-pub(crate) use event::actor_text;
-pub use event::{Event, EventType, Evidence};
+pub use event::{AuditLink, Event, EventType, Evidence};
 pub use fabric_tasks::{FabricArgument, FabricTask, FabricTasks};
 pub(crate) use file::sha256_hex;
 pub use file::{File, FileVersion};
+pub use group::Group;
+pub use identity_provider::IdentityProvider;
 pub use jvm_profile::{JvmProfile, JvmTransport};
-pub use login::{Identity, Login, LoginAnswer, NewSession, Session};
+pub use login::{
+    Identity, Login, LoginAnswer, LoginProvider, LoginProviders, NewSession, ProviderAnswer, Redirect,
+    Session,
+};
 pub use maintenance_window::MaintenanceWindow;
 pub use mbean::{JvmAnswer, JvmQuestion, Mbean, MbeanArgument, MbeanAttribute, MbeanOperation, Mbeans};
 pub use node::Node;
@@ -80,6 +87,7 @@ pub use question::{GivenAnswer, ListedTasks, PeerQuestion, Subject, TaskInput};
 pub(crate) use read::read;
 pub use resource::{Document, Draft, FieldError, Fields, Filter, List, Resource, Seal, read_document};
 pub(crate) use resource::{NAME_PATTERN, Patch};
+pub use rights::{GivenRights, Grant, Role};
 pub use run::{
     Approval, Cause, Decision, Invoke, RetryRequest, Run, RunRequest, RunStarted, RunState, RunStep,
     Selected, StepState,
@@ -114,7 +122,7 @@ pub use trigger_state::{
 pub use typed::Typed;
 pub use unique::UniqueFields;
 pub use usage::Usage;
-pub use user::{Role, User};
+pub use user::User;
 pub use watch::{Change, Changes};
 
 pub use rscaler_raft::model::{Kind, Name};

@@ -5,7 +5,6 @@ use rscaler_raft::model::{self, Name};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::event::actor_text;
 use super::parameter::show_arguments;
 use super::target::target_of;
 use super::variants::same_variants;
@@ -325,7 +324,7 @@ pub struct RunStep {
 
 impl From<&model::Cause> for Cause {
     fn from(cause: &model::Cause) -> Self {
-        let model::Origin { actor, address } = cause.origin();
+        let model::Origin { actor, address, .. } = cause.origin();
         let mut shown = Cause {
             kind: cause.as_str().to_string(),
             actor: None,
@@ -337,13 +336,13 @@ impl From<&model::Cause> for Cause {
             at: None,
         };
         match cause {
-            model::Cause::Person(_) => shown.actor = Some(actor_text(&actor)),
+            model::Cause::Person(_) => shown.actor = Some(actor.to_string()),
             model::Cause::Trigger { trigger, evidence } => {
                 (shown.trigger, shown.evidence) =
                     (Some(trigger.clone()), evidence.iter().map(Into::into).collect());
             }
             model::Cause::Execute { trigger, .. } => {
-                (shown.trigger, shown.actor) = (Some(trigger.clone()), Some(actor_text(&actor)));
+                (shown.trigger, shown.actor) = (Some(trigger.clone()), Some(actor.to_string()));
             }
             model::Cause::Scaling { reason, .. } => shown.reason = Some(reason.clone()),
             model::Cause::Notification(message) => {
@@ -408,7 +407,7 @@ impl Run {
                 Approval {
                     role: approval.rule.role.into(),
                     until: deadline.map(|deadline| (clock.wall + deadline.since(clock.elapsed)).into()),
-                    by: approval.decision.as_ref().map(|(actor, _)| actor_text(actor)),
+                    by: approval.decision.as_ref().map(|(actor, _)| actor.to_string()),
                     approved: approval.decision.as_ref().map(|(_, approved)| *approved),
                 }
             }),

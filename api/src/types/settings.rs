@@ -17,6 +17,10 @@ pub struct Settings {
     /// How long one value per hour is kept. At least as long as one value per 5 minutes.
     #[schema(default = "730d")]
     pub keep_hours: Span,
+    /// How long the audit trail is kept: 1d to 10 years. If it outgrows its space before, the oldest events of the user or token with
+    /// the most are deleted.
+    #[schema(default = "365d")]
+    pub keep_audit: Span,
     /// Actions of type email or webhook that send the messages of triggers and schedules that name none, and those about failed scaling.
     #[schema(value_type = Vec<String>)]
     pub notify: Vec<model::Name>,
@@ -40,6 +44,7 @@ impl Settings {
             keep_raw: settings.keep_raw.into(),
             keep_five_minutes: settings.keep_five_minutes.into(),
             keep_hours: settings.keep_hours.into(),
+            keep_audit: settings.keep_audit.into(),
             notify: settings.notify.clone(),
             public_url: settings.public_url.clone(),
             version,
@@ -53,6 +58,7 @@ impl From<Settings> for model::Settings {
             keep_raw: settings.keep_raw.into(),
             keep_five_minutes: settings.keep_five_minutes.into(),
             keep_hours: settings.keep_hours.into(),
+            keep_audit: settings.keep_audit.into(),
             notify: settings.notify,
             public_url: settings.public_url,
         }

@@ -8,15 +8,31 @@ use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{ObjectBuilder, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
-use super::{Document, FieldError, Fields, Filter, Role, Span, Time};
+use super::rights::has_role;
+use super::{Document, FieldError, Fields, Filter, GivenRights, Grant, Name, Role, Span, Time};
 
 /// An API token for programs and the command line. The control plane generates its secret text and returns it only
 /// once, in the answer that creates the token. Only a hash of it is stored.
 #[derive(Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Token {
-    /// What a program with this token may do: `viewer` reads, `operator` also runs actions, `admin` does everything.
-    pub role: Role,
+    /// What a program with this token may do in the whole control plane: `viewer` reads, `operator` also runs actions, `admin` does everything. Empty:
+    /// only what `grants` and `groups` allow.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub role: Option<Role>,
+    /// With `role`: whether terminals may be opened and replayed. Default: yes for operators and admins.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub terminals: Option<bool>,
+    /// With `role`: whether secrets may be set, and given to own commands. Default: yes for admins.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub secrets: Option<bool>,
+    /// Further roles, each for some clusters or labels.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub grants: Vec<Grant>,
+    /// The groups whose rights are added.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<String>)]
+    pub groups: Vec<Name>,
     /// When it stops working: a time, or a duration such as `90d` after it was created. Empty: never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires: Option<Expiry>,
@@ -26,10 +42,23 @@ pub struct Token {
     pub token: Option<String>,
 }
 
+impl Token {
+    /// A document with these rights.
+    pub fn new(rights: GivenRights, expires: Option<Expiry>) -> Token {
+        let GivenRights { role, terminals, secrets, grants, groups } = rights;
+        Token { role, terminals, secrets, grants, groups, expires, token: None }
+    }
+
+    pub(crate) fn rights(&self) -> GivenRights {
+        let Token { role, terminals, secrets, grants, groups, .. } = self.clone();
+        GivenRights { role, terminals, secrets, grants, groups }
+    }
+}
+
 impl fmt::Debug for Token {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Token")
-            .field("role", &self.role)
+            .field("rights", &self.rights())
             .field("expires", &self.expires)
             .field("token", &"***")
             .finish()
@@ -39,7 +68,7 @@ impl fmt::Debug for Token {
 impl Document for Token {
     const KIND: Kind = Kind::Token;
     const FILTERS: &'static [Filter<model::Token>] =
-        &[("role", "Only those with this role.", |token, _, role| Role::from(token.role).as_str() == role)];
+        &[("role", "Only those with this role.", |token, _, role| has_role(&token.rights, role))];
     type Content = model::Token;
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
@@ -48,7 +77,7 @@ impl Document for Token {
 
     fn show(token: &model::Token) -> Self {
         let expires = token.expires.map(|at| Expiry::At(at.into()));
-        Token { role: token.role.into(), expires, token: None }
+        Token::new((&token.rights).into(), expires)
     }
 }
 

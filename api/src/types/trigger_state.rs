@@ -79,7 +79,7 @@ pub struct Acknowledgement {
 
 impl From<&model::Acknowledgement> for Acknowledgement {
     fn from(one: &model::Acknowledgement) -> Self {
-        Acknowledgement { by: super::event::actor_text(&one.by), at: one.at.into(), note: one.note.clone() }
+        Acknowledgement { by: one.by.to_string(), at: one.at.into(), note: one.note.clone() }
     }
 }
 

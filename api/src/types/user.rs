@@ -4,60 +4,59 @@ use rscaler_raft::model::{self, Kind};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::variants::same_variants;
-use super::{Document, FieldError, Fields, Filter};
-
-/// What a user or token may do. Each role includes the ones before it:
-///
-/// - `viewer`: read everything except secrets.
-/// - `operator`: also run and cancel commands, actions and triggers, browse JVMs, and push samples.
-/// - `admin`: everything.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum Role {
-    /// Read everything except secrets.
-    Viewer,
-    /// Also run and cancel commands, actions and triggers, browse JVMs, and push samples.
-    Operator,
-    /// Also change the configuration and manage the control plane.
-    Admin,
-}
-
-same_variants! { Role { Viewer, Operator, Admin } }
-
-impl Role {
-    /// The role as it is written in documents.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Role::Viewer => "viewer",
-            Role::Operator => "operator",
-            Role::Admin => "admin",
-        }
-    }
-}
+use super::rights::has_role;
+use super::{Document, FieldError, Fields, Filter, GivenRights, Grant, Name, Role};
 
 /// A person who can log in.
 #[derive(Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct User {
-    /// What this user may do: `viewer` reads, `operator` also runs actions, `admin` does everything.
-    pub role: Role,
+    /// What this user may do in the whole control plane: `viewer` reads, `operator` also runs actions, `admin` does everything. Empty:
+    /// only what `grants` and `groups` allow.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub role: Option<Role>,
+    /// With `role`: whether terminals may be opened and replayed. Default: yes for operators and admins.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub terminals: Option<bool>,
+    /// With `role`: whether secrets may be set, and given to own commands. Default: yes for admins.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub secrets: Option<bool>,
+    /// Further roles, each for some clusters or labels.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub grants: Vec<Grant>,
+    /// The groups whose rights are added.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<String>)]
+    pub groups: Vec<Name>,
     /// The password: at least 8 characters. A new user needs one; leave it out to keep the present one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(write_only)]
     pub password: Option<String>,
 }
 
+impl User {
+    /// A document with these rights.
+    pub fn new(rights: GivenRights, password: Option<String>) -> User {
+        let GivenRights { role, terminals, secrets, grants, groups } = rights;
+        User { role, terminals, secrets, grants, groups, password }
+    }
+
+    pub(crate) fn rights(&self) -> GivenRights {
+        let User { role, terminals, secrets, grants, groups, .. } = self.clone();
+        GivenRights { role, terminals, secrets, grants, groups }
+    }
+}
+
 impl fmt::Debug for User {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("User").field("role", &self.role).field("password", &"***").finish()
+        f.debug_struct("User").field("rights", &self.rights()).field("password", &"***").finish()
     }
 }
 
 impl Document for User {
     const KIND: Kind = Kind::User;
     const FILTERS: &'static [Filter<model::User>] =
-        &[("role", "Only those with this role.", |user, _, role| Role::from(user.role).as_str() == role)];
+        &[("role", "Only those with this role.", |user, _, role| has_role(&user.rights, role))];
     type Content = model::User;
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
@@ -65,6 +64,6 @@ impl Document for User {
     }
 
     fn show(user: &model::User) -> Self {
-        User { role: user.role.into(), password: None }
+        User::new((&user.rights).into(), None)
     }
 }

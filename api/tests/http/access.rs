@@ -28,7 +28,7 @@ pub(crate) fn example(path: &str) -> String {
         .replace("{jvm}", "none")
 }
 
-async fn ask(fixture: &Fixture, method: &Method, path: &str, token: Option<&str>) -> Answer {
+pub(crate) async fn ask(fixture: &Fixture, method: &Method, path: &str, token: Option<&str>) -> Answer {
     let mut request = http().request(method.clone(), format!("{}{}", fixture.url(), example(path)));
     if let Some(token) = token {
         request = request.bearer_auth(token);
@@ -56,7 +56,7 @@ async fn every_route_asks_for_its_role() {
     let routes = routes();
     assert!(routes.len() > 90, "{}", routes.len());
     let mut public = Vec::new();
-    for (method, path, role, _) in &routes {
+    for (method, path, role, operation) in &routes {
         let Some(role) = role else {
             public.push(path.as_str());
             continue;
@@ -79,7 +79,11 @@ async fn every_route_asks_for_its_role() {
                     "{method} {path} as {token}"
                 );
                 let detail = answer.json()["detail"].as_str().unwrap().to_string();
-                assert!(detail.contains(&format!("needs role {role}")), "{detail}");
+                let needed = match operation["x-right"].as_str() {
+                    Some(right) => format!("needs the right `{right}`"),
+                    None => format!("needs role {role}"),
+                };
+                assert!(detail.contains(&needed), "{detail}");
             } else {
                 assert!(
                     answer.status != 401 && answer.status != 403,
@@ -96,6 +100,8 @@ async fn every_route_asks_for_its_role() {
         "/api/docs/page.js",
         "/api/openapi.json",
         "/api/v1/login",
+        "/api/v1/login/providers",
+        "/api/v1/login/providers/{name}",
         "/api/v1/session",
         "/healthz",
         "/readyz",
@@ -109,13 +115,19 @@ async fn only_reading_is_for_viewers_and_configuration_for_admins() {
         let role = role.unwrap_or_default();
         if method != Method::GET && role == "viewer" {
             assert!(
-                ["/api/v1/logout", "/api/v1/triggers/{name}/test", "/api/v1/scaling-policies/{name}/test"]
-                    .contains(&path.as_str()),
+                [
+                    "/api/v1/logout",
+                    "/api/v1/login/token",
+                    "/api/v1/triggers/{name}/test",
+                    "/api/v1/scaling-policies/{name}/test"
+                ]
+                .contains(&path.as_str()),
                 "{method} {path}"
             );
         }
         if [Method::PUT, Method::PATCH, Method::DELETE].contains(&method) {
-            assert_eq!(role, "admin", "{method} {path}");
+            let mutes = path.starts_with("/api/v1/maintenance-windows");
+            assert_eq!(role, if mutes { "operator" } else { "admin" }, "{method} {path}");
         }
     }
 }

@@ -196,11 +196,11 @@ async fn a_token_that_a_lagging_peer_has_not_heard_of_works_there() {
     let make = |text: &'static str| {
         let change = rscaler_raft::command::Change::Put {
             name: crate::support::name(text),
-            spec: rscaler_raft::model::Spec::Token(rscaler_raft::model::Token {
-                role: rscaler_raft::model::Role::Viewer,
-                hash: fixture.handle.keyring().token_hash(text),
-                expires: None,
-            }),
+            spec: rscaler_raft::model::Spec::Token(Box::new(rscaler_raft::model::Token::new(
+                rscaler_raft::model::Role::Viewer,
+                fixture.handle.keyring().token_hash(text),
+                None,
+            ))),
             labels: Default::default(),
             description: String::new(),
             expect: rscaler_raft::command::Expect::Absent,

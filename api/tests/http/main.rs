@@ -3,10 +3,12 @@
 
 mod access;
 mod apply;
+mod audit;
 mod client;
 mod consensus;
 mod credentials;
 mod description;
+mod grants;
 mod limits;
 mod mistakes;
 mod nodes;

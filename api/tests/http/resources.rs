@@ -230,7 +230,7 @@ async fn lists_come_in_pages_and_are_narrowed() {
 async fn secrets_and_passwords_are_nowhere_to_be_seen() {
     let fixture = start().await;
     fixture.seed().await;
-    let plain = ["not a key", "correct horse", "argon2", "hash"];
+    let plain = ["not a key", "correct horse", "argon2", "ciphertext", "\"mac\""];
     for path in ["secrets", "secrets/ops-key", "users", "users/ada", "tokens", "events", "ssh-profiles/ops"] {
         let text = fixture.get(&format!("/api/v1/{path}")).await.text();
         for secret in plain {
@@ -263,7 +263,7 @@ async fn a_new_token_works_and_is_shown_once() {
     // After the token is changed, its text still works.
     let changed = fixture.put("/api/v1/tokens/ci", json!({"role": "operator", "expires": "90d"})).await;
     assert_eq!((changed.status, changed.json().get("token")), (200, None));
-    assert_eq!(fixture.client(&text).whoami().await.unwrap().role, rscaler_api::types::Role::Operator);
+    assert_eq!(fixture.client(&text).whoami().await.unwrap().role, Some(rscaler_api::types::Role::Operator));
     fixture.client(ADMIN).delete(rscaler_api::types::Kind::Token, "ci").await.unwrap();
     assert_eq!(fixture.client(&text).whoami().await.unwrap_err().status(), Some(401));
 }
@@ -335,10 +335,10 @@ async fn a_password_is_checked_and_a_login_ends_with_it() {
     assert_eq!(events("logged-in").await[0]["message"], "user `ada` logged in");
     let client = fixture.client(&token);
     let me = client.whoami().await.unwrap();
-    assert_eq!((me.actor.as_str(), me.role), ("user/ada", rscaler_api::types::Role::Operator));
+    assert_eq!((me.actor.as_str(), me.role), ("user/ada", Some(rscaler_api::types::Role::Operator)));
     // The present role of the user counts.
     fixture.send(Method::PATCH, "/api/v1/users/ada", json!({"role": "viewer"})).await;
-    assert_eq!(client.whoami().await.unwrap().role, rscaler_api::types::Role::Viewer);
+    assert_eq!(client.whoami().await.unwrap().role, Some(rscaler_api::types::Role::Viewer));
     // The object of a login's token can be read and changed, but it cannot be given to another user.
     let logins = fixture.get("/api/v1/tokens?selector=rscaler/login=ada").await.json();
     let path = format!("/api/v1/tokens/{}", logins["items"][0]["name"].as_str().unwrap());
@@ -414,7 +414,7 @@ async fn settings_are_shown_and_changed() {
     let first = fixture.get("/api/v1/settings").await;
     assert_eq!(
         first.json(),
-        json!({"keep_raw": "15d", "keep_five_minutes": "90d", "keep_hours": "730d", "notify": [], "version": 0})
+        json!({"keep_raw": "15d", "keep_five_minutes": "90d", "keep_hours": "730d", "keep_audit": "365d", "notify": [], "version": 0})
     );
     let changed = fixture.send(Method::PATCH, "/api/v1/settings", json!({"keep_raw": "30d"})).await;
     assert_eq!((changed.status, &changed.json()["keep_raw"]), (200, &json!("30d")));

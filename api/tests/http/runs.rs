@@ -116,7 +116,7 @@ async fn only_an_admin_gives_a_command_a_secret() {
     };
     let refused = fixture.client(OPERATOR).run_on_node("web01", &request).await.unwrap_err();
     assert_eq!(refused.status(), Some(403));
-    assert!(refused.to_string().contains("secrets of its own"), "{refused}");
+    assert!(refused.to_string().contains("needs the right `secrets`"), "{refused}");
     assert!(fixture.client(ADMIN).run_on_node("web01", &request).await.is_ok());
 }
 

@@ -118,7 +118,7 @@ pub(crate) async fn serve_with(handle: Handle, limits: Limits, hooks: Hooks) -> 
     let tokens = [(ADMIN, Role::Admin), (OPERATOR, Role::Operator), (VIEWER, Role::Viewer)];
     let changes = tokens.map(|(text, role)| Change::Put {
         name: name(&text.replace("rsc_", "")),
-        spec: Spec::Token(Token { role, hash: handle.keyring().token_hash(text), expires: None }),
+        spec: Spec::Token(Box::new(Token::new(role, handle.keyring().token_hash(text), None))),
         labels: Default::default(),
         description: String::new(),
         expect: Expect::Any,
@@ -225,12 +225,29 @@ impl Fixture {
         self.send(Method::PUT, path, body).await
     }
 
+    /// Sends a request with this token. `null` stands for no body.
+    pub(crate) async fn send_as(&self, token: &str, method: Method, path: &str, body: Value) -> Answer {
+        let request = self.request(method, &format!("/api/v1/{path}"), token);
+        let request = if body.is_null() { request } else { request.json(&body) };
+        Answer::read(request.send().await.unwrap()).await
+    }
+
+    /// Creates a token with the rights that these fields give, and returns its text.
+    pub(crate) async fn token(&self, name: &str, rights: Value) -> String {
+        let made = self.put(&format!("/api/v1/tokens/{name}"), rights).await;
+        made.json()["token"].as_str().unwrap_or_else(|| panic!("{}", made.text())).to_string()
+    }
+
     /// Creates a cluster with two nodes, profiles, counters, actions and a trigger.
     pub(crate) async fn seed(&self) {
+        self.apply(SEED).await;
+    }
+
+    pub(crate) async fn apply(&self, documents: &'static str) {
         let answer = self
             .request(Method::POST, "/api/v1/apply", ADMIN)
             .header("content-type", "application/yaml")
-            .body(SEED)
+            .body(documents)
             .send()
             .await
             .unwrap();
@@ -283,6 +300,10 @@ steps: [{action: tidy, target: firing-node}]
 {kind: maintenance-window, name: upgrade, node: web02, from: "2026-01-01T00:00:00Z", to: "2026-01-01T01:00:00Z", reason: kernel}
 ---
 {kind: user, name: ada, role: operator, password: "correct horse"}
+---
+{kind: group, name: shop, grants: [{role: operator, clusters: [web], terminals: false}]}
+---
+{kind: identity-provider, name: corp, issuer: "https://login.example.org", client_id: rscaler, client_secret: {secret: ops-key}, groups: {Shop: shop}}
 ---
 {kind: ec2-profile, name: ec2, region: eu-west-1, image_id: ami-1, instance_type: t3.small}
 ---

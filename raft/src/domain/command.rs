@@ -1,16 +1,17 @@
 //! All commands that change the replicated state. Each entry of the Raft log holds one [`Proposal`]; applying it yields an
 //! [`Outcome`]. New variants are only ever appended, because their order is the stored format (`raft/DESIGN.md`).
 
+mod audit;
 mod level;
 mod runs;
 mod scaling;
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::audit::{Activity, FailedLogins, LoginEvent, Refusals};
 pub use self::runs::{DueTimes, RetryRun, StartRun, StartStep, What};
 pub use self::scaling::{MachineSeen, MachineState, RenewalChange};
 use crate::model::{
@@ -293,38 +294,10 @@ pub enum Command {
         /// What others should know.
         note: String,
     },
-}
-
-/// What a user did with a login.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum LoginEvent {
-    /// The user logged in.
-    LoggedIn,
-    /// The user's browser continued its session at another peer. No event is recorded.
-    Continued,
-    /// The user logged out.
-    LoggedOut,
-}
-
-/// Failed logins of up to a minute, all from one address.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct FailedLogins {
-    /// The client's address. `None` stands for all further addresses together, if there are more than
-    /// [`FailedLogins::PLACES_MAX`].
-    pub address: Option<IpAddr>,
-    /// The number of failed logins.
-    pub count: u32,
-    /// The first user names that were tried, at most [`FailedLogins::USERS_MAX`]. Empty if the clients sent tokens.
-    pub users: Vec<Name>,
-    /// Whether more user names were tried.
-    pub more_users: bool,
-}
-
-impl FailedLogins {
-    /// The most items in one command.
-    pub const PLACES_MAX: usize = 16;
-    /// The most user names in one item.
-    pub const USERS_MAX: usize = 3;
+    /// Records requests that a peer has refused; at most [`Refusals::ITEMS_MAX`] items.
+    RecordRefusals(Vec<Refusals>),
+    /// Records an event, and changes nothing else.
+    RecordActivity(Activity),
 }
 
 /// An object's sealed values, sealed with another key.
@@ -362,8 +335,9 @@ impl FilePut {
     pub const PUTS_MAX: usize = 1024;
 }
 
-/// If a [`FilePut`] replaces a content that is younger than this, no old version is kept and no event is recorded. Otherwise
-/// files that programs write all the time would push out the versions and events of those that people edit.
+/// If a [`FilePut`] replaces a content that is younger than this and that the same client has put, no old version is kept and no
+/// event is recorded. Otherwise files that programs write all the time would push out the versions and events of those that
+/// people edit.
 pub const FILE_CHURN: Duration = Duration::from_secs(60);
 
 /// One change of a configuration object.

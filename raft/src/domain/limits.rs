@@ -16,7 +16,8 @@
 //! | fired triggers whose run can't start yet | [`DUE_RUNS_BYTES`]: triggers that fire beyond it start no run |
 //! | output of tasks | [`OUTPUT_BYTES`], and 4 MiB for each task |
 //! | files that tasks leave behind | [`TASK_FILES_BYTES`], and 16 MiB for each task |
-//! | events | [`EVENTS_BYTES`], and at most 20,000 |
+//! | the audit trail | [`AUDIT_BYTES`], and as long as the settings say |
+//! | other events | [`EVENTS_BYTES`], and at most 20,000 |
 //! | outcomes of requests, to answer retries | [`REQUESTS_BYTES`] |
 //! | log entries before the last snapshot, for peers that lag a little | [`LOG_BYTES_KEPT`], and at most 20,000 entries |
 
@@ -44,7 +45,9 @@ pub const DUE_RUNS_BYTES: u64 = 8 << 20;
 pub const OUTPUT_BYTES: u64 = if cfg!(test) { 16 << 20 } else { 128 << 20 };
 /// Budget of the files that tasks leave behind.
 pub const TASK_FILES_BYTES: u64 = if cfg!(test) { 24 << 20 } else { 64 << 20 };
-/// How many bytes all stored events may take together.
+/// Budget of the audit trail.
+pub const AUDIT_BYTES: u64 = if cfg!(test) { 2 << 20 } else { 96 << 20 };
+/// Budget of all other events.
 pub const EVENTS_BYTES: u64 = 16 << 20;
 /// Budget of remembered outcomes of requests.
 pub const REQUESTS_BYTES: u64 = 64 << 20;
@@ -57,12 +60,13 @@ pub const STATE_BYTES: u64 = CONFIG_BYTES
     + DUE_RUNS_BYTES
     + OUTPUT_BYTES
     + TASK_FILES_BYTES
+    + AUDIT_BYTES
     + EVENTS_BYTES
     + REQUESTS_BYTES;
 /// The disk space that a peer needs, not counting samples: eight times the size of the state. The files of the state
 /// take up to three times its size, and the same amount stays free for a snapshot or a copy of these files. The current
 /// snapshot takes its size once, and so does the log since that snapshot.
-pub const DISK_BYTES_MIN: u64 = 6 << 30;
+pub const DISK_BYTES_MIN: u64 = 7 << 30;
 
 const _: () = assert!(8 * STATE_BYTES + 4 * LOG_BYTES_KEPT <= DISK_BYTES_MIN);
 
@@ -123,6 +127,8 @@ pub(crate) fn check(command: &Command) -> Result<(), Rejection> {
         | Command::TaskReports(_)
         | Command::SetHostKeys { .. }
         | Command::RecordFailedLogins(_)
+        | Command::RecordRefusals(_)
+        | Command::RecordActivity(_)
         | Command::RecordAcknowledged(_)
         | Command::OpenTerminal { .. }
         | Command::SetDesired { .. }

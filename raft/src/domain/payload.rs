@@ -18,7 +18,7 @@ pub struct Payload(pub Arc<[u8]>);
 
 impl Payload {
     /// The schema of [`Proposal`] that this version reads and writes.
-    pub const SCHEMA: u16 = 5;
+    pub const SCHEMA: u16 = 6;
 
     /// Encodes a proposal.
     ///

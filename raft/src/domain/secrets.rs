@@ -24,6 +24,7 @@ use ring::hmac;
 use ring::rand::{SecureRandom, SystemRandom};
 use serde::{Deserialize, Serialize};
 
+pub use crate::codec::sha256;
 use crate::codec::{self, FormatKind};
 use crate::model::{Name, PasswordHash, Sealed, TokenHash, User};
 
@@ -356,17 +357,6 @@ pub fn random<const N: usize>() -> Result<[u8; N], Error> {
 /// [`Error::NoRandom`].
 pub fn random_token() -> Result<String, Error> {
     Ok(format!("rsc_{}", URL_SAFE_NO_PAD.encode(random::<32>()?)))
-}
-
-/// SHA-256 of the concatenated parts.
-pub fn sha256(parts: &[&[u8]]) -> [u8; 32] {
-    let mut context = ring::digest::Context::new(&ring::digest::SHA256);
-    for part in parts {
-        context.update(part);
-    }
-    let mut out = [0; 32];
-    out.copy_from_slice(context.finish().as_ref());
-    out
 }
 
 #[cfg(test)]

@@ -16,7 +16,7 @@ use crate::identity::ControlPlaneId;
 use crate::store::{BlockKey, Error as StoreError, ExportedPart, Manifest, SnapshotHandle};
 
 /// The only schema that this version reads and writes.
-const SCHEMA: u16 = 5;
+const SCHEMA: u16 = 6;
 
 /// One piece of a backup. The order of the variants is part of the format: only append.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

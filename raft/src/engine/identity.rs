@@ -26,7 +26,7 @@ use crate::secrets::{self, Keyring, SecretBytes};
 
 /// The format of the identity file. It stands for the whole data directory, because this file is read before any other:
 /// raise it whenever the format of any file in the directory changes.
-pub(crate) const IDENTITY_SCHEMA: u16 = 6;
+pub(crate) const IDENTITY_SCHEMA: u16 = 7;
 const NEIGHBOURS_SCHEMA: u16 = 1;
 const IDENTITY_FILE: &str = "identity";
 

@@ -494,7 +494,10 @@ pub(crate) fn schedule(change: impl FnOnce(&mut Schedule)) -> Spec {
 }
 
 pub(crate) fn user(role: Role) -> Spec {
-    Spec::User(User { role, password: PasswordHash { hash: sealed(), mark: [0; 8] } })
+    Spec::User(Box::new(User {
+        rights: role.into(),
+        password: PasswordHash { hash: sealed(), mark: [0; 8] },
+    }))
 }
 
 pub(crate) fn window(scope: WindowScope, from: i64, to: i64) -> Spec {

@@ -77,6 +77,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         Command::CancelTask(_) => left_work,
         Command::PutFiles(puts) => 20 + 40 * puts.len() as u64,
         Command::Reseal(objects) => 20 + 4 * objects.len() as u64,
+        Command::RecordRefusals(all) => 20 + 4 * all.len() as u64,
         Command::RecordAcknowledged(peers) => 20 + 4 * peers.len() as u64,
         // If the node was another host before, the keys of that host may move to any node with the same address.
         Command::RecordHostKey { .. } | Command::SetHostKeys { .. } => 50 + 20 * nodes,
@@ -92,6 +93,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         | Command::HoldKey { .. }
         | Command::GoOnAlone { .. }
         | Command::RecordFailedLogins(_)
+        | Command::RecordActivity(_)
         | Command::VerifyDigest { .. } => 50,
     }
 }
@@ -528,10 +530,14 @@ impl Workload<'_> {
         let failed = FailedLogins { address: None, count: 9, users: vec![name("ada"); 3], more_users: true };
         let failed = Command::RecordFailedLogins(vec![failed; FailedLogins::PLACES_MAX]);
         self.apply("failed log-ins", failed).unwrap();
+        let refusals =
+            Refusals { origin: Actor::User(name("ada")).into(), count: 2, text: Some("x".repeat(600)) };
+        self.apply("refusals", Command::RecordRefusals(vec![refusals; Refusals::ITEMS_MAX])).unwrap();
+        self.apply("a backup", Command::RecordActivity(Activity::Backup)).unwrap();
         let last = LogPosition { term: 1, index: self.driver.index };
         let peers = self.driver.state.peers().map(|(peer, _)| (peer, last)).collect();
         self.apply("what peers have acknowledged", Command::RecordAcknowledged(peers)).unwrap();
-        let token = Token { role: Role::Viewer, hash: TokenHash { key_id: 1, mac: [7; 32] }, expires: None };
+        let token = Box::new(Token::new(Role::Viewer, TokenHash { key_id: 1, mac: [7; 32] }, None));
         let changes = vec![put("login", Spec::Token(token))];
         let login = Command::ChangeLogins { event: LoginEvent::LoggedIn, changes };
         self.apply("a login", login).unwrap();

@@ -205,12 +205,23 @@ fn largest(kind: Kind, more: usize) -> Spec {
         Kind::Secret => Spec::Secret(Secret { sealed: sealed((64 << 10) + more) }),
         Kind::User => filled(bytes, |hash| {
             let password = PasswordHash { hash: sealed(hash.len()), mark: [0; 8] };
-            Spec::User(User { role: Role::Admin, password })
+            Spec::User(Box::new(User { rights: Role::Admin.into(), password }))
         }),
-        Kind::Token => Spec::Token(Token {
-            role: Role::Admin,
-            hash: TokenHash { key_id: 1, mac: [3; 32] },
-            expires: Some(Timestamp(1 << 40)),
+        Kind::Token => filled(bytes, |text| {
+            Spec::Token(Box::new(Token::new(limited_to(text), TokenHash { key_id: 1, mac: [3; 32] }, None)))
+        }),
+        Kind::Group => filled(bytes, |text| Spec::Group(Box::new(Group { rights: limited_to(text) }))),
+        Kind::IdentityProvider => filled(bytes, |ca| {
+            Spec::IdentityProvider(Box::new(IdentityProvider {
+                issuer: "https://login.example.org".to_string(),
+                client_id: "rscaler".to_string(),
+                client_secret: None,
+                scopes: Vec::new(),
+                user_claim: "email".to_string(),
+                groups_claim: "groups".to_string(),
+                groups: [("all".to_string(), name("largest"))].into(),
+                ca: Some(ca),
+            }))
         }),
         Kind::MaintenanceWindow => Spec::MaintenanceWindow(MaintenanceWindow {
             scope: WindowScope::Cluster(name("web")),
@@ -219,6 +230,11 @@ fn largest(kind: Kind, more: usize) -> Spec {
             reason: "r".repeat(1024 + more),
         }),
     }
+}
+
+fn limited_to(team: String) -> Rights {
+    let labels = LabelSelector(vec![("team".to_string(), LabelCondition::Is(team))]);
+    Rights { limited: vec![Grant { labels, ..Role::Admin.into() }], ..Rights::default() }
 }
 
 fn put(object: &str, spec: Spec) -> Command {
@@ -237,7 +253,7 @@ fn put(object: &str, spec: Spec) -> Command {
 fn everything() -> Vec<Command> {
     let order = |kind: &Kind| match kind {
         Kind::Cluster => 0,
-        Kind::Node | Kind::Counter | Kind::MaintenanceWindow => 2,
+        Kind::Node | Kind::Counter | Kind::MaintenanceWindow | Kind::IdentityProvider => 2,
         Kind::Trigger | Kind::ScalingPolicy | Kind::Schedule => 3,
         _ => 1,
     };

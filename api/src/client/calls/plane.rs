@@ -21,12 +21,29 @@ pub struct EventFilter {
     pub address: Option<String>,
     /// Only events since this time: RFC 3339, or `-1h` from now.
     pub from: Option<String>,
+    /// Only events before this time.
+    pub to: Option<String>,
+    /// Only what was requested with the token or login of this name.
+    pub token: Option<String>,
+    /// Only events about this kind of object.
+    pub object: Option<String>,
+    /// Only events about the object of this name.
+    pub name: Option<String>,
+    /// For lists: only the audit trail.
+    pub audit: Option<bool>,
+    /// For exports: only events that come after this number in the audit trail.
+    pub after: Option<u64>,
 }
 
 impl Client {
     /// Events, newest first, at most `most`.
     pub async fn events(&self, filter: &EventFilter, most: usize) -> Result<Vec<Event>, Error> {
         self.read_list(Call::get("/api/v1/events").filter(filter)?, most).await
+    }
+
+    /// The audit trail as JSON lines, oldest first.
+    pub async fn export_events(&self, filter: &EventFilter) -> Result<ByteStream, Error> {
+        self.bytes(Call::get("/api/v1/events/export").filter(filter)?.streams()).await
     }
 
     /// How much space runs, events and so on take, and how much they may take.

@@ -1,25 +1,25 @@
 //! Applies many documents at once: all or none, in a single log entry.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use rscaler_raft::command::{Change, Changed, Command, Effect, Expect, Reply};
 use rscaler_raft::handle::SubmitError;
-use rscaler_raft::model::{Kind, LabelSelector, Name, Object, Spec};
+use rscaler_raft::model::{Kind, LabelSelector, Name, Spec};
 use serde_json::Value;
 use utoipa::openapi::Required;
 
-use super::convert::{self, Detail};
-use super::credentials::hidden_changes;
+use super::convert;
+use super::difference::difference;
 use super::documents::{self, Documents, Wanted};
 use super::reply;
 use super::ssh_keys;
-use super::write::at_document;
-use crate::auth::{self, Access};
+use super::write::{at_document, present};
+use crate::access::{ADMINISTER, Access};
+use crate::auth;
 use crate::error::Problem;
 use crate::request::{Request, labels};
 use crate::routes::endpoint::{Answer, Endpoint};
-use crate::types::{Applied, ApplyAnswer, Difference, FieldError};
+use crate::types::{Applied, ApplyAnswer, FieldError};
 
 /// How often an apply is tried again if others change the same objects meanwhile.
 const TRIES_MAX: u32 = 5;
@@ -28,12 +28,12 @@ const SHOWN_MAX: usize = 100;
 
 pub(super) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::post("/api/v1/apply", Access::ADMIN, "Applies many documents at once", apply)
+        Endpoint::post("/api/v1/apply", Access::ADMIN.somewhere(), "Applies many documents at once", apply)
             .describe(
                 "Either all documents are applied or none. Each document needs its `kind`. If a document has a `version` and others \
                  have changed the object since then, nothing is applied, and the answer is 409 with the fields that differ. With \
                  `dry_run`, nothing is changed, and the answer has the differences. With `prune`, objects that no document names \
-                 are deleted; users, tokens and nodes \
+                 are deleted; users, tokens, groups, identity providers and nodes \
                  that the control plane has launched are never deleted, and secrets only if the documents contain secrets.",
             )
             .query("dry_run", "`true`: only return what would change.")
@@ -52,6 +52,9 @@ async fn apply(mut request: Request) -> Answer {
     query.finish()?;
     if selector.is_some() && !prune {
         return Err(Problem::malformed("parameter `selector` goes with `prune=true`"));
+    }
+    if prune {
+        request.caller()?.need(ADMINISTER)?;
     }
     let media = request.media_type()?;
     let body = request.bytes(request.ctx.limits().document_bytes_max).await?;
@@ -103,7 +106,7 @@ async fn plan(request: &Request, wanted: &[Wanted], prune: Option<LabelSelector>
                 continue;
             }
         };
-        let existing = request.ctx.handle().read(|state| state.object(*kind, name).cloned());
+        let existing = present(request, *kind, name)?;
         let labels = match labels(draft.labels, existing.as_deref()) {
             Ok(labels) => labels,
             Err(error) => {
@@ -145,6 +148,7 @@ async fn plan(request: &Request, wanted: &[Wanted], prune: Option<LabelSelector>
     if !errors.is_empty() {
         return Err(Problem::invalid(errors));
     }
+    request.authorize(&mut plan.changes)?;
     if let Some(selector) = prune {
         plan.changes.extend(deletions(request, wanted, &selector));
     }
@@ -154,7 +158,7 @@ async fn plan(request: &Request, wanted: &[Wanted], prune: Option<LabelSelector>
     if errors.is_empty() { Ok(plan) } else { Err(Problem::invalid(errors)) }
 }
 
-/// Deletes all objects that no document names. Users and tokens are never deleted, so that an incomplete file locks
+/// Deletes all objects that no document names. Users, tokens, groups and identity providers are never deleted, so that an incomplete file locks
 /// nobody out. Secrets are deleted only if the documents contain secrets. Nodes
 /// whose machine was launched by the control plane belong to a cluster's scaling, not to the documents.
 fn deletions(request: &Request, wanted: &[Wanted], selector: &LabelSelector) -> Vec<Change> {
@@ -165,7 +169,7 @@ fn deletions(request: &Request, wanted: &[Wanted], selector: &LabelSelector) -> 
         Kind::ALL
             .into_iter()
             .filter(|kind| match kind {
-                Kind::User | Kind::Token => false,
+                kind if kind.is_of_access() => false,
                 Kind::Secret => holds_secrets,
                 _ => true,
             })
@@ -290,76 +294,5 @@ fn shown(changed: &Changed) -> Applied {
         version: changed.version,
         diff: Vec::new(),
         token: None,
-    }
-}
-
-/// The fields in which two versions of an object differ. Secret values are shown as `***`.
-fn difference(
-    name: &Name,
-    before: Option<&Arc<Object>>,
-    after: Option<&Arc<Object>>,
-) -> Result<Vec<Difference>, Problem> {
-    let (Some(before), Some(after)) = (before, after) else { return Ok(Vec::new()) };
-    let mut out = Vec::new();
-    let render = |object: &Object| -> Result<Value, Problem> {
-        let mut value = convert::render(name, object, Detail::Whole)?;
-        if let Some(fields) = value.as_object_mut() {
-            for made in ["version", "created", "updated", "bytes", "sha256"] {
-                fields.remove(made);
-            }
-        }
-        Ok(value)
-    };
-    compare("", &render(before)?, &render(after)?, &mut out);
-    let hidden = match (&before.spec, &after.spec) {
-        (Spec::Secret(before), Spec::Secret(after)) if before != after => vec!["value"],
-        (Spec::User(before), Spec::User(after)) if before.password != after.password => vec!["password"],
-        (before, after) => hidden_changes(before, after),
-    };
-    for field in hidden {
-        let stars = Some(Value::from("***"));
-        out.push(Difference { pointer: format!("/{field}"), before: stars.clone(), after: stars });
-    }
-    Ok(out)
-}
-
-fn compare(pointer: &str, before: &Value, after: &Value, out: &mut Vec<Difference>) {
-    if before == after {
-        return;
-    }
-    let (Value::Object(old), Value::Object(new)) = (before, after) else {
-        let pointer = pointer.to_string();
-        out.push(Difference { pointer, before: Some(before.clone()), after: Some(after.clone()) });
-        return;
-    };
-    let keys: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
-    for key in keys {
-        let pointer = format!("{pointer}/{}", key.replace('~', "~0").replace('/', "~1"));
-        match (old.get(key), new.get(key)) {
-            (Some(old), Some(new)) => compare(&pointer, old, new, out),
-            (old, new) => out.push(Difference { pointer, before: old.cloned(), after: new.cloned() }),
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn differences_are_told_field_by_field() {
-        let mut out = Vec::new();
-        compare(
-            "",
-            &json!({"a": 1, "b": {"c": [1]}, "d": 1}),
-            &json!({"a": 2, "b": {"c": [2]}, "e": 1}),
-            &mut out,
-        );
-        let pointers: Vec<&str> = out.iter().map(|difference| difference.pointer.as_str()).collect();
-        assert_eq!(pointers, ["/a", "/b/c", "/d", "/e"]);
-        assert_eq!((out[2].before.clone(), out[2].after.clone()), (Some(json!(1)), None));
     }
 }

@@ -11,9 +11,9 @@ use super::Detail;
 use crate::error::Problem;
 use crate::routes::endpoint::Endpoint;
 use crate::types::{
-    Action, Cluster, Counter, Document, Draft, Ec2Profile, FieldError, Fields, File, JvmProfile,
-    MaintenanceWindow, Node, Resource, ScalingPolicy, Schedule, Secret, SshProfile, Token, Trigger, User,
-    read_document,
+    self, Action, Cluster, Counter, Document, Draft, Ec2Profile, FieldError, Fields, File, IdentityProvider,
+    JvmProfile, MaintenanceWindow, Node, Resource, ScalingPolicy, Schedule, Secret, SshProfile, Token,
+    Trigger, User, read_document,
 };
 
 /// The functions of a type of [`Document`], for code that only knows the kind.
@@ -55,6 +55,10 @@ impl DocumentType {
             Kind::Secret => Self::new::<Secret>(Connections, "secret", "Secrets"),
             Kind::User => Self::new::<User>(Access, "user", "Users"),
             Kind::Token => Self::new::<Token>(Access, "token", "Tokens"),
+            Kind::Group => Self::new::<types::Group>(Access, "group", "Groups"),
+            Kind::IdentityProvider => {
+                Self::new::<IdentityProvider>(Access, "identity provider", "Identity providers")
+            }
             Kind::MaintenanceWindow => {
                 Self::new::<MaintenanceWindow>(Automation, "maintenance window", "Maintenance windows")
             }

@@ -3,6 +3,7 @@
 mod apply;
 mod convert;
 mod credentials;
+mod difference;
 mod documents;
 #[cfg(any(test, feature = "fuzz"))]
 mod fuzz;
@@ -22,6 +23,7 @@ use warp::http::StatusCode;
 use warp::reply::Reply as _;
 
 use convert::{Detail, render};
+pub(crate) use difference::revised_fields;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use fuzz::fuzz_documents;
 pub(crate) use kinds::describe_kinds;
@@ -32,13 +34,14 @@ pub(crate) use write::{TRIES_MAX, merge};
 use self::kinds::DocumentType;
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
-use crate::auth::{self, Access};
+use crate::access::{About, Access, right_to_change};
+use crate::auth;
 use crate::error::Problem;
 use crate::request::{Query, Request, missing};
 use crate::types::{Document, List, Patch, Resource};
 
 /// The approximate maximum size of a page.
-const PAGE_BYTES_MAX: usize = 8 << 20;
+pub(super) const PAGE_BYTES_MAX: usize = 8 << 20;
 
 /// The routes of all kinds, and `POST /api/v1/apply`.
 pub(crate) fn endpoints() -> Vec<Endpoint> {
@@ -50,26 +53,27 @@ fn endpoints_of<T: Document>() -> Vec<Endpoint> {
     let kind = T::KIND;
     let many = format!("/api/v1/{}", kind.plural());
     let one = format!("{many}/{{name}}");
-    let mut list =
-        Endpoint::get(&many, Access::VIEWER, &format!("Lists {}, by name", kind.plural()), list::<T>)
-            .pages()
-            .query("selector", "Only objects with these labels, such as `app=web,tier!=db,owner,!old`.");
+    let reads = if kind.is_of_access() { Access::VIEWER } else { Access::VIEWER.somewhere() };
+    let writes = right_to_change(kind);
+    let mut list = Endpoint::get(&many, reads, &format!("Lists {}, by name", kind.plural()), list::<T>)
+        .pages()
+        .query("selector", "Only objects with these labels, such as `app=web,tier!=db,owner,!old`.");
     for (filter, description, _) in T::FILTERS {
         list = list.query(filter, description);
     }
     let a = if kind.as_str().starts_with(['a', 'e', 'i', 'o']) { "an" } else { "a" };
     vec![
         list.answers::<List<Resource<T>>>(200, "One page of the list."),
-        Endpoint::post(&many, Access::ADMIN, &format!("Creates {a} {kind}"), move |request| {
+        Endpoint::post(&many, writes, &format!("Creates {a} {kind}"), move |request| {
             write::create(kind, request)
         })
         .body::<Resource<T>>()
         .answers::<Resource<T>>(201, "It was created. `Location` is its path."),
-        Endpoint::get(&one, Access::VIEWER, &format!("Shows {a} {kind}"), move |request| show(kind, request))
+        Endpoint::get(&one, reads, &format!("Shows {a} {kind}"), move |request| show(kind, request))
             .header("If-None-Match", "If the object still has this ETag, the answer is 304.")
             .answers::<Resource<T>>(200, "The object, with its ETag.")
             .answers_nothing(304, "The object has not changed."),
-        Endpoint::put(&one, Access::ADMIN, &format!("Creates or replaces {a} {kind}"), move |request| {
+        Endpoint::put(&one, writes, &format!("Creates or replaces {a} {kind}"), move |request| {
             write::put(kind, request)
         })
         .guarded()
@@ -77,14 +81,14 @@ fn endpoints_of<T: Document>() -> Vec<Endpoint> {
         .body::<Resource<T>>()
         .answers::<Resource<T>>(200, "It was replaced, or was the same already.")
         .answers::<Resource<T>>(201, "It was created."),
-        Endpoint::patch(&one, Access::ADMIN, &format!("Changes fields of {a} {kind}"), move |request| {
+        Endpoint::patch(&one, writes, &format!("Changes fields of {a} {kind}"), move |request| {
             write::patch(kind, request)
         })
         .describe("The body is a JSON merge patch (RFC 7396): its fields replace those of the object, `null` removes a field.")
         .guarded()
         .body_as::<Patch<Resource<T>>>(&["application/merge-patch+json", "application/json"], Required::True)
         .answers::<Resource<T>>(200, "It was changed, or was the same already."),
-        Endpoint::delete(&one, Access::ADMIN, &format!("Deletes {a} {kind}"), move |request| {
+        Endpoint::delete(&one, writes, &format!("Deletes {a} {kind}"), move |request| {
             write::delete(kind, request)
         })
         .guarded()
@@ -102,6 +106,7 @@ async fn list<T: Document>(request: Request) -> Answer {
         filters.extend(query.text(parameter).map(|wanted| (passes, wanted)));
     }
     query.finish()?;
+    let caller = request.caller()?;
     let mut found: Vec<(Name, Arc<Object>)> = request.ctx.handle().read(|state| {
         state
             .objects_of(T::KIND)
@@ -112,6 +117,7 @@ async fn list<T: Document>(request: Request) -> Answer {
                 let content = object.spec.get::<T::Content>();
                 content.is_some_and(|it| filters.iter().all(|(passes, wanted)| passes(it, state, wanted)))
             })
+            .filter(|(name, _)| caller.sees(state, &About::Object(T::KIND, (*name).clone())))
             .take(limit + 1)
             .map(|(name, object)| (name.clone(), Arc::clone(object)))
             .collect()
@@ -136,7 +142,7 @@ async fn list<T: Document>(request: Request) -> Answer {
 }
 
 /// The approximate size of a value as JSON.
-fn weight(value: &serde_json::Value) -> usize {
+pub(super) fn weight(value: &serde_json::Value) -> usize {
     match value {
         serde_json::Value::String(text) => text.len() + 2,
         serde_json::Value::Array(items) => items.iter().map(weight).sum::<usize>() + 2,
@@ -160,8 +166,11 @@ pub(crate) fn cursor<T: FromStr>(query: &mut Query) -> Result<Option<T>, Problem
 async fn show(kind: Kind, request: Request) -> Answer {
     let name = request.name(0, kind)?;
     request.query()?.finish()?;
-    let object = request.ctx.handle().read(|state| state.object(kind, &name).cloned());
-    let object = object.ok_or_else(|| missing(kind, &name))?;
+    let caller = request.caller()?;
+    let object = request.ctx.handle().read(|state| {
+        caller.need_to_see(state, &About::Object(kind, name.clone()))?;
+        state.object(kind, &name).cloned().ok_or_else(|| missing(kind, &name))
+    })?;
     if request.has_version(object.meta.version) {
         let mut response = warp::reply().into_response();
         *response.status_mut() = StatusCode::NOT_MODIFIED;

@@ -2,14 +2,15 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use rscaler_raft::model::{self, Name, Object, Spec};
+use rscaler_raft::model::{self, Name, Object, Rights, Spec};
 use rscaler_raft::secrets::{Purpose, random_token};
 
 use super::convert::Prepared;
+use crate::auth;
 use crate::context::Context;
 use crate::error::Problem;
 use crate::request::Seed;
-use crate::types::{Expiry, Token};
+use crate::types::{Expiry, GivenRights, Token};
 
 pub(super) fn prepare(
     ctx: &Context,
@@ -28,15 +29,21 @@ pub(super) fn prepare(
     if present.is_none() && expires.is_some_and(|expires| expires <= ctx.now()) {
         return Err(Problem::field("/expires", "this time has passed already"));
     }
-    let role = token.role.into();
+    let rights = match existing.filter(|object| auth::is_login(object)) {
+        Some(_) if token.rights() == GivenRights::default() => Rights::default(),
+        Some(_) => {
+            return Err(Problem::field("/role", "a login has the rights of its user or token: change these"));
+        }
+        None => token.rights().convert().map_err(|error| Problem::invalid(vec![error]))?,
+    };
     if let Some((present, _)) = present {
-        let spec = Spec::Token(model::Token { role, hash: present.hash, expires });
+        let spec = Spec::Token(Box::new(model::Token { rights, expires, ..present.clone() }));
         let text = if seed.is_some() { Some(token_text(ctx, "token", name, seed)?) } else { None };
         return Ok(Prepared { spec, keeps: true, token: text });
     }
     let text = token_text(ctx, "token", name, seed)?;
     let hash = ctx.handle().keyring().token_hash(&text);
-    let spec = Spec::Token(model::Token { role, hash, expires });
+    let spec = Spec::Token(Box::new(model::Token::new(rights, hash, expires)));
     Ok(Prepared { spec, keeps: false, token: Some(text) })
 }
 

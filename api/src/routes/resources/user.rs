@@ -21,9 +21,12 @@ pub(super) async fn prepare(
     existing: Option<&Object>,
 ) -> Result<Prepared, Problem> {
     let present = existing.and_then(|object| object.spec.get::<model::User>());
-    let role = user.role.into();
+    let rights = user.rights().convert().map_err(|error| Problem::invalid(vec![error]))?;
     let keep = |present: &model::User| Prepared {
-        spec: Spec::User(model::User { role, password: present.password.clone() }),
+        spec: Spec::User(Box::new(model::User {
+            rights: rights.clone(),
+            password: present.password.clone(),
+        })),
         keeps: true,
         token: None,
     };
@@ -42,7 +45,7 @@ pub(super) async fn prepare(
     let hash = hash_password(ctx, password).await?;
     let password =
         ctx.handle().keyring().seal_password(name, &hash).map_err(|error| Problem::internal(&error))?;
-    Ok(Prepared { spec: Spec::User(model::User { role, password }), keeps: false, token: None })
+    Ok(Prepared { spec: Spec::User(Box::new(model::User { rights, password })), keeps: false, token: None })
 }
 
 fn argon2() -> Argon2<'static> {

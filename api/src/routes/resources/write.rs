@@ -46,7 +46,7 @@ pub(super) async fn put(kind: Kind, mut request: Request) -> Answer {
     loop {
         // A second try is rare, so it parses the body again, and the first one needs no copy.
         let draft = read_named(kind, &name, json_of(&body)?)?;
-        let existing = present(&request, kind, &name);
+        let existing = present(&request, kind, &name)?;
         match replace(&request, kind, &name, draft, existing, guard, tried).await {
             Err(problem) if problem.is_version_moved() && guard == Guard::None && tried + 1 < TRIES_MAX => {
                 tried += 1;
@@ -78,7 +78,7 @@ pub(super) async fn patch(kind: Kind, mut request: Request) -> Answer {
     }
     let mut tried = 0;
     loop {
-        let existing = present(&request, kind, &name).ok_or_else(|| missing(kind, &name))?;
+        let existing = present(&request, kind, &name)?.ok_or_else(|| missing(kind, &name))?;
         let mut document = convert::render(&name, &existing, Detail::Whole)?;
         patch_file(&patch, &mut document);
         merge(&mut document, &patch);
@@ -114,7 +114,9 @@ pub(super) async fn delete(kind: Kind, request: Request) -> Answer {
         }
     };
     let change = Change::Delete { kind, name: name.clone(), expect };
-    request.submit(0, Command::Configure(vec![change])).await?;
+    let mut changes = vec![change];
+    request.authorize(&mut changes)?;
+    request.submit(0, Command::Configure(changes)).await?;
     request.ctx.wait_for(|state| state.object(kind, &name).is_none().then_some(())).await;
     reply::no_content()
 }
@@ -131,8 +133,13 @@ fn read_named(kind: Kind, name: &Name, body: Value) -> Result<Draft<Fields>, Pro
     }
 }
 
-fn present(request: &Request, kind: Kind, name: &Name) -> Option<Arc<Object>> {
-    request.ctx.handle().read(|state| state.object(kind, name).cloned())
+/// The object that is to be changed, if the caller may do that.
+pub(super) fn present(request: &Request, kind: Kind, name: &Name) -> Result<Option<Arc<Object>>, Problem> {
+    let caller = request.caller()?;
+    request
+        .ctx
+        .handle()
+        .read(|state| caller.may_touch(state, kind, name).map(|()| state.object(kind, name).cloned()))
 }
 
 async fn replace(
@@ -185,11 +192,13 @@ async fn propose(
         description: carried.description,
         expect,
     };
-    let errors = ssh_keys::errors(&request.ctx, std::slice::from_ref(&change));
+    let mut changes = vec![change];
+    request.authorize(&mut changes)?;
+    let errors = ssh_keys::errors(&request.ctx, &changes);
     if !errors.is_empty() {
         return Err(Problem::invalid(errors.into_iter().map(|(_, error)| error).collect()));
     }
-    match request.submit(part, Command::Configure(vec![change])).await? {
+    match request.submit(part, Command::Configure(changes)).await? {
         Reply::Configured(changed) => {
             changed.into_iter().next().ok_or_else(|| Problem::internal(&"a change without an effect"))
         }

@@ -8,7 +8,8 @@ use warp::http::{HeaderMap, HeaderValue, StatusCode, header};
 
 use super::endpoint::{Answer, Endpoint};
 use super::stream::place;
-use crate::auth::{self, Access};
+use crate::access::Access;
+use crate::auth;
 use crate::error::Problem;
 use crate::node_access::{NotConnected, Visitor};
 use crate::request::{Request, missing};
@@ -19,7 +20,7 @@ const USUAL: TerminalSize = TerminalSize { columns: 80, rows: 24 };
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
-        Endpoint::get("/api/v1/nodes/{name}/ssh", Access::OPERATOR, "Opens an SSH connection to a node", ssh)
+        Endpoint::get("/api/v1/nodes/{name}/ssh", Access::TERMINALS.of(Kind::Node), "Opens an SSH connection to a node", ssh)
             .describe(
                 "Needs HTTP/1.1 with `Connection: Upgrade` and `Upgrade: ssh`. After the answer, the connection is one to an SSH \
                  server that leads to this node alone, as the user of its SSH profile. It accepts every client without a key, and \
@@ -27,7 +28,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             )
             .query("user", "The name with which the SSH client logs in. Refused if it is neither `rscaler` nor the profile's user.")
             .answers_nothing(101, "The connection is an SSH connection now."),
-        Endpoint::get("/api/v1/nodes/{name}/terminal", Access::OPERATOR, "Opens a terminal on a node", terminal)
+        Endpoint::get("/api/v1/nodes/{name}/terminal", Access::TERMINALS.of(Kind::Node), "Opens a terminal on a node", terminal)
             .describe(
                 "A WebSocket. Binary frames are the bytes of the terminal, in both directions. Text frames are JSON: the client sends \
                  `{\"resize\": {\"columns\": 100, \"rows\": 30}}`, and the last message of the peer is `{\"end\": {\"exit_code\": 0}}` or \

@@ -45,6 +45,8 @@ impl Command {
             | Command::Reseal(_)
             | Command::GoOnAlone { .. }
             | Command::RecordFailedLogins(_)
+            | Command::RecordRefusals(_)
+            | Command::RecordActivity(_)
             | Command::RecordAcknowledged(_)
             | Command::OpenTerminal { .. }
             | Command::SetDesired { .. }

@@ -1,13 +1,15 @@
 //! Events: what users did, which triggers fired, what failed.
 
+use std::fmt;
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{EventId, Kind, Name, PeerId, RunId, SeriesKey, TaskId, Timestamp};
+use super::{EventId, Kind, Link, Name, PeerId, Revision, RunId, SeriesKey, TaskId, Timestamp};
 
-/// A record of something that users may want to look up later. At most [`Event::KEPT_MAX`] are kept: if there are more, the
-/// oldest event of the [source](EventSource) with the most events is deleted.
+/// A record of something that users may want to look up later. The audit trail and the other events each have a budget. If
+/// it is used up, the oldest event of the [source](EventSource) with the most events is deleted.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Event {
     /// Later events have greater ids.
@@ -20,15 +22,25 @@ pub struct Event {
     pub kind: EventKind,
     /// A description for users.
     pub message: String,
+    /// What a person has changed, before and after.
+    pub revision: Option<Revision>,
+    /// Set if it belongs to the audit trail.
+    pub link: Option<Box<Link>>,
 }
 
 impl Event {
-    /// How many events are kept.
+    /// How many events are kept besides the audit trail.
     pub const KEPT_MAX: usize = if cfg!(test) { 2_000 } else { 20_000 };
+
+    /// Whether it tells what a person or a program did, or tried to do.
+    pub fn is_audited(&self) -> bool {
+        self.origin.actor.is_client() || matches!(self.kind, EventKind::LoginFailed(_))
+    }
 
     /// The source that the event counts for.
     pub fn source(&self) -> EventSource {
         match &self.kind {
+            _ if self.origin.actor.is_client() => EventSource::Actor(self.origin.actor.clone()),
             EventKind::TriggerFired { trigger, .. }
             | EventKind::TriggerSilenced(trigger)
             | EventKind::TriggerRecovered(trigger) => EventSource::Trigger(trigger.clone()),
@@ -73,6 +85,38 @@ pub enum Actor {
     Token(Name),
     /// A peer, acting by itself and not for a client.
     Peer(PeerId),
+    /// A person who logged in at the identity provider of this name, with the name that the person has there.
+    Federated(Name, Arc<str>),
+}
+
+impl Actor {
+    /// Whether it is a person or a program, and not a part of the control plane.
+    pub fn is_client(&self) -> bool {
+        !matches!(self, Actor::System | Actor::Peer(_))
+    }
+
+    /// A client within a sentence, such as ``user `ada` ``.
+    pub fn in_words(&self) -> String {
+        match self {
+            Actor::User(name) => format!("user `{name}`"),
+            Actor::Token(name) => format!("token `{name}`"),
+            Actor::Federated(provider, user) => format!("user `{user}` of `{provider}`"),
+            Actor::System | Actor::Peer(_) => "the control plane".to_string(),
+        }
+    }
+}
+
+/// As the API shows it, such as `user/ada`. The hashes of the audit trail depend on this form.
+impl fmt::Display for Actor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Actor::System => f.write_str("system"),
+            Actor::User(name) => write!(f, "user/{name}"),
+            Actor::Token(name) => write!(f, "token/{name}"),
+            Actor::Peer(peer) => write!(f, "peer/{peer}"),
+            Actor::Federated(provider, user) => write!(f, "oidc/{provider}/{user}"),
+        }
+    }
 }
 
 /// Who sent a request, and from which address.
@@ -83,11 +127,23 @@ pub struct Origin {
     /// The client's address, as the peer that received the API request saw it. It may be that of a proxy. `None` if the
     /// request did not come through the API.
     pub address: Option<IpAddr>,
+    /// The name of the token of the login or browser session that the request came with, if it did.
+    pub login: Option<Name>,
+}
+
+impl Origin {
+    /// The name of the token that the request came with.
+    pub fn token_name(&self) -> Option<&Name> {
+        match &self.actor {
+            Actor::Token(name) if self.login.is_none() => Some(name),
+            _ => self.login.as_ref(),
+        }
+    }
 }
 
 impl From<Actor> for Origin {
     fn from(actor: Actor) -> Origin {
-        Origin { actor, address: None }
+        Origin { actor, address: None, login: None }
     }
 }
 
@@ -151,7 +207,7 @@ pub enum EventKind {
     Machine(Name),
     /// A cluster should have another number of nodes.
     Scaled(Name),
-    /// A run was paused or resumed, or one of its steps needs approval or was decided on.
+    /// A run was paused, resumed or cancelled, or one of its steps needs approval or was decided on.
     RunChanged(RunId),
     /// A time of a schedule got no run.
     ScheduleSkipped(Name),
@@ -159,6 +215,16 @@ pub enum EventKind {
     TriggerAcknowledged(Name),
     /// No run could be started for a message about this object.
     NotificationDropped(Kind, Name),
+    /// A person has cancelled a task, or sent an answer to its question.
+    TaskChanged(TaskId),
+    /// A request was refused, because its sender lacks a right.
+    Refused,
+    /// A person has opened a terminal, or copies files. The run records it.
+    TerminalOpened(Name, RunId),
+    /// A join token was created.
+    JoinTokenCreated,
+    /// A person has downloaded a backup.
+    BackupTaken,
 }
 
 /// A sample that made a trigger fire.

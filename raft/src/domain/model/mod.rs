@@ -4,6 +4,7 @@
 //! events. Nothing here does I/O or reads a clock. Nearly all types are stored and sent, so their variants and fields are
 //! the format: `raft/DESIGN.md` says how to change it.
 
+mod audit;
 mod check;
 mod demand;
 mod event;
@@ -17,6 +18,7 @@ mod object;
 mod parameter;
 mod peer;
 mod references;
+mod rights;
 mod run;
 mod scaling;
 mod sealed;
@@ -32,6 +34,7 @@ mod validation_errors;
 mod value;
 
 pub use crate::series::{SeriesId, SeriesKey};
+pub use audit::{ChainHash, ChainedFields, Link, Revision};
 pub use check::{CheckOutput, CheckStatus, FailureKind};
 pub use demand::Demand;
 pub use event::{Actor, Event, EventKind, EventSource, Evidence, Origin};
@@ -47,6 +50,7 @@ pub use peer::{
     Assignment, Capabilities, Fingerprint, JoinToken, KeyInUse, Neighbour, Peer, PeerRole, Session,
 };
 pub use references::References;
+pub use rights::{Grant, Place, Right, Rights, Role};
 pub use run::{Cause, PlanId, Run, RunOwner, RunState, RunStep, Scope, StepApproval, StepState, StepTasks};
 pub use scaling::{Renewal, RuleInput, Scaling, ScalingDecision, ScalingFailure, Want};
 pub use sealed::Sealed;

@@ -65,6 +65,7 @@ impl Spec {
             Spec::SshProfile(profile) => profile.credentials_mut(),
             Spec::JvmProfile(profile) => profile.credentials_mut(),
             Spec::Ec2Profile(profile) => profile.credentials_mut(),
+            Spec::IdentityProvider(provider) => vec![&mut provider.client_secret],
             _ => Vec::new(),
         };
         let sealed = credentials.into_iter().flatten().filter_map(|credential| match credential {
@@ -99,6 +100,6 @@ mod tests {
             assert!(replaced.into_iter().eq((2..).take(stored)), "{kind}");
             found += stored;
         }
-        assert_eq!(found, 9, "of a secret, a user, an ssh-profile, a jvm-profile and an ec2-profile");
+        assert_eq!(found, 10, "of a secret, a user, an identity-provider and the three kinds of profiles");
     }
 }

@@ -13,6 +13,8 @@ pub struct Settings {
     pub keep_five_minutes: Duration,
     /// How long hourly rollups are kept; 2 years by default, never shorter than 5-minute rollups.
     pub keep_hours: Duration,
+    /// How long the events of the audit trail are kept: 1 day to 10 years; a year by default.
+    pub keep_audit: Duration,
     /// The actions that send messages, unless a trigger or a schedule names its own.
     pub notify: Vec<Name>,
     /// The address of the web page, for links in messages.
@@ -25,6 +27,7 @@ impl Default for Settings {
             keep_raw: DAY * 15,
             keep_five_minutes: DAY * 90,
             keep_hours: DAY * 730,
+            keep_audit: DAY * 365,
             notify: Vec::new(),
             public_url: None,
         }

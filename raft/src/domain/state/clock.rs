@@ -48,6 +48,7 @@ impl State {
         self.expire_tasks();
         self.expire_requests();
         self.expire_join_tokens();
+        self.expire_audit();
         self.set_future_samples_aside(index);
         self.expire_samples(index);
         self.delete_some();

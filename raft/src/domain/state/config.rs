@@ -9,9 +9,9 @@ use super::{Notice, State, validate};
 use crate::command::{Change, Changed, Effect, Expect, FieldError, Outcome, Rejection, RejectionKind, Reply};
 use crate::limits;
 use crate::model::{
-    ClusterSelector, Counter, Ec2Profile, EventKind, HostKeyPolicy, JvmProfile, Kind, Machine, MachineSource,
-    MaintenanceWindow, Meta, Name, Node, Object, Origin, PlanId, Role, ScalingPolicy, ScalingRule, Spec,
-    SshProfile, Token, TokenHash, Trigger,
+    ClusterSelector, Counter, Ec2Profile, EventKind, Group, HostKeyPolicy, JvmProfile, Kind, Machine,
+    MachineSource, MaintenanceWindow, Meta, Name, Node, Object, Origin, PlanId, Revision, Role,
+    ScalingPolicy, ScalingRule, Spec, SshProfile, Token, TokenHash, Trigger,
 };
 
 /// The most changes in one command.
@@ -60,14 +60,27 @@ impl Draft<'_> {
         let changed = self.changed.range(all_of(kind));
         kept.chain(changed.filter_map(|((_, name), object)| Some((name, object.as_ref()?))))
     }
+
+    fn has_admin(&self) -> bool {
+        let group = |name: &Name| Some(&self.spec(Kind::Group, name)?.get::<Group>()?.rights);
+        let all = self.of_kind(Kind::User).chain(self.of_kind(Kind::Token));
+        let lasting = all.filter_map(|(_, object)| match &object.spec {
+            Spec::User(user) => Some(&user.rights),
+            Spec::Token(token) if token.expires.is_none() => Some(&token.rights),
+            _ => None,
+        });
+        lasting
+            .flat_map(|rights| rights.grants(group))
+            .any(|grant| grant.role == Role::Admin && !grant.is_limited())
+    }
 }
 
 impl State {
     pub(super) fn configure(&mut self, index: u64, origin: &Origin, changes: &[Change]) -> Outcome {
         self.check_machines(changes)?;
         let (preview, keys) = self.draft(index, changes)?;
-        for changed in &preview.changed {
-            self.record_change(origin, changed);
+        for (changed, objects) in preview.changed.iter().zip(&preview.objects) {
+            self.record_change(origin, changed, objects);
         }
         self.count_nodes_of_people(&preview, &keys);
         Ok(self.put_drafted(preview, keys))
@@ -128,7 +141,12 @@ impl State {
         Ok(())
     }
 
-    fn record_change(&mut self, origin: &Origin, changed: &Changed) {
+    pub(super) fn record_change(
+        &mut self,
+        origin: &Origin,
+        changed: &Changed,
+        (before, after): &(Before, After),
+    ) {
         let Changed { kind, name, effect, .. } = changed;
         let (event, did) = match effect {
             Effect::Unchanged => return,
@@ -136,7 +154,8 @@ impl State {
             Effect::Updated => (EventKind::Updated(*kind, name.clone()), "changed"),
             Effect::Deleted => (EventKind::Deleted(*kind, name.clone()), "deleted"),
         };
-        self.record(origin.clone(), event, format!("{kind} `{name}` was {did}"));
+        let revision = || Revision::of_object(before.as_ref(), after.as_ref());
+        self.record_revision(origin, event, format!("{kind} `{name}` was {did}"), revision);
     }
 
     fn put_drafted(&mut self, preview: Preview, keys: Vec<(Kind, Name)>) -> Reply {
@@ -301,7 +320,7 @@ impl State {
         let all =
             referring.flat_map(|kind| draft.of_kind(kind).map(move |(name, object)| (kind, name, object)));
         for (kind, name, object) in all {
-            for (referred, _) in validate::references(&object.spec) {
+            for (referred, _) in object.spec.references() {
                 if gone.contains(&referred) {
                     users.entry(referred).or_default().push(format!("{kind} `{name}`"));
                 }
@@ -362,19 +381,14 @@ impl State {
         }
     }
 
-    /// Refuses to delete or demote the last administrator: a user with the role admin, or such a token that does not expire.
+    /// Refuses to delete or demote the last administrator: a user with the role admin, or such a token that does not expire. People
+    /// who log in at an identity provider do not count, because it may be down.
     fn check_admin_left(&self, draft: &Draft<'_>, keys: &[(Kind, Name)]) -> Result<(), Rejection> {
-        if !keys.iter().any(|key| matches!(key.0, Kind::User | Kind::Token)) {
+        if !keys.iter().any(|key| key.0.is_of_access()) {
             return Ok(());
         }
-        let is_admin = |(_, object): (&Name, &Arc<Object>)| match &object.spec {
-            Spec::User(user) => user.role == Role::Admin,
-            Spec::Token(token) => token.role == Role::Admin && token.expires.is_none(),
-            _ => false,
-        };
-        let kinds = [Kind::User, Kind::Token];
-        let before = kinds.into_iter().any(|kind| self.objects_of(kind).any(is_admin));
-        let after = kinds.into_iter().any(|kind| draft.of_kind(kind).any(is_admin));
+        let unchanged = Draft { state: self, changed: BTreeMap::new() };
+        let (before, after) = (unchanged.has_admin(), draft.has_admin());
         if before && !after {
             return Err(Rejection::conflict(
                 "no user or lasting token with role admin would be left: nobody could manage this control plane",
@@ -603,7 +617,7 @@ impl State {
     /// The token of this name, if it has not expired.
     pub fn valid_token(&self, name: &Name) -> Option<&Token> {
         let Some(Spec::Token(token)) = self.spec(Kind::Token, name) else { return None };
-        token.expires.is_none_or(|at| at > self.globals.clock.wall).then_some(token)
+        token.expires.is_none_or(|at| at > self.globals.clock.wall).then_some(&**token)
     }
 
     /// The host key policy of a node; `None` if it has no SSH profile.

@@ -160,14 +160,11 @@ fn somebody_who_may_do_everything_is_left() {
         assert_eq!(refused.kind, RejectionKind::Conflict);
         assert!(refused.message.contains("role admin"), "{refused}");
     }
-    let passing = Token {
-        role: Role::Admin,
-        hash: TokenHash { key_id: 1, mac: [1; 32] },
-        expires: Some(Timestamp(i64::MAX)),
-    };
+    let passing =
+        Box::new(Token::new(Role::Admin, TokenHash { key_id: 1, mac: [1; 32] }, Some(Timestamp(i64::MAX))));
     driver.put("ci", Spec::Token(passing.clone()));
     assert!(driver.try_delete(Kind::User, "ada").is_err(), "a token that runs out does not last");
-    driver.put("ci", Spec::Token(Token { expires: None, ..passing }));
+    driver.put("ci", Spec::Token(Box::new(Token { expires: None, ..*passing })));
     driver.try_delete(Kind::User, "ada").unwrap();
     let swapped = vec![delete(Kind::Token, "ci"), put("bob", user(Role::Admin))];
     driver.configure(swapped).unwrap();
@@ -179,7 +176,7 @@ fn tokens_are_found_until_they_expire() {
     let expires = Some(Timestamp((BEGIN + 10) * 1000));
     driver.put(
         "ci",
-        Spec::Token(Token { role: Role::Viewer, hash: TokenHash { key_id: 1, mac: [7; 32] }, expires }),
+        Spec::Token(Box::new(Token::new(Role::Viewer, TokenHash { key_id: 1, mac: [7; 32] }, expires))),
     );
     assert_eq!(driver.state.token_by_hash(&TokenHash { key_id: 1, mac: [7; 32] }).unwrap().0, &name("ci"));
     assert!(driver.state.token_by_hash(&TokenHash { key_id: 1, mac: [8; 32] }).is_none());
@@ -189,7 +186,7 @@ fn tokens_are_found_until_they_expire() {
     assert!(driver.state.token_by_hash(&TokenHash { key_id: 1, mac: [7; 32] }).is_none());
     driver.put(
         "ci",
-        Spec::Token(Token { role: Role::Viewer, hash: TokenHash { key_id: 1, mac: [9; 32] }, expires: None }),
+        Spec::Token(Box::new(Token::new(Role::Viewer, TokenHash { key_id: 1, mac: [9; 32] }, None))),
     );
     assert!(
         driver.state.token_by_hash(&TokenHash { key_id: 1, mac: [9; 32] }).is_some(),

@@ -38,8 +38,10 @@ impl State {
                 .or(run.scope.cluster.as_ref())
                 .map(|cluster| ("RSCALER_CLUSTER", cluster.to_string())),
         );
-        if let Actor::User(name) | Actor::Token(name) = run.cause.origin().actor {
-            all.push(("RSCALER_USER", name.to_string()));
+        match run.cause.origin().actor {
+            Actor::User(name) | Actor::Token(name) => all.push(("RSCALER_USER", name.to_string())),
+            Actor::Federated(_, user) => all.push(("RSCALER_USER", user.to_string())),
+            Actor::System | Actor::Peer(_) => {}
         }
         let cause = self.first_cause(run);
         match cause {

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use super::config::check_expectation;
 use super::config_size::OBJECT_BYTES;
-use super::{FileVersion, Notice, State};
+use super::{Before, FileVersion, Notice, State};
 use crate::command::{
-    Effect, FILE_CHURN, FieldError, FilePut, Outcome, Rejection, RejectionKind, Reply, Stored,
+    Changed, Effect, FILE_CHURN, FieldError, FilePut, Outcome, Rejection, RejectionKind, Reply, Stored,
 };
-use crate::model::{EventKind, File, Kind, Meta, Name, Object, Origin, Spec};
+use crate::model::{File, Kind, Meta, Name, Object, Origin, Spec};
 
 impl State {
     /// Writes files, one after the other. If one is refused, the others are still written.
@@ -38,10 +38,18 @@ impl State {
             return Err(too_large(name));
         }
         fits?;
+        let put_by = || Some(Box::new(origin.actor.clone()));
         let Some(row) = row else {
-            let meta = Meta { version: 1, uid: index, created: now, updated: now, ..Meta::default() };
+            let meta = Meta {
+                version: 1,
+                uid: index,
+                created: now,
+                updated: now,
+                put_by: put_by(),
+                ..Meta::default()
+            };
             self.objects.insert(key, Object { meta, spec: Spec::File(file.clone()) });
-            self.file_put(origin, name, EventKind::Created(Kind::File, name.clone()), "created");
+            self.file_put(origin, name, None);
             return Ok(Stored { effect: Effect::Created, version: 1 });
         };
         let before = row.value();
@@ -50,24 +58,36 @@ impl State {
         }
         // If the clock was set back, this is negative: the old content then counts as just written.
         let stood_ms = i128::from(now.0) - i128::from(before.meta.updated.0);
-        let has_stood = (stood_ms >= FILE_CHURN.as_millis() as i128).then(|| Arc::clone(before));
+        let is_by_another = before.meta.put_by.as_deref() != Some(&origin.actor);
+        let has_stood =
+            (is_by_another || stood_ms >= FILE_CHURN.as_millis() as i128).then(|| Arc::clone(before));
         let object = row.change();
         object.spec = Spec::File(file.clone());
         object.meta.version += 1;
         object.meta.updated = now;
+        if is_by_another {
+            object.meta.put_by = put_by();
+        }
         let version = object.meta.version;
         match has_stood {
             Some(before) => {
                 self.keep_file_version(name, &before);
-                self.file_put(origin, name, EventKind::Updated(Kind::File, name.clone()), "changed");
+                self.file_put(origin, name, Some(before));
             }
             None => self.notify(Notice::Object(Kind::File, name.clone())),
         }
         Ok(Stored { effect: Effect::Updated, version })
     }
 
-    fn file_put(&mut self, origin: &Origin, name: &Name, event: EventKind, did: &str) {
-        self.record(origin.clone(), event, format!("file `{name}` was {did}"));
+    fn file_put(&mut self, origin: &Origin, name: &Name, before: Before) {
+        let after = self.object(Kind::File, name).cloned();
+        let effect = if before.is_some() { Effect::Updated } else { Effect::Created };
+        let version = after.as_ref().map_or(0, |object| object.meta.version);
+        self.record_change(
+            origin,
+            &Changed { kind: Kind::File, name: name.clone(), effect, version },
+            &(before, after),
+        );
         self.notify(Notice::Object(Kind::File, name.clone()));
     }
 

@@ -2,7 +2,7 @@
 //! Once it is used up, the owner who has the most loses its oldest item. The sums are updated with each change, so that
 //! checking a budget costs nothing.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::kept::Kept;
@@ -38,7 +38,11 @@ pub(super) struct History {
     /// The run whose tasks are being deleted over several entries.
     half_forgotten: Option<RunId>,
     outputs: Kept<RunOwner, (Timestamp, TaskId)>,
+    /// The events outside of the audit trail.
     events: Kept<EventSource, EventId>,
+    audit: Kept<EventSource, EventId>,
+    /// The events of `audit`, oldest first.
+    audit_by_age: BTreeSet<EventId>,
 }
 
 /// Where the output of a task stands in the history: its owner, its place among the owner's outputs, and its size.
@@ -79,12 +83,34 @@ impl State {
         self.trim_runs();
         // The control plane adds notes of its own to the output. This counts them.
         self.outputs.settle();
-        while self.events.len() > Event::KEPT_MAX || self.events.settle() > limits::EVENTS_BYTES {
-            let Some(oldest) = self.indexes.history.events.next() else { break };
-            if let Some(event) = self.events.remove(&oldest) {
-                self.indexes.history.events.remove(&event.source(), oldest, event_bytes(&event));
-            }
+        while let Some(id) = self.event_to_forget() {
+            self.forget_event(id);
         }
+    }
+
+    fn event_to_forget(&self) -> Option<EventId> {
+        let History { events, audit, .. } = &self.indexes.history;
+        if events.len() > Event::KEPT_MAX || events.bytes() > limits::EVENTS_BYTES {
+            return events.next();
+        }
+        audit.next().filter(|_| audit.bytes() > limits::AUDIT_BYTES)
+    }
+
+    /// Deletes the events of the audit trail that are older than the settings say.
+    pub(super) fn expire_audit(&mut self) {
+        let oldest = self.globals.clock.expiry - self.globals.settings.keep_audit;
+        let is_old = |id: &&EventId| self.events.get(*id).is_some_and(|event| event.at < oldest);
+        let old = self.indexes.history.audit_by_age.iter().take(FORGOTTEN_MAX / 4).take_while(is_old);
+        for id in old.copied().collect::<Vec<_>>() {
+            self.forget_event(id);
+        }
+    }
+
+    fn forget_event(&mut self, id: EventId) {
+        let Some(event) = self.events.remove(&id) else { return };
+        let History { events, audit, audit_by_age, .. } = &mut self.indexes.history;
+        let kept = if audit_by_age.remove(&id) { audit } else { events };
+        kept.remove(&event.source(), id, event_bytes(&event));
     }
 
     /// Deletes finished runs that are beyond the budget. If a run has more tasks than one entry may delete, the first tasks
@@ -173,7 +199,9 @@ impl State {
     }
 
     pub(super) fn keep_event(&mut self, event: &Event) {
-        self.indexes.history.events.add(&event.source(), event.id, event_bytes(event));
+        let History { events, audit, audit_by_age, .. } = &mut self.indexes.history;
+        let kept = if event.link.is_some() && audit_by_age.insert(event.id) { audit } else { events };
+        kept.add(&event.source(), event.id, event_bytes(event));
     }
 
     /// Rebuilds what is derived from finished runs and from events. [`State::index_tasks`] does the same for output.
@@ -206,7 +234,7 @@ impl State {
     pub(super) fn measure_history(&mut self) {
         let _ = (self.objects.settle(), self.file_versions.settle());
         let _ = (self.runs.settle(), self.tasks.settle(), self.plans.settle());
-        let _ = (self.outputs.settle(), self.events.settle(), self.due_runs.settle());
+        let _ = (self.outputs.settle(), self.due_runs.settle());
         self.task_files.settle();
     }
 
@@ -264,8 +292,9 @@ impl State {
     }
 
     /// All budgets, and how much of each is used.
-    pub fn usage(&self) -> [Usage; 6] {
+    pub fn usage(&self) -> [Usage; 7] {
         let usage = |what, count, bytes, bytes_max| Usage { what, count, bytes, bytes_max };
+        let History { events, audit, .. } = &self.indexes.history;
         let runs = self.runs.bytes() + self.tasks.bytes() + self.plans.bytes();
         let config = self.objects.bytes() + self.file_versions.bytes();
         let objects = self.objects.len() + self.file_versions.len();
@@ -274,7 +303,8 @@ impl State {
             usage("runs", self.runs.len(), runs, limits::RUNS_BYTES),
             usage("output", self.outputs.len(), self.outputs.bytes(), limits::OUTPUT_BYTES),
             usage("files", self.task_files.len(), self.task_files.bytes(), limits::TASK_FILES_BYTES),
-            usage("events", self.events.len(), self.events.bytes(), limits::EVENTS_BYTES),
+            usage("audit", audit.len(), audit.bytes(), limits::AUDIT_BYTES),
+            usage("events", events.len(), events.bytes(), limits::EVENTS_BYTES),
             usage("requests", self.requests.len(), self.request_bytes(), limits::REQUESTS_BYTES),
         ]
     }

@@ -22,9 +22,8 @@ impl State {
         }
         let done = self.configure_untold(index, changes)?;
         let who = match &origin.actor {
-            Actor::User(name) => format!("user `{name}`"),
             Actor::Token(name) => format!("the bearer of token `{name}`"),
-            Actor::Peer(_) | Actor::System => "the control plane".to_string(),
+            other => other.in_words(),
         };
         match event {
             LoginEvent::LoggedIn => {
@@ -33,14 +32,20 @@ impl State {
             LoginEvent::LoggedOut => {
                 self.record(origin.clone(), EventKind::LoggedOut, format!("{who} logged out"));
             }
-            LoginEvent::Continued => {}
+            LoginEvent::Continued => {
+                self.record(
+                    origin.clone(),
+                    EventKind::LoggedIn,
+                    format!("{who} continued a login with another token"),
+                );
+            }
         }
         Ok(done)
     }
 
     pub(super) fn record_failed_logins(&mut self, failed: &[FailedLogins]) -> Outcome {
         for place in failed.iter().take(FailedLogins::PLACES_MAX) {
-            let origin = Origin { actor: Actor::System, address: place.address };
+            let origin = Origin { actor: Actor::System, address: place.address, login: None };
             self.record(origin, EventKind::LoginFailed(place.users.first().cloned()), in_words(place));
         }
         Ok(Reply::Done)
@@ -69,7 +74,8 @@ mod tests {
     use super::super::testing::*;
     use super::*;
     use crate::command::{Command, Proposal};
-    use crate::model::{Event, Role, Spec, Token, TokenHash};
+    use crate::limits::AUDIT_BYTES;
+    use crate::model::{Role, Spec, Token, TokenHash};
 
     fn failed(address: [u8; 4], count: u32, users: &[&str]) -> FailedLogins {
         let users = users.iter().map(|user| name(user)).collect();
@@ -79,17 +85,25 @@ mod tests {
     #[test]
     fn failed_logins_never_push_out_what_people_did() {
         let mut driver = Driver::new();
-        driver.put("web", cluster());
+        let origin = Actor::User(name("ada")).into();
+        driver
+            .propose(Proposal {
+                request: None,
+                origin,
+                command: Command::Configure(vec![put("web", cluster())]),
+            })
+            .unwrap();
+        let count = AUDIT_BYTES as usize / 320;
         let place = failed([10, 0, 0, 9], 12, &["ada"]);
         let many = Command::RecordFailedLogins(vec![place; FailedLogins::PLACES_MAX]);
-        for _ in 0..=Event::KEPT_MAX / FailedLogins::PLACES_MAX {
+        for _ in 0..count / FailedLogins::PLACES_MAX {
             driver.apply(many.clone()).unwrap();
         }
         driver.restart();
         let last = [failed([10, 0, 0, 9], 1, &[]), failed([10, 0, 0, 8], 30, &["ada", "bob", "eve"])];
         driver.apply(Command::RecordFailedLogins(last.to_vec())).unwrap();
         let told = driver.events(|kind| matches!(kind, EventKind::LoginFailed(_)));
-        assert!((Event::KEPT_MAX - 10..Event::KEPT_MAX).contains(&told.len()), "{}", told.len());
+        assert!((count / 2..count * 3 / 4).contains(&told.len()), "{}", told.len());
         assert_eq!(told[0], "12 failed log-ins for `ada` from 10.0.0.9 within a minute");
         assert_eq!(
             told[told.len() - 2..],
@@ -107,8 +121,9 @@ mod tests {
     #[test]
     fn a_login_is_one_event_and_says_from_where() {
         let mut driver = Driver::new();
-        let token = Token { role: Role::Viewer, hash: TokenHash { key_id: 1, mac: [7; 32] }, expires: None };
-        let origin = Origin { actor: Actor::User(name("ada")), address: Some([10, 0, 0, 9].into()) };
+        let token = Box::new(Token::new(Role::Viewer, TokenHash { key_id: 1, mac: [7; 32] }, None));
+        let origin =
+            Origin { actor: Actor::User(name("ada")), address: Some([10, 0, 0, 9].into()), login: None };
         let change = |event, changes| Proposal {
             request: None,
             origin: origin.clone(),

@@ -88,6 +88,8 @@ mod alerts_test;
 #[cfg(test)]
 mod apply_test;
 #[cfg(test)]
+mod audit_test;
+#[cfg(test)]
 mod clock_test;
 #[cfg(test)]
 mod config_test;
@@ -148,9 +150,9 @@ use crate::command::{Command, Outcome, Proposal, Rejection, RejectionKind, Reply
 use crate::limits;
 use crate::model::{
     Action, Alarm, Assignment, CheckStatus, Clock, Elapsed, Event, EventId, HostPath, JoinToken, KeyInUse,
-    Kind, LogPosition, Machine, Name, Object, OutputChunk, Peer, PeerClocks, PeerId, PlanId, RecordedKeys,
-    RequestId, Run, RunId, RunOwner, Scaling, SeriesId, Session, Settings, Subject, SubjectState, Task,
-    TaskFile, TaskId, Timestamp, TokenHash, Watched,
+    Kind, Link, LogPosition, Machine, Name, Object, OutputChunk, Peer, PeerClocks, PeerId, PlanId,
+    RecordedKeys, RequestId, Run, RunId, RunOwner, Scaling, SeriesId, Session, Settings, Subject,
+    SubjectState, Task, TaskFile, TaskId, Timestamp, TokenHash, Watched,
 };
 use crate::planted::{Bug, is_planted};
 use crate::series::{self, BlockMeta, MakeValue, RowChange, SeriesStore};
@@ -235,6 +237,8 @@ struct Globals {
     next_run: u64,
     next_task: u64,
     next_event: u64,
+    /// The end of the audit trail. It outlives its event, so the chain never begins anew.
+    last_link: Link,
     /// When the control plane last began to go through all series and delete old samples.
     expired_at: Elapsed,
     /// The next series to go through; absent if all are done.
@@ -416,7 +420,7 @@ impl State {
             outputs: Table::sized(prefix::OUTPUTS, 128),
             task_files: Table::sized(prefix::TASK_FILES, 128),
             plans: Table::sized(prefix::PLANS, 640),
-            events: Table::sized(prefix::EVENTS, 320),
+            events: Table::new(prefix::EVENTS),
             requests: Table::new(prefix::REQUESTS),
             watched: Table::new(prefix::WATCHED),
             tracked: Table::new(prefix::TRACKED),
@@ -481,8 +485,8 @@ impl State {
             Command::CloseSession { peer, epoch, draining } => self.close_session(*peer, *epoch, *draining),
             Command::StartRun(start) => self.start_run(origin, start),
             Command::ExecuteTrigger { trigger, node } => self.execute_trigger(origin, trigger, node.as_ref()),
-            Command::CancelRun(run) => self.cancel_run(*run),
-            Command::CancelTask(task) => self.cancel_task(*task),
+            Command::CancelRun(run) => self.cancel_run_for(origin, *run),
+            Command::CancelTask(task) => self.cancel_task(origin, *task),
             Command::RetryRun(retry) => self.retry_run(origin, retry),
             Command::DecideStep { run, step, approved } => self.decide_step(origin, *run, *step, *approved),
             Command::PauseRun { run, paused } => self.pause_run(origin, *run, *paused),
@@ -492,7 +496,7 @@ impl State {
             Command::RecordHostKey { node, path, key } => self.record_host_key(node, path, key),
             Command::SetHostKeys { node, keys } => self.set_host_keys(origin, node, keys),
             Command::CreateJoinToken { hash, ttl_ms, role, proof } => {
-                self.create_join_token(*hash, *ttl_ms, *role, proof)
+                self.create_join_token(origin, *hash, *ttl_ms, *role, proof)
             }
             Command::AdmitPeer { token, name, peer_addr, api_url, key, feature_level } => {
                 self.admit_peer(token.as_ref(), name, peer_addr, api_url, *key, *feature_level)
@@ -511,6 +515,8 @@ impl State {
             Command::ChangeSettings { settings, version } => self.change_settings(origin, settings, *version),
             Command::ChangeLogins { event, changes } => self.change_logins(index, origin, *event, changes),
             Command::RecordFailedLogins(failed) => self.record_failed_logins(failed),
+            Command::RecordRefusals(refusals) => self.record_refusals(refusals),
+            Command::RecordActivity(activity) => self.record_activity(origin, activity),
             Command::RecordAcknowledged(peers) => self.record_acknowledged(peers),
             Command::OpenTerminal { node, command, peer, session } => {
                 self.open_terminal(origin, node, command.as_deref(), *peer, *session)

@@ -18,6 +18,7 @@ const PEERS_MAX: usize = 32;
 impl State {
     pub(super) fn create_join_token(
         &mut self,
+        origin: &Origin,
         hash: [u8; 32],
         ttl_ms: u32,
         role: PeerRole,
@@ -29,6 +30,7 @@ impl State {
         let ttl = Duration::from_millis(u64::from(ttl_ms)).min(JOIN_TOKEN_TTL_MAX);
         let expires = self.globals.clock.elapsed + ttl;
         self.join_tokens.insert(hash, JoinToken { expires, role, proof: proof.clone(), used: None });
+        self.record(origin.clone(), EventKind::JoinTokenCreated, "a join token was created".to_string());
         Ok(Reply::Done)
     }
 
@@ -360,7 +362,7 @@ mod tests {
         let hash = TokenHash { key_id: 1, mac: [text; 32] };
         Change::Put {
             name: name(&format!("token{text}")),
-            spec: Spec::Token(Token { role: Role::Admin, hash, expires: None }),
+            spec: Spec::Token(Box::new(Token::new(Role::Admin, hash, None))),
             labels: labels.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect(),
             description: String::new(),
             expect: Expect::Absent,

@@ -65,7 +65,7 @@ impl Memory {
     fn of(request: RequestId, actor: &Actor) -> Memory {
         match actor {
             _ if !request.is_passing() => Memory::Named,
-            Actor::User(_) | Actor::Token(_) => Memory::Passing,
+            Actor::User(_) | Actor::Token(_) | Actor::Federated(..) => Memory::Passing,
             Actor::Peer(_) | Actor::System => Memory::Peers,
         }
     }
@@ -125,7 +125,7 @@ impl State {
                 continue;
             }
             return match actor {
-                Actor::User(_) | Actor::Token(_) => {
+                Actor::User(_) | Actor::Token(_) | Actor::Federated(..) => {
                     let secs = u32::try_from((until.0 - now.0).div_ceil(1000)).unwrap_or(u32::MAX);
                     let count = share.kept.len();
                     Err(Rejection::new(

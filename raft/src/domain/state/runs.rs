@@ -140,6 +140,11 @@ impl State {
         self.globals_changed.set();
         let id = RunId(self.globals.next_run);
         let message = format!("run {id} started{}", plans::in_words(&steps, &scope));
+        let is_terminal = steps.iter().any(|step| step.action().kind.content().is_interactive());
+        let event = match &scope.node {
+            Some(node) if is_terminal => EventKind::TerminalOpened(node.clone(), id),
+            _ => EventKind::RunStarted(id),
+        };
         self.take_places(id, &cause, places);
         let steps: Vec<RunStep> = steps.into_iter().map(|planned| self.use_plan(&owner, planned)).collect();
         let run = Run {
@@ -159,7 +164,7 @@ impl State {
         self.runs.insert(id, run);
         self.indexes.open_runs.insert(id);
         self.indexes.shares.add(&owner, Budget::Runs, 1);
-        self.record(origin, EventKind::RunStarted(id), message);
+        self.record(origin, event, message);
         self.notify(Notice::Run(id));
         self.start_next_step(id, 0);
         Ok(id)
@@ -447,6 +452,13 @@ impl State {
         self.close_plans(id);
         self.leave_machines(id);
         self.notify_after(id);
+    }
+
+    pub(super) fn cancel_run_for(&mut self, origin: &Origin, id: RunId) -> Outcome {
+        if self.runs.get(&id).is_some_and(|run| run.state == RunState::Running) {
+            self.record(origin.clone(), EventKind::RunChanged(id), format!("run {id} was asked to stop"));
+        }
+        self.cancel_run(id)
     }
 
     pub(super) fn cancel_run(&mut self, id: RunId) -> Outcome {

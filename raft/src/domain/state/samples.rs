@@ -33,11 +33,7 @@ impl State {
             self.check_assignment(node, *epoch)?;
         }
         let at = self.at(index);
-        let client = match (&batch.source, actor) {
-            (SampleSource::Push, Actor::User(name)) => Some(format!("user/{name}")),
-            (SampleSource::Push, Actor::Token(name)) => Some(format!("token/{name}")),
-            _ => None,
-        };
+        let client = (batch.source == SampleSource::Push && actor.is_client()).then(|| actor.to_string());
         let mut full = BTreeMap::new();
         let known: Vec<Option<SeriesId>> =
             batch.keys.iter().map(|key| self.known_series(at, key, client.as_deref(), &mut full)).collect();

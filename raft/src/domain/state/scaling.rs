@@ -341,12 +341,10 @@ impl State {
         }
         // The person may have mended why new nodes failed, and should not have to wait for the next try.
         let mut row = Scaling { low: None, not_before: Elapsed(0), ..row };
-        let by = match &origin.actor {
-            Actor::User(user) => format!("user `{user}` asked for it"),
-            Actor::Token(token) => format!("token `{token}` asked for it"),
-            Actor::System | Actor::Peer(_) => "it was asked for".to_string(),
-        };
+        let by = format!("{} asked for it", origin.actor.in_words());
         let policy = policy.clone();
+        let message = format!("cluster `{cluster}` was asked to have {nodes} nodes");
+        self.record(origin.clone(), EventKind::Scaled(cluster.clone()), message);
         self.decide_without_rules(cluster, &mut row, nodes, by, false);
         self.scaling.insert(cluster.clone(), row);
         self.meet(cluster, &policy);

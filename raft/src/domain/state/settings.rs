@@ -1,11 +1,12 @@
 //! Settings of the whole control plane.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::State;
 use super::validate::receivers;
 use crate::command::{FieldError, Outcome, Rejection, RejectionKind, Reply};
-use crate::model::{EventKind, Kind, Origin, Settings, ValidationErrors};
+use crate::model::{DAY, EventKind, Kind, Origin, Revision, Settings, ValidationErrors};
 use crate::series::Retention;
 
 const KEEP_LEAST: Duration = Duration::from_secs(3600);
@@ -38,6 +39,7 @@ impl State {
                 "samples are kept for an hour to ten years",
             );
         }
+        errors.duration("/keep_audit", settings.keep_audit, DAY, KEEP_MOST);
         receivers::check(|action| self.spec(Kind::Action, action), &settings.notify, "/notify", &mut errors);
         if let Some(unknown) =
             settings.notify.iter().find(|action| self.object(Kind::Action, action).is_none())
@@ -68,7 +70,13 @@ impl State {
             }
             self.globals.settings_version += 1;
             self.globals_changed.set();
-            self.record(origin.clone(), EventKind::SettingsChanged, "settings were changed".to_string());
+            let revision = || Some(Revision::Settings(Arc::new((before, settings.clone()))));
+            self.record_revision(
+                origin,
+                EventKind::SettingsChanged,
+                "settings were changed".to_string(),
+                revision,
+            );
         }
         Ok(Reply::Settings { version: self.globals.settings_version })
     }

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::State;
 use crate::command::{Rejection, RejectionKind};
 use crate::limits::OPEN_PLANS_BYTES;
-use crate::model::{Actor, PlanId, RunId, RunOwner};
+use crate::model::{PlanId, RunId, RunOwner};
 
 /// The maximum number of unfinished runs.
 pub(super) const OPEN_RUNS_MAX: u64 = if cfg!(test) { 1_000 } else { 10_000 };
@@ -80,7 +80,7 @@ pub(super) struct Shares {
 }
 
 fn is_caller(owner: &RunOwner) -> bool {
-    matches!(owner, RunOwner::Actor(Actor::User(_) | Actor::Token(_)))
+    matches!(owner, RunOwner::Actor(actor) if actor.is_client())
 }
 
 impl Shares {

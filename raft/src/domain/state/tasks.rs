@@ -11,8 +11,8 @@ use super::{Notice, State};
 use crate::backoff;
 use crate::command::{Ending, EndingResult, Outcome, Progress, Rejection, Reply, TaskReport};
 use crate::model::{
-    Action, Actor, Attempt, EventKind, OnExecutorLoss, OutputChunk, OutputTotals, Question, RetryOn, RunId,
-    Stream, Task, TaskId, TaskState,
+    Action, Actor, Attempt, EventKind, OnExecutorLoss, Origin, OutputChunk, OutputTotals, Question, RetryOn,
+    RunId, Stream, Task, TaskId, TaskState,
 };
 use crate::planted::{Bug, is_planted};
 
@@ -276,11 +276,12 @@ impl State {
         }
     }
 
-    pub(super) fn cancel_task(&mut self, id: TaskId) -> Outcome {
+    pub(super) fn cancel_task(&mut self, origin: &Origin, id: TaskId) -> Outcome {
         let Some(task) = self.tasks.get(&id) else { return Err(Rejection::not_found("task", id)) };
         if task.state.is_final() {
             return Err(Rejection::conflict(format!("task {id} has ended already")));
         }
+        self.record(origin.clone(), EventKind::TaskChanged(id), format!("task {id} was asked to stop"));
         self.request_cancel(id);
         self.dispatch();
         Ok(Reply::Done)

@@ -14,7 +14,7 @@ pub(super) use self::steps::steps_of_others;
 pub(super) use self::trigger::is_collected;
 use super::config::Draft;
 use crate::command::FieldError;
-use crate::model::{Credential, Kind, Name, Object, References, Spec, ValidationErrors};
+use crate::model::{Credential, Kind, Name, Object, Spec, ValidationErrors};
 
 /// The largest credential that is sealed in its object; a private key takes some 3 KiB.
 const CREDENTIAL_BYTES_MAX: usize = 64 << 10;
@@ -37,7 +37,7 @@ pub(super) fn object(
             errors.fail("/labels", format!("`{key}`: a key takes 1 to 63 bytes, a value up to 255"));
         }
     }
-    for ((kind, referred), pointer) in references(&object.spec) {
+    for ((kind, referred), pointer) in object.spec.references() {
         if kind == Kind::JvmProfile && matches!(object.spec, Spec::Node(_)) {
             continue;
         }
@@ -97,32 +97,6 @@ fn follow_jumps(draft: &Draft<'_>, from: Option<&Name>, profile: &Name) -> Resul
                 None => return Err(format!("node `{jump}`, through which it jumps, has no ssh_profile")),
             },
             _ => return Ok(()),
-        }
-    }
-}
-
-/// The objects that `spec` refers to, each with the pointer of the field.
-pub(super) fn references(spec: &Spec) -> Vec<((Kind, Name), String)> {
-    let mut references = References::default();
-    for (field, credential) in spec.credentials() {
-        if let Credential::Secret(name) = credential {
-            references.add(format!("/{field}"), Kind::Secret, name);
-        }
-    }
-    spec.content().refer(&mut references);
-    references.found
-}
-
-#[cfg(test)]
-mod tests {
-    use super::references;
-    use crate::golden::samples;
-
-    /// Otherwise an object could be deleted although others refer to it.
-    #[test]
-    fn kinds_with_references_say_so() {
-        for spec in samples::specs() {
-            assert_eq!(spec.kind().info().refers, !references(&spec).is_empty(), "{}", spec.kind());
         }
     }
 }

@@ -25,7 +25,7 @@ use crate::series::RowChange;
 
 /// The maximum number of bytes of a value under one key.
 pub(super) const PART_BYTES_MAX: usize = 6 << 10;
-const SCHEMA: u16 = 5;
+const SCHEMA: u16 = 6;
 /// How many bytes are copied at a time. They stay in memory until they are synced.
 pub(super) const COPY_BYTES: usize = 4 << 20;
 const RECORD_KEY: &[u8] = b"\0\0\0\0checkpoint";

@@ -192,6 +192,13 @@ variants!(pub(crate) commands: Command {
     Command::PauseRun { .. } => Command::PauseRun { run: RunId(7), paused: true },
     Command::RunSchedules(_) => Command::RunSchedules(vec![DueTimes { schedule: name("nightly"), version: (9, 3), times: vec![Timestamp(7)] }]),
     Command::Acknowledge { .. } => Command::Acknowledge { trigger: name("hot"), note: "mine".to_string() },
+    Command::RecordRefusals(_) => Command::RecordRefusals(vec![Refusals { origin: super::model::origin(Actor::User(name("ada"))), count: 2, text: Some("why".to_string()) }]),
+    Command::RecordActivity(_) => Command::RecordActivity(Activity::Backup),
+});
+variants!(activities: Activity {
+    Activity::Answer(_) => Activity::Answer(TaskId(8)),
+    Activity::Backup => Activity::Backup,
+    Activity::LeaderTransfer(_) => Activity::LeaderTransfer(PeerId(3)),
 });
 
 pub(crate) fn capabilities() -> Capabilities {
@@ -218,6 +225,7 @@ pub(super) fn family() -> Vec<Entry> {
     all.extend(entries("expect", expects()));
     all.extend(entries("sample-source", sample_sources()));
     all.extend(entries("ending-result", ending_results()));
+    all.extend(entries("activity", activities()));
     all.extend(entries("login-event", login_events()));
     all.extend(entries("machine-report", machine_reports()));
     all.extend(entries("renewal-change", renewal_changes()));

@@ -8,6 +8,7 @@
 //! allowed.
 #![allow(clippy::unwrap_used)]
 
+pub(crate) mod access;
 mod commands;
 mod files;
 mod model;

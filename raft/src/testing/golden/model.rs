@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::access::{identity_provider, revisions, rights, token, user};
 use super::{Entry, entries, entry, variants};
 use crate::model::*;
 
@@ -408,14 +409,6 @@ pub(crate) fn file() -> File {
     File { content: Arc::from(&b"true\n"[..]) }
 }
 
-fn user(role: Role) -> User {
-    User { role, password: PasswordHash { hash: sealed(), mark: [6; 8] } }
-}
-
-fn token(role: Role) -> Token {
-    Token { role, hash: TokenHash { key_id: 1, mac: [7; 32] }, expires: Some(Timestamp(9)) }
-}
-
 variants!(pub(crate) specs: Spec {
     Spec::Cluster(_) => Spec::Cluster(Cluster {
         follow: Some(FollowedTag {
@@ -452,8 +445,8 @@ variants!(pub(crate) specs: Spec {
     Spec::Action(_) => Spec::Action(Arc::new(action())),
     Spec::File(_) => Spec::File(file()),
     Spec::Secret(_) => Spec::Secret(Secret { sealed: sealed() }),
-    Spec::User(_) => Spec::User(user(Role::Operator)),
-    Spec::Token(_) => Spec::Token(token(Role::Admin)),
+    Spec::User(_) => Spec::User(Box::new(user(Role::Operator))),
+    Spec::Token(_) => Spec::Token(Box::new(token(Role::Admin))),
     Spec::MaintenanceWindow(_) => Spec::MaintenanceWindow(MaintenanceWindow {
         scope: WindowScope::Node(name("web01")),
         from: Timestamp(1),
@@ -519,6 +512,8 @@ variants!(pub(crate) specs: Spec {
         notify: Some(vec![name("tell")]),
         enabled: true,
     })),
+    Spec::Group(_) => Spec::Group(Box::new(Group { rights: rights(Role::Viewer) })),
+    Spec::IdentityProvider(_) => Spec::IdentityProvider(Box::new(identity_provider())),
 });
 fn measure() -> ScalingMeasure {
     ScalingMeasure { counter: name("load1"), instance: Some("0".to_string()), aggregate: Aggregate::Avg }
@@ -641,15 +636,17 @@ variants!(pub(crate) actors: Actor {
     Actor::User(_) => Actor::User(name("ada")),
     Actor::Token(_) => Actor::Token(name("ci")),
     Actor::Peer(_) => Actor::Peer(PeerId(3)),
+    Actor::Federated(..) => Actor::Federated(name("corp"), "ada@example.org".into()),
 });
 /// An origin with an address for users and tokens, and without one for peers and the control plane itself.
 pub(crate) fn origin(actor: Actor) -> Origin {
     let address = match actor {
-        Actor::User(_) => Some(IpAddr::from([10, 0, 0, 9])),
+        Actor::User(_) | Actor::Federated(..) => Some(IpAddr::from([10, 0, 0, 9])),
         Actor::Token(_) => Some(IpAddr::from([0x2001, 0xdb8, 0, 0, 0, 0, 0, 9])),
         Actor::System | Actor::Peer(_) => None,
     };
-    Origin { actor, address }
+    let login = matches!(actor, Actor::User(_)).then(|| name("login-1"));
+    Origin { actor, address, login }
 }
 variants!(pub(crate) event_kinds: EventKind {
     EventKind::Created(..) => EventKind::Created(Kind::Node, name("web01")),
@@ -685,6 +682,11 @@ variants!(pub(crate) event_kinds: EventKind {
     EventKind::ScheduleSkipped(_) => EventKind::ScheduleSkipped(name("nightly")),
     EventKind::TriggerAcknowledged(_) => EventKind::TriggerAcknowledged(name("hot")),
     EventKind::NotificationDropped(..) => EventKind::NotificationDropped(Kind::Trigger, name("hot")),
+    EventKind::TaskChanged(_) => EventKind::TaskChanged(TaskId(8)),
+    EventKind::Refused => EventKind::Refused,
+    EventKind::TerminalOpened(..) => EventKind::TerminalOpened(name("web01"), RunId(7)),
+    EventKind::JoinTokenCreated => EventKind::JoinTokenCreated,
+    EventKind::BackupTaken => EventKind::BackupTaken,
 });
 variants!(pub(crate) causes: Cause {
     Cause::Person(_) => Cause::Person(origin(Actor::User(name("ada")))),
@@ -768,6 +770,7 @@ pub(crate) fn settings() -> Settings {
         keep_raw: Duration::from_secs(86_400),
         keep_five_minutes: Duration::from_secs(864_000),
         keep_hours: Duration::from_secs(8_640_000),
+        keep_audit: Duration::from_secs(86_400_000),
         notify: vec![name("tell")],
         public_url: Some("https://example.com".to_string()),
     }
@@ -818,6 +821,7 @@ pub(super) fn family() -> Vec<Entry> {
         entries("spec", specs()),
         entries("kind", Kind::ALL.to_vec()),
         entries("actor", actors()),
+        entries("revision", revisions()),
         entries("event-kind", event_kinds()),
         entries("cause", causes()),
         entries("run-state", run_states()),

@@ -11,7 +11,7 @@ use super::table::{RowKey, Rows, Table};
 use super::watches::NextPart;
 use super::{FileVersion, Globals, PendingDeletion, Remembered, State, prefix};
 use crate::command::Reply;
-use crate::golden::{Entry, action, entry, name, raw, samples, variants};
+use crate::golden::{Entry, access, action, entry, name, raw, samples, variants};
 use crate::model::*;
 
 /// A row as its table writes it: the length of the key, the key, the value.
@@ -78,6 +78,7 @@ fn globals() -> Globals {
         next_run: 7,
         next_task: 8,
         next_event: 9,
+        last_link: access::link(),
         expired_at: Elapsed(10),
         expire_next: Some(SeriesId(12)),
         resumed: Timestamp(11),
@@ -187,6 +188,7 @@ pub(crate) fn family() -> Vec<Entry> {
         updated: Timestamp(2),
         labels: BTreeMap::from([("app".to_string(), "web".to_string())]),
         description: "what it is".to_string(),
+        put_by: Some(Box::new(Actor::System)),
     };
     for spec in samples::specs() {
         let kind = spec.kind();
@@ -216,6 +218,8 @@ pub(crate) fn family() -> Vec<Entry> {
             origin: samples::origin(samples::actors().remove(at % 4)),
             kind,
             message,
+            revision: access::revisions().into_iter().nth(at),
+            link: (at == 1).then(|| Box::new(access::link())),
         };
         all.push(row(&format!("event-{at}"), prefix::EVENTS, id, event));
     }

@@ -8,6 +8,8 @@ mod cluster;
 mod counter;
 mod ec2_profile;
 mod file;
+mod group;
+mod identity_provider;
 mod jvm_profile;
 mod maintenance_window;
 mod node;
@@ -31,6 +33,8 @@ pub use self::cluster::{Cluster, FollowedTag};
 pub use self::counter::{ClusterSelector, Counter, CounterSource, JmxCounter, Parse, SshCounter};
 pub use self::ec2_profile::{Ec2Address, Ec2Disk, Ec2Profile};
 pub use self::file::File;
+pub use self::group::Group;
+pub use self::identity_provider::IdentityProvider;
 pub use self::jvm_profile::{JvmProfile, JvmTransport};
 pub use self::maintenance_window::{MaintenanceWindow, WindowScope};
 pub use self::node::Node;
@@ -38,10 +42,10 @@ pub use self::scaling_policy::{ScalingChange, ScalingMeasure, ScalingPolicy, Sca
 pub use self::schedule::{Missed, Overlap, Schedule, Times};
 pub use self::secret::Secret;
 pub use self::ssh_profile::{HostKeyPolicy, SshProfile};
-pub use self::token::{Token, TokenHash};
+pub use self::token::{FederatedLogin, Token, TokenHash};
 pub use self::trigger::{Aggregate, Condition, Matching, NoData, Operator, Per, Trigger};
-pub use self::user::{PasswordHash, PasswordMark, Role, User};
-use super::{Credential, References, Timestamp, ValidationErrors};
+pub use self::user::{PasswordHash, PasswordMark, User};
+use super::{Actor, Credential, Name, References, Timestamp, ValidationErrors};
 
 pub(crate) const KIB: usize = 1 << 10;
 pub(crate) const MIB: usize = 1 << 20;
@@ -65,11 +69,13 @@ pub enum Kind {
     Ec2Profile,
     ScalingPolicy,
     Schedule,
+    Group,
+    IdentityProvider,
 }
 
 impl Kind {
     /// All kinds, in the order of the variants.
-    pub const ALL: [Kind; 15] = [
+    pub const ALL: [Kind; 17] = [
         Kind::Cluster,
         Kind::Node,
         Kind::SshProfile,
@@ -85,6 +91,8 @@ impl Kind {
         Kind::Ec2Profile,
         Kind::ScalingPolicy,
         Kind::Schedule,
+        Kind::Group,
+        Kind::IdentityProvider,
     ];
 
     /// What all objects of this kind have in common.
@@ -105,7 +113,14 @@ impl Kind {
             Kind::Ec2Profile => Ec2Profile::info(),
             Kind::ScalingPolicy => ScalingPolicy::info(),
             Kind::Schedule => Schedule::info(),
+            Kind::Group => Group::info(),
+            Kind::IdentityProvider => IdentityProvider::info(),
         }
+    }
+
+    /// Whether objects of this kind decide who may do what.
+    pub fn is_of_access(self) -> bool {
+        matches!(self, Kind::User | Kind::Token | Kind::Group | Kind::IdentityProvider)
     }
 
     /// The name in documents, such as `ssh-profile`.
@@ -179,13 +194,15 @@ pub enum Spec {
     Action(Arc<Action>),
     File(File),
     Secret(Secret),
-    User(User),
-    Token(Token),
+    User(Box<User>),
+    Token(Box<Token>),
     MaintenanceWindow(MaintenanceWindow),
     JvmProfile(Box<JvmProfile>),
     Ec2Profile(Box<Ec2Profile>),
     ScalingPolicy(Box<ScalingPolicy>),
     Schedule(Box<Schedule>),
+    Group(Box<Group>),
+    IdentityProvider(Box<IdentityProvider>),
 }
 
 impl Spec {
@@ -205,6 +222,18 @@ impl Spec {
         content.downcast_ref()
     }
 
+    /// The objects that it refers to, each with the pointer of the field.
+    pub fn references(&self) -> Vec<((Kind, Name), String)> {
+        let mut references = References::default();
+        for (field, credential) in self.credentials() {
+            if let Credential::Secret(name) = credential {
+                references.add(format!("/{field}"), Kind::Secret, name);
+            }
+        }
+        self.content().refer(&mut references);
+        references.found
+    }
+
     fn definition(&self) -> (Kind, &dyn ObjectContent) {
         match self {
             Spec::Cluster(cluster) => (Kind::Cluster, cluster),
@@ -215,13 +244,15 @@ impl Spec {
             Spec::Action(action) => (Kind::Action, &**action),
             Spec::File(file) => (Kind::File, file),
             Spec::Secret(secret) => (Kind::Secret, secret),
-            Spec::User(user) => (Kind::User, user),
-            Spec::Token(token) => (Kind::Token, token),
+            Spec::User(user) => (Kind::User, &**user),
+            Spec::Token(token) => (Kind::Token, &**token),
             Spec::MaintenanceWindow(window) => (Kind::MaintenanceWindow, window),
             Spec::JvmProfile(profile) => (Kind::JvmProfile, &**profile),
             Spec::Ec2Profile(profile) => (Kind::Ec2Profile, &**profile),
             Spec::ScalingPolicy(policy) => (Kind::ScalingPolicy, &**policy),
             Spec::Schedule(schedule) => (Kind::Schedule, &**schedule),
+            Spec::Group(group) => (Kind::Group, &**group),
+            Spec::IdentityProvider(provider) => (Kind::IdentityProvider, &**provider),
         }
     }
 }
@@ -241,6 +272,8 @@ pub struct Meta {
     pub labels: BTreeMap<String, String>,
     /// Free text, at most 4 KiB.
     pub description: String,
+    /// For a file: who has put its present content, if that was done with [`crate::command::FilePut`].
+    pub put_by: Option<Box<Actor>>,
 }
 
 /// A stored configuration object. Its name is not part of it, but of the key under which it is stored.
@@ -262,6 +295,14 @@ mod tests {
         let kinds: Vec<Kind> = samples::specs().iter().map(Spec::kind).collect();
         assert_eq!(kinds, Kind::ALL);
         assert!(Kind::ALL.is_sorted());
+    }
+
+    /// Otherwise an object could be deleted although others refer to it.
+    #[test]
+    fn kinds_with_references_say_so() {
+        for spec in samples::specs() {
+            assert_eq!(spec.kind().info().refers, !spec.references().is_empty(), "{}", spec.kind());
+        }
     }
 
     #[test]

@@ -2,22 +2,45 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{KindInfo, ObjectContent, Role};
+use super::{KindInfo, ObjectContent};
 use crate::level::FIRST;
-use crate::model::{KIB, Timestamp};
+use crate::model::{KIB, Name, References, Rights, Timestamp, ValidationErrors};
 
 /// A bearer token for programs and the CLI.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Token {
-    /// What a client with this token may do.
-    pub role: Role,
+    /// What a client with this token may do. The token of a login has none of its own.
+    pub rights: Rights,
     /// The hash by which its text is recognised.
     pub hash: TokenHash,
     /// When it expires; `None` for never.
     pub expires: Option<Timestamp>,
+    /// Set if it comes from a login at an identity provider.
+    pub federated: Option<FederatedLogin>,
+}
+
+/// What an identity provider has said about a person who logged in.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct FederatedLogin {
+    /// The name of the [`super::IdentityProvider`].
+    pub provider: Name,
+    /// The person's name there, at most [`FederatedLogin::USER_BYTES_MAX`].
+    pub user: String,
+    /// The groups here that the person's groups there have become.
+    pub groups: Vec<Name>,
+}
+
+impl FederatedLogin {
+    /// The longest name of a person.
+    pub const USER_BYTES_MAX: usize = 160;
 }
 
 impl Token {
+    /// A token that does not come from an identity provider.
+    pub fn new(rights: impl Into<Rights>, hash: TokenHash, expires: Option<Timestamp>) -> Token {
+        Token { rights: rights.into(), hash, expires, federated: None }
+    }
+
     /// Label of a token whose text is in a peer's data directory. Its value is the peer's id. The token is deleted when that
     /// peer is removed.
     pub const PEER_LABEL: &str = "rscaler/peer";
@@ -25,7 +48,15 @@ impl Token {
 
 impl ObjectContent for Token {
     fn info() -> KindInfo {
-        KindInfo { names: &["token", "tokens"], level: FIRST, bytes_max: KIB, refers: false }
+        KindInfo { names: &["token", "tokens"], level: FIRST, bytes_max: 20 * KIB, refers: true }
+    }
+
+    fn refer(&self, references: &mut References) {
+        self.rights.refer(references);
+    }
+
+    fn check(&self, errors: &mut ValidationErrors) {
+        self.rights.check(errors);
     }
 }
 

@@ -2,13 +2,13 @@ use serde::{Deserialize, Serialize};
 
 use super::{KindInfo, ObjectContent};
 use crate::level::FIRST;
-use crate::model::{KIB, Name, Sealed};
+use crate::model::{KIB, Name, References, Rights, Sealed, ValidationErrors};
 
 /// A user, who logs in with a password.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct User {
     /// What they may do.
-    pub role: Role,
+    pub rights: Rights,
     /// The hash of their password.
     pub password: PasswordHash,
 }
@@ -22,19 +22,16 @@ impl User {
 
 impl ObjectContent for User {
     fn info() -> KindInfo {
-        KindInfo { names: &["user", "users"], level: FIRST, bytes_max: KIB, refers: false }
+        KindInfo { names: &["user", "users"], level: FIRST, bytes_max: 16 * KIB, refers: true }
     }
-}
 
-/// What a user or token may do. Each role includes the rights of the ones before it.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Hash, Serialize, Deserialize)]
-pub enum Role {
-    /// Read everything but secrets.
-    Viewer,
-    /// Also start and cancel runs, push samples, test connections and browse JVMs.
-    Operator,
-    /// Also change the configuration and manage the control plane.
-    Admin,
+    fn refer(&self, references: &mut References) {
+        self.rights.refer(references);
+    }
+
+    fn check(&self, errors: &mut ValidationErrors) {
+        self.rights.check(errors);
+    }
 }
 
 /// A sealed password hash.

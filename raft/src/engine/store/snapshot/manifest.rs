@@ -48,7 +48,7 @@ impl Section {
 
 impl Manifest {
     /// The only schema that this version reads and writes.
-    pub const SCHEMA: u16 = 5;
+    pub const SCHEMA: u16 = 6;
     /// The feature level of this version.
     pub const FEATURE_LEVEL: u32 = 1;
 

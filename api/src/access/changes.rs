@@ -1,0 +1,107 @@
+//! Which objects callers may change, if they are not admins of the whole control plane.
+
+use rscaler_raft::command::{Change, Expect};
+use rscaler_raft::model::{Kind, Meta, Name, Object, Right, Spec};
+use rscaler_raft::state::State;
+
+use super::{ADMINISTER, About, Access, OPERATE, On, acts, places};
+use crate::auth::Caller;
+use crate::error::Problem;
+
+/// Who may create, change and delete objects of a kind.
+pub(crate) fn right_to_change(kind: Kind) -> Access {
+    let is_shared = !places::is_of_clusters(kind) && !matches!(kind, Kind::Counter | Kind::Secret);
+    Access::Needs(right(kind), if is_shared { On::Everything } else { On::Something })
+}
+
+fn right(kind: Kind) -> Right {
+    match kind {
+        Kind::Secret => Right::Secrets,
+        // Those who are woken by a trigger must be able to mute it.
+        Kind::MaintenanceWindow => OPERATE,
+        _ => ADMINISTER,
+    }
+}
+
+impl Caller {
+    /// Checks the object as it is now. This comes before a document is compared with it, which would tell whether a password is right.
+    pub(crate) fn may_touch(&self, state: &State, kind: Kind, name: &Name) -> Result<(), Problem> {
+        if right_to_change(kind) == Access::ADMIN {
+            return self.need(ADMINISTER);
+        }
+        state.object(kind, name).map_or(Ok(()), |object| self.may_own(state, name, object))
+    }
+
+    /// Checks a change, and makes it depend on the version that was checked.
+    pub(crate) fn may_change(&self, state: &State, change: &mut Change) -> Result<(), Problem> {
+        let (kind, name, after, expect) = match change {
+            Change::Put { name, spec, labels, expect, .. } => {
+                let meta = Meta { labels: labels.clone(), ..Meta::default() };
+                (spec.kind(), &*name, Some(Object { meta, spec: spec.clone() }), expect)
+            }
+            Change::Delete { kind, name, expect } => (*kind, &*name, None, expect),
+        };
+        if self.has(right(kind)) {
+            return Ok(());
+        }
+        self.may_touch(state, kind, name)?;
+        let before = state.object(kind, name);
+        if let Some(after) = &after {
+            self.may_own(state, name, after)?;
+            if kind != Kind::MaintenanceWindow && before.is_none_or(|before| before.spec != after.spec) {
+                self.may_refer(state, &after.spec)?;
+            }
+        }
+        *expect = match (*expect, before) {
+            (Expect::Absent, _) | (Expect::Any, None) => Expect::Absent,
+            (_, None) => return Err(Problem::not_found(kind, name)),
+            (Expect::Version(version), _) => Expect::Version(version),
+            (_, Some(before)) => Expect::Version(before.meta.version),
+        };
+        Ok(())
+    }
+
+    fn may_own(&self, state: &State, name: &Name, object: &Object) -> Result<(), Problem> {
+        let kind = object.spec.kind();
+        let mut places = places::of_object(state, name, object);
+        let mut what = format!(" for {kind} `{name}`");
+        match &object.spec {
+            Spec::Trigger(trigger) => {
+                places.extend(places::of_steps(state, Some(&trigger.cluster), &trigger.steps));
+                what += " and all nodes that its steps act on";
+            }
+            Spec::Schedule(_) => what += " and all nodes that its steps act on",
+            Spec::Secret(_) => what += " (a secret belongs to the cluster that its label `cluster` names)",
+            _ => {}
+        }
+        self.need_at(right(kind), &places, &what)
+    }
+
+    fn may_refer(&self, state: &State, spec: &Spec) -> Result<(), Problem> {
+        for ((kind, name), _) in spec.references() {
+            match kind {
+                Kind::Secret => self.may_give(state, &name)?,
+                Kind::Action => {
+                    acts::stored(state, &name).map_or(Ok(()), |it| self.may_give_secrets_of(state, it))?
+                }
+                // With a profile, a node could lead to any host that accepts it, or to one that catches its password.
+                Kind::SshProfile | Kind::JvmProfile | Kind::Ec2Profile => {
+                    let about = About::Object(kind, name);
+                    if !self.has_for(state, ADMINISTER, &about) {
+                        let what = format!(
+                            " for {about} (a profile belongs to the cluster that its label `cluster` names)"
+                        );
+                        return Err(self.lacks(ADMINISTER, &what));
+                    }
+                }
+                // The labels of a node must not open somebody else's cluster to it.
+                Kind::Cluster if matches!(spec, Spec::Node(_)) => {
+                    let place = places::of_cluster(state, name.as_str());
+                    self.need_at(ADMINISTER, &[place], &format!(" for cluster `{name}`"))?;
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,95 @@
+//! Compares two versions of an object, field by field.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use rscaler_raft::model::{Name, Object, Revision, Spec};
+use serde_json::{Value, json};
+
+use super::convert::{self, Detail};
+use super::credentials::hidden_changes;
+use crate::error::Problem;
+use crate::types::{Difference, Settings};
+
+/// The fields that a person has changed. `name` is that of the object.
+pub(crate) fn revised_fields(name: Option<&Name>, revision: &Revision) -> Result<Vec<Difference>, Problem> {
+    match (revision, name) {
+        (Revision::Object(before, after), Some(name)) => difference(name, before.as_ref(), after.as_ref()),
+        (Revision::Object(..), None) => Ok(Vec::new()),
+        (Revision::Settings(both), _) => {
+            let mut out = Vec::new();
+            compare("", &json!(Settings::new(&both.0, 0)), &json!(Settings::new(&both.1, 0)), &mut out);
+            Ok(out)
+        }
+    }
+}
+
+/// The fields in which two versions of an object differ; all of them if one is missing. Secret values are shown as `***`.
+pub(super) fn difference(
+    name: &Name,
+    before: Option<&Arc<Object>>,
+    after: Option<&Arc<Object>>,
+) -> Result<Vec<Difference>, Problem> {
+    let mut out = Vec::new();
+    let render = |object: Option<&Arc<Object>>| -> Result<Value, Problem> {
+        let mut value =
+            object.map_or(Ok(json!({})), |object| convert::render(name, object, Detail::Whole))?;
+        if let Some(fields) = value.as_object_mut() {
+            for made in ["name", "version", "created", "updated", "bytes", "sha256"] {
+                fields.remove(made);
+            }
+        }
+        Ok(value)
+    };
+    compare("", &render(before)?, &render(after)?, &mut out);
+    let (Some(before), Some(after)) = (before, after) else { return Ok(out) };
+    let hidden = match (&before.spec, &after.spec) {
+        (Spec::Secret(before), Spec::Secret(after)) if before != after => vec!["value"],
+        (Spec::User(before), Spec::User(after)) if before.password != after.password => vec!["password"],
+        (before, after) => hidden_changes(before, after),
+    };
+    for field in hidden {
+        let stars = Some(Value::from("***"));
+        out.push(Difference { pointer: format!("/{field}"), before: stars.clone(), after: stars });
+    }
+    Ok(out)
+}
+
+fn compare(pointer: &str, before: &Value, after: &Value, out: &mut Vec<Difference>) {
+    if before == after {
+        return;
+    }
+    let (Value::Object(old), Value::Object(new)) = (before, after) else {
+        let pointer = pointer.to_string();
+        out.push(Difference { pointer, before: Some(before.clone()), after: Some(after.clone()) });
+        return;
+    };
+    let keys: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
+    for key in keys {
+        let pointer = format!("{pointer}/{}", key.replace('~', "~0").replace('/', "~1"));
+        match (old.get(key), new.get(key)) {
+            (Some(old), Some(new)) => compare(&pointer, old, new, out),
+            (old, new) => out.push(Difference { pointer, before: old.cloned(), after: new.cloned() }),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn differences_are_told_field_by_field() {
+        let mut out = Vec::new();
+        compare(
+            "",
+            &json!({"a": 1, "b": {"c": [1]}, "d": 1}),
+            &json!({"a": 2, "b": {"c": [2]}, "e": 1}),
+            &mut out,
+        );
+        let pointers: Vec<&str> = out.iter().map(|difference| difference.pointer.as_str()).collect();
+        assert_eq!(pointers, ["/a", "/b/c", "/d", "/e"]);
+        assert_eq!((out[2].before.clone(), out[2].after.clone()), (Some(json!(1)), None));
+    }
+}

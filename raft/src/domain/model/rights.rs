@@ -1,0 +1,215 @@
+//! Rights: what a user, token or group may do, and where.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Kind, LabelCondition, LabelSelector, Name, References, ValidationErrors};
+
+/// The most grants, groups, and clusters or conditions of a grant.
+const PARTS_MAX: usize = 32;
+
+/// Each role includes the rights of the ones before it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Hash, Serialize, Deserialize)]
+pub enum Role {
+    /// Read everything but secrets.
+    Viewer,
+    /// Also start and cancel runs, scale, mute triggers, push samples, test connections and browse JVMs.
+    Operator,
+    /// Also change the configuration and manage the control plane.
+    Admin,
+}
+
+/// Something that a request needs.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Right {
+    /// This role, or a higher one.
+    Role(Role),
+    /// To open terminals, copy files and replay recordings.
+    Terminals,
+    /// To set and delete secrets, and to give them to scripts.
+    Secrets,
+}
+
+/// All that a user, token or group was given. Rights add up: no grant takes away what another one gives.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Rights {
+    /// What holds for the whole control plane. It is not limited.
+    pub everywhere: Option<Grant>,
+    /// What holds for some clusters or labels.
+    pub limited: Vec<Grant>,
+    /// The groups whose grants count, too. A group has none.
+    pub groups: Vec<Name>,
+}
+
+/// A role with further rights, and where they hold.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Grant {
+    /// The highest role that it gives.
+    pub role: Role,
+    /// Whether it gives [`Right::Terminals`].
+    pub terminals: bool,
+    /// Whether it gives [`Right::Secrets`].
+    pub secrets: bool,
+    /// It holds in any of these. Empty: in all clusters, and outside of them.
+    pub clusters: Vec<Name>,
+    /// It holds for what has these labels. There are no negations, so a grant that covers a cluster covers all that is in it.
+    pub labels: LabelSelector,
+}
+
+/// Where something is, as far as grants are concerned. The default stands for the whole control plane: only grants without
+/// limits cover it.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Place<'a> {
+    /// The cluster that it belongs to.
+    pub cluster: Option<&'a str>,
+    /// Its own labels and those of its cluster. A key may come twice.
+    pub labels: Vec<(&'a str, &'a str)>,
+}
+
+impl<'a> Place<'a> {
+    /// The same place with more labels.
+    pub fn labelled(mut self, labels: &'a BTreeMap<String, String>) -> Place<'a> {
+        self.labels.extend(labels.iter().map(|(key, value)| (key.as_str(), value.as_str())));
+        self
+    }
+
+    /// The place of all nodes here that a selector can choose, now or later.
+    pub fn selected(mut self, selector: &'a LabelSelector) -> Place<'a> {
+        self.labels.extend(selector.0.iter().filter_map(|(key, condition)| match condition {
+            LabelCondition::Is(value) => Some((key.as_str(), value.as_str())),
+            _ => None,
+        }));
+        self
+    }
+}
+
+impl From<Role> for Grant {
+    /// The role with its usual rights, without limits.
+    fn from(role: Role) -> Grant {
+        Grant {
+            role,
+            terminals: role >= Role::Operator,
+            secrets: role == Role::Admin,
+            clusters: Vec::new(),
+            labels: LabelSelector::default(),
+        }
+    }
+}
+
+impl Grant {
+    /// Whether it gives this right in the places that it covers.
+    pub fn gives(&self, right: Right) -> bool {
+        match right {
+            Right::Role(role) => self.role >= role,
+            Right::Terminals => self.terminals,
+            Right::Secrets => self.secrets,
+        }
+    }
+
+    /// Whether it holds in this place.
+    pub fn covers(&self, place: &Place<'_>) -> bool {
+        let has = |(key, condition): &(String, LabelCondition)| match condition {
+            LabelCondition::Is(value) => place.labels.contains(&(key, value)),
+            _ => false,
+        };
+        let is_named = |cluster: &Name| place.cluster == Some(cluster.as_str());
+        (self.clusters.is_empty() || self.clusters.iter().any(is_named)) && self.labels.0.iter().all(has)
+    }
+
+    /// Whether it names clusters or labels.
+    pub fn is_limited(&self) -> bool {
+        !self.covers(&Place::default())
+    }
+}
+
+impl From<Role> for Rights {
+    fn from(role: Role) -> Rights {
+        Rights { everywhere: Some(role.into()), ..Rights::default() }
+    }
+}
+
+impl Rights {
+    /// The role that holds everywhere, without those of groups.
+    pub fn role(&self) -> Option<Role> {
+        self.everywhere.as_ref().map(|grant| grant.role)
+    }
+
+    /// Its own grants and those of its groups, which `group` finds.
+    pub fn grants<'a>(
+        &'a self,
+        group: impl Fn(&Name) -> Option<&'a Rights>,
+    ) -> impl Iterator<Item = &'a Grant> {
+        let all = std::iter::once(self).chain(self.groups.iter().filter_map(group));
+        all.flat_map(|rights| rights.everywhere.iter().chain(&rights.limited))
+    }
+
+    pub(super) fn refer(&self, references: &mut References) {
+        references.add_all("/groups", Kind::Group, &self.groups);
+        for (position, grant) in self.limited.iter().enumerate() {
+            references.add_all(&format!("/grants/{position}/clusters"), Kind::Cluster, &grant.clusters);
+        }
+    }
+
+    pub(super) fn check(&self, errors: &mut ValidationErrors) {
+        if let Some(grant) = self.everywhere.as_ref().filter(|grant| grant.role == Role::Admin) {
+            let why = "an admin has this right, because an admin could give it to anybody";
+            errors.need(grant.terminals, "/terminals", why);
+            errors.need(grant.secrets, "/secrets", why);
+        }
+        errors.need(self.groups.len() <= PARTS_MAX, "/groups", "give at most 32 groups");
+        errors.need(self.limited.len() <= PARTS_MAX, "/grants", "give at most 32 grants");
+        for (position, grant) in self.limited.iter().enumerate() {
+            let at = |field: &str| format!("/grants/{position}/{field}");
+            let everywhere = "give `clusters` or `labels`; a role that holds everywhere is written as `role`, outside of `grants`";
+            errors.need(grant.is_limited(), &at("clusters"), everywhere);
+            errors.need(grant.clusters.len() <= PARTS_MAX, &at("clusters"), "give at most 32 clusters");
+            let conditions = &grant.labels.0;
+            let are_equal = conditions.iter().all(|(_, one)| matches!(one, LabelCondition::Is(_)));
+            let only_equal = "give up to 32 conditions of the form `key=value`; a negation would also cover every host that lacks the label";
+            errors.need(are_equal && conditions.len() <= PARTS_MAX, &at("labels"), only_equal);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn grant(clusters: &[&str], labels: &str) -> Grant {
+        let clusters = clusters.iter().map(|name| Name::new(name).unwrap()).collect();
+        Grant { clusters, labels: labels.parse().unwrap(), ..Role::Operator.into() }
+    }
+
+    #[test]
+    fn a_grant_needs_one_of_its_clusters_and_all_of_its_labels() {
+        let place = Place { cluster: Some("web"), labels: vec![("zone", "a"), ("zone", "b"), ("team", "x")] };
+        for (clusters, labels, is_covered) in [
+            (&[][..], "", true),
+            (&["db", "web"], "", true),
+            (&["db"], "", false),
+            (&[], "zone=b,team=x", true),
+            (&[], "zone=b,team=y", false),
+            (&["db"], "zone=b", false),
+            (&[], "zone!=c", false),
+        ] {
+            assert_eq!(grant(clusters, labels).covers(&place), is_covered, "{clusters:?} {labels}");
+        }
+    }
+
+    proptest! {
+        /// The rights for a cluster are checked once, not for each node that it has or will have.
+        #[test]
+        fn more_labels_never_take_a_place_out_of_a_grant(
+            selector in "([ab](=|!=)[xy],|!?[ab],){0,3}",
+            of_cluster in prop::collection::btree_map("[ab]", "[xy]", 0..3),
+            of_node in prop::collection::btree_map("[ab]", "[xy]", 0..3),
+        ) {
+            let (grant, cluster) = (grant(&[], &selector), Place::default().labelled(&of_cluster));
+            prop_assert!(!grant.covers(&cluster) || grant.covers(&cluster.labelled(&of_node)));
+        }
+    }
+}

@@ -1,0 +1,104 @@
+//! Checks the chain of hashes of the audit trail.
+
+use std::collections::BTreeMap;
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+
+use rscaler_api::client::{Client, EventFilter};
+use rscaler_api::types::{AuditLink, Event};
+
+use crate::cli::failure::{Done, Failure};
+use crate::cli::output;
+
+/// The most findings that are printed.
+const SHOWN_MAX: usize = 50;
+
+/// Checks an export, or else the trail of the control plane. If there are both, they must agree: that also shows a file whose
+/// hashes were all computed anew.
+pub(super) async fn verify(client: Option<&Client>, file: Option<&Path>) -> Done {
+    let mut kept = Vec::new();
+    if let Some(client) = client {
+        super::export(client, &EventFilter::default(), &mut kept).await?;
+    }
+    let mut chain = Chain::default();
+    match file {
+        None => chain.read(&kept[..])?,
+        Some(file) => {
+            let events = kept.lines().filter_map(|line| serde_json::from_str::<Event>(&line.ok()?).ok());
+            chain.known = events.filter_map(|event| Some((event.audit.as_ref()?.number, event))).collect();
+            let cannot = |error| Failure::Failed(format!("cannot read {}: {error}", file.display()));
+            chain.read(BufReader::new(std::fs::File::open(file).map_err(cannot)?)).map_err(cannot)?;
+        }
+    }
+    chain.report()
+}
+
+#[derive(Default)]
+struct Chain {
+    /// The events as the control plane has them, by their numbers.
+    known: BTreeMap<u64, Event>,
+    /// How many events were compared with these.
+    compared: usize,
+    first: Option<u64>,
+    last: Option<AuditLink>,
+    findings: Vec<String>,
+}
+
+impl Chain {
+    fn read(&mut self, lines: impl BufRead) -> std::io::Result<()> {
+        for (line, number) in lines.lines().zip(1..) {
+            match serde_json::from_str::<Event>(&line?) {
+                Ok(event) if event.audit.is_some() => self.add(&event),
+                _ => self.findings.push(format!("line {number} is no event of the audit trail")),
+            }
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, event: &Event) {
+        let Some(link) = &event.audit else { return };
+        let number = link.number;
+        self.first.get_or_insert(number);
+        let known = self.known.get(&number);
+        self.compared += usize::from(known.is_some());
+        if !event.fits_its_hash() {
+            self.findings.push(format!("number {number} was changed: it does not fit its hash"));
+        } else if known.is_some_and(|known| known != event) {
+            self.findings.push(format!("number {number} differs from what the control plane has"));
+        }
+        let Some(last) = self.last.replace(link.clone()) else { return };
+        self.findings.extend(match number.saturating_sub(last.number) {
+            0 => Some(format!("number {number} comes after {}", last.number)),
+            1 if link.previous == last.hash => None,
+            1 => Some(format!("number {number} does not continue {}: one of them was replaced", last.number)),
+            2 => Some(format!("number {} is missing", number - 1)),
+            _ => Some(format!("numbers {} to {} are missing", last.number + 1, number - 1)),
+        });
+    }
+
+    fn report(&self) -> Done {
+        for finding in self.findings.iter().take(SHOWN_MAX) {
+            output::say(finding)?;
+        }
+        if !self.findings.is_empty() {
+            return Err(Failure::Failed(format!(
+                "the audit trail is not whole; findings: {}",
+                self.findings.len()
+            )));
+        }
+        let Some((first, last)) = self.first.zip(self.last.as_ref()) else {
+            return Err(Failure::Failed("there are no events to check".to_string()));
+        };
+        output::say(&format!(
+            "numbers {first} to {} are whole; the last hash is {}",
+            last.number, last.hash
+        ))?;
+        match self.known.last_key_value() {
+            Some((newest, _)) => output::say(&format!(
+                "{} of them were compared with the control plane, whose last number is {newest}",
+                self.compared
+            )),
+            None => Ok(()),
+        }
+    }
+}
