@@ -149,5 +149,6 @@ it("reads again what a change touches, and nothing else", async () => {
   ]);
   expect(keysOf({ kind: "scaling", name: "web" })).toEqual([["scaling", "web"]]);
   expect(keysOf({ kind: "machine", name: "web-4" })).toEqual([["scaling"]]);
+  expect(keysOf({ kind: "node" })).toEqual([["node"]]);
   expect(keysOf({ kind: "something later" })).toEqual([]);
 });

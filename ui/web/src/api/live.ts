@@ -109,10 +109,13 @@ export function keysOf(change: Schemas["Change"]): unknown[][] {
     return [[]];
   }
   if (kind in KINDS) {
-    return [
-      [kind, "list"],
-      [kind, "one", name],
-    ];
+    // People with limited rights are not told the name of a deleted object.
+    return name
+      ? [
+          [kind, "list"],
+          [kind, "one", name],
+        ]
+      : [[kind]];
   }
   switch (kind) {
     case "run":
@@ -129,14 +132,16 @@ export function keysOf(change: Schemas["Change"]): unknown[][] {
     case "output":
       return [["output", id]];
     case "trigger-state":
-      return [
-        ["trigger-state", "list"],
-        ["trigger-state", "one", name],
-      ];
+      return name
+        ? [
+            ["trigger-state", "list"],
+            ["trigger-state", "one", name],
+          ]
+        : [["trigger-state"]];
     case "schedule-state":
       return [["schedule", "list", "states"]];
     case "scaling":
-      return [["scaling", name]];
+      return [name ? ["scaling", name] : ["scaling"]];
     case "machine":
       // The change names only the node, not its cluster.
       return [["scaling"]];

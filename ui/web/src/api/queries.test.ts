@@ -69,5 +69,5 @@ it("reads a trigger's events again only when its state changes, and those of bef
   await changed("event");
   expect(asked).toEqual([]);
   await changed("trigger-state", "one", "busy");
-  expect(asked).toEqual(["/api/v1/events?limit=1000&name=busy&from=600000"]);
+  expect(asked).toEqual(["/api/v1/events?limit=1000&object=trigger&name=busy&from=600000"]);
 });

@@ -49,6 +49,12 @@ export const settings = queryOptions({
   queryFn: () => must(api.GET("/api/v1/settings")),
 });
 
+/** The identity providers at which people can log in. Anybody may read them. */
+export const loginProviders = queryOptions({
+  queryKey: ["identity-provider", "list", "login"],
+  queryFn: () => must(api.GET("/api/v1/login/providers")),
+});
+
 export function events(filter: Record<string, string | undefined> = {}, limit = 50) {
   return queryOptions({
     queryKey: ["event", filter, limit],
@@ -107,7 +113,7 @@ export const triggerStates = queryOptions({
 function firingsBefore(name: string, time: number) {
   return queryOptions({
     queryKey: ["past-firings", name, time],
-    queryFn: () => page<Schemas["Event"]>("/api/v1/events", { name, to: String(time) }, 300),
+    queryFn: () => page<Schemas["Event"]>("/api/v1/events", { object: "trigger", name, to: String(time) }, 300),
     staleTime: Number.POSITIVE_INFINITY,
     gcTime: 600_000,
   });
@@ -124,7 +130,13 @@ export function firings(name: string, from: number) {
     queryKey: ["trigger-state", "one", name, "firings", since],
     queryFn: async ({ signal }) => {
       const [after, before] = await Promise.all([
-        page<Schemas["Event"]>("/api/v1/events", { name, from: String(since) }, 1000, undefined, signal),
+        page<Schemas["Event"]>(
+          "/api/v1/events",
+          { object: "trigger", name, from: String(since) },
+          1000,
+          undefined,
+          signal,
+        ),
         // A firing that began earlier may not have ended yet.
         client.fetchQuery(firingsBefore(name, since)),
       ]);

@@ -1,8 +1,9 @@
+import { CALLBACK, providerAnswer, returnPath } from "../lib/callback";
 import { newStore, useStore } from "../lib/store";
-import { ApiError, api, must, type Role, type Schemas, setCsrf } from "./client";
+import { ApiError, api, must, type Schemas, setCsrf } from "./client";
 
 type Session = Schemas["Session"];
-type State = { phase: "asking" } | { phase: "out"; why?: string } | { phase: "in"; session: Session };
+type State = { phase: "asking" } | { phase: "out"; why?: string; error?: unknown } | { phase: "in"; session: Session };
 
 const state = newStore<State>({ phase: "asking" });
 
@@ -39,22 +40,41 @@ export function currentSession(): Session | null {
   return now.phase === "in" ? now.session : null;
 }
 
-const RANKS: Role[] = ["viewer", "operator", "admin"];
+/** The key under which a tab remembers its page while the browser is at an identity provider. */
+const ASKED_FOR = "rscaler.asked-for";
 
-export function hasRole(role: Role | undefined, wanted: Role): boolean {
-  return role !== undefined && RANKS.indexOf(role) >= RANKS.indexOf(wanted);
+/** Sends the browser to an identity provider, which sends it back to `CALLBACK`. */
+export async function goToProvider(name: string): Promise<void> {
+  const { url } = await must(api.POST("/api/v1/login/providers/{name}", { params: { path: { name } } }));
+  sessionStorage.setItem(ASKED_FOR, location.pathname + location.search);
+  location.assign(url);
 }
 
-/** Whether the person who is logged in has this role. The page does not offer what they may not do. */
-export function useMay(wanted: Role): boolean {
-  const now = useSession();
-  return now.phase === "in" && hasRole(now.session.role, wanted);
+/** Logs in with the answer of an identity provider, which must not stay in the address or in the browser's history. */
+async function returnFromProvider(): Promise<void> {
+  const answer = providerAnswer(location.search);
+  const asked = sessionStorage.getItem(ASKED_FOR);
+  sessionStorage.removeItem(ASKED_FOR);
+  history.replaceState(null, "", returnPath(asked, location.origin));
+  if ("refusal" in answer) {
+    // Anybody can write a link with any text, so it is shown only if this tab has been at a provider.
+    throw new Error(`The identity provider has not logged you in${asked === null ? "." : `: ${answer.refusal}`}`);
+  }
+  await logIn({ provider: answer });
 }
 
 const TICKET = "#ticket=";
 
-/** Continues a session by its cookie, or by a ticket that the page brought from another peer. */
+/** Begins a session after a visit to an identity provider, or continues one by its cookie or by a ticket from another peer. */
 export async function resume(): Promise<void> {
+  let refusal: unknown;
+  if (location.pathname === CALLBACK) {
+    try {
+      return await returnFromProvider();
+    } catch (error) {
+      refusal = error;
+    }
+  }
   const ticket = location.hash.startsWith(TICKET) ? decodeURIComponent(location.hash.slice(TICKET.length)) : null;
   if (ticket) {
     history.replaceState(history.state, "", location.pathname + location.search);
@@ -77,7 +97,7 @@ export async function resume(): Promise<void> {
       // The log-in page is shown instead.
     }
   }
-  become({ phase: "out" });
+  become({ phase: "out", error: refusal });
 }
 
 export async function logIn(body: Partial<Schemas["NewSession"]>): Promise<void> {

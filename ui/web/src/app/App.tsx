@@ -1,6 +1,6 @@
 import { Button, createTheme, MantineProvider } from "@mantine/core";
 import { QueryClientProvider } from "@tanstack/react-query";
-import { Suspense, useEffect } from "react";
+import { Suspense } from "react";
 import { createBrowserRouter, Link, RouterProvider, useRouteError } from "react-router";
 import { onSessionEnd } from "../api/client";
 import { client } from "../api/queries";
@@ -67,7 +67,7 @@ function Nowhere() {
   );
 }
 
-const router = createBrowserRouter([
+const ROUTES = [
   {
     element: <Shell />,
     errorElement: <Broken />,
@@ -88,21 +88,23 @@ const router = createBrowserRouter([
       },
     ],
   },
-]);
+];
+
+/** It is created after the log-in, because that may change the address. */
+let router: ReturnType<typeof createBrowserRouter> | undefined;
 
 onSessionEnd(ended);
+void resume();
 
 function Gate() {
   const session = useSession();
-  useEffect(() => {
-    void resume();
-  }, []);
   if (session.phase === "asking") {
     return null;
   }
   if (session.phase === "out") {
-    return <Login why={session.why} />;
+    return <Login why={session.why} error={session.error} />;
   }
+  router ??= createBrowserRouter(ROUTES);
   return <RouterProvider router={router} />;
 }
 

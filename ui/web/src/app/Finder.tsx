@@ -2,7 +2,7 @@ import { Modal } from "@mantine/core";
 import { useQueries } from "@tanstack/react-query";
 import { useId, useRef, useState } from "react";
 import { useNavigate } from "react-router";
-import { hasRole, useSession } from "../api/session";
+import { useRights } from "../api/rights";
 import { type Findable, resultsFor } from "../lib/find";
 import { MENU, PAGES } from "../pages";
 import "./Finder.css";
@@ -10,7 +10,7 @@ import type { Wanted } from "./page";
 import { TypedAhead } from "./TypedAhead";
 
 const PLACES: Wanted[] = [
-  ...MENU.map(({ to, text, more }) => ({ to, text, what: "page", more })),
+  ...MENU.map(({ to, text, more, needs }) => ({ to, text, what: "page", more, needs })),
   ...PAGES.flatMap((page) => page.found ?? []),
 ];
 const THINGS = PAGES.flatMap((page) => page.things ?? []);
@@ -18,9 +18,8 @@ const THINGS = PAGES.flatMap((page) => page.things ?? []);
 /** All that the person who is logged in may find. */
 function useThings(): Findable[] {
   const things = useQueries({ queries: THINGS, combine: (lists) => lists.flatMap((list) => list.data ?? []) });
-  const session = useSession();
-  const may = ({ role }: Wanted) => !role || (session.phase === "in" && hasRole(session.session.role, role));
-  return [...PLACES, ...things].filter(may);
+  const may = useRights();
+  return [...PLACES, ...things].filter(({ needs }) => !needs || may(...needs));
 }
 
 /** Searches pages and objects. It can be opened on every page. */

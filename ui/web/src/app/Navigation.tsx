@@ -1,5 +1,5 @@
 import { Link, useLocation } from "react-router";
-import { useMay } from "../api/session";
+import { useRights } from "../api/rights";
 import { Brand } from "../components/Brand";
 import { Icon } from "../components/Icon";
 import { grouped, placeOf } from "../lib/menu";
@@ -10,11 +10,10 @@ import type { Entry } from "./page";
 import { UserMenu } from "./UserMenu";
 import "./Navigation.css";
 
-const GROUPS = grouped(MENU);
-
 /** The menu, with the present page marked. */
 export function Navigation({ open, onGo, onFind }: { open: boolean; onGo: () => void; onFind: () => void }) {
-  const mayRun = useMay("operator");
+  const may = useRights();
+  const groups = grouped(MENU.filter(({ needs }) => !needs || may(...needs)));
   const { pathname, search } = useLocation();
   const here = placeOf(MENU, pathname);
   return (
@@ -27,14 +26,14 @@ export function Navigation({ open, onGo, onFind }: { open: boolean; onGo: () => 
         Search
         <kbd>/</kbd>
       </button>
-      {mayRun && (
+      {may("operator", "somewhere") && (
         <Link to={runFrom(pathname, search)} className="item" onClick={onGo}>
           <Icon name="run" />
           Run a command
           <kbd>c</kbd>
         </Link>
       )}
-      {GROUPS.map(([name, entries]) => (
+      {groups.map(([name, entries]) => (
         <Group key={name} name={name} entries={entries} here={here} onGo={onGo} />
       ))}
       <div className="foot">

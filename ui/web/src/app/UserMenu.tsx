@@ -1,27 +1,47 @@
 import { Menu, useMantineColorScheme } from "@mantine/core";
+import { useMutation } from "@tanstack/react-query";
+import { api, must } from "../api/client";
 import { logOut, useSession } from "../api/session";
 import { Icon } from "../components/Icon";
+import { grantText, isLimited, personOf } from "../lib/rights";
+import { LoginToken } from "./LoginToken";
 import { setPrefs, usePrefs } from "./prefs";
+import { sayProblem } from "./toast";
 
 /** Who is logged in, with their settings for this browser. */
 export function UserMenu() {
   const session = useSession();
   const { zone } = usePrefs();
   const { colorScheme, setColorScheme } = useMantineColorScheme();
+  const token = useMutation({
+    mutationFn: () => must(api.POST("/api/v1/login/token")),
+    onError: sayProblem,
+    gcTime: 0,
+  });
   if (session.phase !== "in") {
     return null;
   }
-  const who = session.session.actor.split("/")[1] ?? "";
+  const { actor, role, grants } = session.session;
+  const roles = [...new Set(grants.map(grantText))];
+  const isMixed = role && grants.some(isLimited);
   return (
-    <Menu position="top-start" width={220}>
+    <Menu position="top-start" width={240}>
       <Menu.Target>
         <button type="button" className="item">
           <Icon name="user" />
-          <span className="cut">{who}</span>
-          <span className="push small">{session.session.role}</span>
+          <span className="cut">{personOf(actor)}</span>
+          <span className="push small">{isMixed ? `${role} +` : (role ?? "limited")}</span>
         </button>
       </Menu.Target>
       <Menu.Dropdown>
+        <Menu.Label style={{ overflowWrap: "anywhere" }}>{personOf(actor)} is</Menu.Label>
+        <div className="roles">
+          {roles.map((text) => (
+            <p key={text}>{text}</p>
+          ))}
+          {roles.length === 0 && <p>without a role</p>}
+        </div>
+        <Menu.Divider />
         <Menu.Label>Times</Menu.Label>
         {(["local", "utc"] as const).map((one) => (
           <Menu.Item
@@ -45,11 +65,13 @@ export function UserMenu() {
           </Menu.Item>
         ))}
         <Menu.Divider />
+        <Menu.Item onClick={() => token.mutate()}>Token for the command line</Menu.Item>
         <Menu.Item component="a" href="/api/docs">
           API documentation
         </Menu.Item>
         <Menu.Item onClick={() => void logOut()}>Log out</Menu.Item>
       </Menu.Dropdown>
+      {token.data && <LoginToken login={token.data} onClose={token.reset} />}
     </Menu>
   );
 }

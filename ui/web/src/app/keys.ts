@@ -1,6 +1,6 @@
 import { useEffect, useRef } from "react";
 import { useLocation, useNavigate } from "react-router";
-import { useMay } from "../api/session";
+import { useMay } from "../api/rights";
 import { runFrom } from "../lib/target";
 import { MENU } from "../pages";
 import { expectInput, keepKey, takeTyped } from "./TypedAhead";
@@ -29,7 +29,7 @@ const CHORD_MS = 1500;
 export function useKeys(find: () => void, help: () => void): void {
   const navigate = useNavigate();
   const chord = useRef(0);
-  const mayRun = useMay("operator");
+  const mayRun = useMay("operator", "somewhere");
   const { pathname, search } = useLocation();
   useEffect(() => {
     const pressed = (event: KeyboardEvent) => {

@@ -1,9 +1,9 @@
 import type { UseQueryOptions } from "@tanstack/react-query";
 import { type ComponentType, lazy } from "react";
 import { Navigate, useLocation } from "react-router";
-import type { Role } from "../api/client";
 import type { IconName } from "../components/Icon";
 import type { Findable } from "../lib/find";
+import type { Need } from "../lib/rights";
 import { useArrival } from "./TypedAhead";
 
 /** What the `page.ts` of each folder in `pages` exports: its routes, and how people find them. */
@@ -29,11 +29,13 @@ export interface Entry {
   key?: string;
   /** Other words by which the search finds it. */
   more?: string;
+  /** Only people with this right see it. */
+  needs?: Need;
 }
 
-/** A result of the search. If it has a role, only people with that role see it. */
+/** A result of the search. If it `needs` a right, only people with that right see it. */
 export interface Wanted extends Findable {
-  role?: Role;
+  needs?: Need | undefined;
 }
 
 export type Things = UseQueryOptions<unknown, Error, Wanted[]>;

@@ -1,6 +1,7 @@
 import { Link } from "react-router";
 import type { Schemas } from "../api/client";
 import { eventTone } from "../lib/events";
+import { personOf } from "../lib/rights";
 import { Empty, When, Words } from "./parts";
 import "./Feed.css";
 
@@ -24,7 +25,7 @@ export function Feed({ items }: { items: (Schemas["Event"] & { times?: number })
               <Words text={event.message} />
             )}
             {(event.times ?? 1) > 1 && <span className="quiet"> · {event.times} changes lately</span>}
-            {/^(user|token)\//.test(event.actor) && <span className="quiet"> · {event.actor.split("/").pop()}</span>}
+            {/^(user|token|oidc)\//.test(event.actor) && <span className="quiet"> · {personOf(event.actor)}</span>}
           </p>
         </li>
       ))}

@@ -2,6 +2,7 @@ import { useInfiniteQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { Schemas } from "../api/client";
 import { terminalSessions } from "../api/terminalSessions";
+import { personOf } from "../lib/rights";
 import { bytesText } from "../lib/value";
 import { Badge, Empty, Loaded, When } from "./parts";
 import { ShowMore } from "./ShowMore";
@@ -32,11 +33,6 @@ export function SessionTable({ node }: { node?: string | undefined }) {
       }
     </Loaded>
   );
-}
-
-/** `ana` for `user/ana`. */
-export function personOf(by: string): string {
-  return by.split("/").pop() ?? by;
 }
 
 export function SessionState({ session: { command, ended, exit_code: code } }: { session: Session }) {

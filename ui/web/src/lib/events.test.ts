@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { eventTone, isNews, withoutRepeats } from "./events";
+import { eventTone, fieldText, isNews, valueText, withoutRepeats } from "./events";
 
 it("keeps what the control plane says of itself out of the news", () => {
   const types = [
@@ -7,6 +7,8 @@ it("keeps what the control plane says of itself out of the news", () => {
     "peer-started",
     "logged-in",
     "login-failed",
+    "refused",
+    "terminal-opened",
     "clock-set-back",
     "created",
     "task-lost",
@@ -37,4 +39,9 @@ it("tells of a host that comes and goes once, as it was last", () => {
     [2, 1],
     [1, 1],
   ]);
+});
+
+it("writes a changed field as documents do, and tells an empty value from none", () => {
+  expect(fieldText("/labels/a~1b")).toBe("labels.a/b");
+  expect([undefined, "", false, "***", ["web"]].map(valueText)).toEqual([null, "", "false", "***", '["web"]']);
 });

@@ -1,4 +1,5 @@
 import type { Schemas } from "../api/client";
+import { fromPointer } from "./pointer";
 import { toneOf } from "./tone";
 
 type Event = Schemas["Event"];
@@ -17,7 +18,9 @@ const TITLES: Record<Event["type"], string> = {
   "run-changed": "Run paused, resumed or decided",
   "schedule-skipped": "Schedule skipped a time",
   "run-finished": "Run ended",
+  "task-changed": "Task cancelled or answered",
   "task-lost": "Task lost",
+  "terminal-opened": "Terminal opened",
   "node-reachability": "Host reachable or not",
   machine: "Machine of a host",
   scaled: "Cluster scaled",
@@ -25,6 +28,9 @@ const TITLES: Record<Event["type"], string> = {
   "logged-in": "Logged in",
   "logged-out": "Logged out",
   "login-failed": "Log-in failed",
+  refused: "Request refused",
+  "backup-taken": "Backup taken",
+  "join-token-created": "Join token created",
   "settings-changed": "Settings changed",
   "peer-joined": "Peer joined",
   "peer-changed": "Peer changed",
@@ -39,9 +45,27 @@ const TITLES: Record<Event["type"], string> = {
 /** The types of events, for a filter. */
 export const EVENT_TYPES = Object.entries(TITLES).map(([value, label]) => ({ value, label }));
 
-/** Whether an event is about hosts and runs, not about the control plane or people who log in. */
+export function eventTitle({ type }: Event): string {
+  return TITLES[type];
+}
+
+/** The JSON pointer of a changed field, as the field is written in documents: `when.0.threshold`. */
+export function fieldText(pointer: string): string {
+  return fromPointer(pointer).join(".");
+}
+
+/** The value of a changed field; `null` if it has none. */
+export function valueText(value: unknown): string | null {
+  if (value === undefined || value === null) {
+    return null;
+  }
+  const line = typeof value === "string" ? value : JSON.stringify(value);
+  return typeof value === "string" || line.length <= 40 ? line : JSON.stringify(value, null, 2);
+}
+
+/** Whether an event is about hosts and runs, not about the control plane, or people who log in or are refused. */
 export function isNews({ type }: Event): boolean {
-  return !/^(peer|clock|keys)-|^log(ged|in)-/.test(type);
+  return !/^(peer|clock|keys|join|backup|terminal)-|^log(ged|in)-|^refused$/.test(type);
 }
 
 /** An event, and how often the same has happened within the list. */
@@ -74,7 +98,7 @@ export function eventTone(event: Event): string {
   if (event.type === "node-reachability") {
     return event.message.includes("cannot") ? "firing" : "ok";
   }
-  if (event.type === "login-failed" || event.type === "schedule-skipped") {
+  if (["login-failed", "refused", "schedule-skipped"].includes(event.type)) {
     return "pending";
   }
   if (event.type === "scaled") {

@@ -25,6 +25,7 @@ export function refersTo(name: string): Kind | null {
     action: "action",
     trigger: "trigger",
     depends_on: "trigger",
+    groups: "group",
     secret: "secret",
     file: "file",
     files: "file",

@@ -27,3 +27,8 @@ export function jvmGraphsPath({ node, jvm }: { node: string; jvm: string }): str
 export function schedulePath(schedule: string): string {
   return `/schedules/${name(schedule)}`;
 }
+
+/** The events about an object. */
+export function historyPath(kind: string, object: string): string {
+  return `/events?object=${kind}&name=${name(object)}`;
+}

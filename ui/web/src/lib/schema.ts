@@ -83,6 +83,7 @@ const MULTILINE = new Set([
   "reason",
   "body",
   "user_data",
+  "ca",
 ]);
 
 /** Lists of texts that are entered line by line. */
@@ -261,6 +262,16 @@ const FIRST = [
     "ssh_profile",
     "user",
     "role",
+    "terminals",
+    "secrets",
+    "grants",
+    "issuer",
+    "client_id",
+    "client_secret",
+    "groups",
+    "scopes",
+    "user_claim",
+    "groups_claim",
     "script",
     "fabfile",
     "playbook",
@@ -424,8 +435,8 @@ export function isKept(value: unknown): boolean {
 export function blank(fields: Field[], given: Record<string, unknown> = {}): Record<string, unknown> {
   const start = { ...given };
   for (const field of fields) {
-    // A trigger can do without steps, but most have some.
-    const isUsual = field.name === "steps" && field.only === undefined;
+    // A trigger can do without steps and a user without a role, but most have them.
+    const isUsual = ["steps", "role"].includes(field.name) && field.only === undefined;
     if (!(field.required || isUsual) || field.name in start || !isOffered(field, start)) {
       continue;
     }

@@ -1,16 +1,17 @@
-import { Button, PasswordInput, TextInput } from "@mantine/core";
-import { useMutation } from "@tanstack/react-query";
+import { Button, Divider, PasswordInput, TextInput } from "@mantine/core";
+import { useMutation, useQuery } from "@tanstack/react-query";
 import { useEffect, useState } from "react";
-import { client } from "../api/queries";
-import { logIn } from "../api/session";
+import { client, loginProviders } from "../api/queries";
+import { goToProvider, logIn } from "../api/session";
 import { Brand } from "../components/Brand";
 import { Trouble } from "../components/parts";
 import "./Login.css";
 
 /**
- * Logs in by name and password, or by a token as long as there are no users. Afterwards the page that was asked for is shown.
+ * Logs in at an identity provider, by name and password, or by a token as long as there are no users. Afterwards the page that was
+ * asked for is shown. `error` says why a log-in at a provider has failed.
  */
-export function Login({ why }: { why?: string | undefined }) {
+export function Login({ why, error }: { why?: string | undefined; error?: unknown }) {
   const [byToken, setByToken] = useState(false);
   const [user, setUser] = useState("");
   const [secret, setSecret] = useState("");
@@ -36,6 +37,7 @@ export function Login({ why }: { why?: string | undefined }) {
           <span className="sr">Log in</span>
         </h1>
         {why && <p className="quiet">{why} Log in to go on where you were.</p>}
+        <Providers error={error} isOutdated={!begin.isIdle} />
         {!byToken && (
           <TextInput
             label="User"
@@ -75,6 +77,24 @@ export function Login({ why }: { why?: string | undefined }) {
         </p>
       </form>
     </div>
+  );
+}
+
+/** A button for each identity provider. The error of an earlier log-in is outdated once somebody sends the form. */
+function Providers({ error, isOutdated }: { error: unknown; isOutdated: boolean }) {
+  const providers = useQuery(loginProviders).data?.providers ?? [];
+  const go = useMutation({ mutationFn: goToProvider });
+  const problem = go.isIdle ? !isOutdated && error : go.error;
+  return (
+    <>
+      {providers.map(({ name }) => (
+        <Button key={name} size="sm" loading={go.isPending && go.variables === name} onClick={() => go.mutate(name)}>
+          Continue with {name}
+        </Button>
+      ))}
+      {Boolean(problem) && <Trouble error={problem} />}
+      {providers.length > 0 && <Divider label="or" />}
+    </>
   );
 }
 

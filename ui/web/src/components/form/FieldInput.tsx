@@ -8,6 +8,7 @@ import { Icon } from "../Icon";
 import { LazyEditor } from "../LazyEditor";
 import { Words } from "../parts";
 import { type FormState, MONO, type Part, useField } from "./field";
+import { GroupMap } from "./GroupMap";
 import { Masked } from "./Masked";
 import { Lines, Notify, Text, Texts } from "./TextInputs";
 import { useNewPair } from "./useNewPair";
@@ -28,9 +29,16 @@ export function FieldInput(part: Part) {
     case "list":
       return <List {...part} />;
     case "map":
-      return <Pairs {...part} />;
+      return field.name === "groups" ? <GroupMap {...part} /> : <Pairs {...part} />;
     case "flag":
-      return (
+      return field.optionLabels ? (
+        <Select
+          {...common}
+          data={["default", "true", "false"].map((option) => ({ value: option, label: optionText(field, option) }))}
+          value={String(value ?? "default")}
+          onChange={(next) => set(next === "default" ? undefined : next === "true")}
+        />
+      ) : (
         <Switch
           label={common.label}
           description={common.description}

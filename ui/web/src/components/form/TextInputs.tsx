@@ -106,7 +106,7 @@ export function Texts(part: Part) {
   return (
     <TagsInput
       {...common}
-      data={part.field.name === "clusters" ? ["*", ...names] : names}
+      data={part.path.join(".") === "clusters" ? ["*", ...names] : names}
       value={[value ?? []].flat().map(String)}
       placeholder="Enter adds one"
       onChange={(next) => set(next.length === 0 && (part.field.optional || isEscalation) ? undefined : next)}

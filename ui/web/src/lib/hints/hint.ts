@@ -5,7 +5,7 @@ export type Hint =
       /** Without it, the label is made from the field's name. */
       label?: string;
       hint?: string;
-      /** The labels of the options, by their values. */
+      /** The labels of the options, by their values. A switch that has them becomes a choice, with a default besides. */
       options?: Record<string, string>;
       /** The hint that is shown while an option is chosen, by its value. */
       about?: Record<string, string>;
@@ -36,6 +36,3 @@ export const COMPARISONS = {
   "==": "equal to",
   "!=": "not equal to",
 };
-
-export const ROLE =
-  "A viewer can only read. An operator can also run commands on all hosts. An admin can also change the configuration.";

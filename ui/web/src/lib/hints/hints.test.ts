@@ -25,7 +25,7 @@ function optionsOf(field: Field): string[] {
   if (field.type === "variants") {
     return [...field.words, ...field.shapes.map(({ name }) => name)];
   }
-  return field.type === "choice" ? field.options : [];
+  return field.type === "choice" ? field.options : field.type === "flag" ? ["true", "false"] : [];
 }
 
 it.each(KNOWN)("has hints only for fields and options that a $kind has", ({ kind, hints }) => {

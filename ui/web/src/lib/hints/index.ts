@@ -7,9 +7,11 @@ import { cluster } from "./cluster";
 import { counter } from "./counter";
 import { ec2Profile } from "./ec2Profile";
 import { COMMON, type Hints } from "./hint";
+import { identityProvider } from "./identityProvider";
 import { jvmProfile } from "./jvmProfile";
 import { maintenanceWindow } from "./maintenanceWindow";
 import { node } from "./node";
+import { RIGHTS } from "./rights";
 import { scalingPolicy } from "./scalingPolicy";
 import { schedule } from "./schedule";
 import { sshProfile } from "./sshProfile";
@@ -23,6 +25,8 @@ export const HINTS: Partial<Record<Kind, Hints>> = {
   cluster,
   counter,
   "ec2-profile": ec2Profile,
+  group: RIGHTS,
+  "identity-provider": identityProvider,
   "jvm-profile": jvmProfile,
   "maintenance-window": maintenanceWindow,
   node,

@@ -1,6 +1,8 @@
-import { type Hints, ROLE } from "./hint";
+import type { Hints } from "./hint";
+import { GROUPS, RIGHTS } from "./rights";
 
 export const token: Hints = {
-  role: ROLE,
+  ...RIGHTS,
+  groups: GROUPS,
   expires: "A time from now, such as 90d. If empty, it never expires.",
 };

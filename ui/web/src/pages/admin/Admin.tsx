@@ -2,8 +2,9 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { type Document, KINDS, type Kind } from "../../api/kinds";
 import { objects } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useRights } from "../../api/rights";
 import { Head, Section } from "../../components/parts";
+import { needToRead } from "../../lib/rights";
 import { countText } from "../../lib/value";
 import { ApplyButton } from "./Apply";
 import { isSession } from "./Objects";
@@ -15,12 +16,13 @@ const GROUPS = [...new Set(ALL.map((kind) => KINDS[kind].group))].map((title) =>
 }));
 
 export function Admin() {
-  const may = useMay("admin");
+  const may = useRights();
+  const groups = GROUPS.filter(({ kinds }) => kinds.every((kind) => may(...needToRead(kind))));
   return (
     <>
-      <Head title="All configuration" actions={may && <ApplyButton />} />
+      <Head title="All configuration" actions={may("admin", "somewhere") && <ApplyButton />} />
       <div className="columns even">
-        {GROUPS.map((group) => (
+        {groups.map((group) => (
           <Section key={group.title} title={group.title}>
             <div className="card">
               {group.kinds.map((kind) => (
@@ -32,7 +34,7 @@ export function Admin() {
         <Section title="The control plane">
           <div className="card">
             {[
-              { to: "/admin/settings", text: "Settings", more: "how long samples are kept" },
+              { to: "/admin/settings", text: "Settings", more: "how long samples and the audit trail are kept" },
               { to: "/peers", text: "Control plane", more: "join, promote, remove, backup" },
               { to: "/events", text: "Audit log", more: "who did what" },
             ].map((one) => (

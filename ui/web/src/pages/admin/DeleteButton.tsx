@@ -4,7 +4,6 @@ import { useNavigate } from "react-router";
 import { send } from "../../api/client";
 import { KINDS, type Kind } from "../../api/kinds";
 import { client } from "../../api/queries";
-import { useMay } from "../../api/session";
 import { say, sayProblem } from "../../app/toast";
 import { Confirm } from "../../components/Confirm";
 import { DONE } from "../../components/Unsaved";
@@ -23,7 +22,6 @@ export function DeleteButton({
   /** Called with `true` before the object is deleted, and with `false` if that failed. */
   onDelete: (isGone: boolean) => void;
 }) {
-  const mayChange = useMay("admin");
   const navigate = useNavigate();
   const [isAsking, setAsking] = useState(false);
   const { path, one } = KINDS[kind];
@@ -41,18 +39,16 @@ export function DeleteButton({
     }
   };
   return (
-    mayChange && (
-      <>
-        <Button onClick={() => setAsking(true)}>Delete</Button>
-        <Confirm
-          open={isAsking}
-          title={`Delete ${name}?`}
-          text={`The ${one} is deleted for everybody. If something still uses it, nothing is deleted, and you are told what uses it.`}
-          verb="Delete"
-          onClose={() => setAsking(false)}
-          onYes={remove}
-        />
-      </>
-    )
+    <>
+      <Button onClick={() => setAsking(true)}>Delete</Button>
+      <Confirm
+        open={isAsking}
+        title={`Delete ${name}?`}
+        text={`The ${one} is deleted for everybody. If something still uses it, nothing is deleted, and you are told what uses it.`}
+        verb="Delete"
+        onClose={() => setAsking(false)}
+        onYes={remove}
+      />
+    </>
   );
 }

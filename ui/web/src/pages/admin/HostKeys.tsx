@@ -2,7 +2,7 @@ import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { api, must, send } from "../../api/client";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { sayProblem } from "../../app/toast";
 import { Confirm } from "../../components/Confirm";
 import { Empty, Loaded } from "../../components/parts";

@@ -2,6 +2,7 @@ import { beginsAnew } from "../../lib/anew";
 import { clashesOf } from "../../lib/conflict";
 import { Conflict } from "./Conflict";
 import { FiresAgain } from "./FiresAgain";
+import { ProviderNotice } from "./ProviderNotice";
 import type { Edited } from "./useEdit";
 import type { ObjectFormState } from "./useObjectForm";
 
@@ -20,6 +21,7 @@ export function Notices({
         <Conflict clashes={clashesOf(base, start, value, fields)} isBroken={isBroken} onKeep={merge} onDiscard={undo} />
       )}
       {kind === "trigger" && saved && beginsAnew(base, value) && <FiresAgain trigger={name} />}
+      {kind === "identity-provider" && <ProviderNotice isNew={!saved} />}
     </>
   );
 }

@@ -1,10 +1,11 @@
 import { useSearchParams } from "react-router";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { Confirm } from "../../components/Confirm";
 import { HostCauses } from "../../components/HostCauses";
 import { type Tab, Tabs } from "../../components/Tabs";
 import { Unsaved } from "../../components/Unsaved";
 import { mayBeFabfile } from "../../lib/fabfile";
+import { needToChange } from "../../lib/rights";
 import { DeleteButton } from "./DeleteButton";
 import { FabricTasks } from "./FabricTasks";
 import { HostKeys } from "./HostKeys";
@@ -20,7 +21,7 @@ import { YamlEditor } from "./YamlEditor";
 /** Shows an object, stored or new, and changes it as a form or as YAML. */
 export function ObjectEditor({ edited, onDelete }: { edited: Edited; onDelete: (isGone: boolean) => void }) {
   const { kind, name, saved } = edited;
-  const mayChange = useMay("admin");
+  const mayChange = useMay(...needToChange(kind, saved));
   const [params, setParams] = useSearchParams();
   const view = params.get("view") ?? (mayChange ? "form" : "yaml");
   const form = useObjectForm(edited);
@@ -47,7 +48,7 @@ export function ObjectEditor({ edited, onDelete }: { edited: Edited; onDelete: (
           saved && (
             <>
               <ObjectLinks kind={kind} object={saved} />
-              <DeleteButton kind={kind} name={name} version={version} onDelete={onDelete} />
+              {mayChange && <DeleteButton kind={kind} name={name} version={version} onDelete={onDelete} />}
             </>
           )
         }

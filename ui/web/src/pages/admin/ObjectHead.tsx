@@ -2,11 +2,13 @@ import { Button } from "@mantine/core";
 import type { ReactNode } from "react";
 import { Link } from "react-router";
 import { type Document, KINDS, type Kind } from "../../api/kinds";
-import { useMay } from "../../api/session";
+import { useRights } from "../../api/rights";
+import { HistoryButton } from "../../components/HistoryButton";
 import { Icon } from "../../components/Icon";
-import { Head } from "../../components/parts";
+import { Empty, Head } from "../../components/parts";
 import { MESSAGE_TYPES } from "../../lib/messages";
 import { clusterPath, mbeansPath, scalingPath } from "../../lib/paths";
+import { needToChange } from "../../lib/rights";
 import { TestMessage } from "./TestMessage";
 
 /** The name under which the address has an object that is not created yet. */
@@ -26,10 +28,19 @@ export function ObjectHead({ kind, name, actions }: { kind: Kind; name: string; 
   );
 }
 
+/** Takes the place of a kind that the person may not read. */
+export function NotShown({ kind }: { kind: Kind }) {
+  return (
+    <>
+      <Head title={KINDS[kind].title} crumbs={[{ to: "/admin", text: "All configuration" }]} />
+      <Empty title="You cannot see who has access.">That takes a role that holds for all clusters.</Empty>
+    </>
+  );
+}
+
 /** Where else an object is seen or used, and how to copy it. */
 export function ObjectLinks({ kind, object }: { kind: Kind; object: Document }) {
-  const mayRun = useMay("operator");
-  const mayChange = useMay("admin");
+  const may = useRights();
   const name = encodeURIComponent(object.name);
   const jvms = (object["jvms"] as string[] | undefined) ?? [];
   return (
@@ -38,18 +49,19 @@ export function ObjectLinks({ kind, object }: { kind: Kind; object: Document }) 
       {kind === "scaling-policy" && <LinkButton to={scalingPath(String(object["cluster"]))}>State</LinkButton>}
       {kind === "node" && <LinkButton to={`/hosts/${name}`}>Host page</LinkButton>}
       {kind === "node" &&
-        mayRun &&
+        may("operator", { node: object.name }) &&
         jvms.map((jvm) => (
           <LinkButton key={jvm} to={mbeansPath({ node: object.name, jvm })} icon={<Icon name="jvm" size={14} />}>
             {jvm}
           </LinkButton>
         ))}
       {kind === "trigger" && <LinkButton to={`/triggers/${name}`}>State</LinkButton>}
-      {kind === "action" && mayRun && MESSAGE_TYPES.includes(String(object["type"])) && (
+      {kind === "action" && may("operator") && MESSAGE_TYPES.includes(String(object["type"])) && (
         <TestMessage name={object.name} />
       )}
-      {kind === "action" && <LinkButton to={`/run?action=${name}`}>Run</LinkButton>}
-      {mayChange && kind !== "token" && kind !== "secret" && (
+      {kind === "action" && may("operator", "somewhere") && <LinkButton to={`/run?action=${name}`}>Run</LinkButton>}
+      <HistoryButton kind={kind} name={object.name} />
+      {may(...needToChange(kind)) && kind !== "token" && kind !== "secret" && (
         <LinkButton to={`/admin/${KINDS[kind].path}/${NEW}?copy=${name}`}>Copy</LinkButton>
       )}
     </>

@@ -4,20 +4,22 @@ import { useLocation, useParams, useSearchParams } from "react-router";
 import { ApiError } from "../../api/client";
 import { KINDS, kindOfPath, writable } from "../../api/kinds";
 import { description, object } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useRights } from "../../api/rights";
 import { Empty, Trouble, Wait } from "../../components/parts";
 import { withHints } from "../../lib/hints";
 import { neededAtFirst } from "../../lib/missing";
+import { needToChange, needToRead } from "../../lib/rights";
 import { blank, fieldsOf, isKept } from "../../lib/schema";
 import { ObjectEditor } from "./ObjectEditor";
-import { NEW, ObjectHead } from "./ObjectHead";
+import { NEW, NotShown, ObjectHead } from "./ObjectHead";
 
 /** Reads an object and the description of its kind, and opens it in the editor. */
 export function ObjectPage() {
   const { kind: path, name = "" } = useParams();
   const kind = kindOfPath(path);
   const isNew = name === NEW;
-  const may = useMay("admin");
+  const may = useRights();
+  const mayRead = kind !== null && may(...needToRead(kind));
   const [params] = useSearchParams();
   const copyOf = params.get("copy");
   // Another page may have filled in some fields.
@@ -25,11 +27,14 @@ export function ObjectPage() {
   const wanted = isNew ? copyOf : name;
   // An object that is being deleted is not read again, though the peer reports that it has changed.
   const [deleted, setDeleted] = useState<string | null>(null);
-  const enabled = kind !== null && wanted !== null && (isNew || deleted !== name);
+  const enabled = mayRead && wanted !== null && (isNew || deleted !== name);
   const query = useQuery({ ...object(kind ?? "cluster", wanted ?? ""), enabled });
   const schema = useQuery(description);
   if (!kind) {
     return <Empty title="There is no such kind of object." />;
+  }
+  if (!mayRead) {
+    return <NotShown kind={kind} />;
   }
   const info = KINDS[kind];
   // If a later request fails, the form stays with what was typed into it.
@@ -48,11 +53,15 @@ export function ObjectPage() {
       </>
     );
   }
-  if (isNew && !may) {
+  const [right, where] = needToChange(kind);
+  if (isNew && !may(right, where)) {
     return (
       <>
         <ObjectHead kind={kind} name={name} />
-        <Empty title="You can see the configuration, but not change it.">That takes the role of an admin.</Empty>
+        <Empty title="You can see the configuration, but not change it.">
+          That takes {right === "secrets" ? "the right to set secrets" : `the role of an ${right}`}
+          {where === "everywhere" && may(right, "somewhere") && " for all clusters"}.
+        </Empty>
       </>
     );
   }

@@ -3,13 +3,15 @@ import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
 import { type Document, KINDS, type Kind, kindOfPath } from "../../api/kinds";
 import { objects } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useMay, useRights } from "../../api/rights";
 import { Icon } from "../../components/Icon";
 import { Empty, Head, Loaded } from "../../components/parts";
 import { Table } from "../../components/Table";
 import { TabLinks } from "../../components/Tabs";
 import { useQueryString } from "../../components/useQueryString";
+import { needToChange, needToRead } from "../../lib/rights";
 import { plural } from "../../lib/value";
+import { NotShown } from "./ObjectHead";
 import { objectColumns } from "./objectColumns";
 
 /** Whether a token belongs to somebody who is logged in, not to a program. */
@@ -19,19 +21,23 @@ export function isSession(document: Document): boolean {
 
 export function Objects() {
   const kind = kindOfPath(useParams().kind);
-  return kind ? <ObjectList kind={kind} /> : <Empty title="There is no such kind of object." />;
+  const may = useRights();
+  if (!kind) {
+    return <Empty title="There is no such kind of object." />;
+  }
+  return may(...needToRead(kind)) ? <ObjectList kind={kind} /> : <NotShown kind={kind} />;
 }
 
 /** Kinds that share an entry of the menu. Their lists are tabs of one another. */
 const TOGETHER: Kind[][] = [
   ["cluster", "scaling-policy"],
   ["ssh-profile", "jvm-profile", "ec2-profile", "secret", "file"],
-  ["user", "token"],
+  ["user", "token", "group", "identity-provider"],
 ];
 
 function ObjectList({ kind }: { kind: Kind }) {
   const query = useQuery(objects(kind));
-  const mayChange = useMay("admin");
+  const mayChange = useMay(...needToChange(kind));
   const { params, change } = useQueryString();
   const filter = params.get("filter") ?? "";
   const sessions = params.get("sessions") === "true";

@@ -1,10 +1,11 @@
 import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useMemo } from "react";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { LazyEditor } from "../../components/LazyEditor";
 import { download, Trouble, Wait } from "../../components/parts";
 import { mistakesIn, typed } from "../../lib/draft";
+import { needToChange } from "../../lib/rights";
 import { Notices } from "./Notices";
 import { NotSaved } from "./NotSaved";
 import type { Edited } from "./useEdit";
@@ -14,7 +15,7 @@ export function YamlEditor({ edited, form }: { edited: Edited; form: ObjectFormS
   const { kind } = edited;
   const { save, refused, isConflict } = form;
   const { value, draft, type, isBroken } = form.edit;
-  const mayChange = useMay("admin");
+  const mayChange = useMay(...needToChange(kind, edited.saved));
   const yaml = useQuery({
     queryKey: ["yaml"],
     queryFn: () => import("yaml"),

@@ -4,6 +4,7 @@ import { When } from "../../components/parts";
 import type { Column } from "../../components/Table";
 import { scopeText, type Window } from "../../lib/maintenance";
 import { scalingPath, schedulePath } from "../../lib/paths";
+import { grantsIn, grantText } from "../../lib/rights";
 import { type Schedule, timesText } from "../../lib/schedules";
 import { bytesText } from "../../lib/value";
 
@@ -15,6 +16,13 @@ const SCRIPT: Column<Document> = {
     return typeof text === "string" ? <code className="small">{text.slice(0, 80)}</code> : null;
   },
 };
+
+const ROLES: Column<Document> = {
+  title: "Roles",
+  cell: (one) => [...new Set(grantsIn(one).map(grantText))].map((text) => <div key={text}>{text}</div>),
+};
+
+const GROUPS: Column<Document> = { title: "Groups", cell: ({ groups }) => [groups ?? []].flat().join(", ") };
 
 /** The columns of the list of a kind, in addition to those that all kinds have. */
 const OWN: Partial<Record<Kind, Column<Document>[]>> = {
@@ -61,9 +69,23 @@ const OWN: Partial<Record<Kind, Column<Document>[]>> = {
     },
   ],
   file: [{ title: "Size", number: true, cell: (one) => bytesText(Number(one["bytes"] ?? 0)) }],
-  user: [{ title: "Role", cell: (one) => String(one["role"]) }],
+  user: [ROLES, GROUPS],
+  group: [ROLES],
+  "identity-provider": [
+    { title: "Issuer", cell: (one) => <span className="mono">{String(one["issuer"])}</span> },
+    {
+      title: "Groups",
+      cell: (one) =>
+        Object.entries(one["groups"] as Record<string, string>).map(([theirs, ours]) => (
+          <div key={theirs}>
+            {theirs} <span className="quiet">becomes</span> {ours}
+          </div>
+        )),
+    },
+  ],
   token: [
-    { title: "Role", cell: (one) => String(one["role"]) },
+    ROLES,
+    GROUPS,
     { title: "Ends", cell: (one) => (one["expires"] ? <When at={one["expires"] as string} /> : "never") },
   ],
 };

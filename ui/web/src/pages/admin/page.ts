@@ -1,7 +1,8 @@
 import type { Schemas } from "../../api/client";
-import { KINDS } from "../../api/kinds";
+import { KINDS, type Kind } from "../../api/kinds";
 import { objects } from "../../api/queries";
 import { later, type Page, things } from "../../app/page";
+import { needToRead } from "../../lib/rights";
 
 const all = () => import(".");
 
@@ -14,7 +15,12 @@ export const page: Page = {
   menu: [
     { to: "/admin", text: "All configuration", icon: "admin", group: "Settings", more: "administration apply YAML" },
   ],
-  found: [...Object.values(KINDS).map((kind) => ({ to: `/admin/${kind.path}`, text: kind.title, what: "list" }))],
+  found: Object.entries(KINDS).map(([kind, { path, title }]) => ({
+    to: `/admin/${path}`,
+    text: title,
+    what: "list",
+    needs: needToRead(kind as Kind),
+  })),
   things: [
     things(objects("file"), (one: Schemas["File"]) => [
       { to: `/admin/files/${encodeURIComponent(one.name)}`, text: one.name, what: "file" },

@@ -1,7 +1,7 @@
 import { useEffect, useMemo, useState } from "react";
 import { useLocation } from "react-router";
 import { fieldErrors } from "../../api/client";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import type { FormState } from "../../components/form/field";
 import { fateOf } from "../../lib/conflict";
 import { missingIn } from "../../lib/missing";
@@ -17,9 +17,10 @@ export function useObjectForm(edited: Edited) {
   const { kind, fields, start, saved } = edited;
   const edit = useEdit(edited);
   const { value, isDirty, version } = edit;
-  const mayChange = useMay("admin");
+  // The test could lead to any host, so a role for some clusters is not enough.
+  const mayTest = useMay("admin");
   const test = useConnectionTest();
-  const canTest = kind === "node" && mayChange && Boolean(value["ssh_profile"]);
+  const canTest = kind === "node" && mayTest && Boolean(value["ssh_profile"]);
   const save = useSave(edited, edit, (stored) => canTest && test.mutate(stored));
   const shrink = useShrinkCheck(edited, save.mutate);
   const [missing, setMissing] = useState({ value: start, errors: new Map<string, string>() });

@@ -3,9 +3,10 @@ import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
 import type { Schemas } from "../../api/client";
 import { nodeStates, objects, triggerStates } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { useNow } from "../../app/prefs";
 import { PlaceGraphs } from "../../components/graph/PlaceGraphs";
+import { HistoryButton } from "../../components/HistoryButton";
 import { HostCauses } from "../../components/HostCauses";
 import { HostSquares } from "../../components/HostSquares";
 import { Icon } from "../../components/Icon";
@@ -50,7 +51,10 @@ const VIEWS = {
 function One({ cluster: { name, description } }: { cluster: Schemas["Cluster"] }) {
   const { filter, set } = useFilter(["view"], true);
   const asked = filter["view"] ?? "";
-  const shown = asked in VIEWS ? (asked as keyof typeof VIEWS) : "graphs";
+  // People who see only some hosts of a cluster do not see its scaling.
+  const seesAll = useMay("viewer", { cluster: name });
+  const views = Object.entries(VIEWS).filter(([key]) => seesAll || key !== "scaling");
+  const shown = views.some(([key]) => key === asked) ? (asked as keyof typeof VIEWS) : "graphs";
   const { title, Content } = VIEWS[shown];
   return (
     <>
@@ -60,7 +64,7 @@ function One({ cluster: { name, description } }: { cluster: Schemas["Cluster"] }
       <HostCauses cluster={name} />
       <Tabs
         label="What is shown of it"
-        tabs={Object.entries(VIEWS).map(([key, { title }]) => ({ key, text: title }))}
+        tabs={views.map(([key, { title }]) => ({ key, text: title }))}
         shown={shown}
         onShow={(key) => set("view", key === "graphs" ? null : key)}
       />
@@ -85,8 +89,8 @@ function Hosts({ cluster }: { cluster: string }) {
 }
 
 function Actions({ name }: { name: string }) {
-  const mayRun = useMay("operator");
-  const mayConfigure = useMay("admin");
+  const mayRun = useMay("operator", { cluster: name });
+  const mayConfigure = useMay("admin", { cluster: name });
   return (
     <>
       {mayRun && (
@@ -98,6 +102,7 @@ function Actions({ name }: { name: string }) {
           Run on {name}
         </Button>
       )}
+      <HistoryButton kind="cluster" name={name} />
       {mayConfigure && (
         <Button component={Link} to={`/admin/clusters/${encodeURIComponent(name)}`}>
           Edit

@@ -3,8 +3,8 @@ import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import type { Schemas } from "../../api/client";
 import { client } from "../../api/queries";
+import { useMay } from "../../api/rights";
 import { renew, scaling as scalingOf } from "../../api/scaling";
-import { useMay } from "../../api/session";
 import { sayProblem } from "../../app/toast";
 import { Confirm } from "../../components/Confirm";
 import { renewalText, type Scaling } from "../../lib/scaling";
@@ -12,7 +12,7 @@ import { renewalText, type Scaling } from "../../lib/scaling";
 /** Replaces all machines of a cluster by new ones, or shows how far that has come. */
 export function Renewal({ scaling }: { scaling: Scaling }) {
   const { cluster, renewal, machines } = scaling;
-  const mayRenew = useMay("operator");
+  const mayRenew = useMay("operator", { cluster });
   const [isAsking, setAsking] = useState(false);
   const change = useMutation({
     mutationFn: (body: Schemas["RenewalRequest"]) => renew(cluster, body),

@@ -1,8 +1,8 @@
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { objects } from "../../api/queries";
+import { useMay } from "../../api/rights";
 import { scaling } from "../../api/scaling";
-import { useMay } from "../../api/session";
 import { Empty, Loaded, Section } from "../../components/parts";
 import { isChanging } from "../../lib/scaling";
 import { Decisions } from "./Decisions";
@@ -54,7 +54,7 @@ export function Scaling({ name }: { name: string }) {
 }
 
 function NoPolicy({ cluster }: { cluster: string }) {
-  const mayConfigure = useMay("admin");
+  const mayConfigure = useMay("admin", { cluster });
   return (
     <Empty title={`${cluster} has no scaling policy, so it does not grow or shrink by itself.`}>
       {mayConfigure ? (

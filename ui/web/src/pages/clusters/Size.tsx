@@ -3,8 +3,8 @@ import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link } from "react-router";
 import { client } from "../../api/queries";
+import { useMay } from "../../api/rights";
 import { resize, scaling as scalingOf } from "../../api/scaling";
-import { useMay } from "../../api/session";
 import { useNow } from "../../app/prefs";
 import { sayProblem } from "../../app/toast";
 import { Confirm } from "../../components/Confirm";
@@ -18,7 +18,7 @@ export function Size({ scaling }: { scaling: Scaling }) {
   const { explanation, cooldown_until: until, dry_run: isDry, desired, actual, coming, leaving, min, max } = scaling;
   const failed = scaling.failed_run;
   const peak = peakOf(scaling.forecast);
-  const mayScale = useMay("operator");
+  const mayScale = useMay("operator", { cluster: scaling.cluster });
   const now = useNow(1000);
   const isHeldBack = until && Date.parse(until) > now;
   const figures = [

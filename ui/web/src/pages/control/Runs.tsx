@@ -3,7 +3,7 @@ import { useInfiniteQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { pages } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { Icon } from "../../components/Icon";
 import { Empty, Head, Loaded } from "../../components/parts";
 import { RunTable } from "../../components/RunTable";
@@ -23,7 +23,7 @@ export function Runs() {
   const nodes = useNames("node");
   const triggers = useNames("trigger");
   const schedules = useNames("schedule");
-  const mayRun = useMay("operator");
+  const mayRun = useMay("operator", "somewhere");
   return (
     <>
       <Head

@@ -1,7 +1,8 @@
 import { useQuery } from "@tanstack/react-query";
 import { taskFiles } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { Icon } from "../../components/Icon";
+import { placesOfRun } from "../../lib/rights";
 import { bytesText } from "../../lib/value";
 import type { Task } from "./TaskTerminal";
 import "./TaskFiles.css";
@@ -11,7 +12,7 @@ const WITH_FILES = new Set(["ansible", "fabric"]);
 
 /** The files that a task has left behind, such as those that a script fetched from its host. */
 export function TaskFiles({ task }: { task: Task }) {
-  const mayRead = useMay("operator");
+  const mayRead = useMay("operator", placesOfRun({ node: task.node }));
   const files = useQuery({ ...taskFiles(task.id), enabled: mayRead && WITH_FILES.has(task.type) }).data ?? [];
   return (
     files.length > 0 && (

@@ -4,7 +4,7 @@ import { type FormEvent, type KeyboardEvent, useEffect, useId, useLayoutEffect, 
 import type { Schemas } from "../../api/client";
 import { useUnsaved } from "../../api/live";
 import { tasks } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { useNow } from "../../app/prefs";
 import type { OutputLine } from "../../lib/output";
 import {
@@ -17,6 +17,7 @@ import {
   type ShownQuestion,
   shownQuestion,
 } from "../../lib/questions";
+import { placesOfRun } from "../../lib/rights";
 import { hostText } from "../../lib/runs";
 import { spanText } from "../../lib/time";
 import { answer, useSentAnswers } from "./answers";
@@ -30,7 +31,7 @@ export function TaskQuestion({ task, lines }: { task: Task; lines: readonly Outp
   const sent = useSentAnswers();
   const shown = shownQuestion(task, draft, sent);
   const closed = draft && closedBy(task, draft, sent);
-  const mayAnswer = useMay("operator");
+  const mayAnswer = useMay("operator", placesOfRun({ node: task.node }));
   // Once somebody has answered here, the next question gets the focus.
   const [isAnswering, setAnswering] = useState(false);
   useUnsaved(!closed && shown !== null && !shown.isSent && shown.text !== firstAnswer(shown.task.question));

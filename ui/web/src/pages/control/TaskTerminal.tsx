@@ -1,7 +1,7 @@
 import { ActionIcon, Tooltip } from "@mantine/core";
 import { Link } from "react-router";
 import { api, must, type Schemas } from "../../api/client";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { sayProblem } from "../../app/toast";
 import { Icon } from "../../components/Icon";
 import { Badge } from "../../components/parts";
@@ -9,6 +9,7 @@ import { Took } from "../../components/Took";
 import { Terminal } from "../../components/terminal/Terminal";
 import { useOutput } from "../../components/terminal/useOutput";
 import { taskState } from "../../lib/questions";
+import { placesOfRun } from "../../lib/rights";
 import { hasEnded, hostText } from "../../lib/runs";
 import { TaskFiles } from "./TaskFiles";
 import { TaskQuestion } from "./TaskQuestion";
@@ -16,7 +17,7 @@ import { TaskQuestion } from "./TaskQuestion";
 export type Task = Schemas["Task"];
 
 export function TaskTerminal({ task, search }: { task: Task; search: string }) {
-  const mayRun = useMay("operator");
+  const mayRun = useMay("operator", placesOfRun({ node: task.node }));
   const output = useOutput(task);
   return (
     <Terminal

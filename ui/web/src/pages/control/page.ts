@@ -26,7 +26,7 @@ export const page: Page = {
   ],
   found: [
     { to: "/tasks", text: "Tasks", what: "page" },
-    { to: "/run", text: "Run a command", what: "page", role: "operator" },
+    { to: "/run", text: "Run a command", what: "page", needs: ["operator", "somewhere"] },
   ],
   things: [
     things(objects("action"), (one: Schemas["Action"]) => [

@@ -1,9 +1,12 @@
-import { TextInput } from "@mantine/core";
+import { Button, Checkbox, TextInput } from "@mantine/core";
 import { keepPreviousData, useInfiniteQuery } from "@tanstack/react-query";
+import { useState } from "react";
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { KINDS, type Kind } from "../../api/kinds";
 import { page } from "../../api/queries";
+import { useMay } from "../../api/rights";
+import { Icon } from "../../components/Icon";
 import { Pick } from "../../components/Pick";
 import { Empty, Head, Trouble, Wait, When, Words } from "../../components/parts";
 import { RangePicker } from "../../components/RangePicker";
@@ -12,13 +15,17 @@ import { type Column, Table } from "../../components/Table";
 import { useFilter } from "../../components/useQueryString";
 import { EVENT_TYPES, eventTone } from "../../lib/events";
 import { isRelative, rangeIn } from "../../lib/range";
+import { EventDetails } from "./EventDetails";
+import "./Events.css";
 
 type Event = Schemas["Event"];
 type Filter = ReturnType<typeof useFilter>;
 
 /** All events: what happened, and who did it. */
 export function Events() {
-  const filter = useFilter(["type", "actor", "address", "object", "name", "from", "to"], true);
+  const filter = useFilter(["type", "actor", "address", "token", "object", "name", "from", "to", "audit"], true);
+  const mayExport = useMay("viewer");
+  const [opened, setOpened] = useState<Event | null>(null);
   const { from, to } = filter.filter;
   const query = useInfiniteQuery({
     queryKey: ["event", "all", filter.filter],
@@ -33,13 +40,16 @@ export function Events() {
       <Head
         title="Audit log"
         actions={
-          <RangePicker
-            all
-            range={rangeIn(from, to)}
-            onChange={(next) =>
-              filter.change({ from: next?.from ?? null, to: next && !isRelative(next) ? next.to : null }, true)
-            }
-          />
+          <>
+            <RangePicker
+              all
+              range={rangeIn(from, to)}
+              onChange={(next) =>
+                filter.change({ from: next?.from ?? null, to: next && !isRelative(next) ? next.to : null }, true)
+              }
+            />
+            {mayExport && <Export filter={filter.filter} />}
+          </>
         }
       />
       <Filters filter={filter} />
@@ -51,11 +61,37 @@ export function Events() {
         <Empty title="No event matches." />
       ) : (
         <>
-          <Table label="Events" items={items} id={(event) => event.id} columns={COLUMNS} />
+          <Table label="Events" items={items} id={(event) => event.id} columns={columns(setOpened)} />
           <ShowMore list={query} />
         </>
       )}
+      {opened && (
+        <EventDetails
+          event={opened}
+          onClose={() => setOpened(null)}
+          onFilter={(name, value) => {
+            filter.set(name, value);
+            setOpened(null);
+          }}
+        />
+      )}
     </>
+  );
+}
+
+/** Saves the events of the audit trail that pass the filters. */
+function Export({ filter: { audit, ...filter } }: { filter: Filter["filter"] }) {
+  const search = new URLSearchParams(Object.entries(filter).flatMap(([name, value]) => (value ? [[name, value]] : [])));
+  return (
+    <Button
+      component="a"
+      href={`/api/v1/events/export?${search}`}
+      download
+      title="Saves the audit trail with these filters, as JSON lines"
+      leftSection={<Icon name="download" size={14} />}
+    >
+      Export
+    </Button>
   );
 }
 
@@ -80,6 +116,15 @@ function Filters({ filter: { filter, set } }: { filter: Filter }) {
       <TextFilter label="Name" example="Name" {...text("name")} />
       <TextFilter label="Who did it" example="Who did it: user/ada" {...text("actor")} />
       <TextFilter label="From which address" example="From: 10.0.0.9" {...text("address")} />
+      <TextFilter label="Session or token" example="Session or token" {...text("token")} />
+      <Checkbox
+        size="xs"
+        mb={7}
+        label="Audit trail only"
+        title="Only what people and their programs did"
+        checked={filter["audit"] === "true"}
+        onChange={(event) => set("audit", event.currentTarget.checked ? "true" : null)}
+      />
     </div>
   );
 }
@@ -110,25 +155,28 @@ function TextFilter({
   );
 }
 
-const COLUMNS: Column<Event>[] = [
+const columns = (open: (event: Event) => void): Column<Event>[] => [
   { title: "When", tight: true, cell: (event) => <When at={event.at} as="moment" /> },
   {
     title: "What happened",
     cell: (event) => (
-      <>
+      <button type="button" className="event-line" aria-haspopup="dialog" onClick={() => open(event)}>
         <span className={`dot tone-${eventTone(event)}`} style={{ marginRight: 8 }} />
         <Words text={event.message} />
-      </>
+      </button>
     ),
   },
   { title: "Type", tight: true, cell: (event) => <span className="tag">{event.type}</span> },
   { title: "By", tight: true, cell: (event) => <span className="quiet">{event.actor}</span> },
   { title: "From", tight: true, cell: (event) => <span className="quiet num">{event.address ?? ""}</span> },
-  { title: "Details", tight: true, cell: detailsLink },
+  { title: "About", tight: true, cell: detailsLink },
 ];
 
 /** Leads to the run or the object that an event is about, if it still exists. */
 function detailsLink({ run, object, name, type }: Event) {
+  if (run && type === "terminal-opened") {
+    return <Link to={`/sessions/${run}`}>Session {run}</Link>;
+  }
   if (run) {
     return <Link to={`/runs/${run}`}>Run {run}</Link>;
   }

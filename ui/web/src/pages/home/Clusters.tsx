@@ -2,7 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { nodeStates, objects, triggerStates } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { useNow } from "../../app/prefs";
 import { HostSquares } from "../../components/HostSquares";
 import { Empty, Section } from "../../components/parts";

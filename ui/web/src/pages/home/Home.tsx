@@ -2,7 +2,7 @@ import { Button } from "@mantine/core";
 import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { events, objects } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { terminalSessions } from "../../api/terminalSessions";
 import { Feed } from "../../components/Feed";
 import { Icon } from "../../components/Icon";
@@ -19,7 +19,7 @@ export function Home() {
   const nodes = useQuery(objects("node"));
   const feed = useQuery(events({}, 100));
   const terminals = new Set(useInfiniteQuery(terminalSessions()).data?.map(({ id }) => id));
-  const mayRun = useMay("operator");
+  const mayRun = useMay("operator", "somewhere");
   if (clusters.isError) {
     return <Trouble error={clusters.error} again={() => void clusters.refetch()} />;
   }

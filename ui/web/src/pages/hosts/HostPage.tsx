@@ -3,8 +3,9 @@ import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
 import type { Schemas } from "../../api/client";
 import { nodeStates, objects, triggerStates } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { useNow } from "../../app/prefs";
+import { HistoryButton } from "../../components/HistoryButton";
 import { HostCauses } from "../../components/HostCauses";
 import { Icon } from "../../components/Icon";
 import { Badge, Empty, Head, Loaded } from "../../components/parts";
@@ -80,11 +81,12 @@ function One({ node }: { node: Schemas["Node"] }) {
 }
 
 function Actions({ node: { name, ssh_profile: profile } }: { node: Schemas["Node"] }) {
-  const mayRun = useMay("operator");
-  const mayConfigure = useMay("admin");
+  const mayOpen = useMay("terminals", { node: name });
+  const mayRun = useMay("operator", { node: name });
+  const mayConfigure = useMay("admin", { node: name });
   return (
     <>
-      {mayRun && profile && (
+      {mayOpen && profile && (
         <Button component={Link} to={terminalPath(name)} leftSection={<Icon name="terminal" size={14} />}>
           Terminal
         </Button>
@@ -98,6 +100,7 @@ function Actions({ node: { name, ssh_profile: profile } }: { node: Schemas["Node
           Run on {name}
         </Button>
       )}
+      <HistoryButton kind="node" name={name} />
       {mayConfigure && (
         <Button component={Link} to={`/admin/nodes/${encodeURIComponent(name)}`}>
           Edit

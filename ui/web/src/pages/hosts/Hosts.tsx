@@ -2,7 +2,7 @@ import { Button, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { nodeStates, objects, triggerStates } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { useNow } from "../../app/prefs";
 import { Icon } from "../../components/Icon";
 import { Pick } from "../../components/Pick";
@@ -11,6 +11,7 @@ import { Table } from "../../components/Table";
 import { useNames } from "../../components/useNames";
 import { useFilter } from "../../components/useQueryString";
 import { hostsOf, isLike, STATES, worstFirst } from "../../lib/nodes";
+import { needToChange } from "../../lib/rights";
 import { plural } from "../../lib/value";
 import { hostColumns } from "./columns";
 
@@ -22,7 +23,7 @@ export function Hosts() {
   const now = useNow(60_000);
   const clusters = useNames("cluster");
   const { filter, set } = useFilter(["filter", "cluster", "state"], true);
-  const mayConfigure = useMay("admin");
+  const mayConfigure = useMay(...needToChange("node"));
   const typed = filter["filter"] ?? "";
   const shown = worstFirst(hostsOf(query.data ?? [], stands, states, now)).filter(
     (host) =>

@@ -2,7 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { checks } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { CheckList } from "../../components/CheckList";
 import { PlaceGraphs } from "../../components/graph/PlaceGraphs";
 import { LastRuns } from "../../components/LastRuns";
@@ -35,7 +35,7 @@ export function LastOutputs({ node }: { node: Node }) {
 
 /** Links to the JVMs of a host. */
 export function Jvms({ node }: { node: Node }) {
-  const mayLook = useMay("operator");
+  const mayLook = useMay("operator", { node: node.name });
   const jvms = node.jvms ?? [];
   if (jvms.length === 0) {
     return <Empty title="No JVMs are set up for this host.">Create a JVM profile, and add its name to the host.</Empty>;

@@ -2,6 +2,7 @@ import type { Schemas } from "../../api/client";
 import { objects } from "../../api/queries";
 import { later, moved, type Page, things } from "../../app/page";
 import { mbeansPath } from "../../lib/paths";
+import type { Need } from "../../lib/rights";
 
 const all = () => import(".");
 const name = encodeURIComponent;
@@ -31,7 +32,7 @@ export const page: Page = {
         text: `${one.name} / ${jvm}`,
         what: "JVM",
         more: "MBeans",
-        role: "operator" as const,
+        needs: ["operator", { node: one.name }] satisfies Need,
       })),
     ]),
   ],

@@ -4,7 +4,7 @@ import { useEffect, useState } from "react";
 import { Link } from "react-router";
 import { api, fieldErrors, Once, type Schemas } from "../../api/client";
 import { run as runQuery, tasks } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import "../../components/form/form.css";
 import { Icon } from "../../components/Icon";
 import { Loaded, Trouble } from "../../components/parts";

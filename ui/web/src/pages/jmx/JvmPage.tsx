@@ -2,7 +2,7 @@ import { Button, Select } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useParams } from "react-router";
 import { objects } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { Icon } from "../../components/Icon";
 import { Empty, Head } from "../../components/parts";
 import { jvmGraphsPath, mbeansPath } from "../../lib/paths";
@@ -12,7 +12,7 @@ import "./JvmPage.css";
 /** The MBeans of a JVM, with their values and operations. */
 export function JvmPage() {
   const { node = "", jvm = "" } = useParams();
-  const may = useMay("operator");
+  const may = useMay("operator", { node });
   const nodes = useQuery(objects("node"));
   const navigate = useNavigate();
   const here = nodes.data?.find((one) => one.name === node);

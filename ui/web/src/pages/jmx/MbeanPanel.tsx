@@ -2,7 +2,7 @@ import { Button, SegmentedControl } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { objects } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { Icon } from "../../components/Icon";
 import { Empty, Loaded, Section, When } from "../../components/parts";
 import { Table } from "../../components/Table";
@@ -82,7 +82,7 @@ function About({ name, mbean }: { name: string; mbean: Mbean }) {
 /** The attributes with their values. Admins can make counters of them. */
 function Attributes({ place, mbean: { name, attributes } }: { place: Place; mbean: Mbean }) {
   const cluster = useQuery(objects("node")).data?.find((node) => node.name === place.node)?.cluster ?? "";
-  const mayConfigure = useMay("admin");
+  const mayConfigure = useMay("admin", { cluster });
   const [counted, setCounted] = useState<Row | null>(null);
   const rows = attributes.flatMap((attribute) =>
     rowsOf(attribute.name, attribute.value).map((row) => ({ row, attribute })),

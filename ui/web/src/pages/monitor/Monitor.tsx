@@ -2,7 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { objects } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { GraphCard } from "../../components/graph/GraphCard";
 import { RangeBar } from "../../components/graph/RangeBar";
 import { type Context, useGraphContext, useView } from "../../components/graph/view";
@@ -73,7 +73,7 @@ function crumbsOf({ cluster, node }: Context, isFocused: boolean) {
 }
 
 function NoClusters() {
-  const mayConfigure = useMay("admin");
+  const mayConfigure = useMay("admin", "somewhere");
   return (
     <Empty title="There is nothing to see yet.">
       Samples come from counters, which are read on the hosts of clusters.{" "}
@@ -83,7 +83,7 @@ function NoClusters() {
 }
 
 function Graphs({ counters, filter, context }: { counters: Schemas["Counter"][]; filter: string; context: Context }) {
-  const mayConfigure = useMay("admin");
+  const mayConfigure = useMay("admin", { cluster: context.cluster });
   const shown = counters.filter((one) => one.name.toLowerCase().includes(filter.toLowerCase()));
   if (shown.length === 0) {
     return (

@@ -2,7 +2,7 @@ import { Button, SegmentedControl, Select, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { objects } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import type { Context } from "../../components/graph/view";
 import { Icon } from "../../components/Icon";
 import { useNames } from "../../components/useNames";
@@ -90,7 +90,7 @@ function CounterFilter() {
 }
 
 function MbeansButton({ place }: { place: { node: string; jvm: string } }) {
-  const mayLook = useMay("operator");
+  const mayLook = useMay("operator", { node: place.node });
   return (
     mayLook && (
       <Button component={Link} to={mbeansPath(place)} leftSection={<Icon name="jvm" size={14} />}>
@@ -101,7 +101,7 @@ function MbeansButton({ place }: { place: { node: string; jvm: string } }) {
 }
 
 function RunHere({ cluster, node }: { cluster: string; node: string | null }) {
-  const mayRun = useMay("operator");
+  const mayRun = useMay("operator", { cluster, node });
   return (
     mayRun &&
     cluster && (

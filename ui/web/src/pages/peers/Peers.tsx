@@ -2,7 +2,7 @@ import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { peers } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { Icon } from "../../components/Icon";
 import { Head, Loaded } from "../../components/parts";
 import { Table } from "../../components/Table";

@@ -3,13 +3,15 @@ import { useMutation, useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
 import { send } from "../../api/client";
 import { objects } from "../../api/queries";
+import { useMay } from "../../api/rights";
 import { scheduleStates } from "../../api/schedules";
-import { useMay } from "../../api/session";
 import { usePrefs } from "../../app/prefs";
 import { sayProblem } from "../../app/toast";
+import { HistoryButton } from "../../components/HistoryButton";
 import { LastRuns } from "../../components/LastRuns";
 import { Badge, Empty, Head, Loaded, Section, When } from "../../components/parts";
 import { StepList } from "../../components/StepList";
+import { needToChange } from "../../lib/rights";
 import { blockingRun, MISSED, OVERLAP, type Schedule, timesText } from "../../lib/schedules";
 import { plural } from "../../lib/value";
 
@@ -19,11 +21,22 @@ const CRUMBS = [{ to: "/schedules", text: "Schedules" }];
 export function SchedulePage() {
   const { name = "" } = useParams();
   const query = useQuery(objects("schedule"));
-  const mayConfigure = useMay("admin");
   const schedule = query.data?.find((one) => one.name === name);
+  const mayConfigure = useMay(...needToChange("schedule", schedule));
   return (
     <>
-      <Head title={name} crumbs={CRUMBS} actions={schedule && mayConfigure && <Actions schedule={schedule} />}>
+      <Head
+        title={name}
+        crumbs={CRUMBS}
+        actions={
+          schedule && (
+            <>
+              <HistoryButton kind="schedule" name={name} />
+              {mayConfigure && <Actions schedule={schedule} />}
+            </>
+          )
+        }
+      >
         {schedule && <Badge state={schedule.enabled === false ? "disabled" : "enabled"} />}
       </Head>
       <Loaded query={query}>

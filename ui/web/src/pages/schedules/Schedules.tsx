@@ -3,13 +3,14 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { heldRuns, objects } from "../../api/queries";
+import { useMay } from "../../api/rights";
 import { scheduleStates } from "../../api/schedules";
-import { useMay } from "../../api/session";
 import { Icon } from "../../components/Icon";
 import { Badge, Empty, Head, Loaded, Trouble, When } from "../../components/parts";
 import { type Column, Table } from "../../components/Table";
 import { schedulePath } from "../../lib/paths";
 import { runState } from "../../lib/questions";
+import { needToChange } from "../../lib/rights";
 import { type Schedule, timesText } from "../../lib/schedules";
 import { listText } from "../../lib/value";
 
@@ -19,7 +20,7 @@ const NEW = "/admin/schedules/+new";
 export function Schedules() {
   const query = useQuery(objects("schedule"));
   const states = useQuery(scheduleStates);
-  const mayConfigure = useMay("admin");
+  const mayConfigure = useMay(...needToChange("schedule"));
   const byName = new Map(states.data?.map((state) => [state.name, state]));
   const rows = (query.data ?? []).map((schedule) => ({ schedule, state: byName.get(schedule.name) }));
   return (

@@ -3,7 +3,7 @@ import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { ApiError, fieldErrors, send } from "../../api/client";
 import { settings } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { say } from "../../app/toast";
 import "../../components/form/form.css";
 import { Head, Loaded, Trouble } from "../../components/parts";
@@ -23,6 +23,10 @@ const WORDS: Record<string, { label: string; hint: string }> = {
   keep_hours: {
     label: "Rollups of an hour are kept for",
     hint: "Averages and extremes of each hour, for graphs of months and years. At least as long as the rollups of 5 minutes.",
+  },
+  keep_audit: {
+    label: "The audit trail is kept for",
+    hint: "What people and their programs did. From 1 day to 10 years. If its space runs out, old events are deleted earlier.",
   },
   public_url: {
     label: "Address of this page",

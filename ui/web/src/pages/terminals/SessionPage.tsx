@@ -3,22 +3,25 @@ import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link, useParams } from "react-router";
 import { api, must, type Schemas } from "../../api/client";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { recording, recordingPath, terminalSession } from "../../api/terminalSessions";
 import { sayProblem } from "../../app/toast";
 import { Confirm } from "../../components/Confirm";
 import { Icon } from "../../components/Icon";
 import { Empty, Head, Loaded, When, Words } from "../../components/parts";
-import { personOf, SessionState } from "../../components/SessionTable";
+import { SessionState } from "../../components/SessionTable";
 import { Took } from "../../components/Took";
+import { personOf } from "../../lib/rights";
 import { Player } from "./Player";
 
 /** One session in a terminal, which is played. */
 export function SessionPage() {
   const id = Number(useParams().id);
   const session = useQuery(terminalSession(id));
-  const isOperator = useMay("operator");
-  const recorded = useQuery({ ...recording(id), enabled: isOperator });
+  const place = { node: session.data?.node };
+  const mayWatch = useMay("terminals", place);
+  const mayClose = useMay("operator", place);
+  const recorded = useQuery({ ...recording(id), enabled: mayWatch });
   const [isClosing, setClosing] = useState(false);
   const isOpen = session.data && !session.data.ended;
   return (
@@ -39,12 +42,12 @@ export function SessionPage() {
         crumbs={[{ to: "/sessions", text: "Sessions" }]}
         actions={
           <>
-            {isOperator && isOpen && (
+            {mayClose && isOpen && (
               <Button leftSection={<Icon name="stop" size={14} />} onClick={() => setClosing(true)}>
                 Close terminal
               </Button>
             )}
-            {isOperator && (
+            {mayWatch && (
               <Button
                 component="a"
                 href={recordingPath(id)}
@@ -60,8 +63,8 @@ export function SessionPage() {
         {session.data && <SessionState session={session.data} />}
       </Head>
       {session.data && <Summary session={session.data} />}
-      {isOperator && isOpen && <p className="quiet">This terminal is still open. Reload the page to see more.</p>}
-      {isOperator ? (
+      {mayWatch && isOpen && <p className="quiet">This terminal is still open. Reload the page to see more.</p>}
+      {mayWatch ? (
         <Loaded query={recorded} lines={8}>
           {(found) =>
             found.frames.length === 0 ? (
@@ -72,7 +75,7 @@ export function SessionPage() {
           }
         </Loaded>
       ) : (
-        <Empty title="Only operators and admins can watch recordings." />
+        <Empty title="To watch this recording, you need the right to use terminals on its host." />
       )}
     </>
   );

@@ -3,7 +3,7 @@ import { FitAddon } from "@xterm/addon-fit";
 import type { Terminal } from "@xterm/xterm";
 import { useEffect, useRef, useState } from "react";
 import { useParams } from "react-router";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { Empty, Head, Words } from "../../components/parts";
 import { Unsaved } from "../../components/Unsaved";
 import { openScreen } from "./screen";
@@ -13,7 +13,7 @@ import "./TerminalPage.css";
 /** A shell on a host, as large as the window. */
 export function TerminalPage() {
   const { name = "" } = useParams();
-  const mayOpen = useMay("operator");
+  const mayOpen = useMay("terminals", { node: name });
   return (
     <>
       <Head
@@ -23,7 +23,11 @@ export function TerminalPage() {
           { to: `/hosts/${encodeURIComponent(name)}`, text: name },
         ]}
       />
-      {mayOpen ? <Shell key={name} node={name} /> : <Empty title="Only operators and admins open terminals." />}
+      {mayOpen ? (
+        <Shell key={name} node={name} />
+      ) : (
+        <Empty title="You do not have the right to open terminals on this host." />
+      )}
     </>
   );
 }

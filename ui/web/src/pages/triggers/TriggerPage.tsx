@@ -3,7 +3,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
 import type { Schemas } from "../../api/client";
 import { events, objects, triggerState } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { useNow } from "../../app/prefs";
 import { Feed } from "../../components/Feed";
 import { RangeBar } from "../../components/graph/RangeBar";
@@ -12,6 +12,7 @@ import { HostCauses } from "../../components/HostCauses";
 import { Muted } from "../../components/Muted";
 import { Badge, Empty, Head, Loaded, Section, When } from "../../components/parts";
 import { heldUntil, mutesAll } from "../../lib/maintenance";
+import { historyPath } from "../../lib/paths";
 import { absolute, refreshOf } from "../../lib/range";
 import { mishapsOf, type Trigger } from "../../lib/triggers";
 import { Acknowledge, Acknowledged } from "./Acknowledge";
@@ -84,14 +85,14 @@ function Content({ trigger }: { trigger: Trigger }) {
 
 function Actions({ trigger, state }: { trigger: Trigger; state: Schemas["TriggerState"] | undefined }) {
   const nodes = useQuery(objects("node")).data?.filter((node) => node.cluster === trigger.cluster) ?? [];
-  const mayRun = useMay("operator");
-  const mayConfigure = useMay("admin");
+  const mayRun = useMay("operator", { cluster: trigger.cluster });
+  const mayConfigure = useMay("admin", { cluster: trigger.cluster });
   return (
     <>
       {mayRun && state?.notified && !state.acknowledged && <Acknowledge name={trigger.name} />}
-      {mayConfigure && <Mute name={trigger.name} />}
+      {mayRun && <Mute name={trigger.name} />}
       {mayRun && Boolean(trigger.steps?.length) && <Execute trigger={trigger} nodes={nodes.map((node) => node.name)} />}
-      {mayConfigure && <Silence trigger={trigger} />}
+      {mayRun && <Silence trigger={trigger} />}
       {mayConfigure && (
         <Button component={Link} to={`/admin/triggers/${trigger.name}`}>
           Edit
@@ -120,12 +121,12 @@ function Graph({ trigger }: { trigger: Trigger }) {
 }
 
 function History({ name }: { name: string }) {
-  const query = useQuery(events({ name }, 30));
+  const query = useQuery(events({ object: "trigger", name }, 30));
   return (
     <Section
       title="History"
       more={
-        <Link className="more" to={`/events?name=${name}`}>
+        <Link className="more" to={historyPath("trigger", name)}>
           All
         </Link>
       }

@@ -2,13 +2,14 @@ import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { objects, triggerStates } from "../../api/queries";
-import { useMay } from "../../api/session";
+import { useMay } from "../../api/rights";
 import { useNow } from "../../app/prefs";
 import { Icon } from "../../components/Icon";
 import { Empty, Head, Loaded, Section, When } from "../../components/parts";
 import { Table } from "../../components/Table";
 import { unitsOf } from "../../lib/fleet";
 import { mutesAll, scopeText, type Window } from "../../lib/maintenance";
+import { needToChange } from "../../lib/rights";
 import { WORST_FIRST } from "../../lib/triggers";
 import { triggerColumns } from "./columns";
 
@@ -19,7 +20,7 @@ export function Triggers() {
   const windows = useQuery(objects("maintenance-window")).data ?? [];
   const nodes = useQuery(objects("node")).data;
   const states = useQuery(triggerStates).data;
-  const mayConfigure = useMay("admin");
+  const mayConfigure = useMay(...needToChange("trigger"));
   const now = useNow(30_000);
   const rows = (query.data ?? [])
     .map((trigger) => {

@@ -4,7 +4,7 @@ import { type KeyboardEvent, useEffect, useState } from "react";
 import { Link, useLocation, useSearchParams } from "react-router";
 import { ApiError } from "../../../api/client";
 import { objects } from "../../../api/queries";
-import { useMay } from "../../../api/session";
+import { useMay } from "../../../api/rights";
 import "../../../components/form/form.css";
 import { Icon } from "../../../components/Icon";
 import { Empty, Head, Trouble } from "../../../components/parts";
@@ -22,7 +22,7 @@ import { What } from "./What";
 import { Where } from "./Where";
 
 export function NewRun() {
-  if (useMay("operator")) {
+  if (useMay("operator", "somewhere")) {
     return <NewRunForm />;
   }
   return (

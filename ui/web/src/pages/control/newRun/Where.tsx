@@ -1,12 +1,14 @@
 import { MultiSelect, SegmentedControl, Select } from "@mantine/core";
+import { useRights } from "../../../api/rights";
 import { useNames } from "../../../components/useNames";
 import type { Wanted } from "../../../lib/newRun";
 import type { Part } from "./part";
 
 /** Chooses a cluster, hosts, or that a selector chooses them. */
 export function Where({ wanted: { target, cluster, nodes, search }, set }: Part) {
-  const clusters = useNames("cluster");
-  const hosts = useNames("node");
+  const may = useRights();
+  const clusters = useNames("cluster").filter((name) => may("operator", { cluster: name }));
+  const hosts = useNames("node").filter((node) => may("operator", { node }));
   return (
     <div className="bar">
       <SegmentedControl

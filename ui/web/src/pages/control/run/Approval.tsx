@@ -1,9 +1,10 @@
 import { Button } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { api, must } from "../../../api/client";
-import { useMay } from "../../../api/session";
+import { useMay } from "../../../api/rights";
 import { say, sayProblem } from "../../../app/toast";
 import { When } from "../../../components/parts";
+import { placesOfRun } from "../../../lib/rights";
 import { awaited, stepPlace } from "../../../lib/runs";
 import type { Run } from "../Runs";
 import { Details } from "./Details";
@@ -36,9 +37,9 @@ export function Approval({ run }: { run: Run }) {
   );
 }
 
-function Decide({ run: { id, steps }, step }: { run: Run; step: number }) {
+function Decide({ run: { id, steps, cluster, node }, step }: { run: Run; step: number }) {
   const role = steps[step]?.approval?.role ?? "operator";
-  const may = useMay(role);
+  const may = useMay(role, placesOfRun({ cluster, node }));
   const decide = useMutation({
     mutationFn: (verb: "approve" | "reject") =>
       must(api.POST(`/api/v1/runs/{id}/${verb}`, { params: { path: { id } }, body: { step } })),

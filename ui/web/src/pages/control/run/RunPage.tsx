@@ -4,10 +4,11 @@ import { useState } from "react";
 import { Link, useParams } from "react-router";
 import { ApiError } from "../../../api/client";
 import { run as runQuery, tasks } from "../../../api/queries";
-import { useMay } from "../../../api/session";
+import { useMay } from "../../../api/rights";
 import { Icon } from "../../../components/Icon";
 import { Badge, Empty, Head, Trouble, Wait } from "../../../components/parts";
 import { isAsking, NEEDS_ANSWER, runState } from "../../../lib/questions";
+import { placesOfRun } from "../../../lib/rights";
 import { awaited, isTerminal } from "../../../lib/runs";
 import { Approval } from "./Approval";
 import { CancelRun, PauseRun } from "./actions";
@@ -24,7 +25,7 @@ export function RunPage() {
   const id = Number(useParams().id);
   const query = useQuery(runQuery(id));
   const list = useQuery(tasks({ run: String(id) }, 1000)).data?.items ?? [];
-  const mayRun = useMay("operator");
+  const mayRun = useMay("operator", placesOfRun(query.data ?? {}, list));
   const [search, setSearch] = useState("");
   const run = query.data;
   if (query.error instanceof ApiError && query.error.status === 404) {

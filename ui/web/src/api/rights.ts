@@ -1,0 +1,25 @@
+import { useQuery } from "@tanstack/react-query";
+import { allows, isLimited, type Right, type Where } from "../lib/rights";
+import { objects } from "./queries";
+import { useSession } from "./session";
+
+function byName<T extends { name: string }>(list: T[]): Map<string, T> {
+  return new Map(list.map((one) => [one.name, one]));
+}
+
+const NONE = new Map<string, never>();
+
+/** Like `useMay`, for a list of things in different places. */
+export function useRights(): (right: Right, where?: Where) => boolean {
+  const now = useSession();
+  const grants = now.phase === "in" ? now.session.grants : [];
+  const enabled = grants.some(isLimited);
+  const clusters = useQuery({ ...objects("cluster"), select: byName, enabled }).data ?? NONE;
+  const nodes = useQuery({ ...objects("node"), select: byName, enabled }).data ?? NONE;
+  return (right, where = "everywhere") => allows(grants, right, where, { clusters, nodes });
+}
+
+/** Whether the person who is logged in has this right there. The page does not offer what they may not do. */
+export function useMay(right: Right, where: Where = "everywhere"): boolean {
+  return useRights()(right, where);
+}

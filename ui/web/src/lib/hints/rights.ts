@@ -1,0 +1,24 @@
+import type { Hints } from "./hint";
+
+const YES_OR_NO = { true: "yes", false: "no" };
+
+/** The fields about rights that users, tokens and groups have. */
+export const RIGHTS: Hints = {
+  role: {
+    label: "Role everywhere",
+    hint: "A viewer reads. An operator also runs commands. An admin also changes the configuration. It may be empty.",
+  },
+  terminals: { hint: "Open terminals and replay them. By default, operators and admins may.", options: YES_OR_NO },
+  secrets: { hint: "Set secrets and give them to scripts. By default, only admins may.", options: YES_OR_NO },
+  grants: {
+    label: "Roles for some clusters or labels",
+    hint: "They add to the role above. If one has both clusters and labels, both must fit.",
+  },
+  "grants.role": "",
+  "grants.clusters": "With their hosts, triggers and runs.",
+  "grants.labels": "Of a host or of its cluster.",
+  "grants.terminals": { options: YES_OR_NO, isRare: true },
+  "grants.secrets": { options: YES_OR_NO, isRare: true },
+};
+
+export const GROUPS = "The roles of these groups are added.";
