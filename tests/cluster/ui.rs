@@ -156,3 +156,8 @@ async fn people_administer_in_a_browser() {
 async fn people_look_into_jvms_in_a_browser() {
     Stage::set().await.play(&["jmx.spec"]).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn people_log_in_at_a_provider_and_have_limited_rights_in_a_browser() {
+    Stage::set().await.play(&["access.spec"]).await;
+}
