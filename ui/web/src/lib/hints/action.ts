@@ -20,7 +20,7 @@ export const action: Hints = {
     },
   },
   timeout:
-    "It is stopped on a host after this time, at most 24h. If empty, 60s; 5m for Ansible, Puppet and adding a host; 15m for launching or removing one.",
+    "Each attempt is stopped after this time, at most 24h. If empty, 60s; 5m for Ansible, Puppet and adding a host; 15m for launching or removing one.",
   batch: {
     label: "Batch size",
     hint: "For a rolling change: each group of this many hosts waits for the one before. If empty, there are no groups.",

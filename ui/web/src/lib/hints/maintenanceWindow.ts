@@ -1,7 +1,7 @@
 import type { Hints } from "./hint";
 
 export const maintenanceWindow: Hints = {
-  cluster: "Mutes all triggers of this cluster. Choose only one: a cluster, a host, a trigger or labels of hosts.",
+  cluster: "Mutes all triggers of this cluster. Choose only one: a cluster, a host, labels of hosts or a trigger.",
   node: { label: "Host", hint: "Mutes only this host." },
   trigger: "Mutes only this trigger.",
   node_labels: { label: "Hosts with labels", hint: "Mutes all hosts that have these labels." },

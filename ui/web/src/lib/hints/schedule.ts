@@ -4,7 +4,7 @@ import { STEPS, TARGET } from "./steps";
 
 export const schedule: Hints = {
   cluster: "Needed if a step runs on all hosts of the cluster, or on the newest.",
-  cron: { label: "Times (cron)", hint: "Minute, hour, day, month, day of the week. 0 3 * * * is every day at 03:00." },
+  cron: { label: "Times (cron)", hint: "Minute, hour, day, month, day of the week. Every day at 03:00: 0 3 * * *" },
   time_zone: "Of these times, such as Europe/Madrid. If empty, UTC.",
   every: { label: "Or every", hint: "An interval instead of times. 1h runs on each full hour." },
   steps: "What runs at each time, one after the other.",

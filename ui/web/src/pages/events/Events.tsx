@@ -161,8 +161,10 @@ const columns = (open: (event: Event) => void): Column<Event>[] => [
     title: "What happened",
     cell: (event) => (
       <button type="button" className="event-line" aria-haspopup="dialog" onClick={() => open(event)}>
-        <span className={`dot tone-${eventTone(event)}`} style={{ marginRight: 8 }} />
-        <Words text={event.message} />
+        <span>
+          <span className={`dot tone-${eventTone(event)}`} style={{ marginRight: 8 }} />
+          <Words text={event.message} />
+        </span>
       </button>
     ),
   },

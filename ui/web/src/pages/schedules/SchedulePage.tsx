@@ -103,6 +103,10 @@ function Facts({ schedule }: { schedule: Schedule }) {
       <dd>
         <StepList steps={schedule.steps} cluster={schedule.cluster} />
       </dd>
+      <dt>If a run fails</dt>
+      <dd>
+        {schedule.notify ? `tells ${schedule.notify.join(", ") || "nobody"}` : "tells those named in the settings"}
+      </dd>
       <dt>Missed times</dt>
       <dd>{MISSED[schedule.missed ?? "once"]}</dd>
       <dt>If still running</dt>
