@@ -239,9 +239,6 @@ const FIRST = [
     "name",
     "type",
     "cluster",
-    "node",
-    "node_labels",
-    "trigger",
     "hostname",
     "hostname_from",
     "port",
@@ -336,6 +333,9 @@ const FIRST = [
     "rules",
     "cooldown_out",
     "cooldown_in",
+    "node",
+    "node_labels",
+    "trigger",
   ],
 ].flat();
 
