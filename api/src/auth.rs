@@ -60,7 +60,7 @@ pub(crate) struct Caller {
 ///
 /// # Errors
 /// 401 if the token no longer works.
-pub(crate) fn again(state: &State, earlier: &Caller) -> Result<Caller, Problem> {
+pub(crate) fn refreshed(state: &State, earlier: &Caller) -> Result<Caller, Problem> {
     let known = state.token_by_hash(&earlier.hash);
     known.and_then(|(name, _)| caller(state, name)).ok_or_else(|| {
         Problem::unauthenticated(

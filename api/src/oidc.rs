@@ -16,7 +16,7 @@ use openidconnect::{
     RedirectUrl, RequestTokenError, Scope, UserInfoClaims,
 };
 use reqwest::Url;
-use rscaler_raft::model::{FederatedLogin, IdentityProvider};
+use rscaler_raft::model::{FederatedLogin, IdentityProvider, misleads};
 use rscaler_raft::secrets::sha256;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -105,16 +105,17 @@ impl Attempt<'_> {
         let verified = id_token.claims(&client.id_token_verifier(), &Nonce::new(self.derived("nonce")));
         let subject = verified.map_err(|error| Error::Refused(causes(&error)))?.subject().clone();
         let mut claims = payload(&id_token.to_string()).unwrap_or_default();
+        if claims.get("azp").is_some_and(|party| *party != self.provider.client_id) {
+            return Err(Error::Refused("its ID token was issued to another client".to_string()));
+        }
         // Many providers keep their tokens short, and tell the rest only if they are asked.
-        let names = [&self.provider.user_claim, &self.provider.groups_claim];
-        if names.iter().any(|name| claim(&claims, name).is_none())
+        if (name(&claims, self.provider).is_none() || claim(&claims, &self.provider.groups_claim).is_none())
             && let Ok(request) = client.user_info(tokens.access_token().clone(), Some(subject))
         {
             let more: UserInfoClaims<OtherClaims, CoreGenderClaim> =
                 request.request_async(&http).await.map_err(|error| unusable(&error))?;
-            if let Ok(Value::Object(mut more)) = serde_json::to_value(more) {
-                more.append(&mut claims);
-                claims = more;
+            if let Ok(Value::Object(more)) = serde_json::to_value(more) {
+                claims = merged(claims, more);
             }
         }
         person(&claims, self.provider)
@@ -170,14 +171,25 @@ fn claim<'a>(claims: &'a Map<String, Value>, name: &str) -> Option<&'a Value> {
     claims.get(name).or_else(nested)
 }
 
+/// The claims of the ID token, and those of `more` that it lacks. `email_verified` stays with its address.
+fn merged(mut token: Map<String, Value>, mut more: Map<String, Value>) -> Map<String, Value> {
+    if token.get("email") != more.get("email") {
+        if token.contains_key("email") { &mut more } else { &mut token }.remove("email_verified");
+    }
+    more.append(&mut token);
+    more
+}
+
+/// An address counts only if the provider has verified it. Otherwise people could act under that of a colleague.
+fn name<'a>(claims: &'a Map<String, Value>, provider: &IdentityProvider) -> Option<&'a Value> {
+    let is_verified = claims.get("email_verified").is_some_and(|it| *it == true || *it == "true");
+    claim(claims, &provider.user_claim).filter(|_| is_verified || provider.user_claim != "email")
+}
+
 fn person(claims: &Map<String, Value>, provider: &IdentityProvider) -> Result<Person, Error> {
-    // Otherwise people could act under the address of a colleague.
-    let is_unverified = provider.user_claim == "email"
-        && claims.get("email_verified").is_some_and(|verified| *verified == false || *verified == "false");
-    let named = claim(claims, &provider.user_claim).filter(|_| !is_unverified);
-    let fits = |name: &&str| {
-        (1..=FederatedLogin::USER_BYTES_MAX).contains(&name.len()) && !name.contains(char::is_control)
-    };
+    let named = name(claims, provider);
+    let fits =
+        |name: &&str| (1..=FederatedLogin::USER_BYTES_MAX).contains(&name.len()) && !name.contains(misleads);
     let name = named.into_iter().chain(claims.get("sub")).filter_map(Value::as_str).find(fits);
     let name =
         name.ok_or_else(|| Error::Unusable("it has sent no usable name for the person".to_string()))?;
@@ -261,12 +273,23 @@ mod tests {
     }
 
     #[test]
+    fn the_word_that_an_address_is_verified_does_not_pass_to_another_one() {
+        let (verified, ada) =
+            (json!({"email_verified": true}), json!({"sub": "1", "email": "ada@example.org"}));
+        for (token, more) in [(&verified, &ada), (&ada, &verified)] {
+            let claims = merged(token.as_object().unwrap().clone(), more.as_object().unwrap().clone());
+            assert_eq!(read("groups", claims.into()).0, "1");
+        }
+    }
+
+    #[test]
     fn a_name_that_cannot_be_believed_or_shown_gives_way_to_the_subject() {
         for (claims, name) in [
-            (json!({"sub": "1", "email": "ada@example.org"}), "ada@example.org"),
+            (json!({"sub": "1", "email": "ada@example.org", "email_verified": true}), "ada@example.org"),
+            (json!({"sub": "1", "email": "ada@example.org"}), "1"),
             (json!({"sub": "1", "email": "ada@example.org", "email_verified": false}), "1"),
-            (json!({"sub": "1", "email": "ada\nuser/root"}), "1"),
-            (json!({"sub": "1", "email": "a".repeat(200)}), "1"),
+            (json!({"sub": "1", "email": "ada\u{2028}user/root", "email_verified": true}), "1"),
+            (json!({"sub": "1", "email": "a".repeat(200), "email_verified": true}), "1"),
         ] {
             assert_eq!(read("groups", claims).0, name);
         }

@@ -5,9 +5,7 @@ use std::io::{IsTerminal, Read};
 
 use clap::{Args, Subcommand, ValueEnum};
 use rscaler_api::client::{Client, ITEMS_MAX};
-use rscaler_api::types::{
-    self, Expiry, GivenRights, Grant, Kind, Labels, Name, Resource, Secret, Token, User,
-};
+use rscaler_api::types::{self, Expiry, GivenRights, Grant, Kind, Labels, Name, Resource, Token, User};
 use serde_json::{Value, json};
 
 use super::complete;
@@ -159,6 +157,9 @@ pub(crate) enum SecretCommand {
         /// The name of the secret
         #[arg(value_parser = values::name, add = complete::names(Kind::Secret))]
         name: Name,
+        /// Give it to this cluster, whose admins may then use and change it
+        #[arg(long, value_parser = values::name, add = complete::names(Kind::Cluster))]
+        cluster: Option<Name>,
     },
     /// Delete a secret
     Delete {
@@ -259,15 +260,24 @@ pub(crate) async fn secrets(client: &Client, format: Format, command: SecretComm
             ];
             list(client, Kind::Secret, format, columns).await
         }
-        SecretCommand::Set { name } => {
+        SecretCommand::Set { name, cluster } => {
             let value = read_secret("value")?;
             if value.is_empty() {
                 return Err(Failure::Usage(format!(
                     "standard input is empty, and a secret is not: `rscaler secret set {name} < FILE`"
                 )));
             }
-            let secret = Secret { value: Some(value), value_base64: None };
-            client.put(Kind::Secret, name.as_str(), &Resource::draft(name.clone(), secret), None).await?;
+            let mut secret = json!({"value": value});
+            if let Some(cluster) = cluster {
+                secret["labels"] = json!({"cluster": cluster});
+            }
+            // A patch keeps the labels, which say whose secret it is.
+            match client.patch(Kind::Secret, name.as_str(), &secret).await {
+                Err(error) if error.status() == Some(404) => {
+                    client.put(Kind::Secret, name.as_str(), &secret, None).await
+                }
+                patched => patched,
+            }?;
             eprintln!("secret `{name}` is set");
             Ok(())
         }

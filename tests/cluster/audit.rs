@@ -46,3 +46,15 @@ async fn the_trail_is_whole_after_a_failover_and_shows_what_was_done_to_its_expo
     let (status, said) = verify(export.replace(r#""after":"web""#, r#""after":"db""#), &[]);
     assert!(status == 1 && said.contains("differs from what the control plane has"), "{said}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_value_leaves_a_secret_with_its_cluster() {
+    let plane = Plane::start(1).await;
+    let file = plane.path("value");
+    std::fs::write(&file, "a long value").unwrap();
+    for more in [&["--cluster", "web"][..], &[]] {
+        let mut command = plane.cli_command(&[&["secret", "set", "key"], more].concat());
+        assert!(command.stdin(std::fs::File::open(&file).unwrap()).status().unwrap().success());
+    }
+    assert!(plane.cli_ok(&["get", "secret", "key", "-o", "yaml"]).contains("cluster: web"));
+}

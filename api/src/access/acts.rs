@@ -2,12 +2,12 @@
 
 use rscaler_raft::command::{StartRun, What};
 use rscaler_raft::model::{
-    Action, Argument, Cause, Credential, Kind, Name, NodeSelector, ObjectContent, Place, References, Right,
-    Run, Target,
+    Action, Argument, Arguments, Cause, Credential, Kind, Name, NodeSelector, ObjectContent, Place,
+    References, Right, Run, Target,
 };
 use rscaler_raft::state::State;
 
-use super::places::{self, NOW, Site};
+use super::places::{self, PRESENT, Site};
 use super::{About, OPERATE};
 use crate::auth::Caller;
 use crate::error::Problem;
@@ -15,9 +15,13 @@ use crate::error::Problem;
 impl Caller {
     pub(crate) fn may_start(&self, state: &State, start: &StartRun) -> Result<(), Problem> {
         if self.has(OPERATE) {
-            return Ok(());
+            // An admin has vouched for stored actions, but not for those that come with the request.
+            return start.steps.iter().try_for_each(|step| match &step.what {
+                What::Inline(action) => self.may_use(state, OPERATE, action),
+                What::Named(_) => Ok(()),
+            });
         }
-        let site = Site::new(state, &start.scope, NOW);
+        let site = Site::new(state, &start.scope, PRESENT);
         for step in &start.steps {
             let action = match &step.what {
                 What::Inline(action) => &**action,
@@ -33,7 +37,7 @@ impl Caller {
             let all =
                 if action.kind.changes_nodes() { " for the whole cluster" } else { " for all these nodes" };
             self.need_at(OPERATE, &site.places(Some(action), &step.target), all)?;
-            self.may_give_secrets_of(state, action)?;
+            self.may_use(state, OPERATE, action)?;
         }
         Ok(())
     }
@@ -45,17 +49,13 @@ impl Caller {
         }
         self.need_at(
             OPERATE,
-            &places::of_run(state, run, NOW),
+            &places::of_run(state, run, PRESENT),
             " for all nodes that the new run would act on",
         )?;
         // If an admin has set up steps for these nodes, they get the secrets again and again anyway.
         for step in run.steps.iter().filter(|_| matches!(run.cause, Cause::Person(_))) {
-            state.plan(&step.plan).map_or(Ok(()), |action| self.may_give_secrets_of(state, action))?;
-            for argument in step.with.values() {
-                if let Argument::Hidden(Credential::Secret(secret)) = argument {
-                    self.may_give(state, secret)?;
-                }
-            }
+            state.plan(&step.plan).map_or(Ok(()), |action| self.may_use(state, OPERATE, action))?;
+            self.may_pass(state, &step.with)?;
         }
         Ok(())
     }
@@ -83,19 +83,53 @@ impl Caller {
         Err(Problem::forbidden(format!("the script would get secret `{secret}`: {}", lack.detail)))
     }
 
-    /// The operator of a node can read all that is sent there. So the secrets of other clusters must not be.
-    pub(super) fn may_give_secrets_of(&self, state: &State, action: &Action) -> Result<(), Problem> {
+    pub(super) fn may_pass(&self, state: &State, arguments: &Arguments) -> Result<(), Problem> {
+        arguments.values().try_for_each(|argument| match argument {
+            Argument::Hidden(Credential::Secret(secret)) => self.may_give(state, secret),
+            _ => Ok(()),
+        })
+    }
+
+    /// Checks the secrets and profiles of an action, because the operator of a node can read all that is sent there. The secrets
+    /// of a message go only to its receiver.
+    pub(super) fn may_use(&self, state: &State, role: Right, action: &Action) -> Result<(), Problem> {
         let inner = action.kind.content().inner_steps().iter().filter_map(|name| stored(state, name));
         let mut references = References::default();
         for action in inner.chain([action]).filter(|action| !action.kind.content().is_message()) {
             action.refer(&mut references);
         }
-        let mut secrets = references.found.iter().filter(|((kind, _), _)| *kind == Kind::Secret);
-        secrets.try_for_each(|((_, secret), _)| self.may_give(state, secret))
+        references
+            .found
+            .into_iter()
+            .try_for_each(|((kind, name), _)| self.may_log_in_with(state, role, kind, name))
+    }
+
+    /// Checks a reference to a secret or a profile. With a profile, a node could lead to any host that accepts it, or to one
+    /// that catches its password.
+    pub(super) fn may_log_in_with(
+        &self,
+        state: &State,
+        role: Right,
+        kind: Kind,
+        name: Name,
+    ) -> Result<(), Problem> {
+        match kind {
+            Kind::Secret => self.may_give(state, &name),
+            Kind::SshProfile | Kind::JvmProfile | Kind::Ec2Profile => {
+                let about = About::Object(kind, name);
+                if self.has_for(state, role, &about) {
+                    return Ok(());
+                }
+                let what =
+                    format!(" for {about} (a profile belongs to the cluster that its label `cluster` names)");
+                Err(self.lacks(role, &what))
+            }
+            _ => Ok(()),
+        }
     }
 
     pub(super) fn need_at(&self, right: Right, places: &[Place<'_>], what: &str) -> Result<(), Problem> {
-        if self.has_at_all(right, places) { Ok(()) } else { Err(self.lacks(right, what)) }
+        if self.has_in_every(right, places) { Ok(()) } else { Err(self.lacks(right, what)) }
     }
 }
 

@@ -1,7 +1,7 @@
 //! Which objects callers may change, if they are not admins of the whole control plane.
 
 use rscaler_raft::command::{Change, Expect};
-use rscaler_raft::model::{Kind, Meta, Name, Object, Right, Spec};
+use rscaler_raft::model::{Kind, Meta, Name, Object, Right, Spec, Target};
 use rscaler_raft::state::State;
 
 use super::{ADMINISTER, About, Access, OPERATE, On, acts, places};
@@ -51,6 +51,12 @@ impl Caller {
             if kind != Kind::MaintenanceWindow && before.is_none_or(|before| before.spec != after.spec) {
                 self.may_refer(state, &after.spec)?;
             }
+            match kind {
+                Kind::Node => self.may_attract(state, name, before.map(|it| &it.meta), &after.meta)?,
+                // Secrets, profiles and old runs may still name a cluster that was deleted.
+                Kind::Cluster if before.is_none() => self.need(ADMINISTER)?,
+                _ => {}
+            }
         }
         *expect = match (*expect, before) {
             (Expect::Absent, _) | (Expect::Any, None) => Expect::Absent,
@@ -80,26 +86,55 @@ impl Caller {
     fn may_refer(&self, state: &State, spec: &Spec) -> Result<(), Problem> {
         for ((kind, name), _) in spec.references() {
             match kind {
-                Kind::Secret => self.may_give(state, &name)?,
-                Kind::Action => {
-                    acts::stored(state, &name).map_or(Ok(()), |it| self.may_give_secrets_of(state, it))?
-                }
-                // With a profile, a node could lead to any host that accepts it, or to one that catches its password.
-                Kind::SshProfile | Kind::JvmProfile | Kind::Ec2Profile => {
-                    let about = About::Object(kind, name);
-                    if !self.has_for(state, ADMINISTER, &about) {
-                        let what = format!(
-                            " for {about} (a profile belongs to the cluster that its label `cluster` names)"
-                        );
-                        return Err(self.lacks(ADMINISTER, &what));
-                    }
-                }
+                Kind::Action => self.may_use_stored(state, &name)?,
+                Kind::Trigger => self.need_to_see(state, &About::Object(kind, name))?,
                 // The labels of a node must not open somebody else's cluster to it.
                 Kind::Cluster if matches!(spec, Spec::Node(_)) => {
                     let place = places::of_cluster(state, name.as_str());
                     self.need_at(ADMINISTER, &[place], &format!(" for cluster `{name}`"))?;
                 }
-                _ => {}
+                _ => self.may_log_in_with(state, ADMINISTER, kind, name)?,
+            }
+        }
+        Ok(())
+    }
+
+    fn may_use_stored(&self, state: &State, action: &Name) -> Result<(), Problem> {
+        acts::stored(state, action).map_or(Ok(()), |action| self.may_use(state, ADMINISTER, action))
+    }
+
+    /// Steps that choose nodes of all clusters by label or name would bring their secrets to a node that begins to fit.
+    fn may_attract(
+        &self,
+        state: &State,
+        node: &Name,
+        before: Option<&Meta>,
+        after: &Meta,
+    ) -> Result<(), Problem> {
+        for (name, object) in
+            [Kind::Trigger, Kind::Schedule].into_iter().flat_map(|kind| state.objects_of(kind))
+        {
+            let steps = match &object.spec {
+                Spec::Trigger(trigger) => &trigger.steps,
+                Spec::Schedule(schedule) => &schedule.steps,
+                _ => continue,
+            };
+            for step in steps {
+                let Target::Selected(selector) = &step.target else { continue };
+                let fits =
+                    |meta: &Meta| selector.labels.matches(&meta.labels) && selector.name_filter()(node);
+                if selector.cluster.is_some() || !fits(after) || before.is_some_and(fits) {
+                    continue;
+                }
+                let allowed =
+                    self.may_use_stored(state, &step.action).and(self.may_pass(state, &step.options.with));
+                allowed.map_err(|problem| {
+                    let kind = object.spec.kind();
+                    Problem::forbidden(format!(
+                        "{kind} `{name}` would then act on node `{node}`, and {}",
+                        problem.detail
+                    ))
+                })?;
             }
         }
         Ok(())

@@ -8,7 +8,7 @@ mod acts;
 mod changes;
 mod places;
 
-use rscaler_raft::model::{Event, Grant, Kind, Name, Place, Right, Role};
+use rscaler_raft::model::{Event, EventKind, Grant, Kind, Name, Place, Revision, Right, Role};
 use rscaler_raft::state::State;
 
 pub(crate) use self::changes::right_to_change;
@@ -110,7 +110,7 @@ impl Permit {
 
     /// Like [`Permit::check`], with the rights that the token has by now.
     pub(crate) fn check_again(&self, state: &State) -> Result<(), Problem> {
-        Permit { caller: auth::again(state, &self.caller)?, ..self.clone() }.check(state)
+        Permit { caller: auth::refreshed(state, &self.caller)?, ..self.clone() }.check(state)
     }
 }
 
@@ -129,7 +129,7 @@ impl Caller {
     }
 
     /// What is nowhere in particular needs the right everywhere.
-    fn has_at_all(&self, right: Right, places: &[Place<'_>]) -> bool {
+    fn has_in_every(&self, right: Right, places: &[Place<'_>]) -> bool {
         self.has(right) || !places.is_empty() && places.iter().all(|place| self.has_at(right, place))
     }
 
@@ -148,7 +148,7 @@ impl Caller {
             return Ok(());
         }
         let places = places::of(state, about).ok_or_else(|| about.missing())?;
-        if self.has_at_all(right, &places) {
+        if self.has_in_every(right, &places) {
             Ok(())
         } else {
             Err(self.lacks(right, &format!(" for {about}")))
@@ -156,7 +156,7 @@ impl Caller {
     }
 
     pub(crate) fn has_for(&self, state: &State, right: Right, about: &About) -> bool {
-        self.has(right) || places::of(state, about).is_some_and(|places| self.has_at_all(right, &places))
+        self.has(right) || places::of(state, about).is_some_and(|places| self.has_in_every(right, &places))
     }
 
     /// Whether the caller may read it. What all clusters share can be read by every caller, except for users and their rights.
@@ -186,6 +186,11 @@ impl Caller {
     pub(crate) fn sees_event(&self, state: &State, event: &Event) -> bool {
         if self.has(VIEW) || event.origin.actor == self.actor {
             return true;
+        }
+        if let (EventKind::Deleted(kind, name), Some(Revision::Object(Some(object), _))) =
+            (&event.kind, &event.revision)
+        {
+            return !kind.is_of_access() && self.has_in_every(VIEW, &places::of_object(state, name, object));
         }
         About::of_event(&event.kind).is_some_and(|about| {
             // The name may have belonged to somebody else's object.

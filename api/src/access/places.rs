@@ -12,8 +12,8 @@ use crate::error::Problem;
 
 /// The label that gives a secret or a profile to a cluster.
 const CLUSTER_LABEL: &str = "cluster";
-/// Later than every node was created.
-pub(super) const NOW: Timestamp = Timestamp(i64::MAX);
+/// Stands for the nodes as they are now: it is later than the creation of each.
+pub(super) const PRESENT: Timestamp = Timestamp(i64::MAX);
 
 /// What a request or an event is about.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -70,7 +70,11 @@ impl About {
 /// Whether objects of this kind belong to clusters. Those of other kinds are shared by all.
 pub(super) fn is_of_clusters(kind: Kind) -> bool {
     use Kind as K;
-    matches!(kind, K::Cluster | K::Node | K::Trigger | K::Schedule | K::ScalingPolicy | K::MaintenanceWindow)
+    match kind {
+        K::Cluster | K::Node | K::Trigger | K::Schedule | K::ScalingPolicy | K::MaintenanceWindow => true,
+        K::Counter | K::Action | K::File | K::Secret | K::SshProfile | K::JvmProfile | K::Ec2Profile => false,
+        K::User | K::Token | K::Group | K::IdentityProvider => false,
+    }
 }
 
 /// `None` if it does not exist.
@@ -118,7 +122,7 @@ pub(super) fn of_object<'a>(state: &'a State, name: &'a Name, object: &'a Object
         }
         Spec::MaintenanceWindow(window) => match &window.scope {
             WindowScope::Cluster(name) => cluster(name),
-            WindowScope::Node(node) => of_node(state, node, NOW).unwrap_or_default(),
+            WindowScope::Node(node) => of_node(state, node, PRESENT).unwrap_or_default(),
             WindowScope::Trigger(name) => {
                 state.trigger(name).map(|it| cluster(&it.cluster)).unwrap_or_default()
             }
@@ -146,7 +150,7 @@ pub(super) fn of_object<'a>(state: &'a State, name: &'a Name, object: &'a Object
 
 /// The places on which the steps of a trigger or a schedule act.
 pub(super) fn of_steps<'a>(state: &'a State, cluster: Option<&'a Name>, steps: &'a [Step]) -> Vec<Place<'a>> {
-    let site = Site { state, cluster, node: None, at: NOW };
+    let site = Site { state, cluster, node: None, at: PRESENT };
     let action = |step: &Step| state.spec(Kind::Action, &step.action)?.get();
     steps.iter().flat_map(|step| site.places(action(step), &step.target)).collect()
 }

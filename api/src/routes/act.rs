@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rscaler_raft::command::{Change, Command, Expect, Reply, StartRun, StartStep, What};
 use rscaler_raft::model::{
     self, ActionKind, CommandAction, JmxInvokeAction, Kind, LabelSelector, Name, NodeSelector,
-    OnExecutorLoss, OnFailure, References, RunId, Scope, Spec, Spread, Target, ValidationErrors, Value,
+    OnExecutorLoss, OnFailure, RunId, Scope, Spec, Spread, Target, ValidationErrors, Value,
 };
 use rscaler_raft::state::State;
 use utoipa::openapi::Required;
@@ -308,7 +308,6 @@ fn only_inline(body: &RunRequest) -> impl Iterator<Item = (&'static str, bool)> 
 
 /// An action that is part of the request. The same rules apply to it as to a stored one.
 fn inline(request: &Request, kind: ActionKind, body: &RunRequest) -> Result<What, Problem> {
-    check_secrets(request, &kind)?;
     let retry = crate::types::Retry::default();
     let action = Arc::new(model::Action {
         kind,
@@ -330,13 +329,6 @@ fn inline(request: &Request, kind: ActionKind, body: &RunRequest) -> Result<What
     });
     check(request, &action)?;
     Ok(What::Inline(action))
-}
-
-fn check_secrets(request: &Request, kind: &ActionKind) -> Result<(), Problem> {
-    let (mut references, caller) = (References::default(), request.caller()?);
-    kind.content().refer(&mut references);
-    let mut secrets = references.found.iter().filter(|((kind, _), _)| *kind == Kind::Secret);
-    request.ctx.handle().read(|state| secrets.try_for_each(|((_, secret), _)| caller.may_give(state, secret)))
 }
 
 /// Validates the action as if it were about to be stored.

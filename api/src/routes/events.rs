@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::stream;
-use rscaler_raft::model::{self, EventId, Kind, Name};
+use rscaler_raft::model::{self, Actor, EventId, Kind, Name, Target};
 use rscaler_raft::state::State;
 use warp::http::{HeaderValue, header};
 
@@ -97,6 +97,10 @@ impl Filter {
         }
         let about = match &event.kind {
             model::EventKind::LoginFailed(Some(user)) => Some(About::Object(Kind::User, user.clone())),
+            model::EventKind::LoggedIn | model::EventKind::LoggedOut => match &event.origin.actor {
+                Actor::User(user) => Some(About::Object(Kind::User, user.clone())),
+                _ => None,
+            },
             other => About::of_event(other),
         };
         match (about, self.object, &self.name) {
@@ -105,7 +109,7 @@ impl Filter {
                     && wanted.as_ref().is_none_or(|wanted| *wanted == name)
             }
             (Some(About::Run(run)), Some(kind), Some(name)) => state.run(run).is_some_and(|run| match kind {
-                Kind::Node => is_about(run, name),
+                Kind::Node => is_about(run, name) || includes(state, run, name),
                 Kind::Cluster => run.scope.cluster.as_ref() == Some(name),
                 Kind::Action => run.steps.iter().any(|step| step.action.as_ref() == Some(name)),
                 _ => false,
@@ -115,8 +119,24 @@ impl Filter {
     }
 }
 
+/// Whether a step of the run acts on the node's whole cluster, or on labels that the node has now.
+fn includes(state: &State, run: &model::Run, name: &Name) -> bool {
+    let (Some(object), Some(node)) = (state.object(Kind::Node, name), state.node(name)) else { return false };
+    object.meta.created <= run.finished.unwrap_or(object.meta.created)
+        && run.steps.iter().any(|step| match &step.target {
+            Target::Cluster | Target::OtherNodes => run.scope.cluster.as_ref() == Some(&node.cluster),
+            Target::Named(named) => named == name,
+            Target::Selected(selector) => {
+                selector.cluster.as_ref().is_none_or(|cluster| *cluster == node.cluster)
+                    && selector.labels.matches(&object.meta.labels)
+                    && selector.name_filter()(name)
+            }
+            _ => false,
+        })
+}
+
 /// Up to `most` events that pass, and the last one that was looked at; `None` if there was none.
-fn some<'a>(
+fn next_matches<'a>(
     events: impl Iterator<Item = &'a Arc<model::Event>>,
     most: usize,
     passes: impl Fn(&model::Event) -> bool,
@@ -145,7 +165,7 @@ async fn list(request: Request) -> Answer {
     let (caller, mut found) = (request.caller()?, Vec::new());
     while found.len() <= limit {
         let (more, last) = request.ctx.handle().read(|state| {
-            some(state.events_before(before), limit + 1 - found.len(), |event| {
+            next_matches(state.events_before(before), limit + 1 - found.len(), |event| {
                 (!only_audit || event.link.is_some())
                     && filter.passes(state, event)
                     && caller.sees_event(state, event)
@@ -176,11 +196,17 @@ async fn export(request: Request) -> Answer {
     let filter = Filter::read(&mut query, request.ctx.now().0)?;
     query.finish()?;
     let (place, handle) = (place(&request)?, request.ctx.handle().clone());
-    let numbers = after.saturating_add(1)..=handle.read(|state| state.last_link().number);
+    let last = handle.read(|state| state.last_link().number);
+    if after > last {
+        return Err(Problem::conflict(format!(
+            "the audit trail ends at number {last}, before {after}: after a restore, export it from its beginning"
+        )));
+    }
+    let numbers = after + 1..=last;
     let mut from = EventId(0);
     let pieces = std::iter::from_fn(move || {
         let (found, last) = handle.read(|state| {
-            some(state.events_after(from), EXPORTED_AT_ONCE, |event| {
+            next_matches(state.events_after(from), EXPORTED_AT_ONCE, |event| {
                 event.link.as_ref().is_some_and(|link| numbers.contains(&link.number))
                     && filter.passes(state, event)
             })

@@ -35,7 +35,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             )
             .body::<Login>()
             .answers::<LoginAnswer>(200, "The token. It is returned only once."),
-        Endpoint::post("/api/v1/login/token", Access::VIEWER.somewhere(), "Returns another token for the present login", another)
+        Endpoint::post("/api/v1/login/token", Access::VIEWER.somewhere(), "Returns another token for the present login", further_token)
             .describe("With it, people who log in at an identity provider use the command line. It ends with the login that asked for it.")
             .answers::<LoginAnswer>(200, "The token. It is returned only once."),
         Endpoint::post("/api/v1/logout", Access::VIEWER.somewhere(), "Logs out: deletes the token of this login", logout)
@@ -55,7 +55,7 @@ async fn login(mut request: Request) -> Answer {
     hand_out(issued)
 }
 
-async fn another(request: Request) -> Answer {
+async fn further_token(request: Request) -> Answer {
     request.query()?.finish()?;
     let caller = request.caller()?;
     let basis = request.ctx.handle().read(|state| super::session::same_rights(state, &caller.token));

@@ -54,9 +54,9 @@ mod jvms;
 mod login;
 mod node_states;
 mod nodes;
+mod oidc_login;
 mod output;
 mod peers;
-mod providers;
 mod push;
 mod puts;
 mod resources;
@@ -112,7 +112,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         watch::endpoints(),
         login::endpoints(),
         session::endpoints(),
-        providers::endpoints(),
+        oidc_login::endpoints(),
         health::endpoints(),
         docs::endpoints(),
     ]

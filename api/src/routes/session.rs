@@ -21,7 +21,7 @@ use warp::reply::Response;
 
 use super::endpoint::{Answer, Endpoint};
 use super::login::{self, Basis};
-use super::{providers, reply};
+use super::{oidc_login, reply};
 use crate::access::Access;
 use crate::auth::{self, BEGUN_LABEL, Caller, LOGIN_LABEL, PASSWORD_LABEL, SESSION_COOKIE, SESSION_LABEL};
 use crate::context::Context;
@@ -84,7 +84,7 @@ async fn begin(mut request: Request) -> Answer {
             (LoginEvent::Continued, basis, caller.expires)
         }
         NewSession { user: None, password: None, token: None, ticket: None, provider: Some(answer) } => {
-            (LoginEvent::LoggedIn, providers::finish(&request, answer).await?, None)
+            (LoginEvent::LoggedIn, oidc_login::finish(&request, answer).await?, None)
         }
         _ => {
             return Err(Problem::malformed(

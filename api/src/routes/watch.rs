@@ -211,7 +211,7 @@ impl Watcher {
         }
         self.ctx.handle().read(|state| {
             // If the token is gone, the stream is about to be ended with the reason.
-            let Ok(caller) = auth::again(state, &self.caller) else { return Vec::new() };
+            let Ok(caller) = auth::refreshed(state, &self.caller) else { return Vec::new() };
             if caller.has(VIEW) {
                 changes
             } else {

@@ -47,7 +47,7 @@ pub struct Event {
     /// The samples that made a trigger fire.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub evidence: Vec<Evidence>,
-    /// The fields that a person has set, changed or deleted.
+    /// The fields that a person has set, changed or deleted. For a run: its command and its arguments.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<Difference>,
     /// Its position in the audit trail, if it belongs to it.

@@ -81,6 +81,7 @@ pub use maintenance_window::MaintenanceWindow;
 pub use mbean::{JvmAnswer, JvmQuestion, Mbean, MbeanArgument, MbeanAttribute, MbeanOperation, Mbeans};
 pub use node::Node;
 pub use node_state::NodeState;
+pub(crate) use parameter::show_arguments;
 pub use parameter::{Argument, Arguments, Parameter};
 pub use peer::{IssuedToken, JoinToken, NewLeader, Peer, PeerRole};
 pub use question::{GivenAnswer, ListedTasks, PeerQuestion, Subject, TaskInput};

@@ -126,7 +126,7 @@ impl From<Argument> for model::Argument {
     }
 }
 
-pub(super) fn show_arguments(arguments: &model::Arguments) -> Arguments {
+pub(crate) fn show_arguments(arguments: &model::Arguments) -> Arguments {
     let show = |argument: &model::Argument| match argument {
         model::Argument::Text(text) => Argument::Text(text.clone()),
         model::Argument::Hidden(model::Credential::Secret(name)) => Argument::Secret(name.clone()),

@@ -41,7 +41,8 @@ async fn a_change_tells_who_made_it_from_where_and_what_was_there_before() {
     assert!(own.iter().all(|event| event["address"] == "127.0.0.1"));
     let session = own[0]["token"].as_str().unwrap();
     assert_eq!(events(&fixture, &format!("token={session}")).await, own);
-    let promoted = &events(&fixture, "object=user&name=ada").await[0];
+    let promoted = &events(&fixture, "object=user&name=ada&type=updated").await[0];
+    assert_eq!(events(&fixture, "object=user&name=ada&type=logged-in").await.len(), 1);
     assert_eq!(
         promoted["changes"],
         json!([{"pointer": "/role", "before": "operator", "after": "admin"}, hidden("/password")])
@@ -92,6 +93,37 @@ async fn whatever_a_client_does_or_is_refused_is_in_the_trail() {
 }
 
 #[tokio::test]
+async fn the_trail_has_the_whole_command_and_the_arguments_of_a_run() {
+    let fixture = start().await;
+    fixture.seed().await;
+    let parameters = json!([{"name": "version"}, {"name": "key", "secret": true}]);
+    fixture
+        .put(
+            "/api/v1/actions/release",
+            json!({"type": "command", "script": "true", "parameters": parameters}),
+        )
+        .await;
+    fixture
+        .post("/api/v1/clusters/web/run", json!({"command": "true\nreboot", "stdin": "yes", "sudo": true}))
+        .await;
+    fixture
+        .post(
+            "/api/v1/nodes/web01/run",
+            json!({"action": "release", "with": {"version": "1.4", "key": "a horse"}}),
+        )
+        .await;
+    let started = events(&fixture, "object=node&name=web01&type=run-started").await;
+    let expected = json!([
+        {"pointer": "/steps/0/script", "after": "true\nreboot"},
+        {"pointer": "/steps/0/stdin", "after": "yes"},
+        {"pointer": "/steps/0/sudo", "after": true},
+    ]);
+    assert_eq!(started[1]["changes"], expected);
+    assert_eq!(started[0]["changes"][0]["after"]["version"], "1.4");
+    assert!(!started[0].to_string().contains("horse"));
+}
+
+#[tokio::test]
 async fn an_export_is_a_chain_that_can_be_checked_and_continued() {
     let fixture = start().await;
     for number in 0..100 {
@@ -109,5 +141,6 @@ async fn an_export_is_a_chain_that_can_be_checked_and_continued() {
     );
     assert!(!Event { actor: "user/bob".to_string(), ..all[0].clone() }.fits_its_hash());
     assert_eq!(export("?after=98").await, all[98..]);
+    assert_eq!(fixture.get("/api/v1/events/export?after=101").await.status, 409);
     assert_eq!(export("?name=c7").await, all[7..8]);
 }

@@ -37,6 +37,10 @@ const OTHERS: &str = r#"
 ---
 {kind: action, name: release, type: command, script: "true", env: {PASSWORD: {secret: web-password}}}
 ---
+{kind: schedule, name: vault-dump, every: 1h, steps: [{action: dump, target: {labels: role=db}}]}
+---
+{kind: action, name: adopt, type: add-node, hostname_from: address, ssh_profile: ops}
+---
 {kind: ssh-profile, name: shop, user: shop, password: "a password", labels: {cluster: web}}
 "#;
 
@@ -195,7 +199,10 @@ async fn an_admin_of_one_cluster_finds_no_way_into_another() {
     let counter = |clusters: Value| json!({"type": "ssh", "script": "true", "clusters": clusters});
     let cases = vec![
         ("PATCH nodes/web01", json!({"labels": {"rack": "7"}}), 200),
+        ("PATCH nodes/web01", json!({"labels": {"role": "db"}}), 403),
         ("PATCH nodes/web01", json!({"hostname": "10.9.9.9"}), 403),
+        ("PATCH triggers/busy", json!({"steps": [{"action": "adopt"}]}), 403),
+        ("PATCH triggers/busy", json!({"depends_on": ["vault"]}), 403),
         ("PATCH nodes/web01", json!({"cluster": "vault"}), 403),
         ("PATCH nodes/vault", json!({"cluster": "web"}), 403),
         ("PUT nodes/web03", node("ops"), 403),
@@ -227,6 +234,12 @@ async fn an_admin_of_one_cluster_finds_no_way_into_another() {
         ("DELETE nodes/web03", Value::Null, 204),
     ];
     expect(&fixture, &token, cases).await;
+
+    let bob = fixture.token("bob", json!({"grants": [{"role": "admin", "labels": "app=shop"}]})).await;
+    expect(&fixture, &bob, vec![("PUT clusters/gone", json!({"labels": {"app": "shop"}}), 403)]).await;
+    fixture.send_as(crate::support::ADMIN, Method::DELETE, "schedules/vault", Value::Null).await;
+    let deleted = fixture.send_as(&token, Method::GET, "events?type=deleted", Value::Null).await.text();
+    assert!(deleted.contains("web03") && !deleted.contains(OTHER), "{deleted}");
 }
 
 #[tokio::test]

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use rscaler_api::client::{Client, EventFilter};
 use rscaler_api::types::{AuditLink, Event};
+use serde_json::{Value, json};
 
 use crate::cli::failure::{Done, Failure};
 use crate::cli::output;
@@ -20,7 +21,7 @@ pub(super) async fn verify(client: Option<&Client>, file: Option<&Path>) -> Done
     if let Some(client) = client {
         super::export(client, &EventFilter::default(), &mut kept).await?;
     }
-    let mut chain = Chain::default();
+    let mut chain = Chain { is_of_file: file.is_some(), ..Chain::default() };
     match file {
         None => chain.read(&kept[..])?,
         Some(file) => {
@@ -30,7 +31,35 @@ pub(super) async fn verify(client: Option<&Client>, file: Option<&Path>) -> Done
             chain.read(BufReader::new(std::fs::File::open(file).map_err(cannot)?)).map_err(cannot)?;
         }
     }
+    if let (Some(last), Some((newest, _))) = (&chain.last, chain.known.last_key_value())
+        && last.number > *newest
+    {
+        chain
+            .findings
+            .push(format!("the control plane has nothing after number {newest}: was a backup restored?"));
+    }
     chain.report()
+}
+
+/// The control plane may have deleted the changed fields since the export.
+fn agrees(known: &Event, exported: &Event) -> bool {
+    let changes = if known.changes.is_empty() { Vec::new() } else { exported.changes.clone() };
+    is_same(&json!(known), &json!(Event { changes, ..exported.clone() }))
+}
+
+/// Tools such as jq write 4.0 as 4.
+fn is_same(one: &Value, other: &Value) -> bool {
+    match (one, other) {
+        (Value::Number(one), Value::Number(other)) => one.as_f64() == other.as_f64(),
+        (Value::Array(one), Value::Array(other)) => {
+            one.len() == other.len() && one.iter().zip(other).all(|(one, other)| is_same(one, other))
+        }
+        (Value::Object(one), Value::Object(other)) => {
+            one.len() == other.len()
+                && one.iter().all(|(key, one)| other.get(key).is_some_and(|it| is_same(one, it)))
+        }
+        _ => one == other,
+    }
 }
 
 #[derive(Default)]
@@ -42,6 +71,7 @@ struct Chain {
     first: Option<u64>,
     last: Option<AuditLink>,
     findings: Vec<String>,
+    is_of_file: bool,
 }
 
 impl Chain {
@@ -63,7 +93,7 @@ impl Chain {
         self.compared += usize::from(known.is_some());
         if !event.fits_its_hash() {
             self.findings.push(format!("number {number} was changed: it does not fit its hash"));
-        } else if known.is_some_and(|known| known != event) {
+        } else if known.is_some_and(|known| !agrees(known, event)) {
             self.findings.push(format!("number {number} differs from what the control plane has"));
         }
         let Some(last) = self.last.replace(link.clone()) else { return };
@@ -98,6 +128,9 @@ impl Chain {
                 "{} of them were compared with the control plane, whose last number is {newest}",
                 self.compared
             )),
+            None if self.is_of_file => {
+                output::say("`changes` were not checked: that needs the control plane")
+            }
             None => Ok(()),
         }
     }

@@ -34,13 +34,18 @@ export async function startProvider(callback: string, groupsIn: "id_token" | "us
     pkce: { required: () => true },
     jwks: { keys: [KEY] },
     cookies: { keys: ["a key for cookies"] },
-    claims: { email: ["email"], profile: ["groups"] },
+    claims: { email: ["email", "email_verified"], profile: ["groups"] },
     conformIdTokenClaims: groupsIn === "userinfo",
     features: { devInteractions: { enabled: false }, userinfo: { enabled: groupsIn === "userinfo" } },
     ttl: { AccessToken: 600, AuthorizationCode: 600, Grant: 600, IdToken: 600, Interaction: 600, Session: 600 },
     findAccount: (_, accountId) => ({
       accountId,
-      claims: () => ({ sub: accountId, email: `${accountId}@example.org`, groups: ACCOUNTS[accountId] }),
+      claims: () => ({
+        sub: accountId,
+        email: `${accountId}@example.org`,
+        email_verified: true,
+        groups: ACCOUNTS[accountId],
+      }),
     }),
   });
   const handle = provider.callback();

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use rscaler_raft::model::{Name, Object, Revision, Spec};
-use serde_json::{Value, json};
+use rscaler_raft::model::{Meta, Name, Object, Revision, Spec, StartedStep};
+use serde_json::{Map, Value, json};
 
 use super::convert::{self, Detail};
 use super::credentials::hidden_changes;
 use crate::error::Problem;
-use crate::types::{Difference, Settings};
+use crate::types::{Difference, Settings, show_arguments};
 
 /// The fields that a person has changed. `name` is that of the object.
 pub(crate) fn revised_fields(name: Option<&Name>, revision: &Revision) -> Result<Vec<Difference>, Problem> {
@@ -21,7 +21,31 @@ pub(crate) fn revised_fields(name: Option<&Name>, revision: &Revision) -> Result
             compare("", &json!(Settings::new(&both.0, 0)), &json!(Settings::new(&both.1, 0)), &mut out);
             Ok(out)
         }
+        (Revision::Steps(steps), _) => {
+            let mut out = Vec::new();
+            for (position, step) in steps.iter().enumerate() {
+                compare(&format!("/steps/{position}"), &json!({}), &asked_of(step)?, &mut out);
+            }
+            Ok(out)
+        }
     }
+}
+
+/// What a step was to run, without the fields that are empty or only say how to run it.
+fn asked_of(step: &StartedStep) -> Result<Value, Problem> {
+    let mut fields = Map::new();
+    if let Some(action) = &step.inline {
+        let name = Name::new("inline").map_err(|error| Problem::internal(&error))?;
+        let object = Arc::new(Object { meta: Meta::default(), spec: Spec::Action(Arc::clone(action)) });
+        if let Value::Object(all) = convert::render(&name, &object, Detail::Whole)? {
+            fields = all;
+        }
+        let asked = ["script", "args", "env", "stdin", "sudo", "health", "jvm", "mbean", "operation"];
+        fields.retain(|field, _| asked.contains(&field.as_str()));
+    }
+    fields.insert("with".to_string(), json!(show_arguments(&step.with)));
+    fields.retain(|_, value| ![Value::Null, json!(false), json!([]), json!({})].contains(value));
+    Ok(Value::Object(fields))
 }
 
 /// The fields in which two versions of an object differ; all of them if one is missing. Secret values are shown as `***`.

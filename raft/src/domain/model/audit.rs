@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Event, File, Object, Sealed, Settings, Spec, TokenHash};
+use super::{
+    Action, Argument, Arguments, Credential, Event, File, Object, RunStep, Sealed, Settings, Spec, TokenHash,
+};
 use crate::codec::{self, sha256};
 
 /// The SHA-256 of an event's [`ChainedFields`].
@@ -74,13 +76,24 @@ impl Link {
     }
 }
 
-/// Something before and after a change.
+/// The details of what a person did. Beyond the budget, they are deleted before their event is.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum Revision {
     /// An object, without its sealed values. `None` before it was created, and after it was deleted.
     Object(Option<Arc<Object>>, Option<Arc<Object>>),
     /// The settings.
     Settings(Arc<(Settings, Settings)>),
+    /// The steps of a run that was started. The run itself is not kept for as long.
+    Steps(Vec<StartedStep>),
+}
+
+/// What a person has asked a step to do.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct StartedStep {
+    /// The action, if it came with the request. Of a stored one, the trail has every change.
+    pub inline: Option<Arc<Action>>,
+    /// The arguments, without sealed ones.
+    pub with: Arguments,
 }
 
 impl Revision {
@@ -88,6 +101,23 @@ impl Revision {
     const CONTENT_BYTES_MAX: usize = 16 << 10;
     /// The largest object that is kept.
     const OBJECT_BYTES_MAX: usize = 128 << 10;
+
+    /// `None` if the steps are too large.
+    pub(crate) fn of_steps<'a>(
+        steps: impl Iterator<Item = (&'a RunStep, &'a Arc<Action>)>,
+    ) -> Option<Revision> {
+        let started = |(step, action): (&RunStep, &Arc<Action>)| {
+            let mut with = step.with.clone();
+            for argument in
+                with.values_mut().filter(|it| matches!(it, Argument::Hidden(Credential::Sealed(_))))
+            {
+                *argument = Argument::Erased;
+            }
+            StartedStep { inline: step.action.is_none().then(|| Arc::clone(action)), with }
+        };
+        let steps: Vec<StartedStep> = steps.filter(|(step, _)| !step.is_inner).map(started).collect();
+        (codec::size_plain(&steps) <= Self::OBJECT_BYTES_MAX).then_some(Revision::Steps(steps))
+    }
 
     /// `None` if the object is too large.
     pub(crate) fn of_object(before: Option<&Arc<Object>>, after: Option<&Arc<Object>>) -> Option<Revision> {

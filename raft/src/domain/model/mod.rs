@@ -34,7 +34,7 @@ mod validation_errors;
 mod value;
 
 pub use crate::series::{SeriesId, SeriesKey};
-pub use audit::{ChainHash, ChainedFields, Link, Revision};
+pub use audit::{ChainHash, ChainedFields, Link, Revision, StartedStep};
 pub use check::{CheckOutput, CheckStatus, FailureKind};
 pub use demand::Demand;
 pub use event::{Actor, Event, EventKind, EventSource, Evidence, Origin};
@@ -58,7 +58,7 @@ pub use selector::{LabelCondition, LabelSelector, NodeSelector};
 pub use service_url::ServiceUrl;
 pub use settings::Settings;
 pub use step::{Approval, OnFailure, STEPS_MAX, Step, StepOptions, Target, When};
-pub use summary::Summary;
+pub use summary::{Summary, misleads};
 pub use task::{Attempt, Executor, OutputChunk, OutputTotals, Question, Stream, Task, TaskFile, TaskState};
 pub(crate) use time::DAY;
 pub use time::{Clock, Elapsed, PeerClock, PeerClocks, Timestamp};

@@ -91,7 +91,7 @@ fn is_preamble(line: &str) -> bool {
 }
 
 /// Whether a character could hide or reorder the text around it.
-fn misleads(c: char) -> bool {
+pub fn misleads(c: char) -> bool {
     c.is_control() || matches!(c, '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 

@@ -106,6 +106,23 @@ fn a_flood_of_events_pushes_out_only_those_of_its_sender() {
 }
 
 #[test]
+fn a_flood_of_large_changes_pushes_out_their_fields_and_no_event() {
+    let mut driver = Driver::new();
+    by(&mut driver, "eve", Command::Configure(vec![put("db", cluster())]));
+    for number in 0..200 {
+        let file = File { content: vec![number; 16_000].into() };
+        by(&mut driver, "eve", Command::Configure(vec![put("f", Spec::File(file))]));
+        if number == 100 {
+            driver.restart();
+        }
+    }
+    let all = trail(&driver);
+    assert_eq!(all.len(), 201);
+    assert_eq!([0, 1, 200].map(|at| all[at].revision.is_some()), [true, false, true]);
+    assert!(driver.state.usage().iter().any(|usage| usage.what == "audit" && usage.bytes <= AUDIT_BYTES));
+}
+
+#[test]
 fn the_last_admin_cannot_lose_the_role_through_a_group() {
     let group = |rights| Spec::Group(Box::new(Group { rights }));
     let mut driver = Driver::new();

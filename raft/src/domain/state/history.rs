@@ -41,6 +41,8 @@ pub(super) struct History {
     /// The events outside of the audit trail.
     events: Kept<EventSource, EventId>,
     audit: Kept<EventSource, EventId>,
+    /// The details of the events of `audit`. An owner loses the large ones first.
+    audit_details: Kept<EventSource, (DetailsSize, EventId)>,
     /// The events of `audit`, oldest first.
     audit_by_age: BTreeSet<EventId>,
 }
@@ -48,8 +50,21 @@ pub(super) struct History {
 /// Where the output of a task stands in the history: its owner, its place among the owner's outputs, and its size.
 pub(super) type OutputPlace = (RunOwner, (Timestamp, TaskId), u64);
 
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum DetailsSize {
+    Large,
+    Small,
+}
+
+/// The size of an event without its details.
 fn event_bytes(event: &Event) -> u64 {
-    codec::size_plain(event) as u64 + ROW_BYTES / 2
+    (codec::size_plain(event) - codec::size_plain(&event.revision)) as u64 + ROW_BYTES / 2
+}
+
+/// The position of an event's details in the history, and their size.
+fn details_place(event: &Event) -> Option<((DetailsSize, EventId), u64)> {
+    let bytes = codec::size_plain(event.revision.as_ref()?) as u64;
+    Some(((if bytes > 4 << 10 { DetailsSize::Large } else { DetailsSize::Small }, event.id), bytes))
 }
 
 fn output_bytes(output: &OutputTotals) -> u64 {
@@ -86,14 +101,34 @@ impl State {
         while let Some(id) = self.event_to_forget() {
             self.forget_event(id);
         }
+        self.trim_audit();
     }
 
     fn event_to_forget(&self) -> Option<EventId> {
-        let History { events, audit, .. } = &self.indexes.history;
-        if events.len() > Event::KEPT_MAX || events.bytes() > limits::EVENTS_BYTES {
-            return events.next();
+        let events = &self.indexes.history.events;
+        events.next().filter(|_| events.len() > Event::KEPT_MAX || events.bytes() > limits::EVENTS_BYTES)
+    }
+
+    /// Details go first. Otherwise a few hundred large changes would push out all that their sender did before.
+    fn trim_audit(&mut self) {
+        loop {
+            let History { audit, audit_details: details, .. } = &self.indexes.history;
+            match (details.next(), audit.next()) {
+                _ if audit.bytes() + details.bytes() <= limits::AUDIT_BYTES => return,
+                (Some((_, id)), _) if details.bytes() > limits::AUDIT_BYTES / 4 => self.forget_details(id),
+                (_, Some(id)) => self.forget_event(id),
+                (_, None) => return,
+            }
         }
-        audit.next().filter(|_| audit.bytes() > limits::AUDIT_BYTES)
+    }
+
+    fn forget_details(&mut self, id: EventId) {
+        let Some((place, bytes)) = self.events.get(&id).and_then(|event| details_place(event)) else {
+            return;
+        };
+        let Some(event) = self.events.get_mut(&id) else { return };
+        event.revision = None;
+        self.indexes.history.audit_details.remove(&event.source(), place, bytes);
     }
 
     /// Deletes the events of the audit trail that are older than the settings say.
@@ -107,6 +142,7 @@ impl State {
     }
 
     fn forget_event(&mut self, id: EventId) {
+        self.forget_details(id);
         let Some(event) = self.events.remove(&id) else { return };
         let History { events, audit, audit_by_age, .. } = &mut self.indexes.history;
         let kept = if audit_by_age.remove(&id) { audit } else { events };
@@ -202,6 +238,9 @@ impl State {
         let History { events, audit, audit_by_age, .. } = &mut self.indexes.history;
         let kept = if event.link.is_some() && audit_by_age.insert(event.id) { audit } else { events };
         kept.add(&event.source(), event.id, event_bytes(event));
+        if let Some((place, bytes)) = details_place(event) {
+            self.indexes.history.audit_details.add(&event.source(), place, bytes);
+        }
     }
 
     /// Rebuilds what is derived from finished runs and from events. [`State::index_tasks`] does the same for output.
@@ -294,7 +333,7 @@ impl State {
     /// All budgets, and how much of each is used.
     pub fn usage(&self) -> [Usage; 7] {
         let usage = |what, count, bytes, bytes_max| Usage { what, count, bytes, bytes_max };
-        let History { events, audit, .. } = &self.indexes.history;
+        let History { events, audit, audit_details, .. } = &self.indexes.history;
         let runs = self.runs.bytes() + self.tasks.bytes() + self.plans.bytes();
         let config = self.objects.bytes() + self.file_versions.bytes();
         let objects = self.objects.len() + self.file_versions.len();
@@ -303,7 +342,7 @@ impl State {
             usage("runs", self.runs.len(), runs, limits::RUNS_BYTES),
             usage("output", self.outputs.len(), self.outputs.bytes(), limits::OUTPUT_BYTES),
             usage("files", self.task_files.len(), self.task_files.bytes(), limits::TASK_FILES_BYTES),
-            usage("audit", audit.len(), audit.bytes(), limits::AUDIT_BYTES),
+            usage("audit", audit.len(), audit.bytes() + audit_details.bytes(), limits::AUDIT_BYTES),
             usage("events", events.len(), events.bytes(), limits::EVENTS_BYTES),
             usage("requests", self.requests.len(), self.request_bytes(), limits::REQUESTS_BYTES),
         ]

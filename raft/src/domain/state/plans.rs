@@ -8,8 +8,8 @@ use super::State;
 use crate::codec;
 use crate::command::Rejection;
 use crate::model::{
-    Action, Approval, Arguments, Kind, Name, OnFailure, PlanId, Run, RunId, RunOwner, RunState, RunStep,
-    Scope, Spec, Step, StepApproval, StepState, StepTasks, Target, When,
+    Action, Approval, Arguments, Kind, Name, OnFailure, PlanId, Revision, Run, RunId, RunOwner, RunState,
+    RunStep, Scope, Spec, Step, StepApproval, StepState, StepTasks, Target, When,
 };
 
 /// How many steps use each plan. Derived from the runs.
@@ -153,6 +153,11 @@ pub(super) fn in_words(steps: &[Planned], scope: &Scope) -> String {
         more => format!(", and {more} more"),
     };
     format!("{}: {what}{more}", place.map_or_else(String::new, |place| format!(" on {place}")))
+}
+
+/// What the audit trail keeps of the steps.
+pub(super) fn in_full(steps: &[Planned]) -> Option<Revision> {
+    Revision::of_steps(steps.iter().map(|Planned { step, action }| (step, action)))
 }
 
 /// The first nodes by name, and how many more there are.

@@ -145,6 +145,7 @@ impl State {
             Some(node) if is_terminal => EventKind::TerminalOpened(node.clone(), id),
             _ => EventKind::RunStarted(id),
         };
+        let details = origin.actor.is_client().then(|| plans::in_full(&steps)).flatten();
         self.take_places(id, &cause, places);
         let steps: Vec<RunStep> = steps.into_iter().map(|planned| self.use_plan(&owner, planned)).collect();
         let run = Run {
@@ -164,7 +165,7 @@ impl State {
         self.runs.insert(id, run);
         self.indexes.open_runs.insert(id);
         self.indexes.shares.add(&owner, Budget::Runs, 1);
-        self.record(origin, event, message);
+        self.record_revision(&origin, event, message, || details);
         self.notify(Notice::Run(id));
         self.start_next_step(id, 0);
         Ok(id)

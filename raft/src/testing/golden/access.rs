@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::model::{name, sealed, settings};
+use super::model::{action, name, sealed, settings, with};
 use super::variants;
 use crate::model::*;
 
@@ -45,5 +45,6 @@ pub(crate) fn link() -> Link {
 
 variants!(pub(crate) revisions: Revision {
     Revision::Object(..) => Revision::Object(None, Some(Arc::new(Object { meta: Meta::default(), spec: Spec::Cluster(Cluster::default()) }))),
+    Revision::Steps(_) => Revision::Steps(vec![StartedStep { inline: Some(Arc::new(action())), with: with() }]),
     Revision::Settings(_) => Revision::Settings(Arc::new((settings(), settings()))),
 });

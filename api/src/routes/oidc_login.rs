@@ -6,7 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use rscaler_raft::model::{Actor, Credential, FederatedLogin, IdentityProvider, Kind, Name, Secret, Spec};
+use rscaler_raft::model::{
+    Actor, Credential, FederatedLogin, IdentityProvider, Kind, Name, Secret, Spec, misleads,
+};
 use rscaler_raft::secrets::random;
 use rscaler_raft::state::State;
 use warp::http::{StatusCode, header};
@@ -100,11 +102,18 @@ fn basis(
     let groups: BTreeSet<&Name> =
         person.groups.iter().filter_map(|theirs| provider.groups.get(theirs)).collect();
     if groups.is_empty() {
-        let named: Vec<String> =
-            person.groups.iter().take(10).map(|group| format!("`{group:.80}`")).collect();
+        let named: Vec<String> = person
+            .groups
+            .iter()
+            .take(10)
+            .map(|group| format!("`{:.80}`", group.replace(misleads, " ")))
+            .collect();
         let why = match named.join(", ") {
             none if none.is_empty() => {
-                format!("it has sent no groups in the claim `{}`", provider.groups_claim)
+                format!(
+                    "it has sent no groups in the claim `{}`; some providers need the scope `groups`",
+                    provider.groups_claim
+                )
             }
             named => format!("identity-provider `{name}` lists none of the groups {named}"),
         };
