@@ -240,6 +240,8 @@ test("a viewer of some labels sees those hosts and their cluster, and nothing is
 }) => {
   await logIn(page, "zoe", 0, "/clusters/db");
   await expect(page.getByRole("tab")).toHaveText(["Graphs", "Runs"]);
+  await page.goto(`${peer(0)}/triggers`);
+  await expect(page.getByText("Triggers can't be seen with your role.")).toBeVisible();
   const own = ["/clusters/db?view=scaling", "/hosts/db00", "/monitor?cluster=db&counter=queries", "/admin/clusters/db"];
   expect(await browse(page, 0, [...PAGES, ...own])).toEqual([]);
   const refusals = await (await ask("GET", "events?type=refused&actor=user/zoe", undefined, 0)).json();

@@ -2,7 +2,7 @@ import { Link } from "react-router";
 import type { Window } from "../lib/maintenance";
 import { Badge, When } from "./parts";
 
-/** Says that a maintenance window keeps a trigger silent, and until when. */
+/** Says that a maintenance window keeps a trigger or a host silent, and until when. */
 export function Muted({ by }: { by: Window }) {
   return (
     <Link

@@ -216,3 +216,9 @@ it("lists a cluster that lacks hosts only if a new one has failed", () => {
   expect(texts({ scalings })).toEqual(["shop failing: lacks 1 host: run 7 could not add one"]);
   expect(concernsOf({ ...NOTHING, scalings })[0]?.to).toBe("/clusters/shop?view=scaling");
 });
+
+it("says who has acknowledged a trigger that fires", () => {
+  const acknowledged = { by: "user/ada", at: at(1), note: "" };
+  const states = [{ ...trigger("busy", "firing", "web01"), acknowledged }, trigger("full", "firing", "web02")];
+  expect(concernsOf({ ...NOTHING, states }).map((one) => one.acknowledged?.by)).toEqual(["user/ada", undefined]);
+});

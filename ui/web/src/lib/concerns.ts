@@ -31,6 +31,8 @@ export interface Concern {
   act: string;
   /** The maintenance window because of which it can wait. */
   muted?: Window;
+  /** Who takes care of it. */
+  acknowledged?: Schemas["Acknowledgement"];
 }
 
 /** The data in which concerns are looked for. */
@@ -119,6 +121,7 @@ function inState(known: Known, state: string, isTold: (subject: Subject) => bool
       since: (one.state === state ? one.since : subjects[0]?.since) ?? null,
       act: "Open",
       ...(muted ? { muted } : {}),
+      ...(state === "firing" && one.acknowledged ? { acknowledged: one.acknowledged } : {}),
     }));
   });
 }

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { type Labelled, mutes, mutesAll, type Window } from "./maintenance";
+import { covering, type Labelled, mutes, mutesAll, type Window } from "./maintenance";
 
 const window = (name: string, scope: object, from: number, to: number) =>
   ({ name, ...scope, from: new Date(from).toISOString(), to: new Date(to).toISOString() }) as Window;
@@ -44,4 +44,19 @@ it("mutes one trigger, or the hosts with some labels", () => {
     undefined,
     undefined,
   ]);
+});
+
+it("lists all windows of a host or a trigger, the one that ends last first", () => {
+  const all = [
+    window("host", { node: "web01" }, 0, 100),
+    window("trigger", { trigger: "busy" }, 0, 400),
+    window("zone", { node_labels: "zone=b" }, 0, 300),
+    window("cluster", { cluster: "web" }, 0, 200),
+    window("other", { node: "db01" }, 0, 500),
+  ];
+  const nodes = [{ name: "web01", labels: { zone: "b" } }];
+  const names = (trigger?: string) => covering(all, "web", nodes, trigger).map(({ name }) => name);
+  expect(names()).toEqual(["zone", "cluster", "host"]);
+  expect(names("busy")).toEqual(["trigger", "zone", "cluster", "host"]);
+  expect(mutes(all, "web", "web01", 50, { nodes })?.name).toBe("zone");
 });

@@ -20,7 +20,31 @@ function fits(selector: string, labels: Record<string, string>): boolean {
   });
 }
 
-/** The maintenance window, if any, that keeps the triggers of a cluster silent now, or those for one node. */
+function byLastEnd(a: Window, b: Window): number {
+  return Date.parse(b.to) - Date.parse(a.to);
+}
+
+export function isActive({ from, to }: Window, now: number): boolean {
+  return Date.parse(from) <= now && now < Date.parse(to);
+}
+
+/** The windows that cover a cluster, the trigger, or one of these hosts, whatever the time. The one that ends last comes first. */
+export function covering(
+  windows: readonly Window[],
+  cluster: string,
+  nodes: readonly Labelled[],
+  trigger?: string,
+): Window[] {
+  const covers = ({ node, node_labels: selector }: Window, host: Labelled) =>
+    selector ? fits(selector, host.labels ?? {}) : node === host.name;
+  return windows
+    .filter((one) =>
+      one.trigger ? one.trigger === trigger : one.cluster === cluster || nodes.some((host) => covers(one, host)),
+    )
+    .sort(byLastEnd);
+}
+
+/** The maintenance window, if any, that keeps the triggers of a cluster silent now, or those for one node. Of several, the one that ends last. */
 export function mutes(
   windows: readonly Window[],
   cluster: string | undefined,
@@ -38,7 +62,7 @@ export function mutes(
     }
     return one.cluster ? one.cluster === cluster : Boolean(node) && one.node === node;
   };
-  return windows.find((one) => Date.parse(one.from) <= now && now < Date.parse(one.to) && covers(one));
+  return windows.filter((one) => isActive(one, now) && covers(one)).sort(byLastEnd)[0];
 }
 
 /** The maintenance window that keeps a trigger silent: for its whole cluster, or for each host on which it is not ok. */

@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import type { Kind } from "../api/kinds";
 import {
+  actorOf,
   allows,
   type Fleet,
   type Grant,
@@ -10,6 +11,8 @@ import {
   needToRead,
   personOf,
   placesOfRun,
+  rolesOf,
+  unseenTriggersText,
   type Where,
 } from "./rights";
 
@@ -100,4 +103,34 @@ it("says roles and people in words", () => {
     "operator of web, db where zone=b, without terminals",
   ]);
   expect(["user/ada", "oidc/corp/eu/ada", "system"].map(personOf)).toEqual(["ada", "eu/ada", "system"]);
+});
+
+it("lets an operator of some labels mute only selectors that include them", () => {
+  const grants: Grant[] = [{ role: "operator", labels: "zone=b" }];
+  const mayMute = (node_labels: string) =>
+    allows(grants, ...needToChange("maintenance-window", { name: "w", node_labels }));
+  expect(["zone=b", "role=db,zone=b", "role=db", "zone!=b"].map(mayMute)).toEqual([true, true, false, false]);
+});
+
+it("says whose triggers are hidden", () => {
+  const text = (...seen: string[]) => unseenTriggersText(["db", "web"], (cluster) => seen.includes(cluster));
+  expect(text()).toBe("Triggers can't be seen with your role.");
+  expect(text("web")).toBe("Triggers of db can't be seen with your role.");
+  expect(text("db", "web")).toBeNull();
+});
+
+it("takes a plain name for that of a user", () => {
+  const actors = ["user/wanda", "token/ci", "oidc/corp/olga", "system", ""];
+  expect([" wanda ", ...actors].map(actorOf)).toEqual(["user/wanda", ...actors]);
+});
+
+it("lists the roles that come from groups after one's own", () => {
+  const groups = [
+    { name: "ops", role: "operator" },
+    { name: "root", role: "admin" },
+  ];
+  expect(rolesOf({ name: "wanda", role: "viewer", groups: ["ops"] }, groups)).toEqual([
+    { text: "viewer of everything", group: null },
+    { text: "operator of everything", group: "ops" },
+  ]);
 });

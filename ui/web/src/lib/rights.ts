@@ -2,6 +2,7 @@
 
 import type { Role, Schemas } from "../api/client";
 import type { Document, Kind } from "../api/kinds";
+import { listText } from "./value";
 
 export type Grant = Schemas["Grant"];
 export type Right = Role | "terminals" | "secrets";
@@ -83,6 +84,12 @@ function namedPlace(object: Document): Where {
   return cluster || node ? { cluster, node } : "somewhere";
 }
 
+/** Of a selector, only the terms `key=value` limit where it holds. */
+function selectedPlace(selector: string): Place {
+  const terms = selector.split(",").filter((term) => /^[^!]+=/.test(term));
+  return { labels: Object.fromEntries(terms.map((term) => term.split(/==?/))) };
+}
+
 /** Where the objects of a kind are. The kinds that are missing here are shared by all clusters. */
 const PLACES: Partial<Record<Kind, (object: Document) => Where>> = {
   cluster: ({ name }) => ({ cluster: name }),
@@ -90,7 +97,8 @@ const PLACES: Partial<Record<Kind, (object: Document) => Where>> = {
   trigger: namedPlace,
   schedule: namedPlace,
   "scaling-policy": namedPlace,
-  "maintenance-window": namedPlace,
+  "maintenance-window": (window) =>
+    window["node_labels"] ? selectedPlace(String(window["node_labels"])) : namedPlace(window),
   counter: ({ clusters }) => ((clusters ?? []) as string[]).map((cluster) => (cluster === "*" ? {} : { cluster })),
   secret: ({ labels }) => ({ cluster: labels?.["cluster"], labels }),
 };
@@ -115,6 +123,30 @@ export function grantText(grant: Grant): string {
 export function grantsIn(object: Document): Grant[] {
   const { role, terminals, secrets, grants = [] } = object as Partial<Grant> & { grants?: Grant[] };
   return role ? [{ role, terminals, secrets }, ...grants] : grants;
+}
+
+/** The roles of a user, token or group in words: its own, then those of its groups. */
+export function rolesOf(object: Document, groups: readonly Document[]): { text: string; group: string | null }[] {
+  const roles = (one: Document, group: string | null) =>
+    [...new Set(grantsIn(one).map(grantText))].map((text) => ({ text, group }));
+  const joined = groups.filter(({ name }) => [object["groups"]].flat().includes(name));
+  return [...roles(object, null), ...joined.flatMap((group) => roles(group, group.name))];
+}
+
+/** Says of which of these clusters the triggers are hidden, or is `null`. A role for some hosts does not show their triggers. */
+export function unseenTriggersText(
+  clusters: readonly string[],
+  seesWhole: (cluster: string) => boolean,
+): string | null {
+  const unseen = clusters.filter((cluster) => !seesWhole(cluster));
+  const which = unseen.length < clusters.length ? ` of ${listText(unseen)}` : "";
+  return unseen.length > 0 ? `Triggers${which} can't be seen with your role.` : null;
+}
+
+/** A plain name means a user. `system` is the only actor without a slash. */
+export function actorOf(typed: string): string {
+  const text = typed.trim();
+  return text === "" || text === "system" || text.includes("/") ? text : `user/${text}`;
 }
 
 /** The name in `user/NAME`, `token/NAME` or `oidc/PROVIDER/NAME`. A name from a provider may contain slashes. */

@@ -47,7 +47,7 @@ export function ObjectEditor({ edited, onDelete }: { edited: Edited; onDelete: (
         actions={
           saved && (
             <>
-              <ObjectLinks kind={kind} object={saved} />
+              <ObjectLinks kind={kind} object={saved} isDirty={isDirty} />
               {mayChange && <DeleteButton kind={kind} name={name} version={version} onDelete={onDelete} />}
             </>
           )

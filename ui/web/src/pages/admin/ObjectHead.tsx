@@ -39,7 +39,7 @@ export function NotShown({ kind }: { kind: Kind }) {
 }
 
 /** Where else an object is seen or used, and how to copy it. */
-export function ObjectLinks({ kind, object }: { kind: Kind; object: Document }) {
+export function ObjectLinks({ kind, object, isDirty }: { kind: Kind; object: Document; isDirty: boolean }) {
   const may = useRights();
   const name = encodeURIComponent(object.name);
   const jvms = (object["jvms"] as string[] | undefined) ?? [];
@@ -57,7 +57,7 @@ export function ObjectLinks({ kind, object }: { kind: Kind; object: Document }) 
         ))}
       {kind === "trigger" && <LinkButton to={`/triggers/${name}`}>State</LinkButton>}
       {kind === "action" && may("operator") && MESSAGE_TYPES.includes(String(object["type"])) && (
-        <TestMessage name={object.name} />
+        <TestMessage name={object.name} isDirty={isDirty} />
       )}
       {kind === "action" && may("operator", "somewhere") && <LinkButton to={`/run?action=${name}`}>Run</LinkButton>}
       <HistoryButton kind={kind} name={object.name} />

@@ -1,5 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
-import { useState } from "react";
+import { useMemo, useState } from "react";
 import { useLocation, useParams, useSearchParams } from "react-router";
 import { ApiError } from "../../api/client";
 import { KINDS, kindOfPath, writable } from "../../api/kinds";
@@ -30,6 +30,7 @@ export function ObjectPage() {
   const enabled = mayRead && wanted !== null && (isNew || deleted !== name);
   const query = useQuery({ ...object(kind ?? "cluster", wanted ?? ""), enabled });
   const schema = useQuery(description);
+  const preset = useMemo(() => (isNew && kind === "maintenance-window" ? { from: thisSecond() } : {}), [isNew, kind]);
   if (!kind) {
     return <Empty title="There is no such kind of object." />;
   }
@@ -71,7 +72,7 @@ export function ObjectPage() {
   const saved = query.data && writable(query.data);
   // A copy gets neither the name nor the credentials, which cannot be read.
   const copied = isNew && saved && Object.entries(saved).filter(([key, value]) => key !== "name" && !isKept(value));
-  const original = copied ? Object.fromEntries(copied) : (saved ?? blank(fields));
+  const original = copied ? Object.fromEntries(copied) : (saved ?? { ...blank(fields), ...preset });
   const start = saved ? original : { ...original, ...given };
   return (
     <ObjectEditor
@@ -80,4 +81,8 @@ export function ObjectPage() {
       onDelete={(isGone) => setDeleted(isGone ? name : null)}
     />
   );
+}
+
+function thisSecond(): string {
+  return new Date(Math.floor(Date.now() / 1000) * 1000).toISOString();
 }

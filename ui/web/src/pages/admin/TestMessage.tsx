@@ -6,7 +6,7 @@ import { api, Once } from "../../api/client";
 import { sayProblem } from "../../app/toast";
 
 /** Sends a message with an action as it is saved, and leads to the run. */
-export function TestMessage({ name }: { name: string }) {
+export function TestMessage({ name, isDirty }: { name: string; isDirty: boolean }) {
   const navigate = useNavigate();
   const [once] = useState(() => new Once());
   const test = useMutation({
@@ -21,8 +21,15 @@ export function TestMessage({ name }: { name: string }) {
     onError: sayProblem,
   });
   return (
-    <Button loading={test.isPending} onClick={() => test.mutate()}>
-      Send a test message
-    </Button>
+    <>
+      {isDirty && (
+        <span className="quiet small" style={{ alignSelf: "center" }}>
+          Save first: a test uses the saved action.
+        </span>
+      )}
+      <Button disabled={isDirty} loading={test.isPending} onClick={() => test.mutate()}>
+        Send a test message
+      </Button>
+    </>
   );
 }

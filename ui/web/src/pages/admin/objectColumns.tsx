@@ -4,9 +4,9 @@ import { When } from "../../components/parts";
 import type { Column } from "../../components/Table";
 import { scopeText, type Window } from "../../lib/maintenance";
 import { scalingPath, schedulePath } from "../../lib/paths";
-import { grantsIn, grantText } from "../../lib/rights";
 import { type Schedule, timesText } from "../../lib/schedules";
 import { bytesText } from "../../lib/value";
+import { Roles } from "./Roles";
 
 const SCRIPT: Column<Document> = {
   title: "Script",
@@ -17,10 +17,7 @@ const SCRIPT: Column<Document> = {
   },
 };
 
-const ROLES: Column<Document> = {
-  title: "Roles",
-  cell: (one) => [...new Set(grantsIn(one).map(grantText))].map((text) => <div key={text}>{text}</div>),
-};
+const ROLES: Column<Document> = { title: "Roles", cell: (one) => <Roles object={one} /> };
 
 const GROUPS: Column<Document> = { title: "Groups", cell: ({ groups }) => [groups ?? []].flat().join(", ") };
 
@@ -45,6 +42,7 @@ const OWN: Partial<Record<Kind, Column<Document>[]>> = {
     { title: "Silences", cell: (one) => scopeText(one as Partial<Window>) },
     { title: "From", cell: (one) => <When at={one["from"] as string} as="moment" /> },
     { title: "To", cell: (one) => <When at={one["to"] as string} as="moment" /> },
+    { title: "Why", cell: (one) => String(one["reason"] ?? "") },
   ],
   "scaling-policy": [
     { title: "Cluster", cell: ({ cluster }) => <Link to={scalingPath(String(cluster))}>{String(cluster)}</Link> },

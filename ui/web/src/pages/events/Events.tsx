@@ -15,6 +15,7 @@ import { type Column, Table } from "../../components/Table";
 import { useFilter } from "../../components/useQueryString";
 import { EVENT_TYPES, eventTone } from "../../lib/events";
 import { isRelative, rangeIn } from "../../lib/range";
+import { actorOf } from "../../lib/rights";
 import { EventDetails } from "./EventDetails";
 import "./Events.css";
 
@@ -114,7 +115,13 @@ function Filters({ filter: { filter, set } }: { filter: Filter }) {
         width={170}
       />
       <TextFilter label="Name" example="Name" {...text("name")} />
-      <TextFilter label="Who did it" example="Who did it: user/ada" {...text("actor")} />
+      <TextFilter
+        label="Who did it"
+        example="Who: ada, user/…, token/…, oidc/PROVIDER/…"
+        width={310}
+        value={filter["actor"]}
+        onSet={(typed) => set("actor", actorOf(typed))}
+      />
       <TextFilter label="From which address" example="From: 10.0.0.9" {...text("address")} />
       <TextFilter label="Session or token" example="Session or token" {...text("token")} />
       <Checkbox
@@ -133,18 +140,20 @@ function Filters({ filter: { filter, set } }: { filter: Filter }) {
 function TextFilter({
   label,
   example,
+  width = 150,
   value = "",
   onSet,
 }: {
   label: string;
   example: string;
+  width?: number;
   value: string | undefined;
   onSet: (value: string) => void;
 }) {
   return (
     <TextInput
       size="xs"
-      w={150}
+      w={width}
       aria-label={label}
       placeholder={example}
       key={value}

@@ -5,9 +5,11 @@ import { Link } from "react-router";
 import { checks, heldRuns, nodeStates, objects, peers, running, runsSince, triggerStates } from "../../api/queries";
 import { scaling } from "../../api/scaling";
 import { useNow } from "../../app/prefs";
+import { AcknowledgedBadge } from "../../components/AcknowledgedBadge";
 import { Muted } from "../../components/Muted";
 import { Badge, When, Words } from "../../components/parts";
 import { useAsking } from "../../components/useAsking";
+import { useUnseenTriggers } from "../../components/useUnseenTriggers";
 import { CONCERN_MS, type Concern, concernsOf } from "../../lib/concerns";
 import { unitsOf } from "../../lib/fleet";
 import { isTerminal } from "../../lib/runs";
@@ -33,6 +35,7 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
   const failing = hosts?.filter((host) => host.state === "failing").length ?? 0;
   const failed = useQuery({ ...checks({ failing: "true" }), enabled: failing > 0 }).data;
   const [showsAll, setShowsAll] = useState(false);
+  const unseen = useUnseenTriggers();
   const units = unitsOf(counters);
   const concerns = concernsOf({
     states: states ?? [],
@@ -49,8 +52,8 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
     units,
     now,
   });
-  const muted = concerns.filter((one) => one.muted).length;
-  const urgent = concerns.length - muted;
+  const muted = new Set(concerns.filter((one) => one.muted).map(({ what }) => what)).size;
+  const urgent = concerns.filter((one) => !one.muted).length;
   return (
     <>
       <p className="lede">
@@ -58,7 +61,7 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
           ? `${plural(urgent, "thing")} ${urgent === 1 ? "needs" : "need"} attention. `
           : nodes === 0
             ? "Nothing is watched yet. "
-            : states && hosts && runs && failing === 0 && "All is quiet. "}
+            : states && hosts && runs && failing === 0 && !unseen && "All is quiet. "}
         <span className="quiet">
           {plural(nodes, "host")} in {plural(clusters, "cluster")}
           {failing > 0 && (
@@ -66,7 +69,8 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
               , <Link to="/outputs?failing=true">{failing} with failing checks</Link>
             </>
           )}
-          {muted > 0 && `, ${muted} muted by maintenance`}.
+          .{muted > 0 && ` ${plural(muted, "trigger")} ${muted === 1 ? "is" : "are"} muted.`}
+          {unseen && ` ${unseen}`}
         </span>
       </p>
       {concerns.length > 0 && (
@@ -106,7 +110,7 @@ function useScalings() {
   return useQueries({ queries: policies.map(({ cluster }) => scaling(cluster)) }).flatMap(({ data }) => data ?? []);
 }
 
-function Row({ concern: { what, to, state, cause, since, act, muted } }: { concern: Concern }) {
+function Row({ concern: { what, to, state, cause, since, act, muted, acknowledged } }: { concern: Concern }) {
   return (
     <li>
       <Badge state={state} />
@@ -115,7 +119,7 @@ function Row({ concern: { what, to, state, cause, since, act, muted } }: { conce
         <span className="quiet">
           <Words text={cause} />
         </span>{" "}
-        {muted && <Muted by={muted} />}
+        {acknowledged && <AcknowledgedBadge by={acknowledged} />} {muted && <Muted by={muted} />}
       </p>
       <span className="quiet small">{since && <When at={since} />}</span>
       <Button component={Link} to={to} aria-label={`${act}: ${what}`}>

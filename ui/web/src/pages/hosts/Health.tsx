@@ -7,12 +7,18 @@ import { standText } from "../../lib/nodes";
 import { troublesOn } from "../../lib/triggers";
 import { valueText } from "../../lib/value";
 
+interface Props {
+  node: Schemas["Node"];
+  stand: Schemas["NodeState"] | undefined;
+  seesTriggers: boolean;
+}
+
 function readText(counters: number): string {
   return counters === 1 ? "its counter is read" : `all ${counters} counters are read`;
 }
 
 /** Whether the counters of a host can be read, and which triggers are not ok on it. */
-export function Health({ node, stand }: { node: Schemas["Node"]; stand: Schemas["NodeState"] | undefined }) {
+export function Health({ node, stand, seesTriggers }: Props) {
   const states = useQuery(triggerStates).data;
   const counters = useQuery(objects("counter")).data ?? [];
   const unit = (name?: string | null) => counters.find((one) => one.name === name)?.unit ?? "";
@@ -33,7 +39,9 @@ export function Health({ node, stand }: { node: Schemas["Node"]; stand: Schemas[
             <span className="quiet">{counter && `${counter} ${valueText(value, unit(counter))}`}</span>
           </Link>
         ))}
-        {states && troubles.length === 0 && "quiet"}
+        {states &&
+          troubles.length === 0 &&
+          (seesTriggers ? "quiet" : <span className="quiet">can't be seen with your role</span>)}
       </dd>
     </dl>
   );

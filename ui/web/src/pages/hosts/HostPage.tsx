@@ -5,12 +5,17 @@ import type { Schemas } from "../../api/client";
 import { nodeStates, objects, triggerStates } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { useNow } from "../../app/prefs";
+import { ActiveWindows } from "../../components/ActiveWindows";
 import { HistoryButton } from "../../components/HistoryButton";
 import { HostCauses } from "../../components/HostCauses";
 import { Icon } from "../../components/Icon";
+import { Mute } from "../../components/Mute";
+import { Muted } from "../../components/Muted";
 import { Badge, Empty, Head, Loaded } from "../../components/parts";
 import { Tabs } from "../../components/Tabs";
 import { useFilter } from "../../components/useQueryString";
+import { useWindows } from "../../components/useWindows";
+import { covering } from "../../lib/maintenance";
 import { healthOf } from "../../lib/nodes";
 import { terminalPath } from "../../lib/paths";
 import { troublesOn } from "../../lib/triggers";
@@ -59,13 +64,17 @@ function One({ node }: { node: Schemas["Node"] }) {
   const states = useQuery(triggerStates).data;
   const now = useNow(60_000);
   const [worst] = states ? healthOf(stand, troublesOn(states, node.name), now).states : [];
+  const windows = covering(useWindows(), node.cluster, [node]);
+  const seesTriggers = useMay("viewer", { cluster: node.cluster });
   const { title, Content } = VIEWS[shown];
   return (
     <>
       <Head title={node.name} crumbs={CRUMBS} actions={<Actions node={node} />}>
-        {stand && worst && <Badge state={worst} />}
+        {stand && worst && (seesTriggers || worst !== "ok") && <Badge state={worst} />}
+        {windows[0] && <Muted by={windows[0]} />}
       </Head>
-      <Health node={node} stand={stand} />
+      <Health node={node} stand={stand} seesTriggers={seesTriggers} />
+      <ActiveWindows windows={windows} scope={{ field: "node", value: node.name }} cluster={node.cluster} />
       <HostCauses cluster={node.cluster} node={node.name} />
       <Tabs
         label="What is shown of it"
@@ -100,6 +109,7 @@ function Actions({ node: { name, ssh_profile: profile } }: { node: Schemas["Node
           Run on {name}
         </Button>
       )}
+      {mayRun && <Mute scope={{ field: "node", value: name }} />}
       <HistoryButton kind="node" name={name} />
       {mayConfigure && (
         <Button component={Link} to={`/admin/nodes/${encodeURIComponent(name)}`}>

@@ -5,11 +5,15 @@ import { nodeStates, objects, triggerStates } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { useNow } from "../../app/prefs";
 import { Icon } from "../../components/Icon";
+import { Mute } from "../../components/Mute";
 import { Pick } from "../../components/Pick";
 import { Empty, Head, Loaded } from "../../components/parts";
 import { Table } from "../../components/Table";
 import { useNames } from "../../components/useNames";
 import { useFilter } from "../../components/useQueryString";
+import { useUnseenTriggers } from "../../components/useUnseenTriggers";
+import { useWindows } from "../../components/useWindows";
+import { selectorIn } from "../../lib/mute";
 import { hostsOf, isLike, STATES, worstFirst } from "../../lib/nodes";
 import { needToChange } from "../../lib/rights";
 import { plural } from "../../lib/value";
@@ -25,6 +29,11 @@ export function Hosts() {
   const { filter, set } = useFilter(["filter", "cluster", "state"], true);
   const mayConfigure = useMay(...needToChange("node"));
   const typed = filter["filter"] ?? "";
+  const windows = useWindows();
+  const unseen = useUnseenTriggers();
+  // A window knows only labels, so with a further filter it would mute hosts that are not listed.
+  const selector = filter["cluster"] || filter["state"] ? null : selectorIn(typed, query.data ?? []);
+  const mayMute = useMay(...needToChange("maintenance-window", { name: "", node_labels: selector }));
   const shown = worstFirst(hostsOf(query.data ?? [], stands, states, now)).filter(
     (host) =>
       isLike(host, typed) &&
@@ -51,8 +60,10 @@ export function Hosts() {
           width={140}
         />
         <Pick label="State" data={STATES} value={filter["state"]} onPick={(value) => set("state", value)} width={140} />
+        {selector && mayMute && <Mute scope={{ field: "node_labels", value: selector }} />}
         <span className="quiet small push">{query.data && plural(shown.length, "host")}</span>
       </div>
+      {unseen && <p className="quiet">{unseen} A host can be listed as ok while one fires.</p>}
       <Loaded query={query} lines={8}>
         {(all) =>
           shown.length > 0 ? (
@@ -60,7 +71,7 @@ export function Hosts() {
               label="Hosts"
               items={shown}
               id={({ node }) => node.name}
-              columns={hostColumns((label) => set("filter", label))}
+              columns={hostColumns((label) => set("filter", label), windows)}
             />
           ) : (
             <Empty title={all.length > 0 ? "No host matches." : "There are no hosts yet."}>

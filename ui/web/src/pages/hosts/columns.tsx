@@ -1,11 +1,13 @@
 import { Link } from "react-router";
+import { Muted } from "../../components/Muted";
 import { Badge, When, Words } from "../../components/parts";
 import type { Column } from "../../components/Table";
+import { covering, type Window } from "../../lib/maintenance";
 import { type Host, labelsOf, severity, standText } from "../../lib/nodes";
 import { clusterPath } from "../../lib/paths";
 
-/** The columns of the list of hosts. A click on a label shows all hosts with that label. */
-export function hostColumns(onLabel: (label: string) => void): Column<Host>[] {
+/** The columns of the list of hosts. A click on a label shows all hosts with that label. `windows` are those in force. */
+export function hostColumns(onLabel: (label: string) => void, windows: readonly Window[]): Column<Host>[] {
   return [
     {
       title: "Host",
@@ -20,7 +22,7 @@ export function hostColumns(onLabel: (label: string) => void): Column<Host>[] {
     {
       title: "State",
       sort: ({ health }) => severity(health),
-      cell: (host) => <State host={host} />,
+      cell: (host) => <State host={host} muted={covering(windows, host.node.cluster, [host.node])[0]} />,
     },
     {
       title: "Last contact",
@@ -50,14 +52,14 @@ export function hostColumns(onLabel: (label: string) => void): Column<Host>[] {
   ];
 }
 
-function State({ host: { stand, health } }: { host: Host }) {
+function State({ host: { stand, health }, muted }: { host: Host; muted: Window | undefined }) {
   const [worst] = health.states;
   if (!worst) {
     return <span className="quiet">…</span>;
   }
   return (
     <>
-      <Badge bare state={worst} text={health.why} />
+      <Badge bare state={worst} text={health.why} /> {muted && <Muted by={muted} />}
       {stand?.failure && (
         <div className="desc">
           <Words text={`${worst === stand.state ? "" : `${standText(stand)}: `}${stand.failure.detail}`} />

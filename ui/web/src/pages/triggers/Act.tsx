@@ -93,7 +93,7 @@ export function Silence({ trigger }: { trigger: Trigger }) {
             cluster: trigger.cluster,
             from: new Date(from).toISOString(),
             to: new Date(to).toISOString(),
-            reason: reason || "work on hosts",
+            reason: reason.trim(),
           },
         }),
       );
@@ -112,7 +112,7 @@ export function Silence({ trigger }: { trigger: Trigger }) {
           <p>All triggers of the cluster are silenced from now on, for</p>
           <SegmentedControl data={SILENCES} value={span} onChange={setSpan} aria-label="How long" />
           <TextInput
-            label="Why"
+            label="Why (optional)"
             value={reason}
             onChange={(event) => setReason(event.currentTarget.value)}
             placeholder="upgrade of the kernel"

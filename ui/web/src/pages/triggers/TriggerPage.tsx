@@ -5,13 +5,17 @@ import type { Schemas } from "../../api/client";
 import { events, objects, triggerState } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { useNow } from "../../app/prefs";
+import { ActiveWindows } from "../../components/ActiveWindows";
 import { Feed } from "../../components/Feed";
 import { RangeBar } from "../../components/graph/RangeBar";
 import { useView } from "../../components/graph/view";
 import { HostCauses } from "../../components/HostCauses";
+import { Mute } from "../../components/Mute";
 import { Muted } from "../../components/Muted";
 import { Badge, Empty, Head, Loaded, Section, When } from "../../components/parts";
-import { heldUntil, mutesAll } from "../../lib/maintenance";
+import { useUnseenTriggers } from "../../components/useUnseenTriggers";
+import { useWindows } from "../../components/useWindows";
+import { covering, heldUntil, mutesAll } from "../../lib/maintenance";
 import { historyPath } from "../../lib/paths";
 import { absolute, refreshOf } from "../../lib/range";
 import { mishapsOf, type Trigger } from "../../lib/triggers";
@@ -19,7 +23,6 @@ import { Acknowledge, Acknowledged } from "./Acknowledge";
 import { Execute, Silence } from "./Act";
 import { Messages } from "./Messages";
 import { Mishaps } from "./Mishaps";
-import { Mute } from "./Mute";
 import { Rule } from "./Rule";
 import { Subjects } from "./Subjects";
 import { Test } from "./Test";
@@ -31,12 +34,13 @@ export function TriggerPage() {
   const { name = "" } = useParams();
   const query = useQuery(objects("trigger"));
   const trigger = query.data?.find((one) => one.name === name);
+  const unseen = useUnseenTriggers();
   if (query.data && !trigger) {
     return (
       <>
         <Head title={name} crumbs={CRUMBS} />
-        <Empty title="There is no such trigger.">
-          <Link to="/triggers">All triggers</Link>
+        <Empty title={unseen ? "You can see no such trigger." : "There is no such trigger."}>
+          {unseen} <Link to="/triggers">All triggers</Link>
         </Empty>
       </>
     );
@@ -51,6 +55,8 @@ function Content({ trigger }: { trigger: Trigger }) {
   const windows = useQuery(objects("maintenance-window")).data ?? [];
   const nodes = useQuery(objects("node")).data;
   const muted = mutesAll(windows, trigger, state, Math.max(useNow(30_000), Date.now()), nodes);
+  const hosts = nodes?.filter((node) => node.cluster === trigger.cluster) ?? [];
+  const active = covering(useWindows(), trigger.cluster, hosts, trigger.name);
   const shown = trigger.enabled === false ? "disabled" : state?.state;
   const mishaps = state ? mishapsOf(state) : [];
   const heldBack = state?.firings.filter((firing) => firing.held_back) ?? [];
@@ -69,6 +75,7 @@ function Content({ trigger }: { trigger: Trigger }) {
           {firing.held_back}, until <When at={heldUntil(firing, windows)} as="moment" />
         </p>
       ))}
+      <ActiveWindows windows={active} scope={{ field: "trigger", value: trigger.name }} cluster={trigger.cluster} />
       <HostCauses cluster={trigger.cluster} />
       <Messages name={trigger.name} />
       <Graph trigger={trigger} />
@@ -90,7 +97,7 @@ function Actions({ trigger, state }: { trigger: Trigger; state: Schemas["Trigger
   return (
     <>
       {mayRun && state?.notified && !state.acknowledged && <Acknowledge name={trigger.name} />}
-      {mayRun && <Mute name={trigger.name} />}
+      {mayRun && <Mute scope={{ field: "trigger", value: trigger.name }} />}
       {mayRun && Boolean(trigger.steps?.length) && <Execute trigger={trigger} nodes={nodes.map((node) => node.name)} />}
       {mayRun && <Silence trigger={trigger} />}
       {mayConfigure && (

@@ -7,6 +7,7 @@ import { useNow } from "../../app/prefs";
 import { Icon } from "../../components/Icon";
 import { Empty, Head, Loaded, Section, When } from "../../components/parts";
 import { Table } from "../../components/Table";
+import { useUnseenTriggers } from "../../components/useUnseenTriggers";
 import { unitsOf } from "../../lib/fleet";
 import { mutesAll, scopeText, type Window } from "../../lib/maintenance";
 import { needToChange } from "../../lib/rights";
@@ -21,6 +22,7 @@ export function Triggers() {
   const nodes = useQuery(objects("node")).data;
   const states = useQuery(triggerStates).data;
   const mayConfigure = useMay(...needToChange("trigger"));
+  const unseen = useUnseenTriggers();
   const now = useNow(30_000);
   const rows = (query.data ?? [])
     .map((trigger) => {
@@ -43,7 +45,9 @@ export function Triggers() {
       />
       <Loaded query={query}>
         {(all) =>
-          all.length === 0 ? (
+          all.length === 0 && unseen ? (
+            <Empty title={unseen}>That takes a role for the whole cluster, not only for some of its hosts.</Empty>
+          ) : all.length === 0 ? (
             <Empty title="There are no triggers yet.">
               A trigger waits until a counter has been beyond a threshold for a time, and then runs its steps or sends a
               message. {mayConfigure && <Link to="/admin/triggers/+new">Create the first one</Link>}
@@ -53,6 +57,7 @@ export function Triggers() {
           )
         }
       </Loaded>
+      {unseen && rows.length > 0 && <p className="quiet">{unseen}</p>}
       {open.length > 0 && <Maintenance windows={open} />}
     </>
   );

@@ -1,5 +1,6 @@
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
+import { AcknowledgedBadge } from "../../components/AcknowledgedBadge";
 import { Muted } from "../../components/Muted";
 import { Badge, Meter, When } from "../../components/parts";
 import type { Column } from "../../components/Table";
@@ -47,7 +48,8 @@ function State({ row: { trigger, state, muted } }: { row: Row }) {
   }
   return state ? (
     <>
-      <Badge state={state.state} /> {muted && <Muted by={muted} />}
+      <Badge state={state.state} /> {state.acknowledged && <AcknowledgedBadge by={state.acknowledged} />}{" "}
+      {muted && <Muted by={muted} />}
       <LastMishap state={state} />
     </>
   ) : (

@@ -1,0 +1,39 @@
+/** The maintenance windows that the Mute button and `rscaler mute` make. */
+
+import { sha256 } from "@noble/hashes/sha2";
+import { bytesToHex } from "@noble/hashes/utils";
+import type { Labelled, Window } from "./maintenance";
+
+/** What is muted: the field of a window that names it, and its value. */
+export interface Scope {
+  field: "trigger" | "node" | "node_labels";
+  value: string;
+}
+
+const NAME = /^[a-z0-9._-]{1,63}$/;
+/** A window begins this much earlier, because the clock of the control plane may be behind. */
+const EARLY_MS = 60_000;
+
+/** The name that `rscaler mute` gives the window, so that `rscaler unmute` finds it. */
+export function muteName({ field, value }: Scope): string {
+  const plain = `mute-${field.replace("node_", "")}-${value}`;
+  return NAME.test(plain) ? plain : `mute-${bytesToHex(sha256(plain)).slice(0, 12)}`;
+}
+
+export function muteWindow(scope: Scope, now: number, to: number) {
+  const from = new Date(now - EARLY_MS).toISOString();
+  return { name: muteName(scope), [scope.field]: scope.value, from, to: new Date(to).toISOString() };
+}
+
+/** Whether the Mute button could have made this window. It gives no reason, so a window with one is somebody's plan. */
+export function isPlainMute(window: Window, scope: Scope): boolean {
+  return window.name === muteName(scope) && !window.reason;
+}
+
+/** The filter of the list of hosts as a selector; `null` unless each of its words is a whole label, and some host has them all. */
+export function selectorIn(typed: string, nodes: readonly Labelled[]): string | null {
+  const words = typed.split(/\s+/).filter(Boolean);
+  const hasAll = ({ labels = {} }: Labelled) =>
+    words.every((word) => Object.entries(labels).some(([key, value]) => word === `${key}=${value}`));
+  return words.length > 0 && !typed.includes(",") && nodes.some(hasAll) ? words.join(",") : null;
+}
