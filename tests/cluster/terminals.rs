@@ -91,7 +91,7 @@ async fn people_use_hosts_without_a_key_through_a_peer() {
     let no_peer =
         plane.cli_command(&["ssh", "web00"]).env("RSCALER_API", "http://127.0.0.1:1").output().unwrap();
     for (failed, why) in [
-        (as_viewer, "this needs role operator; token/eve has role viewer"),
+        (as_viewer, "this needs the right `terminals`; token/eve has role viewer"),
         (no_peer, "no peer answers"),
         (plane.cli(&["ssh", "none"]), "there is no node `none`"),
         (plane.cli(&["ssh", "gone"]), "gone can't be reached"),
