@@ -42,6 +42,8 @@ pub enum FormatKind {
     Backup = 8,
     /// A peer's identity, neighbours or keyring on disk.
     Identity = 9,
+    /// The list of the segments with blocks of samples.
+    Segments = 10,
 }
 
 /// Why bytes can't be decoded, or a value can't be encoded.

@@ -29,7 +29,7 @@ pub const INFO_PREFIX: u8 = b'i';
 /// The longest value of a row, in bytes.
 pub const ROW_BYTES_MAX: usize = 48 * 1024;
 /// The most blocks that one checkpoint deletes.
-pub const DELETIONS_MAX: usize = 5_000;
+pub const DELETIONS_MAX: usize = 100_000;
 
 /// When a row has this length, the next one is started. A single addition is always smaller than the rest up to
 /// [`ROW_BYTES_MAX`].

@@ -7,7 +7,8 @@ use crate::store::Space;
 /// When checkpoints, snapshots and digests are due.
 #[derive(Clone, Debug)]
 pub struct UpkeepConfig {
-    /// A checkpoint is due after this long, if anything was applied.
+    /// A checkpoint is due after this long, if anything was applied. Each one rewrites the open samples of all series, which the
+    /// log has anyway. `checkpoint_bytes` bounds how much a start has to apply again.
     pub checkpoint_every: Duration,
     /// A checkpoint is due after this much was applied, in bytes of the log.
     pub checkpoint_bytes: u64,
@@ -25,7 +26,7 @@ pub struct UpkeepConfig {
 impl Default for UpkeepConfig {
     fn default() -> Self {
         UpkeepConfig {
-            checkpoint_every: Duration::from_secs(30),
+            checkpoint_every: Duration::from_secs(600),
             checkpoint_bytes: 16 << 20,
             snapshot_bytes: 64 << 20,
             snapshot_every: Duration::from_secs(600),
@@ -106,12 +107,12 @@ mod tests {
         for (name, since, elapsed, checkpoint, snapshot) in [
             ("nothing was applied", since(0, 0), ten, false, false),
             ("little, just now", since(5, 500), second, false, false),
-            ("little, half a minute ago", since(5, 500), half, true, false),
+            ("little, half a minute ago", since(5, 500), half, false, false),
             ("a checkpoint's worth", since(5, 16 << 20), second, true, false),
             ("a snapshot's worth", since(5, 64 << 20), second, true, true),
             ("too few for a snapshot", since(999, 1 << 20), ten, true, false),
             ("enough, ten minutes ago", since(1000, 1 << 20), ten, true, true),
-            ("enough, but recently", since(1000, 1 << 20), half, true, false),
+            ("enough, but recently", since(1000, 1 << 20), half, false, false),
         ] {
             assert_eq!(config.is_checkpoint_due(&since, elapsed), checkpoint, "{name}");
             assert_eq!(config.is_snapshot_due(&since, elapsed, 50 << 20, Space::Ok), snapshot, "{name}");

@@ -72,17 +72,18 @@ impl Upkeep {
             let now = Instant::now();
             let last_bytes =
                 self.core.store.current_snapshot().map_or(0, |last| last.manifest().file_bytes());
+            // This comes first, because Raft gives up a snapshot while a checkpoint is being written.
+            if self.core.config.is_checkpoint_due(&since_checkpoint, now - checkpointed) {
+                checkpointed = now;
+                if self.checkpoint().await.is_err() {
+                    return;
+                }
+            }
             if self.core.config.is_snapshot_due(&since_snapshot, now - snapshot_asked, last_bytes, space) {
                 // A snapshot includes a checkpoint. Raft may postpone it, and is then asked again.
                 trigger_snapshot().await;
                 if since_snapshot.bytes < self.core.config.snapshot_bytes {
                     snapshot_asked = now;
-                }
-            }
-            if self.core.config.is_checkpoint_due(&since_checkpoint, now - checkpointed) {
-                checkpointed = now;
-                if self.checkpoint().await.is_err() {
-                    return;
                 }
             }
             match self.seal().await {

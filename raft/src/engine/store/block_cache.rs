@@ -1,5 +1,5 @@
 //! A cache of recently read blocks, limited by memory. A page that shows one counter of many hosts reads the same
-//! blocks again and again, and sled stores each of them between other counters of the same host.
+//! blocks again and again, and each would cost a system call and a checksum.
 
 use std::sync::Arc;
 

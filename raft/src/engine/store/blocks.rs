@@ -1,4 +1,4 @@
-//! Reads and writes sealed blocks of samples through the storage thread. `block_format` says how they are stored.
+//! Reads and writes sealed blocks of samples through the storage thread. `segments` stores them.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -8,10 +8,8 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::Error;
-use super::block_format::{BlockInfo, BlockKey, NewBlock, PUTS_KEY, get, info, insert};
-use super::checkpoint::stored_puts;
+use super::block_format::{BlockInfo, BlockKey, NewBlock};
 use super::database::{Database, Worker};
-use super::volume::Batch;
 use crate::series::{self, BlockId, BlockSource};
 
 /// The blocks of this peer. Cheap to clone.
@@ -36,10 +34,11 @@ impl Blocks {
         Blocks { database, damaged: Arc::default() }
     }
 
-    /// Stores blocks and syncs them. A pending deletion of a block with the same id is cancelled.
+    /// Stores blocks. They are durable before the next checkpoint is; until then the log or their inputs can bring them back. A
+    /// pending deletion of a block with the same id is cancelled.
     ///
     /// # Errors
-    /// [`Error::Refused`] if a block is too long. Every other error is fatal.
+    /// [`Error::Refused`] if a block is empty or too long. Every other error is fatal.
     pub async fn put(&self, blocks: Vec<NewBlock>) -> Result<(), Error> {
         check_sizes(&blocks)?;
         self.database.run(move |worker| put(worker, &blocks)).await
@@ -60,7 +59,7 @@ impl Blocks {
     /// [`Error::Corrupt`] if it is damaged, [`Error::Io`], [`Error::Closed`].
     pub fn get(&self, key: &BlockKey) -> Result<Option<Arc<[u8]>>, Error> {
         let cached = self.database.cached();
-        let read = cached.get(key, || self.database.read_blocks(|tree| get(tree, key)));
+        let read = cached.get(key, || self.database.catalog().get(key));
         if let Err(Error::Corrupt { .. }) = &read {
             let mut damaged = self.damaged.keys.lock();
             if damaged.len() < DAMAGED_MAX && damaged.insert(*key) {
@@ -88,7 +87,7 @@ impl Blocks {
     pub async fn mend(&self, key: BlockKey, bytes: Arc<[u8]>) -> Result<bool, Error> {
         let blocks = self.clone();
         let checked = self.database.blocking(move || {
-            let Some(info) = blocks.info(&key)? else { return Ok(None) };
+            let Some(info) = blocks.info(&key) else { return Ok(None) };
             let is_same = info.meta().is_ok_and(|meta| series::is_block(&meta, &bytes));
             Ok(is_same.then_some(NewBlock { info, bytes }))
         });
@@ -103,25 +102,13 @@ impl Blocks {
     /// Damages a stored block.
     #[cfg(test)]
     pub(crate) fn damage(&self, key: &BlockKey) {
-        use super::block_format::part_key;
-
-        let changed = self.database.read_blocks(|tree| {
-            let mut value = tree.get(&part_key(key, 0))?.expect("it is stored").to_vec();
-            *value.last_mut().expect("it has a head") ^= 1;
-            let mut batch = Batch::default();
-            batch.insert(&part_key(key, 0), value);
-            tree.apply(batch)
-        });
-        changed.expect("it can be written");
+        self.database.catalog().damage(key);
         self.database.cached().remove(key);
     }
 
-    /// Returns the description of a block. Reads from disk.
-    ///
-    /// # Errors
-    /// Like [`Blocks::get`].
-    pub fn info(&self, key: &BlockKey) -> Result<Option<BlockInfo>, Error> {
-        self.database.read_blocks(|tree| info(tree, key))
+    /// Returns the description of a block.
+    pub fn info(&self, key: &BlockKey) -> Option<BlockInfo> {
+        self.database.catalog().info(key)
     }
 
     /// Deletes blocks in the background, at most 5,000 a second. Blocks of a snapshot that was begun earlier are kept
@@ -147,7 +134,7 @@ impl BlockSource for Blocks {
 }
 
 fn check_sizes(blocks: &[NewBlock]) -> Result<(), Error> {
-    match blocks.iter().find(|block| block.bytes.len() > NewBlock::BYTES_MAX) {
+    match blocks.iter().find(|block| !(1..=NewBlock::BYTES_MAX).contains(&block.bytes.len())) {
         Some(block) => {
             Err(Error::Refused(format!("block {:?} has {} bytes", block.info.key, block.bytes.len())))
         }
@@ -155,21 +142,12 @@ fn check_sizes(blocks: &[NewBlock]) -> Result<(), Error> {
     }
 }
 
-/// Stores blocks and syncs.
-fn put(worker: &mut Worker, blocks: &[NewBlock]) -> Result<(), Error> {
-    put_unsynced(worker, blocks)?;
-    worker.sync_blocks()
-}
-
-pub(super) fn put_unsynced(worker: &mut Worker, blocks: &[NewBlock]) -> Result<(), Error> {
-    let mut batch = Batch::default();
+pub(super) fn put(worker: &mut Worker, blocks: &[NewBlock]) -> Result<(), Error> {
+    worker.pulse();
+    worker.blocks.put(blocks)?;
     for block in blocks {
-        insert(&*worker.blocks, block, &mut batch)?;
         worker.deletions.cancel(&block.info.key);
+        worker.cached.remove(&block.info.key);
     }
-    batch.insert(PUTS_KEY, &stored_puts(worker.puts + 1));
-    worker.apply_blocks(batch)?;
-    worker.puts += 1;
-    blocks.iter().for_each(|block| worker.cached.remove(&block.info.key));
     Ok(())
 }

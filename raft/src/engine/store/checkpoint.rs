@@ -27,7 +27,7 @@ use crate::series::RowChange;
 pub(super) const PART_BYTES_MAX: usize = 6 << 10;
 const SCHEMA: u16 = 6;
 /// How many bytes are copied at a time. They stay in memory until they are synced.
-pub(super) const COPY_BYTES: usize = 4 << 20;
+const COPY_BYTES: usize = 4 << 20;
 const RECORD_KEY: &[u8] = b"\0\0\0\0checkpoint";
 const PUTS_KEY: &[u8] = b"\0\0\0\0puts";
 const FIRST_GENERATION: u32 = 1;
@@ -65,9 +65,8 @@ fn corrupt(detail: impl Into<String>) -> Error {
     Error::corrupt("the checkpoint", detail)
 }
 
-/// Encodes how many times blocks were stored, with a checksum. The same value is stored with the rows and with the
-/// blocks.
-pub(super) fn stored_puts(puts: u64) -> [u8; 12] {
+/// Encodes how many times blocks were stored, with a checksum. The list of segments has the same number.
+fn stored_puts(puts: u64) -> [u8; 12] {
     let mut out = [0; 12];
     out[4..].copy_from_slice(&puts.to_be_bytes());
     let crc = crc32fast::hash(&out[4..]);
@@ -75,7 +74,7 @@ pub(super) fn stored_puts(puts: u64) -> [u8; 12] {
     out
 }
 
-pub(super) fn read_puts(value: &[u8]) -> Result<u64, Error> {
+fn read_puts(value: &[u8]) -> Result<u64, Error> {
     let puts = value.last_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes));
     if value == stored_puts(puts) {
         Ok(puts)

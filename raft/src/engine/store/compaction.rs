@@ -26,7 +26,7 @@ pub(super) enum Garbage {
 }
 
 impl Garbage {
-    fn bytes_max(self, live: u64) -> u64 {
+    pub(super) fn bytes_max(self, live: u64) -> u64 {
         match self {
             Garbage::No => 0,
             Garbage::Little => live / 2,

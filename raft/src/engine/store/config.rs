@@ -9,8 +9,6 @@ pub struct StoreConfig {
     pub dir: PathBuf,
     /// Memory for sled's cache of rows, in bytes. Rows are read at the start, and after that only written.
     pub rows_cache_bytes: u64,
-    /// Memory for sled's cache of blocks, in bytes.
-    pub blocks_cache_bytes: u64,
     /// Memory for recently read blocks, in bytes.
     pub read_cache_bytes: u64,
     /// A file of sled with less garbage than this is never copied, in bytes.
@@ -23,7 +21,6 @@ impl StoreConfig {
         StoreConfig {
             dir: dir.into(),
             rows_cache_bytes: 10 << 20,
-            blocks_cache_bytes: 10 << 20,
             read_cache_bytes: 12 << 20,
             garbage_bytes: 8 << 20,
         }

@@ -1,4 +1,4 @@
-//! The thread that owns the databases of the state. Every write and every long read is a job in its bounded queue. So
+//! The thread that owns the stored rows and blocks. Every write and every long read is a job in its bounded queue. So
 //! jobs never run at the same time, and the async runtime never waits for the disk. Between jobs the thread deletes
 //! unneeded data, slowly, because mass deletes are expensive in sled. On a volume with simulated time there is no
 //! thread: jobs run in place.
@@ -8,15 +8,15 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use parking_lot::{Condvar, Mutex, RwLock};
+use parking_lot::{Condvar, Mutex};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
 use super::block_cache::BlockCache;
-use super::block_format;
 use super::checkpoint::Rows;
 use super::compaction::{Compacted, Garbage};
 use super::deletions::{Deletions, Pins};
-use super::volume::{Batch, Jobs, Tree, Volume};
+use super::segments::{Catalog, Segments};
+use super::volume::{Jobs, Volume};
 use super::{Error, Fatal, StoreConfig};
 
 /// The maximum number of waiting jobs.
@@ -26,8 +26,6 @@ const SWEEP_EVERY: Duration = Duration::from_millis(100);
 pub(super) const SWEEP_KEYS_MAX: usize = 500;
 
 type Job = Box<dyn FnOnce(&mut Worker) + Send>;
-/// The blocks, for readers. `None` while the database is being replaced, and after it is closed.
-type Readers = Arc<RwLock<Option<Arc<dyn Tree>>>>;
 
 /// A handle to the thread. When the last one is dropped, the thread finishes the waiting jobs and ends.
 pub(crate) struct Database {
@@ -40,7 +38,7 @@ struct Shared {
     wake: Condvar,
     slots: Arc<Semaphore>,
     here: Option<Here>,
-    readers: Readers,
+    catalog: Arc<Catalog>,
     cached: Arc<BlockCache>,
     pins: Arc<Pins>,
     pulse: Arc<Pulse>,
@@ -73,21 +71,17 @@ struct Queue {
     closing: bool,
 }
 
-/// The data that jobs work on. There are two databases, so that the garbage of old checkpoints can be removed without
-/// copying the blocks.
+/// The data that jobs work on.
 pub(crate) struct Worker {
     pub(super) rows: Rows,
-    /// The sealed blocks, and under another prefix their descriptions.
-    pub(super) blocks: Arc<dyn Tree>,
+    pub(super) blocks: Segments,
     pub(super) cached: Arc<BlockCache>,
     pub(super) deletions: Deletions,
     pub(super) pins: Arc<Pins>,
     pub(super) volume: Arc<dyn Volume>,
-    /// How many times blocks were stored. If the rows have a higher count, blocks are missing.
-    pub(super) puts: u64,
     of_rows: Compacted,
-    of_blocks: Compacted,
-    readers: Readers,
+    /// With less garbage than this, no segment is rewritten.
+    garbage_bytes: u64,
     pulse: Arc<Pulse>,
 }
 
@@ -99,7 +93,7 @@ pub(crate) struct Slot {
 
 impl Database {
     pub(super) fn start(worker: Worker, fatal: Fatal) -> Result<Database, Error> {
-        let (readers, pins) = (Arc::clone(&worker.readers), Arc::clone(&worker.pins));
+        let (catalog, pins) = (Arc::clone(worker.blocks.catalog()), Arc::clone(&worker.pins));
         let cached = Arc::clone(&worker.cached);
         let (pulse, jobs) = (Arc::clone(&worker.pulse), worker.volume.jobs());
         let (here, on_thread) = match jobs {
@@ -111,7 +105,7 @@ impl Database {
             wake: Condvar::new(),
             slots: Arc::new(Semaphore::new(JOBS_MAX)),
             here,
-            readers,
+            catalog,
             cached,
             pins,
             pulse,
@@ -194,12 +188,8 @@ impl Database {
     }
 
     /// Reads blocks on the calling thread, which must be allowed to block.
-    pub(super) fn read_blocks<T>(
-        &self,
-        read: impl FnOnce(&dyn Tree) -> Result<T, Error>,
-    ) -> Result<T, Error> {
-        let tree = self.shared.readers.read();
-        read(&**tree.as_ref().ok_or(Error::Closed)?)
+    pub(super) fn catalog(&self) -> &Catalog {
+        &self.shared.catalog
     }
 
     pub(super) fn cached(&self) -> &BlockCache {
@@ -334,11 +324,6 @@ impl Drop for Database {
         self.shared.slots.close();
         self.shared.wake.notify_one();
         self.shared.run_queued();
-        let readers = self.shared.readers.write().take();
-        if self.shared.fatal.reason().is_some() {
-            // Dropping the last handle of sled makes it sync. On a failed disk that panics.
-            std::mem::forget(readers);
-        }
         // A job may have held the last handle, and the thread can't wait for itself. After a failure, sled may never
         // return from its last flush.
         if let Some(thread) = self.thread.take()
@@ -361,35 +346,31 @@ fn caught<T>(work: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
 }
 
 impl Worker {
-    /// Opens both databases, or creates them.
+    /// Opens the rows and the blocks, or creates them.
     ///
     /// # Errors
     /// [`Error::Corrupt`] if the blocks are older than the rows, or if sled reports damage; [`Error::Io`].
     pub(super) fn open(volume: &Arc<dyn Volume>, config: &StoreConfig) -> Result<Worker, Error> {
-        let (rows_dir, blocks_dir) = (config.rows_dir(), config.blocks_dir());
-        let open = |dir, cache_bytes| Compacted::open(volume, dir, cache_bytes, config.garbage_bytes);
-        let of_rows = open(rows_dir, config.rows_cache_bytes)?;
-        let of_blocks = open(blocks_dir, config.blocks_cache_bytes)?;
-        let (rows, blocks) = (Rows::open(&*of_rows.db)?, of_blocks.db.tree("blocks")?);
-        let puts = block_format::puts(&*blocks)?;
+        let of_rows =
+            Compacted::open(volume, config.rows_dir(), config.rows_cache_bytes, config.garbage_bytes)?;
+        let (rows, blocks) = (Rows::open(&*of_rows.db)?, Segments::open(volume, config.blocks_dir())?);
+        let puts = blocks.puts;
         if puts < rows.puts() {
             return Err(Error::corrupt(
-                "the database of blocks",
+                "the list of blocks",
                 format!("it ends with put {puts}, and {} were made before the checkpoint", rows.puts()),
             ));
         }
         Ok(Worker {
             rows,
-            readers: Arc::new(RwLock::new(Some(Arc::clone(&blocks)))),
             blocks,
             cached: Arc::new(BlockCache::new(config.read_cache_bytes)),
             deletions: Deletions::default(),
             pins: Arc::default(),
             pulse: Arc::default(),
             volume: Arc::clone(volume),
-            puts,
             of_rows,
-            of_blocks,
+            garbage_bytes: config.garbage_bytes / 8,
         })
     }
 
@@ -408,13 +389,13 @@ impl Worker {
         self.of_rows.db.sync()
     }
 
-    pub(super) fn sync_blocks(&self) -> Result<(), Error> {
+    pub(super) fn sync_blocks(&mut self) -> Result<(), Error> {
         self.pulse();
-        self.of_blocks.db.sync()
+        self.blocks.sync()
     }
 
     /// Syncs both. The blocks come first, because rows refer to them.
-    pub(super) fn sync(&self) -> Result<(), Error> {
+    pub(super) fn sync(&mut self) -> Result<(), Error> {
         self.sync_blocks()?;
         self.sync_rows()
     }
@@ -427,10 +408,14 @@ impl Worker {
     pub(super) fn sweep(&mut self) -> Result<(), Error> {
         let deleted = self.rows.sweep(SWEEP_KEYS_MAX)?;
         let left = SWEEP_KEYS_MAX.saturating_sub(deleted);
-        self.deletions.sweep(&*self.blocks, &self.cached, &self.pins, left)
+        for key in self.deletions.take_ready(&self.pins, left) {
+            self.blocks.remove(&key);
+            self.cached.remove(&key);
+        }
+        Ok(())
     }
 
-    /// Copies each database with much garbage to a smaller file.
+    /// Copies rows and blocks with much garbage to smaller files.
     ///
     /// # Errors
     /// [`Error`]. A database may then be closed, and the peer must stop.
@@ -445,28 +430,8 @@ impl Worker {
             *rows = Rows::open(&*self.of_rows.db)?;
             self.of_rows.clean_up()?;
         }
-        let blocks = &mut self.blocks;
-        if self.of_blocks.is_due(garbage, || block_format::live_bytes(&**blocks, || pulse.beat()))? {
-            let db = self.of_blocks.begin_copy()?;
-            block_format::copy(&**blocks, &*db, || pulse.beat())?;
-            drop(db);
-            // Readers wait until the new one is open.
-            let mut readers = self.readers.write();
-            *readers = None;
-            self.of_blocks.replace(|empty| {
-                *blocks = empty.tree("blocks")?;
-                Ok(())
-            })?;
-            *blocks = self.of_blocks.db.tree("blocks")?;
-            *readers = Some(Arc::clone(blocks));
-            drop(readers);
-            self.of_blocks.clean_up()?;
-        }
-        Ok(())
-    }
-
-    pub(super) fn apply_blocks(&self, batch: Batch) -> Result<(), Error> {
-        self.pulse();
-        self.blocks.apply(batch)
+        // Segments are rewritten one by one, the worst first. So it costs little to keep their garbage small.
+        let spare = self.garbage_bytes;
+        self.blocks.compact(|live| garbage.bytes_max(live) / 8 + spare, || pulse.beat())
     }
 }

@@ -6,10 +6,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use super::Error;
-use super::block_cache::BlockCache;
-use super::block_format::{BlockKey, remove};
-use super::volume::{Batch, Tree};
+use super::BlockKey;
 
 /// Blocks to be deleted, with the moment of the request.
 #[derive(Default)]
@@ -43,29 +40,13 @@ impl Deletions {
         self.by_moment.first().is_some_and(|(moment, _)| *moment < pins.oldest())
     }
 
-    pub(super) fn sweep(
-        &mut self,
-        tree: &dyn Tree,
-        cached: &BlockCache,
-        pins: &Pins,
-        keys_max: usize,
-    ) -> Result<(), Error> {
+    /// Returns some blocks that can be deleted now.
+    pub(super) fn take_ready(&mut self, pins: &Pins, keys_max: usize) -> Vec<BlockKey> {
         let oldest = pins.oldest();
-        let (mut batch, mut deleted) = (Batch::default(), Vec::new());
-        for _ in 0..keys_max {
-            match self.by_moment.first() {
-                Some((moment, key)) if *moment < oldest => {
-                    let key = *key;
-                    remove(tree, &key, &mut batch)?;
-                    deleted.push(key);
-                    self.cancel(&key);
-                }
-                _ => break,
-            }
-        }
-        tree.apply(batch)?;
-        deleted.iter().for_each(|key| cached.remove(key));
-        Ok(())
+        let ready = self.by_moment.iter().take_while(|(moment, _)| *moment < oldest).take(keys_max);
+        let ready: Vec<BlockKey> = ready.map(|(_, key)| *key).collect();
+        ready.iter().for_each(|key| self.cancel(key));
+        ready
     }
 }
 
@@ -115,10 +96,7 @@ impl Drop for Pin {
 
 #[cfg(test)]
 mod tests {
-    #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::store::block_format::part_key;
-    use crate::store::volume::{System, Volume};
 
     fn key(n: u8) -> BlockKey {
         BlockKey([n; 11])
@@ -131,22 +109,13 @@ mod tests {
         deletions.add([key(1)], &pins);
         let pin = pins.pin();
         deletions.add([key(2), key(3)], &pins);
-        let dir = tempfile::tempdir().unwrap();
-        let db = System.database(dir.path(), 1 << 20).unwrap();
-        let tree = db.tree("blocks").unwrap();
-        for n in 1..4 {
-            tree.put(&part_key(&key(n), 0), b"");
-        }
-        let left = || tree.keys().iter().map(|key| key[1]).collect::<Vec<_>>();
         assert!(deletions.has_ready(&pins));
-        deletions.sweep(&*tree, &BlockCache::new(0), &pins, 10).unwrap();
-        assert_eq!(left(), [2, 3]);
+        assert_eq!(deletions.take_ready(&pins, 10), [key(1)]);
         assert!(!deletions.has_ready(&pins));
         // The block was stored again, so it must not be deleted.
         deletions.cancel(&key(2));
         drop(pin);
         assert!(deletions.has_ready(&pins));
-        deletions.sweep(&*tree, &BlockCache::new(0), &pins, 10).unwrap();
-        assert_eq!(left(), [2]);
+        assert_eq!(deletions.take_ready(&pins, 10), [key(3)]);
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::sync::{Mutex, watch};
 
-use super::block_format::{self, BlockInfo};
+use super::block_format::BlockInfo;
 use super::blocks::Blocks;
 use super::compaction::{Garbage, recover_dir};
 use super::database::{Database, Worker};
@@ -20,7 +20,7 @@ use crate::series::Drain;
 /// How many damaged databases are kept for later inspection.
 const DAMAGED_KEPT_MAX: usize = 2;
 /// If the log has grown by this much since the last checkpoint, the peer counts as busy: see [`Garbage`].
-const BUSY_BYTES: u64 = 8 << 20;
+const BUSY_BYTES: u64 = 16 << 20;
 /// A job without progress for this long counts as failed, because the disk or sled hangs. The limit is long, because a
 /// large sync can take minutes on a busy machine. A failed disk is noticed much earlier by the log, which syncs every
 /// entry.
@@ -118,7 +118,6 @@ impl Store {
     ) -> Result<Opened, Error> {
         volume.create_dir(&config.dir)?;
         recover_dir(&*volume, &config.rows_dir())?;
-        recover_dir(&*volume, &config.blocks_dir())?;
         let (mut worker, damage) = match open_checked(&volume, config) {
             Ok(worker) => (worker, None),
             Err(Error::Codec(error @ crate::codec::Error::UnknownSchema { .. })) => {
@@ -174,7 +173,7 @@ impl Store {
     ) -> Result<T, Error> {
         self.database
             .run(move |worker| {
-                let mut infos = block_format::infos(&*worker.blocks);
+                let mut infos = worker.blocks.catalog().infos().map(Ok);
                 read(&mut worker.rows.iter(), &mut infos, worker.rows.applied())
             })
             .await
@@ -364,7 +363,9 @@ fn write_checkpoint(
     let Drain { rows, deletions } = drain()?;
     let next_index = applied.next_index();
     let pulse = worker.pulse_handle();
-    worker.rows.write(rows, applied, worker.puts, || pulse.beat())?;
+    // The rows no longer have the samples of these blocks.
+    worker.sync_blocks()?;
+    worker.rows.write(rows, applied, worker.blocks.puts, || pulse.beat())?;
     worker.sync_rows()?;
     // Not earlier: after a crash the old rows would still need these blocks.
     worker.deletions.add(deletions.iter().map(BlockKey::from), &worker.pins);
@@ -378,13 +379,12 @@ fn open_checked(volume: &Arc<dyn Volume>, config: &StoreConfig) -> Result<Worker
     catch_unwind(AssertUnwindSafe(|| {
         let worker = Worker::open(volume, config)?;
         worker.rows.verify()?;
-        block_format::infos(&*worker.blocks).try_for_each(|info| info.map(|_| ()))?;
         Ok(worker)
     }))
     .unwrap_or_else(|_| Err(Error::corrupt("the stored state", "sled cannot read it")))
 }
 
-/// Renames both databases if one is damaged, and deletes older damaged ones. The blocks are moved into the directory of
+/// Renames the rows and the blocks if either are damaged, and deletes older damaged ones. The blocks are moved into the directory of
 /// the rows.
 fn set_aside(volume: &dyn Volume, config: &StoreConfig) -> Result<(), Error> {
     let mut numbers: Vec<u64> = volume

@@ -147,9 +147,7 @@ async fn a_checkpoint_is_there_after_a_crash() {
     let known = content(&store).await;
     assert_eq!((known.0.len(), known.1.len(), &known.2), (40, 6, &applied(10)));
     // sled would write each page that is too large into a file of its own, which is not synced.
-    for database in ["state", "blocks"] {
-        assert_eq!(files::list(&live.join(database).join("blobs")).unwrap(), [""; 0]);
-    }
+    assert_eq!(files::list(&live.join("state/blobs")).unwrap(), [""; 0]);
     // Copy the files while the process is still running.
     copy_dir(&live, &dead);
     let copy = ready(&dead);
@@ -164,12 +162,7 @@ async fn a_checkpoint_is_there_after_a_crash() {
 /// back as well, and the log shows that it does not continue from there; or the number of puts shows it.
 #[tokio::test(flavor = "multi_thread")]
 async fn damage_anywhere_in_the_files_never_gives_another_state() {
-    for file in ["state/db", "blocks/db"] {
-        damage_anywhere_never_gives_another_state(file).await;
-    }
-}
-
-async fn damage_anywhere_never_gives_another_state(file: &str) {
+    let file = "state/db";
     let dir = tempfile::tempdir().unwrap();
     let (whole, bad) = (dir.path().join("whole"), dir.path().join("bad"));
     let store = ready(&whole);
@@ -457,9 +450,7 @@ async fn a_crash_at_any_step_of_an_installation_leaves_one_state() {
         .unwrap();
     for (step, image) in images {
         let store = ready(&image);
-        for database in ["state", "blocks"] {
-            assert_eq!(files::list(&image.join(database).join("blobs")).unwrap(), [""; 0]);
-        }
+        assert_eq!(files::list(&image.join("state/blobs")).unwrap(), [""; 0]);
         let (rows, _, at) = content(&store).await;
         let expected =
             if matches!(step, "received" | "written") { (&old, applied(4)) } else { (&new, applied(99)) };
@@ -535,7 +526,7 @@ async fn files_much_larger_than_their_content_are_copied() {
     }
     let known = content(&store).await;
     for database in ["state", "blocks"] {
-        let size = std::fs::metadata(dir.path().join(database).join("db")).unwrap().len();
+        let size = files::bytes_in(&dir.path().join(database), "").unwrap();
         assert!(size < 6 << 20, "{database}: {size} bytes of 32 million that were written for 800,000");
     }
     assert_eq!(known.1.len(), 50);
@@ -549,13 +540,11 @@ async fn files_much_larger_than_their_content_are_copied() {
     drop(store);
 
     // After a crash between the two renames the old database counts.
-    for database in ["state", "blocks"] {
-        let path = |word: &str| dir.path().join(format!("{database}{word}"));
-        std::fs::rename(path(""), path(".old")).unwrap();
-        std::fs::create_dir(path(".fresh")).unwrap();
-        assert_eq!(content(&ready(dir.path())).await, found);
-        assert!(!path(".fresh").exists());
-    }
+    let path = |word: &str| dir.path().join(format!("state{word}"));
+    std::fs::rename(path(""), path(".old")).unwrap();
+    std::fs::create_dir(path(".fresh")).unwrap();
+    assert_eq!(content(&ready(dir.path())).await, found);
+    assert!(!path(".fresh").exists());
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,5 +1,5 @@
 //! The files of a peer on disk: the log and the vote (`wal`), the checkpointed state (`checkpoint`), sealed blocks of
-//! samples (`blocks`), snapshots (`snapshot`). `DESIGN.md` lists what survives which crash.
+//! samples (`blocks`, `segments`), snapshots (`snapshot`). `DESIGN.md` lists what survives which crash.
 //!
 //! Nothing is acknowledged before the log has synced it. sled only stores data that can be rebuilt from the log or
 //! fetched from another peer, and an acknowledgement never waits for it. A failure here stops the peer: see [`Fatal`].
@@ -27,6 +27,7 @@ pub(crate) mod fuzz;
 pub(crate) mod golden;
 mod log;
 mod membership;
+mod segments;
 mod snapshot;
 mod space;
 pub mod volume;

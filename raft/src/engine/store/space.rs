@@ -132,7 +132,6 @@ pub fn make_room(dir: &Path, wanted: u64) -> Result<u64, Error> {
     }
     let config = StoreConfig::new(dir);
     recover_dir(&System, &config.rows_dir())?;
-    recover_dir(&System, &config.blocks_dir())?;
     files::remove_dir(&dir.join("incoming"))?;
     files::remove_dir(&dir.join("snapshots"))?;
     files::free_bytes(dir)
@@ -182,9 +181,9 @@ mod tests {
     fn a_full_disk_gives_up_only_what_can_be_made_again() {
         let dir = tempfile::tempdir().unwrap();
         for path in [
-            "state/db",
+            "state.old/db",
             "state.fresh/db",
-            "blocks.old/db",
+            "blocks/list",
             "incoming/rows.part",
             "snapshots/7-0.rows",
             "log/1.wal",

@@ -45,6 +45,7 @@ pub const TARGETS: &[Target] = &[
     ("messages", consensus::messages),
     ("own_files", own_files),
     ("proposals", proposals),
+    ("segments", store::segments),
     ("series_rows", series::rows),
     ("snapshots", store::snapshots),
     ("state_rows", state::rows),

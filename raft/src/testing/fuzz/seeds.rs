@@ -111,6 +111,11 @@ fn of_files(seeds: &mut Vec<Seed>) {
     seeds.push(("snapshots", "manifest".to_string(), encode_plain(&manifest)));
     let part = [&[0, 2, 0, 0, 0, 1, 0, 0, 0, 3][..], b"Ok", b"abc"].concat();
     seeds.push(("snapshots", "rows".to_string(), [part.clone(), part].concat()));
+    seeds.push((
+        "segments",
+        "one-block".to_string(),
+        [&[0, 0, 0, 9, 1, 0, 2, 4, 6, 8, 10, 18][..], &[7; 8], &[1, 12]].concat(),
+    ));
     seeds.push(("snapshots", "blocks".to_string(), vec![0; 43]));
     let pieces = [
         Piece::Header { control_plane, manifest: manifest.encode().unwrap() },

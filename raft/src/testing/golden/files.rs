@@ -29,6 +29,7 @@ variants!(format_kinds: FormatKind {
     FormatKind::Frame => FormatKind::Frame,
     FormatKind::Backup => FormatKind::Backup,
     FormatKind::Identity => FormatKind::Identity,
+    FormatKind::Segments => FormatKind::Segments,
 });
 variants!(pieces: Piece {
     Piece::Header { .. } => Piece::Header { control_plane: ControlPlaneId(1 << 77), manifest: vec![1, 2, 3] },

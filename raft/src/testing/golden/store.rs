@@ -47,5 +47,6 @@ pub(crate) fn family(applied: &Applied) -> Vec<Entry> {
     }
     all.extend(super::checkpoint::golden(applied));
     all.extend(super::snapshot::golden());
+    all.extend(super::segments::golden(info));
     all
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use super::manifest::{Manifest, Section, SectionKind, put_part};
 use super::{Snapshots, Stored};
 use crate::store::Error;
-use crate::store::block_format::{self, BlockInfo};
+use crate::store::block_format::BlockInfo;
 use crate::store::database::Worker;
 use crate::store::volume::{File, Mode, Volume};
 
@@ -23,8 +23,7 @@ pub(in crate::engine::store) fn build(worker: &Worker, snapshots: &Snapshots) ->
         out.make_room(SectionKind::Rows, 10 + part.key.len() + part.bytes.len())?;
         put_part(&mut out.buffer, part)
     })?;
-    for info in block_format::infos(&*worker.blocks) {
-        let info = info?;
+    for info in worker.blocks.catalog().infos() {
         worker.pulse();
         // The samples of blocks that were sealed later are still in the rows of this checkpoint.
         if info.sealed_at < applied.next_index() && !worker.deletions.contains(&info.key) {

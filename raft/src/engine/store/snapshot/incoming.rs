@@ -7,7 +7,7 @@ use tokio::sync::OwnedMutexGuard;
 
 use super::SnapshotHandle;
 use super::manifest::{Manifest, Section, SectionKind, read_infos};
-use crate::store::block_format::{self, BlockInfo, NewBlock};
+use crate::store::block_format::{BlockInfo, NewBlock};
 use crate::store::blocks::{self, Blocks};
 use crate::store::database::Database;
 use crate::store::deletions::Pin;
@@ -271,7 +271,7 @@ impl Inner {
         self.database.run_blocking(move |worker| {
             let mut stored = Vec::with_capacity(infos.len());
             for info in infos {
-                let known = block_format::info(&*worker.blocks, &info.key)?;
+                let known = worker.blocks.catalog().info(&info.key);
                 let same = known.is_some_and(|known| known.digest == info.digest);
                 if same {
                     worker.deletions.cancel(&info.key);
@@ -301,7 +301,7 @@ impl Inner {
             return Err(Error::Refused(format!("block {key:?} was not asked for")));
         };
         if bytes.len() != info.bytes as usize
-            || bytes.len() > NewBlock::BYTES_MAX
+            || !(1..=NewBlock::BYTES_MAX).contains(&bytes.len())
             || crc32fast::hash(&bytes) != info.crc
         {
             return Err(Error::Refused(format!("block {key:?} came damaged")));
@@ -318,8 +318,8 @@ impl Inner {
         if buffered.is_empty() {
             return Ok(());
         }
-        // They are synced once at the end. After a crash, lost blocks are requested again.
-        self.database.run_blocking(move |worker| blocks::put_unsynced(worker, &buffered))
+        // They are synced at the end, or with the next checkpoint. After a crash, lost blocks are requested again.
+        self.database.run_blocking(move |worker| blocks::put(worker, &buffered))
     }
 
     fn finish(&mut self) -> Result<Received, Error> {
@@ -344,9 +344,12 @@ impl Drop for Inner {
     // Keeps received blocks for the next attempt. `drop` can't wait for the write.
     fn drop(&mut self) {
         let buffered = std::mem::take(&mut self.buffered);
-        if !buffered.is_empty() {
-            self.database.spawn(move |worker| blocks::put_unsynced(worker, &buffered));
-        }
+        self.database.spawn(move |worker| {
+            if !buffered.is_empty() {
+                blocks::put(worker, &buffered)?;
+            }
+            worker.sync_blocks()
+        });
     }
 }
 

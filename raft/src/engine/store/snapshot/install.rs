@@ -4,7 +4,7 @@
 use super::manifest::{SectionKind, read_infos, read_parts};
 use super::{Manifest, SnapshotHandle, Snapshots, Source, Stored};
 use crate::store::Error;
-use crate::store::block_format::{self, BlockInfo, NewBlock};
+use crate::store::block_format::{BlockInfo, NewBlock};
 use crate::store::blocks;
 use crate::store::database::Worker;
 use crate::store::volume::Mode;
@@ -64,17 +64,13 @@ fn write(worker: &mut Worker, handle: &SnapshotHandle, generation: u32) -> Resul
 }
 
 fn put_if_lacking(worker: &mut Worker, handle: &SnapshotHandle, info: &BlockInfo) -> Result<(), Error> {
-    if is_stored(worker, info)? {
+    if worker.blocks.catalog().info(&info.key).is_some_and(|known| known.digest == info.digest) {
         worker.deletions.cancel(&info.key);
         return Ok(());
     }
     let lacking = || Error::corrupt("a snapshot", format!("block {:?} is missing", info.key));
     let bytes = handle.read_block(&info.key)?.ok_or_else(lacking)?;
-    blocks::put_unsynced(worker, &[NewBlock { info: *info, bytes }])
-}
-
-fn is_stored(worker: &Worker, info: &BlockInfo) -> Result<bool, Error> {
-    Ok(block_format::info(&*worker.blocks, &info.key)?.is_some_and(|known| known.digest == info.digest))
+    blocks::put(worker, &[NewBlock { info: *info, bytes }])
 }
 
 /// Second step: reads the state from the new generation, to make sure that it can be decoded before it is used.
@@ -91,7 +87,10 @@ pub(in crate::engine::store) fn load<T>(
         let info = info?;
         worker.pulse();
         // Use the description that is stored here: the other peer may have encoded the block differently.
-        block_format::info(&*worker.blocks, &info.key)?
+        worker
+            .blocks
+            .catalog()
+            .info(&info.key)
             .ok_or_else(|| Error::corrupt("a snapshot", format!("block {:?} is missing", info.key)))
     });
     read(&mut worker.rows.iter_generation(generation), &mut listed)
@@ -116,14 +115,14 @@ pub(in crate::engine::store) fn switch(
     generation: u32,
 ) -> Result<(), Error> {
     let manifest = handle.manifest();
-    worker.rows.switch(generation, manifest.parts, manifest.applied.clone(), worker.puts)?;
+    worker.rows.switch(generation, manifest.parts, manifest.applied.clone(), worker.blocks.puts)?;
     worker.sync_rows()?;
     let mut unnamed = Vec::new();
     {
         let mut named = listed(handle).peekable();
-        for info in block_format::infos(&*worker.blocks) {
+        for info in worker.blocks.catalog().infos() {
             worker.pulse();
-            let key = info?.key;
+            let key = info.key;
             while let Some(Ok(info)) = named.peek()
                 && info.key < key
             {

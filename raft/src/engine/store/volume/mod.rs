@@ -105,20 +105,6 @@ pub trait Tree: Send + Sync {
     fn apply(&self, batch: Batch) -> Result<(), Error>;
 }
 
-impl dyn Tree + '_ {
-    /// The entries whose keys begin with `prefix`.
-    pub(crate) fn scan_prefix(&self, prefix: &[u8]) -> Entries {
-        let mut end = prefix.to_vec();
-        while let Some(last) = end.pop() {
-            if last < u8::MAX {
-                end.push(last + 1);
-                return self.range(prefix, Some(&end));
-            }
-        }
-        self.range(prefix, None)
-    }
-}
-
 #[cfg(test)]
 impl dyn Tree + '_ {
     pub(crate) fn put(&self, key: &[u8], value: impl Into<Bytes>) {

@@ -1,0 +1,299 @@
+//! Stores sealed blocks of samples in files that only grow at their end.
+//!
+//! Each segment has blocks of one resolution and tier. These become garbage at about the same time, when they are merged or
+//! expire, so most segments are deleted whole, and most bytes are written once. The others have their remaining blocks moved.
+//!
+//! Nothing counts until [`Segments::sync`] has replaced the file `list`, which has the length of each segment. So after a crash
+//! the blocks are exactly those of the last sync, and whatever is wrong within these lengths is damage, not an unfinished write.
+
+mod catalog;
+mod format;
+#[cfg(test)]
+mod segments_test;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+pub(super) use self::catalog::Catalog;
+use self::catalog::{Slot, UNWRITTEN};
+#[cfg(any(test, feature = "fuzz"))]
+pub(crate) use self::format::fuzz_segments;
+#[cfg(test)]
+pub(super) use self::format::golden;
+use self::format::{HEAD_BYTES, Index, List};
+use super::volume::{File, Mode, Volume};
+use super::{BlockInfo, BlockKey, Error, NewBlock};
+
+/// A segment of this size gets no more blocks.
+const SEGMENT_BYTES: u32 = if cfg!(test) { 256 << 10 } else { 32 << 20 };
+/// Blocks are collected in memory up to this size. Larger frames have a smaller index, and are read faster at the start.
+const FRAME_BYTES: usize = if cfg!(test) { 64 << 10 } else { 1 << 20 };
+const LIST: &str = "list";
+
+/// The writing side. Only the storage thread uses it.
+pub(super) struct Segments {
+    volume: Arc<dyn Volume>,
+    dir: PathBuf,
+    catalog: Arc<Catalog>,
+    segments: BTreeMap<u32, Segment>,
+    /// For each first byte of keys, the segment that gets such blocks.
+    growing: BTreeMap<u8, u32>,
+    last_number: u32,
+    unwritten_bytes: usize,
+    /// How many times blocks were stored. If the rows have a higher count, blocks are missing.
+    pub(super) puts: u64,
+    /// The content of the file `list`.
+    durable: List,
+}
+
+struct Segment {
+    file: Arc<dyn File>,
+    length: u32,
+    /// The sizes of its blocks that are still stored, and of the others.
+    live_bytes: u64,
+    dead_bytes: u64,
+    /// The offsets of deleted blocks that no frame names yet.
+    deleted: Vec<u32>,
+    is_synced: bool,
+}
+
+impl Segment {
+    fn new(file: Arc<dyn File>) -> Segment {
+        Segment { file, length: 0, live_bytes: 0, dead_bytes: 0, deleted: Vec::new(), is_synced: true }
+    }
+
+    fn append(&mut self, frame: &[u8]) -> Result<(), Error> {
+        self.file
+            .write_all_at(frame, self.length.into())
+            .map_err(|error| Error::io("writing blocks", error))?;
+        (self.length, self.is_synced) = (self.length + frame.len() as u32, false);
+        Ok(())
+    }
+}
+
+impl Segments {
+    /// Reads the indexes of all segments, and deletes files that were begun after the last sync.
+    ///
+    /// # Errors
+    /// [`Error::Corrupt`], [`Error::Codec`], [`Error::Io`].
+    pub(super) fn open(volume: &Arc<dyn Volume>, dir: PathBuf) -> Result<Segments, Error> {
+        volume.create_dir(&dir)?;
+        let list = volume.read(&dir.join(LIST))?.map_or(Ok(List::default()), |bytes| List::decode(&bytes))?;
+        let mut unlisted: BTreeSet<String> = volume.list(&dir)?.into_iter().collect();
+        let mut all = Segments {
+            volume: Arc::clone(volume),
+            dir,
+            catalog: Arc::default(),
+            segments: BTreeMap::new(),
+            growing: BTreeMap::new(),
+            last_number: UNWRITTEN,
+            unwritten_bytes: 0,
+            puts: list.puts,
+            durable: list.clone(),
+        };
+        for (number, length) in list.lengths {
+            if !unlisted.remove(&file_name(number)) {
+                return Err(Error::corrupt(format!("segment {number}"), "its file is missing"));
+            }
+            all.load(number, length)?;
+        }
+        // Without a list they may be all that is left of the blocks. The caller finds that out, and sets them aside.
+        for name in unlisted.iter().filter(|name| name.ends_with(".segment") && list.puts > 0) {
+            volume.remove_file(&all.dir.join(name))?;
+        }
+        Ok(all)
+    }
+
+    fn load(&mut self, number: u32, length: u32) -> Result<(), Error> {
+        let mut segment = Segment::new(self.volume.open(&self.dir.join(file_name(number)), Mode::Update)?);
+        let failed = |error| Error::io("reading a segment", error);
+        let damaged = |at: u32| {
+            Error::corrupt(format!("segment {number}"), format!("its frame at byte {at} is not whole"))
+        };
+        let end = u64::from(length).min(segment.file.len().map_err(failed)?);
+        let mut blocks = BTreeMap::new();
+        while segment.length < length {
+            let (at, mut head) = (segment.length, [0; HEAD_BYTES]);
+            let index_at = u64::from(at) + HEAD_BYTES as u64;
+            if index_at > end {
+                return Err(damaged(at));
+            }
+            segment.file.read_exact_at(&mut head, at.into()).map_err(failed)?;
+            let (index_bytes, block_bytes) = format::lengths(&head);
+            if index_at + u64::from(index_bytes) + u64::from(block_bytes) > end {
+                return Err(damaged(at));
+            }
+            let mut index = vec![0; index_bytes as usize];
+            segment.file.read_exact_at(&mut index, index_at).map_err(failed)?;
+            let index = Index::decode(&head, &index).ok_or_else(|| damaged(at))?;
+            segment.length += HEAD_BYTES as u32 + index_bytes;
+            for info in index.added {
+                self.growing.insert(info.key.0[0], number);
+                blocks.insert(segment.length, info);
+                segment.length += info.bytes;
+            }
+            let deleted = index.deleted.iter().filter_map(|offset| blocks.remove(offset));
+            segment.dead_bytes += deleted.map(|info| u64::from(info.bytes)).sum::<u64>();
+        }
+        segment.live_bytes = blocks.values().map(|info| u64::from(info.bytes)).sum();
+        let mut entries = self.catalog.0.write();
+        entries
+            .slots
+            .extend(blocks.iter().map(|(offset, info)| (info.key, Slot::new(info, number, *offset))));
+        entries.files.insert(number, Arc::clone(&segment.file));
+        self.segments.insert(number, segment);
+        self.last_number = self.last_number.max(number);
+        Ok(())
+    }
+
+    pub(super) fn catalog(&self) -> &Arc<Catalog> {
+        &self.catalog
+    }
+
+    /// Stores blocks, none of which may be empty. They replace others with the same keys, and can be read at once.
+    pub(super) fn put(&mut self, blocks: &[NewBlock]) -> Result<(), Error> {
+        self.puts += 1;
+        for NewBlock { info, bytes } in blocks {
+            let info = BlockInfo { bytes: bytes.len() as u32, crc: crc32fast::hash(bytes), ..*info };
+            self.add(&info, Arc::clone(bytes))?;
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, info: &BlockInfo, bytes: Arc<[u8]>) -> Result<(), Error> {
+        self.unwritten_bytes += bytes.len();
+        let mut entries = self.catalog.0.write();
+        entries.unwritten.insert(info.key, bytes);
+        let replaced = entries.slots.insert(info.key, Slot::new(info, UNWRITTEN, 0));
+        drop(entries);
+        self.retire(replaced);
+        if self.unwritten_bytes >= FRAME_BYTES { self.write() } else { Ok(()) }
+    }
+
+    pub(super) fn remove(&mut self, key: &BlockKey) {
+        let mut entries = self.catalog.0.write();
+        entries.unwritten.remove(key);
+        let removed = entries.slots.remove(key);
+        drop(entries);
+        self.retire(removed);
+    }
+
+    fn retire(&mut self, slot: Option<Slot>) {
+        if let Some(slot) = slot
+            && let Some(segment) = self.segments.get_mut(&slot.segment)
+        {
+            segment.live_bytes -= u64::from(slot.bytes);
+            segment.dead_bytes += u64::from(slot.bytes);
+            segment.deleted.push(slot.offset);
+        }
+    }
+
+    /// Appends the blocks that wait in memory: one frame for each resolution and tier.
+    fn write(&mut self) -> Result<(), Error> {
+        let unwritten: Vec<(BlockInfo, Arc<[u8]>)> = {
+            let entries = self.catalog.0.read();
+            let described = |(key, bytes): (&BlockKey, &Arc<[u8]>)| {
+                Some((entries.slots.get(key)?.info(*key), Arc::clone(bytes)))
+            };
+            entries.unwritten.iter().filter_map(described).collect()
+        };
+        for blocks in unwritten.chunk_by(|(one, _), (other, _)| one.key.0[0] == other.key.0[0]) {
+            let number = self.growing_for(blocks[0].0.key.0[0])?;
+            let segment = self.segments.get_mut(&number).expect("it was just found or created");
+            let mut frame =
+                Index { added: blocks.iter().map(|(info, _)| *info).collect(), deleted: Vec::new() }.encode();
+            let mut offset = segment.length + frame.len() as u32;
+            blocks.iter().for_each(|(_, bytes)| frame.extend_from_slice(bytes));
+            segment.append(&frame)?;
+            let mut entries = self.catalog.0.write();
+            for (info, _) in blocks {
+                entries.slots.insert(info.key, Slot::new(info, number, offset));
+                entries.unwritten.remove(&info.key);
+                offset += info.bytes;
+                segment.live_bytes += u64::from(info.bytes);
+            }
+        }
+        self.unwritten_bytes = 0;
+        Ok(())
+    }
+
+    fn growing_for(&mut self, kind: u8) -> Result<u32, Error> {
+        let has_room =
+            |number: &&u32| self.segments.get(*number).is_some_and(|segment| segment.length < SEGMENT_BYTES);
+        if let Some(number) = self.growing.get(&kind).filter(has_room) {
+            return Ok(*number);
+        }
+        self.last_number += 1;
+        let file = self.volume.open(&self.dir.join(file_name(self.last_number)), Mode::Create)?;
+        self.catalog.0.write().files.insert(self.last_number, Arc::clone(&file));
+        self.segments.insert(self.last_number, Segment::new(file));
+        self.growing.insert(kind, self.last_number);
+        Ok(self.last_number)
+    }
+
+    /// Makes all changes durable at once, and deletes the segments that have no blocks any more.
+    pub(super) fn sync(&mut self) -> Result<(), Error> {
+        self.write()?;
+        let empty: Vec<u32> = self
+            .segments
+            .extract_if(.., |_, segment| segment.live_bytes == 0)
+            .map(|(number, _)| number)
+            .collect();
+        for segment in self.segments.values_mut() {
+            if !segment.deleted.is_empty() {
+                let deleted = std::mem::take(&mut segment.deleted);
+                segment.append(&Index { added: Vec::new(), deleted }.encode())?;
+            }
+            if !std::mem::replace(&mut segment.is_synced, true) {
+                segment.file.sync().map_err(|error| Error::io("syncing blocks", error))?;
+            }
+        }
+        let lengths = self.segments.iter().map(|(number, segment)| (*number, segment.length)).collect();
+        let list = List { puts: self.puts, lengths };
+        if list != self.durable {
+            self.volume.write_atomic(&self.dir.join(LIST), &list.encode()?)?;
+            self.durable = list;
+        }
+        for number in empty {
+            self.catalog.0.write().files.remove(&number);
+            self.volume.remove_file(&self.dir.join(file_name(number)))?;
+        }
+        Ok(())
+    }
+
+    /// Moves the blocks out of the segments with the largest share of garbage, until there is no more garbage than
+    /// `garbage_max` allows for the size of all blocks, or no room for that. It syncs after each segment.
+    pub(super) fn compact(
+        &mut self,
+        garbage_max: impl Fn(u64) -> u64,
+        moved: impl Fn(),
+    ) -> Result<(), Error> {
+        loop {
+            let sum = |bytes: fn(&Segment) -> u64| self.segments.values().map(bytes).sum::<u64>();
+            let share =
+                |(_, it): &(&u32, &Segment)| it.dead_bytes * 1024 / (it.dead_bytes + it.live_bytes).max(1);
+            let worst = self.segments.iter().filter(|(_, it)| it.dead_bytes > 0).max_by_key(share);
+            let is_due = sum(|it| it.dead_bytes) > garbage_max(sum(|it| it.live_bytes));
+            let Some((&number, worst)) = worst.filter(|_| is_due) else { return Ok(()) };
+            if self.volume.free_bytes(&self.dir)? < 2 * worst.live_bytes {
+                return Ok(());
+            }
+            self.growing.retain(|_, growing| *growing != number);
+            let is_there = |(key, slot): (&BlockKey, &Slot)| (slot.segment == number).then_some(*key);
+            let keys: Vec<BlockKey> = self.catalog.0.read().slots.iter().filter_map(is_there).collect();
+            for key in keys {
+                moved();
+                // A damaged block keeps its checksum, so that it is still noticed, and fetched from another peer.
+                if let Some((info, bytes)) = self.catalog.unchecked(&key)? {
+                    self.add(&info, bytes)?;
+                }
+            }
+            self.sync()?;
+        }
+    }
+}
+
+fn file_name(number: u32) -> String {
+    format!("{number:08}.segment")
+}
