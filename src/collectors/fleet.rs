@@ -12,7 +12,7 @@ use tokio::sync::Semaphore;
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::{RecvError, TryRecvError};
 use tokio::sync::mpsc::{self, error::TrySendError};
-use tokio::task::JoinSet;
+use tokio::task::{JoinError, JoinSet};
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, error, info, warn};
@@ -25,12 +25,14 @@ use super::plan::{Job, NodePlan, Planner};
 use super::read_result::{Measured, ReadResult};
 use super::schedule::{Agenda, Cadence, Due};
 use super::ssh::{Reader, read_bounded};
-use super::status::{CheckLog, Urgency};
+use super::status::{CheckLog, Urgency, calm_pause};
 use crate::lease::Lease;
 use crate::metrics::Metrics;
 
 /// The longest sleep. It bounds the time until a change of the wall clock is noticed.
 const SLEEP_MAX: Duration = Duration::from_millis(500);
+/// The shortest sleep. Readings that begin together share their wake-ups, here and in the kernel.
+const SLEEP_MIN: Duration = Duration::from_millis(25);
 /// A reading that is late by more than this, and by more than half its interval, is skipped.
 const LATE_MAX: Duration = Duration::from_secs(2);
 /// How often the logs of all counters are checked for reports that are not urgent.
@@ -142,13 +144,18 @@ impl Fleet {
         loop {
             // Done in every turn, whatever woke the loop, so that many notices can't delay readings.
             self.watch_clock();
+            while let Some(ended) = self.readings.try_join_next() {
+                self.joined(ended);
+            }
             if session.is_some_and(|session| self.lease.holds(session)) && self.clock.is_shared() {
                 self.begin_due();
             }
             self.review();
             let now = self.clock.now();
-            let until_next =
-                self.agenda.next_at().map_or(SLEEP_MAX, |at| Timestamp(at).since(now)).min(SLEEP_MAX);
+            let until_next = self.agenda.next_at().map_or(SLEEP_MAX, |at| Timestamp(at).since(now));
+            let pause = until_next.clamp(SLEEP_MIN, SLEEP_MAX);
+            // If the next turn is near, it collects the readings that have ended. They need not wake this loop one by one.
+            let is_busy = until_next <= SLEEP_MIN;
             tokio::select! {
                 biased;
                 () = stop.cancelled() => break,
@@ -165,12 +172,8 @@ impl Fleet {
                         None => break,
                     }
                 }
-                Some(ended) = self.readings.join_next(), if !self.readings.is_empty() => match ended {
-                    Ok(reading) => self.ended(reading),
-                    Err(error) if error.is_cancelled() => {}
-                    Err(error) => error!(%error, "a reading panicked"),
-                },
-                () = sleep(until_next) => {}
+                Some(ended) = self.readings.join_next(), if !is_busy => self.joined(ended),
+                () = sleep(pause) => {}
             }
         }
         self.leave_all();
@@ -253,17 +256,19 @@ impl Fleet {
         }
     }
 
-    /// Stops reading a node. Its connection stays open, because tasks may use it; the pool closes it when it is idle.
+    /// Stops reading a node. Its connection is closed soon, unless tasks use it or it is read here again.
     fn leave(&mut self, name: &Name) {
         if let Some(node) = self.nodes.remove(name) {
             debug!(node = %name, "node is not collected here any more");
             node.left.cancel();
+            self.reader.pool.release(name.as_str());
             self.send(Parcel::Forget(name.clone()));
         }
     }
 
     fn leave_all(&mut self) {
-        for node in std::mem::take(&mut self.nodes).into_values() {
+        for (name, node) in std::mem::take(&mut self.nodes) {
+            self.reader.pool.release(name.as_str());
             node.left.cancel();
         }
         self.agenda.clear();
@@ -339,6 +344,14 @@ impl Fleet {
         }
     }
 
+    fn joined(&mut self, ended: Result<Reading, JoinError>) {
+        match ended {
+            Ok(reading) => self.ended(reading),
+            Err(error) if error.is_cancelled() => {}
+            Err(error) => error!(%error, "a reading panicked"),
+        }
+    }
+
     fn ended(&mut self, reading: Reading) {
         let Reading { slot, tick, outcome, duration } = reading;
         let Some(node) = self.nodes.get_mut(&slot.node) else { return };
@@ -384,15 +397,15 @@ impl Fleet {
         }
         self.reviewed = instant;
         let now = self.began.elapsed();
+        let calm = calm_pause(self.nodes.values().map(|node| node.counters.len()).sum());
         let mut parcels = Vec::new();
         for (name, node) in &mut self.nodes {
             let recently = node.reviewed.is_some_and(|at| instant.duration_since(at) < NODE_REVIEW_EVERY);
-            if recently || node.counters.values().all(|watched| watched.log.urgency(now) == Urgency::None) {
+            if recently || !node.counters.values().any(|watched| watched.log.is_due(now, calm)) {
                 continue;
             }
             node.reviewed = Some(instant);
-            let due =
-                node.counters.iter_mut().filter(|(_, watched)| watched.log.urgency(now) > Urgency::None);
+            let due = node.counters.iter_mut().filter(|(_, watched)| watched.log.is_due(now, calm));
             let reports = due.filter_map(|(counter, watched)| watched.log.take(counter, now)).collect();
             parcels.push(Parcel::Checks { node: name.clone(), epoch: node.epoch, reports });
         }

@@ -1,40 +1,36 @@
-//! Sends samples and reports to the log, in batches for each node.
+//! Sends samples and reports to the log: those of all nodes together, in one entry every [`LINGER`].
 //!
-//! Each node has at most one batch in flight, so that its samples arrive in order. At most [`SENDING_MAX`] nodes are served at
-//! once. While the log is slow, batches get larger, not more numerous. If too many samples of a node wait, the oldest are
-//! dropped and counted. Before that happens, [`Backlog::is_high`] makes the collectors skip readings.
+//! One entry is in flight at a time, so that samples arrive in order. While the log is slow, entries get larger, not more
+//! numerous, and nodes take turns. If too many samples of a node wait, the oldest are dropped and counted. Before that happens,
+//! [`Backlog::is_high`] makes the collectors skip readings.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use futures::StreamExt;
-use futures::stream::FuturesUnordered;
 use rscaler_raft::command::{
-    CheckBatch, CheckReport, Command, Reply, RowSeries, SampleBatch, SampleRow, SampleSource,
+    CheckBatch, CheckReport, Collected, Command, Reply, RowSeries, SampleBatch, SampleRow, SampleSource,
 };
 use rscaler_raft::handle::{EngineError, Handle, SubmitError};
 use rscaler_raft::model::{Actor, Name, SeriesKey};
 use rscaler_raft::series::KeyRef;
+use rscaler_raft::state::State;
 use tokio::sync::mpsc;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 
 use super::status::join;
 use crate::metrics::Metrics;
 
-/// How long a node's first sample waits for more before the batch is sent.
+/// How long a sample waits for more before they are sent.
 const LINGER: Duration = Duration::from_millis(80);
-/// How many batches are in flight at once.
-const SENDING_MAX: usize = 16;
 /// How many samples of one node can wait.
 const ROWS_PER_NODE_MAX: usize = 16 * 1024;
 /// If more samples than this wait in total, readings are skipped.
 const HIGH_ROWS: u64 = 100_000;
-/// Limits for the reports in one log entry: their number, and the bytes of output in them.
-const REPORTS_MAX: usize = 64;
+/// An entry gets no further reports once they have this many bytes of output.
 const REPORT_BYTES_MAX: usize = 128 << 10;
 /// How long one attempt to send can take, and the pause after a failed attempt.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -80,213 +76,115 @@ impl Backlog {
     }
 }
 
-/// What waits to be sent for one node.
+/// What waits to be sent for one node, or is on its way.
+#[derive(Default)]
 struct Pending {
     epoch: u64,
     rows: VecDeque<Row>,
     reports: BTreeMap<Name, CheckReport>,
-    /// When to send the next batch. `None` while a batch is in flight, or if nothing waits.
-    due: Option<Instant>,
-    is_sending: bool,
 }
 
-/// A batch that was sent, and the answers.
-struct Sent {
-    node: Name,
-    epoch: u64,
-    rows: Vec<Row>,
-    reports: Vec<CheckReport>,
-    samples: Option<Result<Reply, SubmitError>>,
-    checks: Option<Result<Reply, SubmitError>>,
+/// What waits for all nodes. Pure.
+#[derive(Default)]
+struct Queue {
+    nodes: HashMap<Name, Pending>,
+    /// Each of `nodes` once, in the order in which they are served.
+    turns: VecDeque<Name>,
+    rows: u64,
+    /// Samples that were dropped since this was last read.
+    dropped: u64,
 }
 
-/// The loop that sends batches.
-pub(super) struct Outbox {
-    handle: Handle,
-    metrics: Arc<Metrics>,
-    parcels: mpsc::Receiver<Parcel>,
-    backlog: Backlog,
-    pending: BTreeMap<Name, Pending>,
-}
+/// The content of one entry.
+type Batch = Vec<(Name, Pending)>;
 
-impl Outbox {
-    pub(super) fn new(handle: Handle, metrics: Arc<Metrics>, parcels: mpsc::Receiver<Parcel>) -> Outbox {
-        Outbox { handle, metrics, parcels, backlog: Backlog::default(), pending: BTreeMap::new() }
-    }
-
-    pub(super) fn backlog(&self) -> Backlog {
-        self.backlog.clone()
-    }
-
-    /// Sends until `stop`, and then for at most [`END_TIMEOUT`] what is left.
-    pub(super) async fn run(mut self, stop: CancellationToken) {
-        let handle = self.handle.clone();
-        let mut sending = FuturesUnordered::new();
-        let mut end: Option<Instant> = None;
-        loop {
-            let now = Instant::now();
-            while sending.len() < SENDING_MAX
-                && let Some(batch) = self.next_batch(now)
-            {
-                sending.push(send(handle.clone(), batch));
-            }
-            if end.is_some_and(|end| now >= end) || (end.is_some() && self.is_empty() && sending.is_empty()) {
-                return;
-            }
-            let next = self.pending.values().filter_map(|pending| pending.due).min();
-            let wake = match (next.filter(|_| sending.len() < SENDING_MAX), end) {
-                (Some(next), Some(end)) => next.min(end),
-                (Some(next), None) => next,
-                (None, Some(end)) => end,
-                (None, None) => now + Duration::from_secs(60),
-            };
-            tokio::select! {
-                biased;
-                () = stop.cancelled(), if end.is_none() => {
-                    end = Some(Instant::now() + END_TIMEOUT);
-                    for pending in self.pending.values_mut().filter(|pending| pending.due.is_some()) {
-                        pending.due = Some(now);
-                    }
-                }
-                Some(sent) = sending.next(), if !sending.is_empty() => self.sent(sent),
-                Some(parcel) = self.parcels.recv() => self.take(parcel),
-                () = sleep_until(wake) => {}
-            }
-        }
-    }
-
-    fn is_empty(&self) -> bool {
-        self.pending.values().all(|pending| pending.rows.is_empty() && pending.reports.is_empty())
-    }
-
-    fn take(&mut self, parcel: Parcel) {
+impl Queue {
+    fn add(&mut self, parcel: Parcel) {
         match parcel {
             Parcel::Samples { node, epoch, rows } => {
-                let pending = self.pending_of(node, epoch);
-                pending.rows.extend(rows);
-                pending.wake(Instant::now() + LINGER);
+                self.change(node, epoch, |pending| pending.rows.extend(rows))
             }
             Parcel::Checks { node, epoch, reports } => {
-                let pending = self.pending_of(node, epoch);
-                for report in reports {
-                    pending.add_report(report);
-                }
-                pending.wake(Instant::now() + LINGER);
+                self.change(node, epoch, |pending| {
+                    reports.into_iter().for_each(|report| pending.add_report(report))
+                });
             }
             Parcel::Forget(node) => {
-                self.pending.remove(&node);
+                if let Some(pending) = self.nodes.get_mut(&node) {
+                    self.rows -= std::mem::take(pending).rows.len() as u64;
+                }
             }
         }
-        self.bound();
     }
 
-    fn pending_of(&mut self, node: Name, epoch: u64) -> &mut Pending {
-        let pending = self.pending.entry(node).or_insert_with(|| Pending::new(epoch));
+    fn change(&mut self, node: Name, epoch: u64, change: impl FnOnce(&mut Pending)) {
+        let pending = self.nodes.entry(node).or_insert_with_key(|node| {
+            self.turns.push_back(node.clone());
+            Pending::default()
+        });
+        self.rows -= pending.rows.len() as u64;
         if pending.epoch != epoch {
             // Data from another assignment would be refused.
-            let is_sending = pending.is_sending;
-            *pending = Pending { is_sending, ..Pending::new(epoch) };
+            *pending = Pending { epoch, ..Pending::default() };
         }
-        pending
+        change(pending);
+        let over = pending.rows.len().saturating_sub(ROWS_PER_NODE_MAX);
+        pending.rows.drain(..over);
+        self.dropped += over as u64;
+        self.rows += pending.rows.len() as u64;
     }
 
-    /// Drops the oldest samples of nodes that have too many, and updates the number of waiting samples.
-    fn bound(&mut self) {
-        let mut waiting = 0;
-        for pending in self.pending.values_mut() {
-            let over = pending.rows.len().saturating_sub(ROWS_PER_NODE_MAX);
-            if over > 0 {
-                pending.rows.drain(..over);
-                self.metrics.samples_dropped.add(over as u64);
+    /// Takes as much as fits into an entry. A node that has more goes to the end of the line.
+    fn take(&mut self) -> Batch {
+        let (mut batch, mut rows, mut reports, mut bytes) = (Batch::new(), 0, 0, 0);
+        for _ in 0..self.turns.len() {
+            let is_full = |reports, bytes| reports == Collected::REPORTS_MAX || bytes >= REPORT_BYTES_MAX;
+            if rows == SampleBatch::ROWS_MAX || is_full(reports, bytes) {
+                break;
             }
-            waiting += pending.rows.len() as u64;
+            let Some((node, mut rest)) =
+                self.turns.pop_front().and_then(|node| self.nodes.remove_entry(&node))
+            else {
+                break;
+            };
+            let mut taken =
+                Pending { epoch: rest.epoch, rows: std::mem::take(&mut rest.rows), reports: BTreeMap::new() };
+            rest.rows = taken.rows.split_off(taken.rows.len().min(SampleBatch::ROWS_MAX - rows));
+            rows += taken.rows.len();
+            while !is_full(reports, bytes)
+                && let Some((counter, report)) = rest.reports.pop_first()
+            {
+                reports += 1;
+                bytes += report.output.as_ref().map_or(0, |output| output.stdout.len() + output.stderr.len());
+                taken.reports.insert(counter, report);
+            }
+            if !rest.is_empty() {
+                self.turns.push_back(node.clone());
+                self.nodes.insert(node.clone(), rest);
+            }
+            batch.extend((!taken.is_empty()).then_some((node, taken)));
         }
-        self.backlog.0.store(waiting, Ordering::Relaxed);
-        self.metrics.samples_waiting.set(waiting);
+        self.rows -= rows as u64;
+        batch
     }
 
-    /// Takes the next batch that is due.
-    fn next_batch(&mut self, now: Instant) -> Option<Batch> {
-        let (node, pending) = self
-            .pending
-            .iter_mut()
-            .filter(|(_, pending)| pending.due.is_some_and(|due| due <= now))
-            .min_by_key(|(_, pending)| pending.due)?;
-        pending.due = None;
-        pending.is_sending = true;
-        let count = pending.rows.len().min(SampleBatch::ROWS_MAX);
-        let rows: Vec<Row> = pending.rows.drain(..count).collect();
-        let mut reports: Vec<CheckReport> = Vec::new();
-        let mut bytes = 0;
-        while reports.len() < REPORTS_MAX && bytes < REPORT_BYTES_MAX {
-            let Some((_, report)) = pending.reports.pop_first() else { break };
-            bytes += report.output.as_ref().map_or(0, |output| output.stdout.len() + output.stderr.len());
-            reports.push(report);
-        }
-        Some(Batch { node: node.clone(), epoch: pending.epoch, rows, reports })
-    }
-
-    fn sent(&mut self, sent: Sent) {
-        let now = Instant::now();
-        let Sent { node, epoch, rows, reports, samples, checks } = sent;
-        let count = rows.len() as u64;
-        let mut again = Vec::new();
-        match samples {
-            None => {}
-            Some(Ok(Reply::Samples { dropped, .. })) => {
-                self.metrics.samples_proposed.add(count);
-                self.metrics.samples_refused.add(u64::from(dropped));
-            }
-            Some(Ok(other)) => warn!(%node, ?other, "an unexpected answer to samples"),
-            Some(Err(SubmitError::Rejected(rejection))) => {
-                debug!(%node, %rejection, "samples refused");
-                self.metrics.samples_proposed.add(count);
-                self.metrics.samples_refused.add(count);
-            }
-            Some(Err(SubmitError::Engine(EngineError::Refused(why)))) => {
-                warn!(%node, why, "samples can't be committed");
-                self.metrics.samples_dropped.add(count);
-            }
-            // Sending the samples twice is harmless: the second time they are ignored as duplicates.
-            Some(Err(SubmitError::Engine(error))) => {
-                debug!(%node, %error, "samples could not be committed yet");
-                self.metrics.batches_failed.add_one();
-                again = rows;
+    /// Puts back what could not be sent, before what has come since.
+    fn put_back(&mut self, batch: Batch) {
+        for (node, earlier) in batch {
+            if self.nodes.get(&node).is_none_or(|later| later.epoch == earlier.epoch) {
+                self.change(node, earlier.epoch, |pending| {
+                    let later = std::mem::replace(pending, earlier);
+                    pending.rows.extend(later.rows);
+                    later.reports.into_values().for_each(|report| pending.add_report(report));
+                });
             }
         }
-        let reports_again = match checks {
-            Some(Err(SubmitError::Engine(EngineError::Unavailable(_) | EngineError::Unknown(_)))) => reports,
-            _ => Vec::new(),
-        };
-        let Some(pending) = self.pending.get_mut(&node) else { return };
-        pending.is_sending = false;
-        let failed = !again.is_empty() || !reports_again.is_empty();
-        if pending.epoch == epoch {
-            for row in again.into_iter().rev() {
-                pending.rows.push_front(row);
-            }
-            for report in reports_again {
-                pending.add_earlier_report(report);
-            }
-        }
-        if pending.rows.is_empty() && pending.reports.is_empty() {
-            self.pending.remove(&node);
-        } else {
-            pending.wake(if failed { now + RETRY_PAUSE } else { now });
-        }
-        self.bound();
     }
 }
 
 impl Pending {
-    fn new(epoch: u64) -> Pending {
-        Pending { epoch, rows: VecDeque::new(), reports: BTreeMap::new(), due: None, is_sending: false }
-    }
-
-    fn wake(&mut self, at: Instant) {
-        if !self.is_sending && self.due.is_none() {
-            self.due = Some(at);
-        }
+    fn is_empty(&self) -> bool {
+        self.rows.is_empty() && self.reports.is_empty()
     }
 
     fn add_report(&mut self, later: CheckReport) {
@@ -296,72 +194,210 @@ impl Pending {
         };
         self.reports.insert(report.counter.clone(), report);
     }
+}
 
-    fn add_earlier_report(&mut self, earlier: CheckReport) {
-        let report = match self.reports.remove(&earlier.counter) {
-            Some(later) => join(earlier, later),
-            None => earlier,
+/// The loop that sends batches.
+pub(super) struct Outbox {
+    handle: Handle,
+    metrics: Arc<Metrics>,
+    parcels: mpsc::Receiver<Parcel>,
+    backlog: Backlog,
+    queue: Queue,
+}
+
+impl Outbox {
+    pub(super) fn new(handle: Handle, metrics: Arc<Metrics>, parcels: mpsc::Receiver<Parcel>) -> Outbox {
+        Outbox { handle, metrics, parcels, backlog: Backlog::default(), queue: Queue::default() }
+    }
+
+    pub(super) fn backlog(&self) -> Backlog {
+        self.backlog.clone()
+    }
+
+    /// Sends until `stop`, and then for at most [`END_TIMEOUT`] what is left.
+    pub(super) async fn run(mut self, stop: CancellationToken) {
+        let sending = async {
+            while let Some(Some(parcel)) = stop.run_until_cancelled(self.parcels.recv()).await {
+                self.queue.add(parcel);
+                stop.run_until_cancelled(sleep(LINGER)).await;
+                self.send_all().await;
+            }
+            self.send_all().await;
         };
-        self.reports.insert(report.counter.clone(), report);
+        tokio::select! {
+            () = sending => {}
+            _ = async { (stop.cancelled().await, sleep(END_TIMEOUT).await) } => {}
+        }
+    }
+
+    /// Sends what has arrived until now. What arrives meanwhile goes with it only if there is more than one entry to send.
+    async fn send_all(&mut self) {
+        loop {
+            self.receive();
+            let batch = self.queue.take();
+            if !batch.is_empty() && !self.send(&batch).await {
+                self.queue.put_back(batch);
+                sleep(RETRY_PAUSE).await;
+            }
+            self.count();
+            if self.queue.turns.is_empty() {
+                return;
+            }
+        }
+    }
+
+    fn receive(&mut self) {
+        while let Ok(parcel) = self.parcels.try_recv() {
+            self.queue.add(parcel);
+        }
+        self.count();
+    }
+
+    fn count(&mut self) {
+        self.metrics.samples_dropped.add(std::mem::take(&mut self.queue.dropped));
+        self.backlog.0.store(self.queue.rows, Ordering::Relaxed);
+        self.metrics.samples_waiting.set(self.queue.rows);
+    }
+
+    /// Returns false if the batch has to be sent again.
+    async fn send(&mut self, batch: &Batch) -> bool {
+        let handle = self.handle.clone();
+        let command = Command::Collected(handle.read(|state| collected(state, batch)));
+        let mut sent =
+            std::pin::pin!(handle.submit_within(PATIENCE, None, Actor::Peer(handle.local()), command));
+        let answer = loop {
+            match timeout(RETRY_PAUSE, &mut sent).await {
+                Ok(answer) => break answer,
+                // The channel must not fill up while the log is slow.
+                Err(_) => self.receive(),
+            }
+        };
+        let count: u64 = batch.iter().map(|(_, pending)| pending.rows.len() as u64).sum();
+        match answer {
+            Ok(Reply::Samples { dropped, .. }) => {
+                self.metrics.samples_proposed.add(count);
+                self.metrics.samples_refused.add(u64::from(dropped));
+            }
+            // Sending the samples twice is harmless: the second time they are ignored as duplicates.
+            Err(SubmitError::Engine(error @ (EngineError::Unavailable(_) | EngineError::Unknown(_)))) => {
+                debug!(%error, "samples could not be committed yet");
+                self.metrics.batches_failed.add_one();
+                return false;
+            }
+            other => {
+                warn!(?other, "samples can't be committed");
+                self.metrics.samples_dropped.add(count);
+            }
+        }
+        true
     }
 }
 
-struct Batch {
-    node: Name,
-    epoch: u64,
-    rows: Vec<Row>,
-    reports: Vec<CheckReport>,
-}
-
-async fn send(handle: Handle, batch: Batch) -> Sent {
-    let Batch { node, epoch, rows, reports } = batch;
-    let actor = Actor::Peer(handle.local());
-    let mut samples = None;
-    if !rows.is_empty() {
-        let command = Command::Samples(encode(&handle, &node, epoch, &rows));
-        samples = Some(handle.submit_within(PATIENCE, None, actor.clone(), command).await);
+fn collected(state: &State, batch: &Batch) -> Collected {
+    let mut all = Collected::default();
+    for (node, Pending { epoch, rows, reports }) in batch {
+        if !rows.is_empty() {
+            all.samples.push(encode(state, node, *epoch, rows));
+        }
+        if !reports.is_empty() {
+            all.checks.push(CheckBatch {
+                node: node.clone(),
+                epoch: *epoch,
+                reports: reports.values().cloned().collect(),
+            });
+        }
     }
-    let mut checks = None;
-    if !reports.is_empty() {
-        let command = Command::Checks(CheckBatch { node: node.clone(), epoch, reports: reports.clone() });
-        checks = Some(handle.submit_within(PATIENCE, None, actor, command).await);
-    }
-    Sent { node, epoch, rows, reports, samples, checks }
+    all
 }
 
 /// Lists each series only once: by its id if it already exists, otherwise by its key.
-fn encode(handle: &Handle, node: &Name, epoch: u64, rows: &[Row]) -> SampleBatch {
+fn encode(state: &State, node: &Name, epoch: u64, rows: &VecDeque<Row>) -> SampleBatch {
     let mut keys: Vec<SeriesKey> = Vec::new();
     let mut named: BTreeMap<(&Name, Option<&Name>, Option<&str>), RowSeries> = BTreeMap::new();
     let mut out = Vec::with_capacity(rows.len());
-    handle.read(|state| {
-        for row in rows {
-            let place = (&row.counter, row.jvm.as_ref(), row.instance.as_deref());
-            let series = *named.entry(place).or_insert_with(|| {
-                let key = KeyRef {
-                    counter: row.counter.as_str(),
-                    node: node.as_str(),
-                    jvm: row.jvm.as_ref().map(Name::as_str),
-                    instance: row.instance.as_deref(),
-                };
-                match state.series().id(key) {
-                    Some(id) => RowSeries::Known(id),
-                    None => {
-                        keys.push(SeriesKey {
-                            counter: Arc::clone(row.counter.as_arc()),
-                            node: Arc::clone(node.as_arc()),
-                            jvm: row.jvm.as_ref().map(|jvm| Arc::clone(jvm.as_arc())),
-                            instance: row.instance.clone(),
-                        });
-                        RowSeries::New(u32::try_from(keys.len() - 1).unwrap_or(u32::MAX))
-                    }
+    for row in rows {
+        let place = (&row.counter, row.jvm.as_ref(), row.instance.as_deref());
+        let series = *named.entry(place).or_insert_with(|| {
+            let key = KeyRef {
+                counter: row.counter.as_str(),
+                node: node.as_str(),
+                jvm: row.jvm.as_ref().map(Name::as_str),
+                instance: row.instance.as_deref(),
+            };
+            match state.series().id(key) {
+                Some(id) => RowSeries::Known(id),
+                None => {
+                    keys.push(SeriesKey {
+                        counter: Arc::clone(row.counter.as_arc()),
+                        node: Arc::clone(node.as_arc()),
+                        jvm: row.jvm.as_ref().map(|jvm| Arc::clone(jvm.as_arc())),
+                        instance: row.instance.clone(),
+                    });
+                    RowSeries::New(u32::try_from(keys.len() - 1).unwrap_or(u32::MAX))
                 }
-            });
-            // All NaN values get the same bits, so that all peers store the same bytes.
-            let value = if row.value.is_nan() { f64::NAN } else { row.value };
-            out.push(SampleRow { series, at: row.at, value });
-        }
-    });
+            }
+        });
+        // All NaN values get the same bits, so that all peers store the same bytes.
+        let value = if row.value.is_nan() { f64::NAN } else { row.value };
+        out.push(SampleRow { series, at: row.at, value });
+    }
     let source = SampleSource::Collector { node: node.clone(), epoch };
     SampleBatch { source, keys, rows: out }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn samples(node: u8, times: std::ops::Range<i64>) -> Parcel {
+        let counter = Name::new("load").unwrap();
+        let row = |at| Row { counter: counter.clone(), jvm: None, instance: None, at, value: 1.0 };
+        Parcel::Samples {
+            node: Name::new(&format!("n{node}")).unwrap(),
+            epoch: 1,
+            rows: times.map(row).collect(),
+        }
+    }
+
+    #[test]
+    fn a_node_with_very_many_samples_does_not_hold_up_the_others() {
+        let mut queue = Queue::default();
+        queue.add(samples(1, 0..20_000));
+        queue.add(samples(2, 0..1));
+        assert_eq!(
+            (queue.rows, queue.dropped),
+            (ROWS_PER_NODE_MAX as u64 + 1, 20_000 - ROWS_PER_NODE_MAX as u64)
+        );
+        assert_eq!((queue.take().len(), queue.take()[0].0.as_str()), (1, "n2"));
+    }
+
+    proptest! {
+        #[test]
+        fn each_sample_is_sent_once_and_in_order_whichever_entries_fail(
+            steps in prop::collection::vec((0..4_u8, 0..900_i64, prop::option::of(any::<bool>())), 1..16),
+        ) {
+            let (mut queue, mut added, mut sent) = (Queue::default(), [0; 4], [0; 4]);
+            let end = std::iter::repeat_n((0, 0, Some(true)), 12);
+            for (node, count, succeeds) in steps.into_iter().chain(end) {
+                let batch = if succeeds.is_some() { queue.take() } else { Batch::new() };
+                prop_assert!(batch.iter().map(|(_, it)| it.rows.len()).sum::<usize>() <= SampleBatch::ROWS_MAX);
+                let from = added[usize::from(node)];
+                queue.add(samples(node, from..from + count));
+                added[usize::from(node)] += count;
+                if succeeds != Some(true) {
+                    queue.put_back(batch);
+                    continue;
+                }
+                for (node, pending) in batch {
+                    let next = &mut sent[node.as_str()[1..].parse::<usize>().unwrap()];
+                    prop_assert!(pending.rows.iter().map(|row| row.at).eq(*next..*next + pending.rows.len() as i64));
+                    *next += pending.rows.len() as i64;
+                }
+            }
+            prop_assert_eq!((sent, queue.rows), (added, 0));
+        }
+    }
 }

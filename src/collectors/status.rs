@@ -21,6 +21,14 @@ const LARGE_OUTPUT_BYTES: usize = 512;
 /// Every counter is reported at least this often.
 const REFRESH_EVERY: Duration = Duration::from_secs(60);
 
+/// How many reports a peer sends in a second about counters that work, at most. Each costs as much as several samples.
+const CALM_REPORTS_A_SECOND: u32 = 50;
+
+/// The least time between two reports about a counter that works, if this peer reads that many counters.
+pub(super) fn calm_pause(counters: usize) -> Duration {
+    Duration::from_secs(counters as u64) / CALM_REPORTS_A_SECOND
+}
+
 /// The results of a counter's readings on one node, and what was reported of them.
 #[derive(Default)]
 pub(super) struct CheckLog {
@@ -32,6 +40,10 @@ pub(super) struct CheckLog {
     unreported: Option<Seen>,
     /// Failures since the last report.
     failures: u32,
+    /// Whether the last two reports were of successes. If there was only one, it may have been lost.
+    is_settled: bool,
+    /// Whether the last reading gave samples, which then show that the node is being read.
+    has_samples: bool,
 }
 
 /// Monotonic time since the collectors started.
@@ -63,6 +75,7 @@ impl CheckLog {
             }
             Ok(_) => outcome.warning.clone().map(|warning| (FailureKind::Partly, warning)),
         };
+        self.has_samples = outcome.result.as_ref().is_ok_and(|values| !values.is_empty());
         self.unreported = Some(Seen { tick, failure, output: outcome.output.clone() });
     }
 
@@ -81,6 +94,16 @@ impl CheckLog {
             Urgency::Due
         } else {
             Urgency::None
+        }
+    }
+
+    /// Like [`CheckLog::urgency`], but a counter that works is reported only after `calm_pause`.
+    pub(super) fn is_due(&self, now: Moment, calm_pause: Duration) -> bool {
+        let is_recent = self.reported.as_ref().is_some_and(|(at, _)| now.saturating_sub(*at) < calm_pause);
+        match self.urgency(now) {
+            Urgency::None => false,
+            Urgency::Due => !(is_recent && self.is_settled && self.has_samples),
+            Urgency::Now => true,
         }
     }
 
@@ -106,6 +129,7 @@ impl CheckLog {
         if let Some(output) = &output {
             self.reported_output = Some((now, output.clone()));
         }
+        self.is_settled = matches!(self.reported, Some((_, None))) && unreported.failure.is_none();
         self.reported = Some((now, unreported.failure.clone()));
         Some(CheckReport {
             counter: counter.clone(),
@@ -234,6 +258,25 @@ mod tests {
             assert_eq!(first_due, due_after.filter(|due| *due < 60), "{before} {after:.5}");
             let report = log.take(&counter(), seconds(60)).unwrap();
             assert_eq!(report.output.is_some(), due_after.is_some());
+        }
+    }
+
+    #[test]
+    fn in_a_large_fleet_only_counters_that_work_are_told_less_often() {
+        for (result, due_after) in
+            [(well as fn(&str) -> ReadResult, 600), (|reason| bad(FailureKind::Parse, reason), 10)]
+        {
+            let mut log = CheckLog::default();
+            for _ in 0..2 {
+                log.observe(Timestamp(0), &result("1"));
+                assert!(log.is_due(seconds(60), calm_pause(30_000)), "a single report may have been lost");
+                log.take(&counter(), seconds(0)).unwrap();
+            }
+            log.observe(Timestamp(1000), &result("2"));
+            assert_eq!(
+                (1..).find(|second| log.is_due(seconds(*second), calm_pause(30_000))),
+                Some(due_after)
+            );
         }
     }
 

@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use rscaler_raft::command::{Command, Reply};
 use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{self, Actor, Kind, Name, Spec};
+use rscaler_raft::model::{self, Actor, Name};
 use rscaler_raft::state::State;
 use tokio::time::Duration;
 
@@ -31,11 +31,8 @@ fn replicated(host: &HostPath) -> model::HostPath {
 
 /// The first node, by name, that is this host.
 fn node_at(state: &State, path: &model::HostPath) -> Option<Name> {
-    // Compare the host name first: most nodes differ in it, and this is cheaper than comparing the whole path.
     let (hostname, _) = path.0.last()?;
-    let may_be = |spec: &Spec| matches!(spec, Spec::Node(node) if node.hostname == *hostname);
-    let mut nodes = state.objects_of(Kind::Node).filter(|(_, object)| may_be(&object.spec));
-    nodes.find(|(name, _)| state.host_path(name).as_ref() == Some(path)).map(|(name, _)| name.clone())
+    state.nodes_at_host(hostname).filter(|name| state.host_path(name).as_ref() == Some(path)).min().cloned()
 }
 
 #[async_trait]

@@ -38,6 +38,9 @@ const JUMPS_MAX: usize = 8;
 /// dialled without pause.
 const SHORT_LIFE: Duration = Duration::from_secs(5);
 
+/// How long a released connection stays open without being used. Its checks are killed meanwhile, and its node may come back.
+const RELEASED_IDLE: Duration = Duration::from_secs(30);
+
 /// Whether a dial can wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Urgency {
@@ -79,6 +82,8 @@ struct Slot {
     /// Connections to previous endpoints that are still in use.
     previous: Vec<Arc<Inner>>,
     orphans: Arc<Orphans>,
+    /// See [`Pool::release`].
+    is_released: bool,
 }
 
 /// A dial that is about to start.
@@ -109,6 +114,7 @@ impl Slot {
             last_failure: None,
             previous: Vec::new(),
             orphans: Arc::default(),
+            is_released: false,
         }
     }
 
@@ -256,6 +262,13 @@ impl Pool {
         }
     }
 
+    /// Says that no more counters are read on `node`. Unless they are again, its connection is closed soon after its last use.
+    pub fn release(&self, node: &str) {
+        if let Some(slot) = self.0.slots.lock().get_mut(&Key::Node(node.to_owned())) {
+            slot.is_released = true;
+        }
+    }
+
     /// The number of open connections, including those to jump hosts.
     pub fn open_connections(&self) -> usize {
         let slots = self.0.slots.lock();
@@ -351,6 +364,7 @@ impl Shared {
         if !slot.is_for(endpoint) {
             slot.change(endpoint);
         }
+        slot.is_released &= urgency != Urgency::Background;
         slot.drop_if_dead(&self.dialer.options);
         if let Some((inner, _)) = &slot.ready {
             return Ok(Found::Ready(Connection::from_inner(inner)));
@@ -446,7 +460,9 @@ impl Shared {
                 inner.shells.close_spare();
                 inner.spare.close_old();
                 reap(inner);
-                if inner.idle_for() < options.idle_close {
+                let idle_max =
+                    if slot.is_released { RELEASED_IDLE.min(options.idle_close) } else { options.idle_close };
+                if inner.idle_for() < idle_max {
                     return true;
                 }
                 // Close only this connection: commands may still run on those in `previous`.

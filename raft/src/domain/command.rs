@@ -3,6 +3,7 @@
 
 mod audit;
 mod level;
+mod readings;
 mod runs;
 mod scaling;
 
@@ -12,12 +13,12 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 pub use self::audit::{Activity, FailedLogins, LoginEvent, Refusals};
+pub use self::readings::{CheckBatch, CheckReport, Collected, SampleBatch, SampleSource};
 pub use self::runs::{DueTimes, RetryRun, StartRun, StartStep, What};
 pub use self::scaling::{MachineSeen, MachineState, RenewalChange};
 use crate::model::{
-    Capabilities, CheckOutput, FailureKind, File, Fingerprint, HostPath, Kind, LogPosition, MachineReport,
-    Name, Origin, OutputChunk, PeerId, PeerRole, Question, RequestId, RunId, Sealed, SeriesKey, Settings,
-    Spec, TaskFile, TaskId, Timestamp,
+    Capabilities, File, Fingerprint, HostPath, Kind, LogPosition, MachineReport, Name, Origin, OutputChunk,
+    PeerId, PeerRole, Question, RequestId, RunId, Sealed, Settings, Spec, TaskFile, TaskId, Timestamp,
 };
 use crate::series::QuotaExceeded;
 pub use crate::series::rows::{RowSeries, SampleRow};
@@ -298,6 +299,9 @@ pub enum Command {
     RecordRefusals(Vec<Refusals>),
     /// Records an event, and changes nothing else.
     RecordActivity(Activity),
+    /// Like [`Command::Samples`] and [`Command::Checks`] for each of many nodes. The samples of a node that another peer collects by
+    /// now count as dropped.
+    Collected(Collected),
 }
 
 /// An object's sealed values, sealed with another key.
@@ -378,64 +382,6 @@ pub enum Expect {
     Present,
     /// There must be an object, at this version.
     Version(u64),
-}
-
-/// Samples from one source, at most [`SampleBatch::ROWS_MAX`].
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct SampleBatch {
-    /// Where they come from.
-    pub source: SampleSource,
-    /// Keys of series that may not exist yet; rows refer to them by [`RowSeries::New`].
-    pub keys: Vec<SeriesKey>,
-    /// One row for each sample. A batch may mix rows of different series.
-    #[serde(with = "crate::series::rows")]
-    pub rows: Vec<SampleRow>,
-}
-
-impl SampleBatch {
-    /// The most rows in one command.
-    pub const ROWS_MAX: usize = 2048;
-}
-
-/// Where samples come from.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub enum SampleSource {
-    /// The peer that collects a node. Its samples are refused if the node has been assigned again since then.
-    Collector {
-        /// The node on which the samples were measured.
-        node: Name,
-        /// The [`crate::model::Assignment::epoch`] under which the peer collected them.
-        epoch: u64,
-    },
-    /// A client that pushes samples.
-    Push,
-}
-
-/// Results of one node's readings since the last batch.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct CheckBatch {
-    /// The node on which the counters were read.
-    pub node: Name,
-    /// The [`crate::model::Assignment::epoch`] under which the peer read them.
-    pub epoch: u64,
-    /// At most one per counter.
-    pub reports: Vec<CheckReport>,
-}
-
-/// The result of reading a counter. It is sent at once if readings begin to fail, succeed again or fail in another way.
-/// Other changes, such as the script's output, are reported every few seconds at most.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct CheckReport {
-    /// The counter that was read on the batch's node.
-    pub counter: Name,
-    /// When the reading was due.
-    pub at: Timestamp,
-    /// Why it failed, or what was wrong with a part of the output. At most 512 bytes of the text are kept.
-    pub failure: Option<(FailureKind, String)>,
-    /// Failed readings since the last report, including this one.
-    pub failures: u32,
-    /// The script's output. `None` keeps the output that was reported last.
-    pub output: Option<CheckOutput>,
 }
 
 /// An executor's report on a task. Refused unless it belongs to the task's current attempt and session.

@@ -124,6 +124,7 @@ pub(crate) fn check(command: &Command) -> Result<(), Rejection> {
         // These are truncated or refused when they are applied, or have a fixed size.
         | Command::Samples(_)
         | Command::Checks(_)
+        | Command::Collected(_)
         | Command::TaskReports(_)
         | Command::SetHostKeys { .. }
         | Command::RecordFailedLogins(_)

@@ -48,6 +48,11 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         }
         Command::Samples(batch) => left_work + 100 * (batch.rows.len() + batch.keys.len()) as u64,
         Command::Checks(batch) => 20 + (20 + 2 * fleet.counters as u64) * batch.reports.len() as u64,
+        Command::Collected(Collected { samples, checks }) => {
+            let rows: usize = samples.iter().map(|batch| batch.rows.len() + batch.keys.len()).sum();
+            let reports: usize = checks.iter().map(|batch| batch.reports.len()).sum();
+            left_work + 100 * rows as u64 + (40 + 2 * fleet.counters as u64) * reports as u64
+        }
         // All nodes may move to other peers.
         Command::OpenSession { .. }
         | Command::CloseSession { .. }
@@ -233,7 +238,9 @@ impl Workload<'_> {
                 output: None,
             });
             let batch = CheckBatch { node, epoch, reports: reports.collect() };
-            self.apply("checks of a node", Command::Checks(batch)).unwrap();
+            let collected = Collected { samples: Vec::new(), checks: vec![batch.clone()] };
+            let command = if number % 4 < 2 { Command::Checks(batch) } else { Command::Collected(collected) };
+            self.apply("checks of a node", command).unwrap();
         }
         self.tick("a tick", 1000);
         self.push("samples of known series", 0, self.fleet.nodes, 1.0);

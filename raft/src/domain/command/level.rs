@@ -21,6 +21,7 @@ impl Command {
             Command::Tick { .. }
             | Command::Samples(_)
             | Command::Checks(_)
+            | Command::Collected(_)
             | Command::OpenSession { .. }
             | Command::RenewSession { .. }
             | Command::CloseSession { .. }

@@ -591,6 +591,12 @@ impl State {
         self.indexes.nodes.get(cluster).into_iter().flatten()
     }
 
+    /// The nodes that have this host name or address, whatever their port.
+    pub fn nodes_at_host(&self, hostname: &str) -> impl Iterator<Item = &Name> {
+        let ports = (hostname.to_string(), None)..=(hostname.to_string(), Some(u16::MAX));
+        self.indexes.nodes_at.range(ports).flat_map(|(_, nodes)| nodes)
+    }
+
     /// The counters collected on a cluster, in name order.
     pub fn counters_of(&self, cluster: &Name) -> impl Iterator<Item = (&Name, &Counter)> {
         self.objects_of(Kind::Counter).filter_map(move |(name, object)| match &object.spec {

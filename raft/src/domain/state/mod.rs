@@ -478,6 +478,7 @@ impl State {
             Command::Configure(changes) => self.configure(index, origin, changes),
             Command::Samples(batch) => self.take_samples(index, &origin.actor, batch),
             Command::Checks(batch) => self.take_checks(batch),
+            Command::Collected(collected) => self.take_collected(index, &origin.actor, collected),
             Command::OpenSession { peer, boot, capabilities, api_url, wall } => {
                 self.open_session(*peer, *boot, capabilities, api_url, *wall)
             }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::tasks::shorten;
 use super::{Notice, State};
 use crate::command::{
-    CheckBatch, CheckReport, Outcome, Rejection, Reply, RowSeries, SampleBatch, SampleSource,
+    CheckBatch, CheckReport, Collected, Outcome, Rejection, Reply, RowSeries, SampleBatch, SampleSource,
 };
 use crate::model::{Actor, CheckOutput, CheckStatus, EventKind, FailureKind, Name};
 use crate::series::{At, QuotaExceeded, SeriesId, SeriesKey, SetAside};
@@ -25,6 +25,28 @@ const FULL_SAID_EVERY: Duration = Duration::from_secs(60);
 const EXPIRE_INTERVAL: Duration = Duration::from_secs(10);
 
 impl State {
+    pub(super) fn take_collected(&mut self, index: u64, actor: &Actor, collected: &Collected) -> Outcome {
+        let Collected { samples, checks } = collected;
+        let rows: usize = samples.iter().map(|batch| batch.rows.len().max(batch.keys.len()).max(1)).sum();
+        let reports: usize = checks.iter().map(|batch| batch.reports.len().max(1)).sum();
+        if rows > SampleBatch::ROWS_MAX || reports > Collected::REPORTS_MAX {
+            let (rows, reports) = (SampleBatch::ROWS_MAX, Collected::REPORTS_MAX);
+            return Err(State::too_many(format!("at most {rows} samples and {reports} reports at once")));
+        }
+        let (mut taken, mut all) = (0, 0);
+        for batch in samples {
+            all += batch.rows.len() as u32;
+            if let Ok(Reply::Samples { accepted, .. }) = self.take_samples(index, actor, batch) {
+                taken += accepted;
+            }
+        }
+        for batch in checks {
+            // If the node has moved, its new peer reports.
+            let _ = self.take_checks(batch);
+        }
+        Ok(Reply::Samples { accepted: taken, dropped: all - taken, full: None })
+    }
+
     pub(super) fn take_samples(&mut self, index: u64, actor: &Actor, batch: &SampleBatch) -> Outcome {
         if batch.rows.len() > SampleBatch::ROWS_MAX || batch.keys.len() > SampleBatch::ROWS_MAX {
             return Err(State::too_many(format!("at most {} samples at once", SampleBatch::ROWS_MAX)));

@@ -194,6 +194,10 @@ variants!(pub(crate) commands: Command {
     Command::Acknowledge { .. } => Command::Acknowledge { trigger: name("hot"), note: "mine".to_string() },
     Command::RecordRefusals(_) => Command::RecordRefusals(vec![Refusals { origin: super::model::origin(Actor::User(name("ada"))), count: 2, text: Some("why".to_string()) }]),
     Command::RecordActivity(_) => Command::RecordActivity(Activity::Backup),
+    Command::Collected(_) => Command::Collected(Collected {
+        samples: vec![SampleBatch { source: SampleSource::Collector { node: name("web01"), epoch: 2 }, keys: vec![series_key()], rows: Vec::new() }],
+        checks: vec![CheckBatch { node: name("web01"), epoch: 2, reports: Vec::new() }],
+    }),
 });
 variants!(activities: Activity {
     Activity::Answer(_) => Activity::Answer(TaskId(8)),
