@@ -109,6 +109,7 @@ install_test_tools() {
         need_file /usr/share/java/jolokia-core.jar libjolokia-core-java &&
         need_file /usr/share/java/jetty9-server.jar libjetty9-java &&
         need_file /usr/lib/python3/dist-packages/aiosmtpd/smtp.py python3-aiosmtpd &&
+        need_file /usr/bin/prometheus prometheus &&
         need node nodejs && need npm npm && need chromium chromium && need puppet puppet-agent &&
         { /usr/bin/python3 -c 'import ensurepip' 2>/dev/null || need /nonexistent python3-venv; } && moto &&
         cargo_tool nextest && cargo_tool deny

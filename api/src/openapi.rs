@@ -32,7 +32,7 @@ pub fn describe() -> OpenApi {
             _ => &mut item.get,
         };
         *place = Some(endpoint.operation);
-        components.schemas.extend(endpoint.components);
+        components.schemas.extend(endpoint.components.iter().flat_map(|build| build()));
     }
     let bearer = HttpBuilder::new()
         .scheme(HttpAuthScheme::Bearer)

@@ -1,8 +1,7 @@
 //! `status`: the state of the control plane, on one screen.
 
-use rscaler_api::client::{CheckFilter, Client, EventFilter, ITEMS_MAX, RunFilter};
-use rscaler_api::types::{Event, EventType, Kind, Peer, PeerRole, Span, Standing, TriggerState, Usage};
-use serde::de::IgnoredAny;
+use rscaler_api::client::{CheckFilter, Client, EventFilter, RunFilter};
+use rscaler_api::types::{Counts, Event, EventType, Peer, PeerRole, Span, Standing, TriggerState, Usage};
 use serde_json::json;
 
 use super::connection;
@@ -29,9 +28,7 @@ pub(crate) async fn show(at: &Where, format: Format) -> Done {
 }
 
 async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -> Done {
-    let count =
-        async |kind| client.list::<IgnoredAny>(kind, None, ITEMS_MAX).await.map(|objects| objects.len());
-    let (clusters, nodes) = (count(Kind::Cluster).await?, count(Kind::Node).await?);
+    let Counts { clusters, nodes } = client.counts().await?;
     let events = telling(client.events(&EventFilter::default(), EVENTS_READ).await?);
     let failing = CheckFilter { failing: true, ..CheckFilter::default() };
     let failing = client.search_checks(&failing, FAILING_MAX).await?.len();

@@ -32,6 +32,7 @@ mod plane;
 mod ports;
 mod puppet;
 mod reach;
+mod remote_write;
 mod rolling;
 mod runs;
 mod scaling;

@@ -50,7 +50,7 @@ pub(crate) struct Endpoint {
     pub(crate) path: Arc<str>,
     pub(crate) access: Access,
     pub(crate) operation: Operation,
-    pub(crate) components: Components,
+    pub(crate) components: Vec<fn() -> Components>,
     /// How long it may take until the answer starts, if the default is too short.
     patience: Option<Duration>,
     handler: Handler,
@@ -207,10 +207,13 @@ impl Endpoint {
     }
 
     fn reference<T: ToSchema>(&mut self) -> RefOr<Schema> {
-        let name = T::name().into_owned();
-        self.components.push((name.clone(), <T as PartialSchema>::schema()));
-        T::schemas(&mut self.components);
-        RefOr::Ref(Ref::from_schema_name(name))
+        // They are built only for the description: the router would keep tens of megabytes of them.
+        self.components.push(|| {
+            let mut all = vec![(T::name().into_owned(), <T as PartialSchema>::schema())];
+            T::schemas(&mut all);
+            all
+        });
+        RefOr::Ref(Ref::from_schema_name(T::name()))
     }
 
     /// Sets the JSON body.

@@ -12,6 +12,7 @@
 //! | `jvms` | `GET /api/v1/nodes/{name}/jvms/{jvm}/mbeans` |
 //! | `samples` | `GET /api/v1/series`, `GET /api/v1/clusters/{name}/counters/{counter}/samples` and of nodes and JVMs |
 //! | `push` | `POST /api/v1/samples` |
+//! | `remote_write` | `POST /prometheus/api/v1/write` |
 //! | `act` | `POST /api/v1/clusters/{name}/run`, `/nodes/{name}/run`, `/nodes/run`, `GET /api/v1/selected-nodes` |
 //! | `runs` | `GET /api/v1/runs`, `/runs/{id}`, `/tasks`, `/tasks/{id}`; `POST .../cancel`, `/runs/{id}/retry`, `/pause`, `/resume`, `/approve`, `/reject` |
 //! | `run_output` | `GET /api/v1/runs/{id}/output` |
@@ -25,7 +26,7 @@
 //! | `events` | `GET /api/v1/events`, `/events/export` |
 //! | `peers` | `GET /api/v1/peers`, `POST /peers/{id}/promote`, `/demote`, `/drain`, `/resume`, `DELETE /peers/{id}`, `POST /peers/leader`, `/peers/join-tokens`, `GET /backup` |
 //! | `settings` | `GET PATCH /api/v1/settings` |
-//! | `usage` | `GET /api/v1/usage` |
+//! | `usage` | `GET /api/v1/usage`, `/counts` |
 //! | `watch` | `GET /api/v1/watch` |
 //! | `login` | `POST /api/v1/login`, `/login/token`, `/logout`, `GET /whoami` |
 //! | `session` | `POST GET /api/v1/session` |
@@ -59,6 +60,7 @@ mod output;
 mod peers;
 mod push;
 mod puts;
+mod remote_write;
 mod resources;
 mod run_output;
 mod runs;
@@ -96,6 +98,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         jvms::endpoints(),
         act::endpoints(),
         samples::endpoints(),
+        remote_write::endpoints(),
         runs::endpoints(),
         run_output::endpoints(),
         schedules::endpoints(),

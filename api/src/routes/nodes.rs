@@ -175,8 +175,8 @@ async fn search(request: Request) -> Answer {
     let caller = request.caller()?;
     let is_wanted = |state: &State, node: &Name, of: &Name, status: &CheckStatus| {
         counter.as_ref().is_none_or(|wanted| of == wanted)
-            && state.is_measured(node, of)
             && (!failing || has_failed(status, state.clock().wall))
+            && state.is_measured(node, of)
             && cluster
                 .as_ref()
                 .is_none_or(|wanted| state.node(node).is_some_and(|node| node.cluster == *wanted))

@@ -18,7 +18,7 @@ use crate::types::{FieldError, Pushed, Sample, SamplesPushed};
 
 /// The size of a full batch with long names.
 const BATCH_BYTES_MAX: usize = 4 << 20;
-const INSTANCE_BYTES_MAX: usize = 200;
+pub(super) const INSTANCE_BYTES_MAX: usize = 200;
 /// Maximum number of errors that are reported for one batch.
 const ERRORS_MAX: usize = 100;
 /// How far a sample may be ahead of the control plane's clock. Triggers use the newest sample of a series, so one from
@@ -38,13 +38,19 @@ pub(super) async fn push(mut request: Request) -> Answer {
         Ok(pushed) => pushed,
         Err(_) => {
             let pushed: Pushed = crate::request::read_as(crate::request::json_of(&body)?)?;
-            return push_all(&request, &pushed.samples.iter().map(Measured::from).collect::<Vec<_>>()).await;
+            let samples: Vec<_> = pushed.samples.iter().map(Measured::from).collect();
+            return reply::ok(&store(&request, 0, &samples).await?);
         }
     };
-    push_all(&request, &pushed.samples).await
+    reply::ok(&store(&request, 0, &pushed.samples).await?)
 }
 
-async fn push_all(request: &Request, samples: &[Measured<'_>]) -> Answer {
+/// Stores one batch. `part` tells it from others of the same request.
+pub(super) async fn store(
+    request: &Request,
+    part: u32,
+    samples: &[Measured<'_>],
+) -> Result<SamplesPushed, Problem> {
     if samples.is_empty() || samples.len() > SampleBatch::ROWS_MAX {
         let detail = format!("1 to {} samples at once, not {}", SampleBatch::ROWS_MAX, samples.len());
         return Err(Problem::field("/samples", detail));
@@ -65,9 +71,9 @@ async fn push_all(request: &Request, samples: &[Measured<'_>]) -> Answer {
             not_kept: late,
             no_new_series: None,
         };
-        return reply::ok(&answer);
+        return Ok(answer);
     }
-    match request.submit(0, Command::Samples(batch)).await? {
+    match request.submit(part, Command::Samples(batch)).await? {
         Reply::Samples { accepted, dropped, full } => {
             let no_new_series = full.map(|full| full.to_string());
             let not_kept = match late {
@@ -75,7 +81,7 @@ async fn push_all(request: &Request, samples: &[Measured<'_>]) -> Answer {
                 late => late.filter(|_| dropped + left_out > 0),
             };
             let dropped = dropped + left_out;
-            reply::ok(&SamplesPushed { accepted, dropped, too_far_ahead, not_kept, no_new_series })
+            Ok(SamplesPushed { accepted, dropped, too_far_ahead, not_kept, no_new_series })
         }
         other => Err(Problem::internal(&format!("an unexpected reply: {other:?}"))),
     }
@@ -154,18 +160,18 @@ struct Borrowed<'a> {
 /// Like [`Sample`], but with borrowed texts.
 #[derive(serde::Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Measured<'a> {
+pub(super) struct Measured<'a> {
     #[serde(borrow)]
-    counter: Cow<'a, str>,
+    pub(super) counter: Cow<'a, str>,
     #[serde(borrow)]
-    node: Cow<'a, str>,
+    pub(super) node: Cow<'a, str>,
     #[serde(default)]
-    jvm: Option<Cow<'a, str>>,
+    pub(super) jvm: Option<Cow<'a, str>>,
     #[serde(default)]
-    instance: Option<Cow<'a, str>>,
+    pub(super) instance: Option<Cow<'a, str>>,
     #[serde(default)]
-    t: Option<i64>,
-    v: f64,
+    pub(super) t: Option<i64>,
+    pub(super) v: f64,
 }
 
 impl<'a> From<&'a Sample> for Measured<'a> {

@@ -2,9 +2,9 @@
 
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
-use crate::access::Access;
+use crate::access::{About, Access};
 use crate::request::Request;
-use crate::types::{List, Usage};
+use crate::types::{Counts, Kind, List, Usage};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
@@ -19,10 +19,26 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             200,
             "If a limit is reached, the oldest data is deleted; for the configuration, changes that need more are refused.",
         ),
+        Endpoint::get("/api/v1/counts", Access::VIEWER.somewhere(), "Counts the clusters and nodes", count)
+            .answers::<Counts>(200, "How many of them the caller may see."),
     ]
 }
 
 async fn show(request: Request) -> Answer {
     let usage = request.ctx.handle().read(|state| state.usage());
     reply::paged(request.query()?, usage.into_iter().map(Usage::from))
+}
+
+async fn count(request: Request) -> Answer {
+    request.query()?.finish()?;
+    let caller = request.caller()?;
+    reply::ok(&request.ctx.handle().read(|state| {
+        let seen = |kind| {
+            state
+                .objects_of(kind)
+                .filter(|(name, _)| caller.sees(state, &About::Object(kind, (*name).clone())))
+                .count()
+        };
+        Counts { clusters: seen(Kind::Cluster), nodes: seen(Kind::Node) }
+    }))
 }

@@ -122,7 +122,7 @@ pub use trigger_state::{
 };
 pub use typed::Typed;
 pub use unique::UniqueFields;
-pub use usage::Usage;
+pub use usage::{Counts, Usage};
 pub use user::User;
 pub use watch::{Change, Changes};
 

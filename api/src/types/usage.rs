@@ -27,3 +27,12 @@ impl From<state::Usage> for Usage {
         }
     }
 }
+
+/// The size of the fleet.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Counts {
+    /// The number of clusters.
+    pub clusters: usize,
+    /// The number of nodes in them.
+    pub nodes: usize,
+}

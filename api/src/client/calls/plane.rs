@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::client::{ByteStream, Call, Client, Error, ITEMS_MAX};
 use crate::types::{
-    Event, Identity, IssuedToken, JoinToken, Login, LoginAnswer, NewLeader, Peer, Settings, Usage,
+    Counts, Event, Identity, IssuedToken, JoinToken, Login, LoginAnswer, NewLeader, Peer, Settings, Usage,
 };
 
 /// Which events are listed.
@@ -49,6 +49,11 @@ impl Client {
     /// How much space runs, events and so on take, and how much they may take.
     pub async fn usage(&self) -> Result<Vec<Usage>, Error> {
         self.read_list(Call::get("/api/v1/usage"), ITEMS_MAX).await
+    }
+
+    /// How many clusters and nodes there are.
+    pub async fn counts(&self) -> Result<Counts, Error> {
+        self.fetch(Call::get("/api/v1/counts")).await
     }
 
     /// The settings of the control plane.
