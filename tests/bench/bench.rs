@@ -27,6 +27,7 @@ mod flood;
 mod http;
 mod ingest;
 mod jmx;
+mod light_hosts;
 mod process;
 mod reaction;
 mod scaling;
@@ -37,15 +38,16 @@ mod table;
 mod tasks;
 mod terminal;
 mod tools;
+mod whole;
 mod writes;
 
 use table::Table;
 
 /// All measurements, in the order of the table.
-const ROWS: [(&str, &str); 14] = [
+const ROWS: [(&str, &str); 16] = [
     ("A", "small replicated writes"),
     ("failover", "kill -9 of the leader to the next acknowledged write"),
-    ("steady", "idle, and with every core busy: 10 minutes"),
+    ("steady", "elections while every core is busy: 10 minutes"),
     ("B", "samples: ingest, disk, queries"),
     ("D", "attributes of JVMs"),
     ("E", "a command on many hosts"),
@@ -56,6 +58,8 @@ const ROWS: [(&str, &str); 14] = [
     ("H", "from a sample to the command it sets off"),
     ("scale", "from a sample to a new instance, and to its service"),
     ("I", "memory, start with a long log"),
+    ("J", "three idle peers"),
+    ("W", "the whole product: many hosts with ten counters over SSH, 10 minutes for each size"),
     ("flood", "100,000 commands at once, and what they print"),
 ];
 
@@ -70,7 +74,9 @@ pub(crate) struct Asked {
     pub(crate) clients: Vec<usize>,
     /// For row B: how many hours of samples to push. A tenth of the hosts gets three times as many.
     pub(crate) hours: u64,
-    /// How many minutes a leader must stay the leader while every core is busy.
+    /// The sizes of the fleet for row W.
+    pub(crate) hosts: Vec<usize>,
+    /// How many minutes the rows `steady` and W last, and row B waits for the peers to settle.
     pub(crate) minutes: u64,
 }
 
@@ -82,6 +88,7 @@ impl Asked {
             compare: false,
             clients: vec![1, 16, 64, 256],
             hours: 6,
+            hosts: vec![2000, 10_000],
             minutes: 10,
         };
         let mut arguments = arguments;
@@ -95,6 +102,7 @@ impl Asked {
                 "--clients" => {
                     asked.clients = value()?.split(',').map(number).collect::<Result<_, _>>()?;
                 }
+                "--hosts" => asked.hosts = value()?.split(',').map(number).collect::<Result<_, _>>()?,
                 "--minutes" => asked.minutes = number(&value()?)? as u64,
                 "--hours" => asked.hours = number(&value()?)? as u64,
                 row if ROWS.iter().any(|(name, _)| name.eq_ignore_ascii_case(row)) => {
@@ -104,7 +112,7 @@ impl Asked {
                     let rows: Vec<String> =
                         ROWS.iter().map(|(name, what)| format!("  {name:<9} {what}")).collect();
                     return Err(format!(
-                        "`{other}` is no row. Rows:\n{}\nOptions: --runs N, --compare, --clients N,N, --hours N, --minutes N",
+                        "`{other}` is no row. Rows:\n{}\nOptions: --runs N, --compare, --clients N,N, --hours N, --hosts N,N, --minutes N",
                         rows.join("\n")
                     ));
                 }
@@ -174,6 +182,12 @@ async fn main() {
     }
     if asked.wants("I") {
         size::measure(&asked, &mut table).await;
+    }
+    if asked.wants("J") {
+        steady::idle(&mut table).await;
+    }
+    if asked.wants("W") {
+        whole::measure(&asked, &mut table).await;
     }
     if asked.wants("flood") {
         flood::measure(&asked, &mut table).await;

@@ -74,9 +74,9 @@ pub(crate) fn disk_bytes(path: &std::path::Path) -> u64 {
 const SETTLED_MAX: Duration = Duration::from_secs(180);
 
 /// Waits until the peers have finished their background work: they have used little CPU time for some seconds, and a
-/// checkpoint was due.
-pub(crate) async fn settle(pids: &[u32]) {
-    tokio::time::sleep(Duration::from_secs(40)).await;
+/// checkpoint and a snapshot were due. They are every ten minutes.
+pub(crate) async fn settle(pids: &[u32], minutes: u64) {
+    tokio::time::sleep(Duration::from_secs(60 * minutes + 40)).await;
     let last = std::cell::Cell::new(f64::INFINITY);
     let began = Instant::now();
     until("the peers to settle", SETTLED_MAX * 2, || async {

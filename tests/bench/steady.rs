@@ -1,4 +1,4 @@
-//! Row A, continued: whether a leader stays the leader while other programs use all cores, and the cost of an idle control
+//! Row A, continued: whether a leader stays the leader while other programs use all cores. Row J: the cost of an idle control
 //! plane.
 
 use std::process::{Child, Command, Stdio};
@@ -9,7 +9,7 @@ use crate::plane::Plane;
 use crate::process::{Usage, load_average};
 use crate::table::Table;
 
-const IDLE: Duration = Duration::from_secs(20);
+const IDLE: Duration = Duration::from_secs(40);
 
 /// Processes that keep one core busy each, until this is dropped.
 struct Busy(Vec<Child>);
@@ -31,21 +31,32 @@ impl Drop for Busy {
     }
 }
 
-pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
+pub(crate) async fn idle(table: &mut Table) {
     let plane = Plane::start(3).await;
-    let pids: Vec<u32> = plane.peers.iter().filter_map(|peer| peer.pid()).collect();
-    tokio::time::sleep(Duration::from_secs(3)).await;
-    let before = Usage::of(&pids);
+    let usage = || plane.peers.iter().map(|peer| Usage::of(peer.pid().as_slice())).collect::<Vec<_>>();
+    tokio::time::sleep(Duration::from_secs(10)).await;
+    let before = usage();
     tokio::time::sleep(IDLE).await;
-    let used = Usage::of(&pids).since(before);
-    table.note("steady", "three idle peers: CPU a second", &[used.cpu * 1e3 / IDLE.as_secs_f64()], "ms");
+    let used: Vec<Usage> = usage().into_iter().zip(before).map(|(now, before)| now.since(before)).collect();
+    let each = |figure: fn(&Usage) -> f64| used.iter().map(figure).collect::<Vec<_>>();
+    table.at_most(
+        "J",
+        "an idle peer: CPU",
+        &each(|it| it.cpu * 100.0 / IDLE.as_secs_f64()),
+        "% of a core",
+        1.0,
+    );
+    table.at_most("J", "an idle peer: memory", &each(|it| it.rss_mb), "MB", 40.0);
     table.note(
-        "steady",
-        "three idle peers: written a second",
-        &[used.written as f64 / 1e3 / IDLE.as_secs_f64()],
+        "J",
+        "an idle peer: written a second",
+        &each(|it| it.written as f64 / 1e3 / IDLE.as_secs_f64()),
         "kB",
     );
+}
 
+pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
+    let plane = Plane::start(3).await;
     let cores = std::thread::available_parallelism().map_or(2, usize::from);
     let _busy = Busy::start(cores);
     let (from, began) = (term(&plane).await, Instant::now());
@@ -59,7 +70,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     println!("   load average {}", load_average());
 }
 
-async fn term(plane: &Plane) -> u64 {
+pub(crate) async fn term(plane: &Plane) -> u64 {
     let peers = plane.get("peers").await.unwrap();
     peers["items"].as_array().unwrap().iter().filter_map(|peer| peer["term"].as_u64()).max().unwrap()
 }

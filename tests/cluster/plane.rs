@@ -3,8 +3,8 @@
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
-use std::sync::Once;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{LazyLock, Once};
 use std::time::Duration;
 
 use reqwest::Method;
@@ -394,9 +394,12 @@ impl Drop for Peer {
     }
 }
 
-/// The path of the program under test.
+/// The path of the program under test. `OTHER_RSCALER` names another build, to compare the two.
 pub(crate) fn binary() -> &'static Path {
-    Path::new(env!("CARGO_BIN_EXE_rscaler"))
+    static PATH: LazyLock<PathBuf> = LazyLock::new(|| {
+        std::env::var_os("OTHER_RSCALER").unwrap_or(env!("CARGO_BIN_EXE_rscaler").into()).into()
+    });
+    &PATH
 }
 
 /// A loopback address that is free and stays free, because its port is below those that the system assigns.

@@ -1,0 +1,130 @@
+//! Hosts that cost next to nothing: they speak SSH and the protocol of the kept shell, and start no process.
+
+use std::collections::HashMap;
+use std::net::{IpAddr, Ipv4Addr};
+use std::sync::Arc;
+
+use russh::keys::PrivateKey;
+use russh::keys::ssh_key::private::Ed25519Keypair;
+use russh::server::{self, Auth, ChannelOpenHandle, Msg, Session};
+use russh::{Channel, ChannelId};
+use tokio::net::TcpListener;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+
+use crate::fleet_data::{HOST, Source};
+
+pub(crate) const PORT: u16 = 2299;
+/// The script whose value is the time at which it was read, in ms since the Unix epoch. The others are indexes into [`HOST`].
+pub(crate) const CLOCK: &str = "clock";
+
+/// They end when this is dropped.
+pub(crate) struct LightHosts {
+    _listener: JoinSet<()>,
+    /// The host on which [`CLOCK`] was read last, and its value.
+    pub(crate) last_clock: watch::Receiver<(usize, i64)>,
+}
+
+pub(crate) fn address(host: usize) -> Ipv4Addr {
+    Ipv4Addr::new(127, 77, (host / 250) as u8, (host % 250 + 1) as u8)
+}
+
+pub(crate) async fn start(count: usize) -> LightHosts {
+    let files = rustix::process::getrlimit(rustix::process::Resource::Nofile);
+    let most = rustix::process::Rlimit { current: files.maximum, ..files };
+    rustix::process::setrlimit(rustix::process::Resource::Nofile, most).unwrap();
+    let key = PrivateKey::from(Ed25519Keypair::from_seed(&rand::random()));
+    let config =
+        Arc::new(server::Config { keys: vec![key], inactivity_timeout: None, ..server::Config::default() });
+    let (clock, last_clock) = watch::channel((0, 0));
+    // One listener for all, because a process may have only so many sockets.
+    let (listener, mut task) =
+        (TcpListener::bind((Ipv4Addr::UNSPECIFIED, PORT)).await.unwrap(), JoinSet::new());
+    let hosts: HashMap<IpAddr, usize> = (0..count).map(|host| (address(host).into(), host)).collect();
+    task.spawn(async move {
+        while let Ok((socket, _)) = listener.accept().await {
+            let Some(&host) = socket.local_addr().ok().and_then(|local| hosts.get(&local.ip())) else {
+                continue;
+            };
+            socket.set_nodelay(true).unwrap();
+            let shell = Shell { host, clock: clock.clone(), sources: HashMap::new() };
+            let config = Arc::clone(&config);
+            tokio::spawn(async move { server::run_stream(config, socket, shell).await?.await });
+        }
+    });
+    LightHosts { _listener: task, last_clock }
+}
+
+struct Shell {
+    host: usize,
+    clock: watch::Sender<(usize, i64)>,
+    sources: HashMap<usize, Source>,
+}
+
+impl Shell {
+    fn value(&mut self, script: &str) -> f64 {
+        let digits: String = script.chars().filter(char::is_ascii_digit).collect();
+        let Ok(counter) = digits.parse::<usize>() else {
+            let now = jiff::Timestamp::now().as_millisecond();
+            self.clock.send_replace((self.host, now));
+            return now as f64;
+        };
+        let seed = (self.host * HOST.len() + counter) as u64;
+        self.sources.entry(counter).or_insert_with(|| Source::new(HOST[counter], seed)).next()
+    }
+}
+
+impl server::Handler for Shell {
+    type Error = russh::Error;
+
+    async fn auth_publickey(
+        &mut self,
+        _: &str,
+        _: server::VerifiedPublicKey<'_>,
+    ) -> Result<Auth, Self::Error> {
+        Ok(Auth::Accept)
+    }
+
+    async fn channel_open_session(
+        &mut self,
+        _: Channel<Msg>,
+        reply: ChannelOpenHandle,
+        _: &mut Session,
+    ) -> Result<(), Self::Error> {
+        reply.accept().await;
+        Ok(())
+    }
+
+    async fn exec_request(
+        &mut self,
+        channel: ChannelId,
+        _: &[u8],
+        session: &mut Session,
+    ) -> Result<(), Self::Error> {
+        session.channel_success(channel)
+    }
+
+    async fn channel_eof(&mut self, channel: ChannelId, session: &mut Session) -> Result<(), Self::Error> {
+        session.exit_status_request(channel, 0)?;
+        session.close(channel)
+    }
+
+    /// The setup of a shell and each check come in one packet. Both have their nonce in the last line.
+    async fn data(
+        &mut self,
+        channel: ChannelId,
+        data: &[u8],
+        session: &mut Session,
+    ) -> Result<(), Self::Error> {
+        let text = String::from_utf8_lossy(data);
+        match text.lines().last().unwrap_or_default().split(' ').collect::<Vec<_>>()[..] {
+            ["printf", _, nonce, ..] => session.data(channel, format!("\x1e{nonce}:p:4242:1\n")),
+            ["_e", nonce] => {
+                let value = self.value(text.lines().next().unwrap_or_default());
+                session.data(channel, format!("{value}\n\x1e{nonce}:0\n"))?;
+                session.extended_data(channel, 1, format!("\x1e{nonce}:0\n"))
+            }
+            _ => Ok(()),
+        }
+    }
+}
