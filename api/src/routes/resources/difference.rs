@@ -40,7 +40,8 @@ fn asked_of(step: &StartedStep) -> Result<Value, Problem> {
         if let Value::Object(all) = convert::render(&name, &object, Detail::Whole)? {
             fields = all;
         }
-        let asked = ["script", "args", "env", "stdin", "sudo", "health", "jvm", "mbean", "operation"];
+        let asked =
+            ["script", "command", "args", "env", "stdin", "sudo", "health", "jvm", "mbean", "operation"];
         fields.retain(|field, _| asked.contains(&field.as_str()));
     }
     fields.insert("with".to_string(), json!(show_arguments(&step.with)));
@@ -102,6 +103,14 @@ fn compare(pointer: &str, before: &Value, after: &Value, out: &mut Vec<Differenc
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
+
+    #[test]
+    fn the_command_of_a_terminal_is_shown_whole() {
+        let action =
+            rscaler_raft::model::TerminalAction { command: Some("true\nreboot".to_string()) }.into_action();
+        let step = StartedStep { inline: Some(Arc::new(action)), with: Default::default() };
+        assert_eq!(asked_of(&step).unwrap(), json!({"command": "true\nreboot"}));
+    }
 
     #[test]
     fn differences_are_told_field_by_field() {
