@@ -30,7 +30,7 @@
 //! | `watch` | `GET /api/v1/watch` |
 //! | `login` | `POST /api/v1/login`, `/login/token`, `/logout`, `GET /whoami` |
 //! | `session` | `POST GET /api/v1/session` |
-//! | `providers` | `GET /api/v1/login/providers`, `POST /api/v1/login/providers/{name}` |
+//! | `oidc_login` | `GET /api/v1/login/providers`, `POST /api/v1/login/providers/{name}` |
 //! | `health` | `GET /healthz`, `/readyz`, `/metrics` |
 //! | `docs` | `GET /api/openapi.json`, `/api/docs`, the UI |
 //!

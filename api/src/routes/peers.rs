@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::StreamExt;
-use rscaler_raft::command::Activity;
-use rscaler_raft::command::Command;
+use rscaler_raft::command::{Activity, Command};
 use rscaler_raft::handle::EngineError;
 use rscaler_raft::model::{self, PeerId};
 use rscaler_raft::network::join;

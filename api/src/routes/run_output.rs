@@ -9,8 +9,7 @@ use tokio::sync::Semaphore;
 
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
-use crate::access::Access;
-use crate::access::On;
+use crate::access::{Access, On};
 use crate::error::Problem;
 use crate::request::Request;
 use crate::types::{OutputGroup, RunOutput};

@@ -9,8 +9,7 @@ use rscaler_raft::state::{SCALING_COUNTER, State, scaling_place};
 
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
-use crate::access::Access;
-use crate::access::{About, On};
+use crate::access::{About, Access, On};
 use crate::context::Context;
 use crate::error::Problem;
 use crate::fair::FairPermit;

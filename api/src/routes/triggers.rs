@@ -10,8 +10,7 @@ use utoipa::openapi::Required;
 use super::endpoint::{Answer, Endpoint};
 use super::resources::cursor;
 use super::{act, reply, trigger_test};
-use crate::access::About;
-use crate::access::Access;
+use crate::access::{About, Access};
 use crate::request::{Request, missing};
 use crate::types::{
     Acknowledge, Acknowledgement, ExecuteTrigger, List, RunStarted, Standing, TestTrigger, TriggerFiring,

@@ -13,8 +13,7 @@ use warp::sse::Event;
 
 use super::endpoint::{Answer, Endpoint};
 use super::stream::{Form, place};
-use crate::access::Access;
-use crate::access::{About, VIEW};
+use crate::access::{About, Access, VIEW};
 use crate::auth::{self, Caller};
 use crate::changes::{Found, Ring};
 use crate::context::Context;
