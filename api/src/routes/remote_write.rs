@@ -4,13 +4,15 @@
 //! to no node are left out, and the answer says so.
 
 use std::borrow::Cow;
+use std::collections::HashMap;
 use std::fmt::Write as _;
+use std::ops::Range;
 
-use bytes::Bytes;
 use prost::Message;
-use prost::encoding::{self, DecodeContext};
+use prost::encoding::{self, DecodeContext, WireType};
 use rscaler_raft::command::SampleBatch;
-use rscaler_raft::model::{CounterSource, Kind, Name};
+use rscaler_raft::handle::Handle;
+use rscaler_raft::model::{ClusterSelector, CounterSource, Kind, Name};
 use rscaler_raft::state::State;
 use warp::http::header;
 
@@ -25,30 +27,18 @@ use crate::types::SamplesPushed;
 
 /// The largest body, before and after it is decompressed.
 const BODY_BYTES_MAX: usize = 8 << 20;
-/// The largest series with its samples. Decoded, it can take thirty times as much.
-const SERIES_BYTES_MAX: usize = 512 << 10;
 const SAMPLES_MAX: usize = 100_000;
-/// How many series are looked up while the state is locked.
-const SERIES_AT_ONCE: usize = 1024;
+/// The most labels of one series.
+const LABELS_MAX: usize = 1024;
+/// How many names are looked up while the state is locked.
+const NAMES_AT_ONCE: usize = 1024;
 
-/// The number of the field of a request that has its series.
+/// The numbers of fields: of a request, of a series, and of a label.
 const SERIES_FIELD: u32 = 1;
-
-#[derive(Message)]
-struct TimeSeries {
-    #[prost(message, repeated, tag = "1")]
-    labels: Vec<Label>,
-    #[prost(message, repeated, tag = "2")]
-    samples: Vec<Sample>,
-}
-
-#[derive(Message)]
-struct Label {
-    #[prost(bytes = "bytes", tag = "1")]
-    name: Bytes,
-    #[prost(bytes = "bytes", tag = "2")]
-    value: Bytes,
-}
+const LABEL_FIELD: u32 = 1;
+const SAMPLE_FIELD: u32 = 2;
+const NAME_FIELD: u32 = 1;
+const VALUE_FIELD: u32 = 2;
 
 #[derive(Message)]
 struct Sample {
@@ -58,14 +48,26 @@ struct Sample {
     at: i64,
 }
 
-/// A series in our words.
+/// A label's name and value.
+type Label<'a> = (&'a [u8], &'a [u8]);
+
+/// A request in our words. Most series have only one sample, so each metric and host is listed, and looked up, only once.
+#[derive(Debug)]
+struct Written {
+    metrics: Vec<String>,
+    /// Names or hostnames of nodes.
+    hosts: Vec<String>,
+    series: Vec<Series>,
+    samples: Vec<Sample>,
+}
+
+/// Its numbers are indexes into the lists of [`Written`].
 #[derive(Debug)]
 struct Series {
-    metric: String,
-    /// The name or the host of its node.
-    host: String,
+    metric: usize,
+    host: usize,
     instance: Option<String>,
-    samples: Vec<Sample>,
+    samples: Range<usize>,
 }
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
@@ -93,23 +95,21 @@ async fn write(mut request: Request) -> Answer {
     }
     let body = request.bytes(BODY_BYTES_MAX).await?;
     let turn = request.ctx.parsing().acquire(&request.caller()?.actor).await?;
-    let all = tokio::task::spawn_blocking(move || (decode(&body), turn).0);
-    let all = all.await.map_err(|error| Problem::internal(&error))??;
-    let (caller, mut places) = (request.caller()?, Vec::with_capacity(all.len()));
-    for some in all.chunks(SERIES_AT_ONCE) {
-        request
-            .ctx
-            .handle()
-            .read(|state| places.extend(some.iter().map(|series| place(state, caller, series))));
-    }
+    let written = tokio::task::spawn_blocking(move || (decode(&body), turn).0);
+    let written = written.await.map_err(|error| Problem::internal(&error))??;
+    let (caller, handle) = (request.caller()?, request.ctx.handle());
+    let counters = look_up(handle, &written.metrics, push_counter);
+    let nodes = look_up(handle, &written.hosts, |state, host| own_node(state, caller, host));
     let mut total =
         SamplesPushed { accepted: 0, dropped: 0, too_far_ahead: None, not_kept: None, no_new_series: None };
-    let mut samples = Vec::new();
-    for (series, place) in all.iter().zip(&places) {
-        match place {
+    let mut samples = Vec::with_capacity(written.samples.len());
+    for series in &written.series {
+        match place(series, &counters[series.metric], &nodes[series.host]) {
             // Prometheus marks the end of a series with a NaN.
             Ok((counter, node)) => {
-                samples.extend(series.samples.iter().filter(|it| it.value.is_finite()).map(|it| Measured {
+                let measured =
+                    written.samples[series.samples.clone()].iter().filter(|it| it.value.is_finite());
+                samples.extend(measured.map(|it| Measured {
                     counter: counter.as_str().into(),
                     node: node.as_str().into(),
                     jvm: None,
@@ -120,9 +120,8 @@ async fn write(mut request: Request) -> Answer {
             }
             Err(why) => {
                 total.dropped += series.samples.len() as u32;
-                total.not_kept.get_or_insert_with(|| {
-                    format!("`{:.80}` of `{:.80}`: {why}", series.metric, series.host)
-                });
+                let (metric, host) = (&written.metrics[series.metric], &written.hosts[series.host]);
+                total.not_kept.get_or_insert_with(|| format!("`{metric:.80}` of `{host:.80}`: {why}"));
             }
         }
     }
@@ -139,55 +138,115 @@ async fn write(mut request: Request) -> Answer {
     reply::ok(&total)
 }
 
-fn decode(body: &[u8]) -> Result<Vec<Series>, Problem> {
-    let malformed = |error: &dyn std::fmt::Display| {
-        Problem::malformed(format!("this is no request of remote write: {error}"))
-    };
-    let too_large = || {
-        Problem::too_large(
-            "at most 8 MiB and 100,000 samples at once, and 512 KiB of one series: send fewer samples",
-        )
-    };
-    if snap::raw::decompress_len(body).map_err(|error| malformed(&error))? > BODY_BYTES_MAX {
-        return Err(too_large());
-    }
-    let mut plain =
-        Bytes::from(snap::raw::Decoder::new().decompress_vec(body).map_err(|error| malformed(&error))?);
-    let (mut all, mut samples) = (Vec::new(), 0);
-    // Series are decoded one by one, so that the limits apply before the memory is taken.
-    while !plain.is_empty() {
-        let ((field, wire), context) =
-            (encoding::decode_key(&mut plain).map_err(|error| malformed(&error))?, DecodeContext::default());
-        if field != SERIES_FIELD {
-            encoding::skip_field(wire, field, &mut plain, context).map_err(|error| malformed(&error))?;
-            continue;
-        }
-        let mut bytes = Bytes::new();
-        encoding::bytes::merge(wire, &mut bytes, &mut plain, context).map_err(|error| malformed(&error))?;
-        if bytes.len() > SERIES_BYTES_MAX {
-            return Err(too_large());
-        }
-        let series = TimeSeries::decode(bytes).map_err(|error| malformed(&error))?;
-        samples += series.samples.len().max(1);
-        if samples > SAMPLES_MAX {
-            return Err(too_large());
-        }
-        all.push(named(series));
-    }
-    Ok(all)
+fn malformed(error: impl std::fmt::Display) -> Problem {
+    Problem::malformed(format!("this is no request of remote write: {error}"))
 }
 
-fn named(TimeSeries { mut labels, samples }: TimeSeries) -> Series {
-    labels.retain(|label| !label.value.is_empty());
-    labels.sort_unstable_by(|one, other| one.name.cmp(&other.name));
-    let mut take = |name: &str| {
-        let label = labels.remove(labels.iter().position(|label| label.name == name)?);
-        Some(shortened(&label.value).into_owned())
+fn decode(body: &[u8]) -> Result<Written, Problem> {
+    let too_large = || {
+        Problem::too_large(
+            "at most 8 MiB and 100,000 samples at once, and 1,024 labels of one series: send less",
+        )
     };
-    let metric = take("__name__").unwrap_or_default().to_ascii_lowercase().replace(':', ".");
-    let host = take("node").or_else(|| take("instance").map(without_port)).unwrap_or_default();
+    if snap::raw::decompress_len(body).map_err(malformed)? > BODY_BYTES_MAX {
+        return Err(too_large());
+    }
+    let plain = snap::raw::Decoder::new().decompress_vec(body).map_err(malformed)?;
+    let (mut metrics, mut hosts) = (Numbered::default(), Numbered::default());
+    let (mut series, mut samples, mut labels) = (Vec::new(), Vec::new(), Vec::new());
+    let mut rest = plain.as_slice();
+    while let Some((field, mut fields)) = next_field(&mut rest)? {
+        if field != SERIES_FIELD {
+            continue;
+        }
+        let first = samples.len();
+        labels.clear();
+        while let Some((field, bytes)) = next_field(&mut fields)? {
+            match field {
+                LABEL_FIELD => labels.push(label(bytes)?),
+                SAMPLE_FIELD => samples.push(Sample::decode(bytes).map_err(malformed)?),
+                _ => {}
+            }
+            if samples.len() > SAMPLES_MAX || labels.len() > LABELS_MAX {
+                return Err(too_large());
+            }
+        }
+        if series.len() == SAMPLES_MAX {
+            return Err(too_large());
+        }
+        let (metric, host, instance) = named(&mut labels);
+        series.push(Series {
+            metric: metrics.number(metric),
+            host: hosts.number(host),
+            instance,
+            samples: first..samples.len(),
+        });
+    }
+    Ok(Written {
+        metrics: metrics
+            .all
+            .into_iter()
+            .map(|metric| shortened(metric).to_ascii_lowercase().replace(':', "."))
+            .collect(),
+        hosts: hosts.all.into_iter().map(|host| without_port(shortened(host).into_owned())).collect(),
+        series,
+        samples,
+    })
+}
+
+/// Takes the next field that has a length, and returns its number and its bytes. prost's own messages would copy each label.
+fn next_field<'a>(rest: &mut &'a [u8]) -> Result<Option<(u32, &'a [u8])>, Problem> {
+    while !rest.is_empty() {
+        let (field, wire) = encoding::decode_key(rest).map_err(malformed)?;
+        if wire != WireType::LengthDelimited {
+            encoding::skip_field(wire, field, rest, DecodeContext::default()).map_err(malformed)?;
+            continue;
+        }
+        let length = prost::decode_length_delimiter(&mut *rest).map_err(malformed)?;
+        let bytes = rest.split_off(..length).ok_or_else(|| malformed("it ends early"))?;
+        return Ok(Some((field, bytes)));
+    }
+    Ok(None)
+}
+
+fn label(mut fields: &[u8]) -> Result<Label<'_>, Problem> {
+    let mut label = Label::default();
+    while let Some((field, bytes)) = next_field(&mut fields)? {
+        match field {
+            NAME_FIELD => label.0 = bytes,
+            VALUE_FIELD => label.1 = bytes,
+            _ => {}
+        }
+    }
+    Ok(label)
+}
+
+/// Numbers different texts in the order in which they appear.
+#[derive(Default)]
+struct Numbered<'a> {
+    numbers: HashMap<&'a [u8], usize>,
+    all: Vec<&'a [u8]>,
+}
+
+impl<'a> Numbered<'a> {
+    fn number(&mut self, text: &'a [u8]) -> usize {
+        *self.numbers.entry(text).or_insert_with(|| {
+            self.all.push(text);
+            self.all.len() - 1
+        })
+    }
+}
+
+/// The metric, the host and the instance of a series with these labels.
+fn named<'a>(labels: &mut Vec<Label<'a>>) -> (&'a [u8], &'a [u8], Option<String>) {
+    labels.retain(|(_, value)| !value.is_empty());
+    labels.sort_unstable();
+    let mut take =
+        |wanted: &[u8]| Some(labels.remove(labels.iter().position(|(name, _)| *name == wanted)?).1);
+    let metric = take(b"__name__").unwrap_or_default();
+    let host = take(b"node").or_else(|| take(b"instance")).unwrap_or_default();
     let mut instance = String::new();
-    for Label { name, value } in &labels {
+    for (name, value) in labels {
         let before = if instance.is_empty() { '{' } else { ',' };
         let _ = write!(instance, "{before}{}={:?}", shortened(name), shortened(value));
         if instance.len() > INSTANCE_BYTES_MAX {
@@ -196,7 +255,7 @@ fn named(TimeSeries { mut labels, samples }: TimeSeries) -> Series {
             break;
         }
     }
-    Series { metric, host, instance: (!instance.is_empty()).then(|| instance + "}"), samples }
+    (metric, host, (!instance.is_empty()).then(|| instance + "}"))
 }
 
 /// A longer text is no name, host or instance.
@@ -213,25 +272,51 @@ fn without_port(address: String) -> String {
     }
 }
 
-/// The counter and the node of a series, or why it is left out.
-fn place(state: &State, caller: &Caller, series: &Series) -> Result<(Name, Name), &'static str> {
-    let counter = Name::new(&series.metric).ok().and_then(|name| Some((state.counter(&name)?, name)));
-    let (definition, counter) = counter
+/// A name with more about its object, or why series with that name are left out.
+type Found<T> = Result<(Name, T), &'static str>;
+
+fn look_up<T>(handle: &Handle, names: &[String], find: impl Fn(&State, &str) -> Found<T>) -> Vec<Found<T>> {
+    let some = |names: &[String]| {
+        handle.read(|state| names.iter().map(|name| find(state, name)).collect::<Vec<_>>())
+    };
+    names.chunks(NAMES_AT_ONCE).flat_map(some).collect()
+}
+
+/// The counter of a metric, with the clusters that it covers.
+fn push_counter(state: &State, metric: &str) -> Found<Vec<ClusterSelector>> {
+    let counter = Name::new(metric).ok().and_then(|name| Some((state.counter(&name)?, name)));
+    let (definition, name) = counter
         .filter(|(it, _)| it.source == CounterSource::Push)
         .ok_or("no counter of type push has this name")?;
-    let is_own = |node: &Name| {
-        state.node(node).is_some() && caller.has_for(state, OPERATE, &About::Object(Kind::Node, node.clone()))
+    Ok((name, definition.clusters.clone()))
+}
+
+/// The caller's node with this name or hostname, with its cluster.
+fn own_node(state: &State, caller: &Caller, host: &str) -> Found<Name> {
+    let own = |name: &Name| {
+        let may = || caller.has_for(state, OPERATE, &About::Object(Kind::Node, name.clone()));
+        state.node(name).filter(|_| may()).map(|node| (name.clone(), node.cluster.clone()))
     };
-    let mut at_host = state.nodes_at_host(&series.host).filter(|node| is_own(node));
-    let node = match (Name::new(&series.host).ok().filter(is_own), at_host.next(), at_host.next()) {
-        (Some(named), ..) => named,
-        (None, Some(only), None) => only.clone(),
-        (None, Some(_), Some(_)) => {
-            return Err("several nodes have this hostname: name one in the label `node`");
-        }
-        (None, None, _) => return Err("none of your nodes has this name or hostname"),
-    };
-    if !state.node(&node).is_some_and(|node| definition.is_measured_on(node)) {
+    if let Some(named) = Name::new(host).ok().as_ref().and_then(own) {
+        return Ok(named);
+    }
+    let mut at_host = state.nodes_at_host(host).filter_map(own);
+    match (at_host.next(), at_host.next()) {
+        (Some(only), None) => Ok(only),
+        (Some(_), Some(_)) => Err("several nodes have this hostname: name one in the label `node`"),
+        (None, _) => Err("none of your nodes has this name or hostname"),
+    }
+}
+
+/// The counter and the node of a series, or why it is left out.
+fn place<'a>(
+    series: &Series,
+    counter: &'a Found<Vec<ClusterSelector>>,
+    node: &'a Found<Name>,
+) -> Result<(&'a Name, &'a Name), &'static str> {
+    let (counter, clusters) = counter.as_ref().map_err(|why| *why)?;
+    let (node, cluster) = node.as_ref().map_err(|why| *why)?;
+    if !clusters.iter().any(|selector| selector.covers(cluster)) {
         return Err("the counter does not cover the cluster of this node");
     }
     if series.instance.as_ref().is_some_and(|instance| instance.len() > INSTANCE_BYTES_MAX) {
@@ -251,6 +336,12 @@ mod tests {
         snap::raw::Encoder::new().compress_vec(plain).unwrap()
     }
 
+    fn field(number: u32, bytes: &[u8]) -> Vec<u8> {
+        let mut out = Vec::new();
+        encoding::bytes::encode(number, &bytes.to_vec(), &mut out);
+        out
+    }
+
     #[test]
     fn labels_name_the_counter_the_node_and_the_instance() {
         for (labels, expected) in [
@@ -260,16 +351,27 @@ mod tests {
             ("__name__=up node=db01 instance=a:1", r#"up db01 {instance="a:1"}"#),
         ] {
             let pairs = labels.split(' ').map(|pair| pair.split_once('=').unwrap());
-            let labels =
-                pairs.map(|(name, value)| Label { name: name.into(), value: value.into() }).collect();
-            let Series { metric, host, instance, .. } = named(TimeSeries { labels, samples: Vec::new() });
-            assert_eq!(format!("{metric} {host} {}", instance.as_deref().unwrap_or("-")), expected);
+            let label = |(name, value): (&str, &str)| {
+                field(
+                    LABEL_FIELD,
+                    &[field(NAME_FIELD, name.as_bytes()), field(VALUE_FIELD, value.as_bytes())].concat(),
+                )
+            };
+            let body = field(SERIES_FIELD, &pairs.flat_map(label).collect::<Vec<_>>());
+            let Written { metrics, hosts, series, .. } = decode(&compressed(&body.repeat(2))).unwrap();
+            let instance = series[1].instance.as_deref().unwrap_or("-");
+            assert_eq!(format!("{} {} {instance}", metrics.join("+"), hosts.join("+")), expected);
         }
     }
 
     #[test]
     fn a_small_body_cannot_become_a_large_one() {
-        for plain in [vec![0; BODY_BYTES_MAX + 1], [0x0a, 0].repeat(SAMPLES_MAX + 1)] {
+        for plain in [
+            vec![0; BODY_BYTES_MAX + 1],
+            field(SERIES_FIELD, &[]).repeat(SAMPLES_MAX + 1),
+            field(SERIES_FIELD, &field(SAMPLE_FIELD, &[]).repeat(SAMPLES_MAX + 1)),
+            field(SERIES_FIELD, &field(LABEL_FIELD, &[]).repeat(LABELS_MAX + 1)),
+        ] {
             assert_eq!(decode(&compressed(&plain)).unwrap_err().status, 413);
         }
     }

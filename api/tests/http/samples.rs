@@ -253,3 +253,35 @@ async fn a_full_batch_is_taken_and_a_larger_one_is_not() {
         client.push_samples(&Pushed { samples: vec![sample("web01", base + 1_500, 1.0)] }).await.unwrap();
     assert!(late.not_kept.as_deref().unwrap().starts_with("samples/0 is too late"), "{late:?}");
 }
+
+#[tokio::test]
+async fn remote_write_reaches_only_the_nodes_of_the_caller() {
+    let fixture = start().await;
+    fixture.seed().await;
+    let field = |number: u8, bytes: &[u8]| [&[number << 3 | 2, bytes.len() as u8], bytes].concat();
+    let label =
+        |name: &str, value: &str| field(1, &[field(1, name.as_bytes()), field(2, value.as_bytes())].concat());
+    let mut sample = Vec::new();
+    prost::encoding::int64::encode(2, &now(&fixture), &mut sample);
+    let series =
+        |host| field(1, &[label("__name__", "queue"), label("instance", host), field(2, &sample)].concat());
+    let body = ["web01", "10.0.0.11:9100", "10.0.0.12:9100"].map(series).concat();
+    let token = fixture
+        .token("agent", serde_json::json!({"grants": [{"role": "operator", "labels": "old=yes"}]}))
+        .await;
+    let write = async |token: &str| {
+        let request = fixture.request(reqwest::Method::POST, "/prometheus/api/v1/write", token);
+        let body = snap::raw::Encoder::new().compress_vec(&body).unwrap();
+        crate::support::Answer::read(
+            request.header("content-encoding", "snappy").body(body).send().await.unwrap(),
+        )
+        .await
+    };
+    assert_eq!(write(VIEWER).await.status, 403);
+    let answer = write(&token).await.json();
+    assert_eq!((answer["accepted"].as_u64(), answer["dropped"].as_u64()), (Some(1), Some(2)), "{answer}");
+    assert_eq!(answer["not_kept"], "`queue` of `web01`: none of your nodes has this name or hostname");
+    let counts =
+        fixture.handle.read(|state| ["web01", "web02"].map(|node| state.series().count_of_node(node)));
+    assert_eq!(counts, [0, 1]);
+}
