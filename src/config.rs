@@ -37,7 +37,8 @@ pub(crate) const SETTINGS: &[(&str, &str)] = &[
     ("join_token_file", "file with the join token; `-`: standard input"),
     ("log_format", "text or json"),
     ("log", "filter for log lines, such as `info,rscaler::ssh=debug`"),
-    ("heartbeat", "time between two heartbeats of the leader [default: 20ms]"),
+    ("heartbeat", "time between two heartbeats of the leader [default: 50ms]"),
+    ("election_timeout", "after this time without a heartbeat another leader is elected [default: 200ms]"),
     ("renew_every", "how often this peer renews its session"),
     ("tasks_max", "how many tasks this peer runs at once"),
     ("labels", "labels of this peer, such as `zone=eu-1,net=dmz`, which nodes can require"),
@@ -78,8 +79,8 @@ pub(crate) struct Config {
     pub log_format: LogFormat,
     /// The filter for log lines.
     pub log: String,
-    /// The time between two heartbeats of the leader: 10 to 100 ms.
-    pub heartbeat: Duration,
+    /// The times of heartbeats and elections.
+    pub timers: rscaler_raft::consensus::Timers,
     /// How often the peer's session is renewed: 50 ms to 1 s.
     pub renew_every: Duration,
     /// How many tasks run at once: 1 to 10,000.
@@ -145,6 +146,7 @@ impl Config {
     pub(crate) fn server_options(&self, api_url: impl Into<String>) -> crate::server::Options {
         crate::server::Options {
             renew_every: self.renew_every,
+            election_timeout: self.timers.election_timeout(),
             tasks_max: self.tasks_max,
             labels: self.labels.clone(),
             grace: self.grace,

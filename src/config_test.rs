@@ -198,3 +198,18 @@ fn a_join_token_may_begin_with_a_hyphen() {
     let flags = Flags::from_arg_matches(&matches).unwrap();
     assert_eq!((flags.join_token.as_deref(), flags.join.as_deref()), (Some("-x_y"), Some("a:1")));
 }
+
+#[test]
+fn the_election_timeout_follows_a_given_heartbeat_and_leaves_room_for_four() {
+    let read = |settings: &str| {
+        let mut layers = Layers::default();
+        layers.add_yaml(&format!("{{data_dir: /x, {settings}}}"), "x.yaml");
+        let timers = layers.read().map_err(|errors| errors.0.concat())?.timers;
+        Ok::<_, String>((timers.heartbeat.as_millis(), timers.election_timeout().as_millis()))
+    };
+    assert_eq!(read(""), Ok((50, 200)));
+    assert_eq!(read("heartbeat: 100ms"), Ok((100, 900)));
+    assert_eq!(read("election_timeout: 600ms"), Ok((50, 600)));
+    let refused = "`election_timeout` in x.yaml: `300ms` is not between 400ms and 900ms";
+    assert_eq!(read("heartbeat: 100ms, election_timeout: 300ms"), Err(refused.to_string()));
+}

@@ -115,9 +115,9 @@ impl Keeper {
         (self.clock)()
     }
 
-    /// Whether the lease is still valid.
-    pub fn is_valid(&self) -> bool {
-        self.now().nanos() < self.until_nanos.load(Ordering::SeqCst)
+    /// How long the lease is still valid.
+    pub fn left(&self) -> Duration {
+        Duration::from_nanos(self.until_nanos.load(Ordering::SeqCst).saturating_sub(self.now().nanos()))
     }
 }
 
@@ -170,7 +170,7 @@ mod tests {
 
         keeper.hold(7, Moment::now());
         assert_eq!(lease.session(), None, "its time is over though nobody said so");
-        assert!(!keeper.is_valid());
+        assert!(keeper.left().is_zero());
     }
 
     #[tokio::test]

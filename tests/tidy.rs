@@ -115,7 +115,7 @@ fn arrows_between_packages_point_one_way() {
 
 /// The modules of `raft/src`, from the lowest to the highest. A module may only use those before it. So a new decision can be
 /// added without reading the engine, and the engine can be read without the code that uses it.
-const RAFT_MODULES: [&str; 24] = [
+const RAFT_MODULES: [&str; 25] = [
     "backoff",
     "codec",
     "planted",
@@ -133,6 +133,7 @@ const RAFT_MODULES: [&str; 24] = [
     "engine",
     "durable",
     "priority",
+    "wakeups",
     "identity",
     "network",
     "store",

@@ -6,16 +6,15 @@ use std::time::Duration;
 use tokio::sync::{broadcast, watch};
 use tokio::time::Instant;
 
-use crate::codec;
-use crate::command::{Command, Proposal, Rejection, Reply};
+use crate::command::{Command, Outcome, Proposal, Rejection, RejectionKind, Reply};
 pub use crate::engine::{Answerer, Engine, EngineError, Leadership, Member};
-use crate::limits;
 use crate::model::{Origin, PeerId, RequestId};
 use crate::payload::Payload;
 use crate::secrets::{Keyring, SharedKeyring};
 use crate::series::BlockSource;
 use crate::shared_state::{Committed, SharedState};
 use crate::state::State;
+use crate::{codec, level, limits};
 
 /// How long a proposal is retried while no leader can be found, before the caller gets an error.
 pub const PATIENCE: Duration = Duration::from_secs(10);
@@ -86,16 +85,51 @@ impl Handle {
         origin: impl Into<Origin>,
         command: Command,
     ) -> Result<Reply, SubmitError> {
-        limits::check(&command)?;
-        let payload = match Payload::encode(&Proposal { request, origin: origin.into(), command }) {
-            Ok(payload) if payload.0.len() <= limits::COMMAND_BYTES_MAX => payload,
-            Ok(payload) => return Err(limits::too_large(payload.0.len()).into()),
-            Err(codec::Error::TooLarge { bytes, .. }) => {
-                return Err(limits::too_large(usize::try_from(bytes).unwrap_or(usize::MAX)).into());
+        let deadline = Instant::now() + patience;
+        self.commit(Proposal { request, origin: origin.into(), command }, |payload| {
+            self.engine.propose(payload, deadline)
+        })
+        .await
+    }
+
+    /// Like [`Handle::submit_within`] without a request id, for periodic commands. The command may wait for the next tick of the
+    /// clock, so that all of them share one write to the log.
+    ///
+    /// # Errors
+    /// [`SubmitError`].
+    pub async fn submit_unhurried(
+        &self,
+        patience: Duration,
+        origin: impl Into<Origin>,
+        command: Command,
+    ) -> Result<Reply, SubmitError> {
+        let (deadline, proposal) =
+            (Instant::now() + patience, Proposal { request: None, origin: origin.into(), command });
+        self.commit(proposal, |payload| self.engine.propose_unhurried(payload, deadline)).await
+    }
+
+    /// Encodes a proposal, with its samples packed if all peers can read that, and passes it to `propose`.
+    async fn commit<F>(
+        &self,
+        proposal: Proposal,
+        propose: impl Fn(Payload) -> F,
+    ) -> Result<Reply, SubmitError>
+    where
+        F: Future<Output = Result<Outcome, EngineError>>,
+    {
+        limits::check(&proposal.command)?;
+        let may_pack = proposal.command.is_worth_packing()
+            && self.read(|state| state.check_level(level::COMPACT).is_ok());
+        if may_pack {
+            let command = proposal.command.clone().packed();
+            let packed = Proposal { request: proposal.request, origin: proposal.origin.clone(), command };
+            match propose(encode(packed)?).await? {
+                // The leader already knows of an older peer.
+                Err(refused) if refused.kind == RejectionKind::Conflict => {}
+                outcome => return Ok(outcome?),
             }
-            Err(error) => return Err(EngineError::Refused(error.to_string()).into()),
-        };
-        Ok(self.engine.propose(payload, Instant::now() + patience).await??)
+        }
+        Ok(propose(encode(proposal)?).await??)
     }
 
     /// Reads the state of this peer, which may lag behind the leader. No command is applied while `look` runs, so it should
@@ -207,5 +241,16 @@ impl Handle {
     /// keyring may be replaced.
     pub fn keyring(&self) -> Arc<Keyring> {
         self.keyring.now()
+    }
+}
+
+fn encode(proposal: Proposal) -> Result<Payload, SubmitError> {
+    match Payload::encode(&proposal) {
+        Ok(payload) if payload.0.len() <= limits::COMMAND_BYTES_MAX => Ok(payload),
+        Ok(payload) => Err(limits::too_large(payload.0.len()).into()),
+        Err(codec::Error::TooLarge { bytes, .. }) => {
+            Err(limits::too_large(usize::try_from(bytes).unwrap_or(usize::MAX)).into())
+        }
+        Err(error) => Err(EngineError::Refused(error.to_string()).into()),
     }
 }

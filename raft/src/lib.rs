@@ -19,6 +19,7 @@ pub mod testing;
 
 // Short paths, for this package and others.
 pub use domain::{command, decide, level, limits, model, payload, secrets, series, state};
+pub(crate) use engine::wakeups;
 pub use engine::{backup, consensus, durable, identity, network, priority, store};
 #[cfg(any(test, feature = "fuzz"))]
 #[doc(hidden)]

@@ -323,7 +323,10 @@ async fn submit(
     command: Command,
     deadline: Instant,
 ) -> Result<Outcome, EngineError> {
-    let payload = Payload::encode(&Proposal { request, origin: Actor::System.into(), command })
-        .map_err(|error| EngineError::Refused(error.to_string()))?;
-    consensus.propose(payload, deadline).await
+    consensus.propose(payload(request, command)?, deadline).await
+}
+
+fn payload(request: Option<RequestId>, command: Command) -> Result<Payload, EngineError> {
+    Payload::encode(&Proposal { request, origin: Actor::System.into(), command })
+        .map_err(|error| EngineError::Refused(error.to_string()))
 }

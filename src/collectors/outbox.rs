@@ -1,4 +1,4 @@
-//! Sends samples and reports to the log: those of all nodes together, in one entry every [`LINGER`].
+//! Sends samples and reports to the log: those of all nodes together, in one entry with each tick of the clock.
 //!
 //! One entry is in flight at a time, so that samples arrive in order. While the log is slow, entries get larger, not more
 //! numerous, and nodes take turns. If too many samples of a node wait, the oldest are dropped and counted. Before that happens,
@@ -17,15 +17,17 @@ use rscaler_raft::model::{Actor, Name, SeriesKey};
 use rscaler_raft::series::KeyRef;
 use rscaler_raft::state::State;
 use tokio::sync::mpsc;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 
 use super::status::join;
 use crate::metrics::Metrics;
+use crate::scheduler::tick;
 
-/// How long a sample waits for more before they are sent.
-const LINGER: Duration = Duration::from_millis(80);
+/// How long samples are gathered after an entry was committed. That happens with a tick, so the next entry is at the leader just
+/// before the next tick.
+const LINGER: Duration = tick::EVERY.saturating_sub(tick::LEAD);
 /// How many samples of one node can wait.
 const ROWS_PER_NODE_MAX: usize = 16 * 1024;
 /// If more samples than this wait in total, readings are skipped.
@@ -40,7 +42,7 @@ const END_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A message to the outbox.
 pub(super) enum Parcel {
-    /// The samples of one reading.
+    /// The samples of some readings.
     Samples {
         node: Name,
         epoch: u64,
@@ -217,10 +219,12 @@ impl Outbox {
     /// Sends until `stop`, and then for at most [`END_TIMEOUT`] what is left.
     pub(super) async fn run(mut self, stop: CancellationToken) {
         let sending = async {
+            let mut next = Instant::now();
             while let Some(Some(parcel)) = stop.run_until_cancelled(self.parcels.recv()).await {
                 self.queue.add(parcel);
-                stop.run_until_cancelled(sleep(LINGER)).await;
+                stop.run_until_cancelled(sleep_until(next)).await;
                 self.send_all().await;
+                next = Instant::now() + LINGER;
             }
             self.send_all().await;
         };
@@ -263,8 +267,14 @@ impl Outbox {
     async fn send(&mut self, batch: &Batch) -> bool {
         let handle = self.handle.clone();
         let command = Command::Collected(handle.read(|state| collected(state, batch)));
-        let mut sent =
-            std::pin::pin!(handle.submit_within(PATIENCE, None, Actor::Peer(handle.local()), command));
+        let (actor, is_last) = (Actor::Peer(handle.local()), self.queue.turns.is_empty());
+        let mut sent = std::pin::pin!(async {
+            if is_last {
+                handle.submit_unhurried(PATIENCE, actor, command).await
+            } else {
+                handle.submit_within(PATIENCE, None, actor, command).await
+            }
+        });
         let answer = loop {
             match timeout(RETRY_PAUSE, &mut sent).await {
                 Ok(answer) => break answer,

@@ -147,7 +147,7 @@ impl Layers {
             .unwrap_or_else(|| telemetry::DEFAULT_FILTER.to_string());
         let ms = Duration::from_millis;
         let second = Duration::from_secs(1);
-        let heartbeat = self.within("heartbeat", ms(10), ms(100)).unwrap_or(Timers::default().heartbeat);
+        let timers = self.timers();
         let renew_every = self.within("renew_every", ms(50), second).unwrap_or(ms(400));
         let tasks_max = self.parse("tasks_max", |text| match text.parse() {
             Ok(tasks @ 1..=10_000) => Ok(tasks),
@@ -195,7 +195,7 @@ impl Layers {
             start,
             log_format,
             log,
-            heartbeat,
+            timers,
             renew_every,
             tasks_max: tasks_max.unwrap_or(64),
             labels: labels.unwrap_or_default(),
@@ -229,6 +229,16 @@ impl Layers {
             Some(_) => Err(format!("`{text}` is not between {min:?} and {max:?}")),
             None => Err(format!("`{text}` is not a duration: use a number with ms, s, m or h, such as 90s")),
         })
+    }
+
+    fn timers(&mut self) -> Timers {
+        let (ms, usual) = (Duration::from_millis, Timers::default());
+        let given = self.within("heartbeat", ms(10), ms(100));
+        let heartbeat = given.unwrap_or(usual.heartbeat);
+        // A vote needs time for a sync of the disk, and sessions would not outlast a longer election.
+        let timeout = self.within("election_timeout", (heartbeat * 4).max(ms(100)), ms(900));
+        let otherwise = given.map_or(usual.election_timeout(), |heartbeat| (heartbeat * 9).max(ms(100)));
+        Timers::of(heartbeat, timeout.unwrap_or(otherwise))
     }
 
     fn tls(&mut self) -> Option<TlsFiles> {

@@ -17,7 +17,10 @@ use tracing::{debug, warn};
 use super::WallClock;
 
 /// How often the clock moves if no deadline needs an earlier tick.
-const EVERY: Duration = Duration::from_millis(200);
+pub(crate) const EVERY: Duration = Duration::from_millis(200);
+/// Unhurried commands are committed with a tick. The next one is sent this much before a later tick, which leaves time for the
+/// answer and for the way to the leader.
+pub(crate) const LEAD: Duration = Duration::from_millis(50);
 /// The largest step. With a session lifetime of 2 s and a margin of 400 ms, 50 ms remain for clocks that run at different
 /// speeds.
 const STEP_MAX: Duration = Duration::from_millis(350);

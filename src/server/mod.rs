@@ -82,6 +82,8 @@ pub(crate) struct Options {
     pub api_url: String,
     /// How often the session is renewed.
     pub renew_every: Duration,
+    /// About how long it takes until a dead leader is replaced.
+    pub election_timeout: Duration,
     /// How many tasks run at once.
     pub tasks_max: u32,
     /// Labels that nodes can require.
@@ -104,6 +106,7 @@ impl Options {
         Options {
             api_url: api_url.into(),
             renew_every: Duration::from_millis(400),
+            election_timeout: rscaler_raft::consensus::Timers::default().election_timeout(),
             tasks_max: 64,
             labels: Vec::new(),
             grace: Duration::from_secs(30),
@@ -196,8 +199,12 @@ impl Running {
             tasks_max: options.tasks_max,
             version: env!("CARGO_PKG_VERSION").to_string(),
         };
-        let session =
-            session::Options { renew_every: options.renew_every, capabilities, api_url: options.api_url };
+        let session = session::Options {
+            renew_every: options.renew_every,
+            election_timeout: options.election_timeout,
+            capabilities,
+            api_url: options.api_url,
+        };
         let session = Session::new(handle.clone(), session, keeper, scheduler::wall_clock);
         services.start_apart("session", session.run(stops.drain.clone(), stops.session.clone()));
 

@@ -8,7 +8,6 @@ use anyhow::Context as _;
 use async_trait::async_trait;
 use rscaler_api::server::answer_not_ready;
 use rscaler_raft::command::{Change, Command, Expect};
-use rscaler_raft::consensus::Timers;
 use rscaler_raft::durable;
 use rscaler_raft::handle::Handle;
 use rscaler_raft::identity::Origin;
@@ -61,7 +60,7 @@ async fn run_once(config: Config, resumes: bool) -> anyhow::Result<()> {
     }
     let peer_config = PeerConfig {
         advertise: config.peer_advertise.clone(),
-        timers: Timers::of(config.heartbeat),
+        timers: config.timers,
         ..PeerConfig::new(&config.data_dir, &config.name, &config.peer, api.url())
     };
     let peer = visibly(api.listener(), api.tls(), begin(&config.start, peer_config)).await?;

@@ -23,7 +23,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 
 use crate::lease::{self, Keeper, Moment};
-use crate::scheduler::WallClock;
+use crate::scheduler::{WallClock, tick};
 
 /// How long one attempt to open or renew a session may take. This is shorter than a session's lifetime, because a later answer
 /// would be useless.
@@ -32,8 +32,8 @@ const PATIENCE: Duration = Duration::from_millis(1000);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// The pause after a refusal, which usually lasts longer.
 const REFUSED_PAUSE: Duration = Duration::from_secs(1);
-/// How often to check the lease.
-const PULSE: Duration = Duration::from_millis(50);
+/// The longest time until a suspension of the machine is noticed.
+const PULSE: Duration = Duration::from_millis(500);
 /// If the machine was suspended for longer than this, the session is given up, whatever its lease says.
 const SUSPENDED_MAX: Duration = Duration::from_secs(1);
 /// How long to try to close the session.
@@ -44,6 +44,8 @@ const CLOSE_PATIENCE: Duration = Duration::from_secs(3);
 pub struct Options {
     /// The interval between renewals. Must be well below the usable time of the lease.
     pub renew_every: Duration,
+    /// About how long it takes until a dead leader is replaced.
+    pub election_timeout: Duration,
     /// What kinds of work this peer can do.
     pub capabilities: Capabilities,
     /// The URL of its API.
@@ -134,6 +136,8 @@ impl Session {
         let mut has_begun = false;
         let mut next = Instant::now();
         let mut renewal = None;
+        // Whether the last renewal succeeded, with the present leader.
+        let mut is_steady = false;
         let mut leadership = self.handle.leadership();
         let mut pulse = Pulse::new(self.keeper.now());
         let mut draining = std::pin::pin!(async {
@@ -142,20 +146,22 @@ impl Session {
             std::future::pending::<()>().await;
         });
         loop {
+            if let Some(gap) = pulse.suspended(self.keeper.now(), Instant::now()) {
+                return End::Lost(format!("the machine was suspended for {gap:?}"));
+            }
+            let left = if has_begun {
+                self.keeper.left()
+            } else {
+                deadline.saturating_duration_since(Instant::now())
+            };
+            if left.is_zero() {
+                let why = if has_begun { "it could not be renewed in time" } else { "it was never renewed" };
+                return End::Lost(why.to_string());
+            }
             tokio::select! {
                 biased;
                 () = stop.cancelled() => return End::Stopped,
-                () = sleep(PULSE) => {
-                    if let Some(gap) = pulse.suspended(self.keeper.now(), Instant::now()) {
-                        return End::Lost(format!("the machine was suspended for {gap:?}"));
-                    }
-                    if has_begun && !self.keeper.is_valid() {
-                        return End::Lost("it could not be renewed in time".to_string());
-                    }
-                    if !has_begun && Instant::now() > deadline {
-                        return End::Lost("it was never renewed".to_string());
-                    }
-                }
+                () = sleep(left.min(PULSE)) => {}
                 (sent, answer) = async { renewal.as_mut().expect("guarded by the condition").await },
                     if renewal.is_some() =>
                 {
@@ -165,8 +171,8 @@ impl Session {
                         Ok(Reply::Session { ttl_ms, .. }) => {
                             let ttl = Duration::from_millis(u64::from(ttl_ms));
                             self.keeper.hold(session, sent + lease::usable(ttl));
-                            has_begun = true;
-                            next = Instant::now() + self.options.renew_every;
+                            (has_begun, is_steady) = (true, true);
+                            next = Instant::now() + self.options.renew_every.saturating_sub(tick::LEAD);
                         }
                         Ok(other) => return End::Lost(format!("an unexpected answer: {other:?}")),
                         Err(SubmitError::Rejected(rejection)) => return End::Lost(rejection.message),
@@ -177,16 +183,23 @@ impl Session {
                     if leadership.borrow_and_update().leader.is_some() {
                         // The lifetime counts from when the renewal was sent. A renewal that waited for this leader would have
                         // lost half of it by the time it is answered, so send a new one.
-                        renewal = None;
+                        (renewal, is_steady) = (None, false);
                         next = Instant::now();
                     }
                 }
                 () = sleep_until(next), if renewal.is_none() => {
                     let peer = self.handle.local();
+                    // The lease must outlast the wait for a tick, and a change of leader at its end.
+                    let needed = (tick::EVERY + self.options.election_timeout) * 2;
+                    let may_wait = std::mem::take(&mut is_steady) && self.keeper.left() > needed;
                     renewal = Some(Box::pin(async move {
                         let sent = self.keeper.now();
                         let command = Command::RenewSession { peer, epoch: session, wall: (self.wall)() };
-                        (sent, self.submit(PATIENCE, command).await)
+                        if may_wait {
+                            (sent, self.handle.submit_unhurried(PATIENCE, Actor::Peer(peer), command).await)
+                        } else {
+                            (sent, self.submit(PATIENCE, command).await)
+                        }
                     }));
                 }
                 () = &mut draining => {}

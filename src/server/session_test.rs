@@ -21,6 +21,7 @@ async fn start() -> Running {
         Capabilities { work: ["ssh".to_string()].into(), tasks_max: 4, version: "1".to_string() };
     let options = Options {
         renew_every: Duration::from_millis(100),
+        election_timeout: Duration::from_millis(200),
         capabilities,
         api_url: "http://127.0.0.1:1".to_string(),
     };

@@ -15,7 +15,11 @@ use crate::writer::{Writer, assert_has};
 #[tokio::test(flavor = "multi_thread")]
 async fn writes_go_on_without_a_follower_and_it_catches_up() {
     // The default, which other tests replace.
-    let mut plane = Plane::start_with(3, &[("RSCALER_SERVER_HEARTBEAT", "20ms")]).await;
+    let mut plane = Plane::start_with(
+        3,
+        &[("RSCALER_SERVER_HEARTBEAT", "50ms"), ("RSCALER_SERVER_ELECTION_TIMEOUT", "200ms")],
+    )
+    .await;
     let leader = plane.leader().await;
     let follower = (0..3).find(|place| *place != leader).unwrap();
     plane.peers[follower].kill();

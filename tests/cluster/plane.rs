@@ -15,9 +15,12 @@ use crate::wait::until;
 /// How long a peer may take to start or to catch up on a busy machine.
 pub(crate) const STARTING: Duration = Duration::from_secs(60);
 
-/// The setting for the time between heartbeats. Without optimisation, peers would need half a core for them.
-pub(crate) const HEARTBEAT: (&str, &str) =
-    ("RSCALER_SERVER_HEARTBEAT", if cfg!(debug_assertions) { "100ms" } else { "20ms" });
+/// The setting for the time between heartbeats. Without optimisation, peers need more time than by default.
+pub(crate) const HEARTBEAT: (&str, &str) = if cfg!(debug_assertions) {
+    ("RSCALER_SERVER_HEARTBEAT", "100ms")
+} else {
+    ("RSCALER_SERVER_ELECTION_TIMEOUT", "200ms")
+};
 
 /// The peers of a control plane.
 pub(crate) struct Plane {

@@ -42,6 +42,8 @@ pub(crate) enum Fault {
     LoseLog,
     /// The leader dies. Right after a peer has voted for another one, the voter's power fails and the other one is cut off.
     ForgetVote,
+    /// All disks are slow for a while, so that a power failure meets writes that are not synced.
+    SlowDisks,
 }
 
 /// All faults, each with its share in per cent.
@@ -322,6 +324,12 @@ impl Nemesis {
                 let slow_ms = self.chance.random_range(10..300);
                 world.hosts[&any].log.set_plan(FaultPlan { slow_ms, ..FaultPlan::default() });
                 self.later(500..4000, Undo::Calm(any));
+            }
+            Fault::SlowDisks => {
+                for id in ids {
+                    world.hosts[&id].log.set_plan(FaultPlan { slow_ms: 100, ..FaultPlan::default() });
+                    self.later(2000..4000, Undo::Calm(id));
+                }
             }
             Fault::BrokenDisk => {
                 let after = self.chance.random_range(0..40);

@@ -103,7 +103,8 @@ impl Plan {
     }
 }
 
-const POWER: &[(Fault, u32)] = &[(Fault::PowerLoss, 3), (Fault::PowerLossOfAll, 1), (Fault::KillLeader, 1)];
+const POWER: &[(Fault, u32)] =
+    &[(Fault::PowerLoss, 3), (Fault::PowerLossOfAll, 2), (Fault::KillLeader, 1), (Fault::SlowDisks, 3)];
 const ELECTIONS: &[(Fault, u32)] = &[
     (Fault::ForgetVote, 6),
     (Fault::PowerLoss, 2),

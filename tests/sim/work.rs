@@ -30,6 +30,7 @@ pub(crate) fn start(handle: &Handle, ledger: &Arc<Ledger>) -> Stops {
     let (keeper, lease) = lease_by(clock::moment);
     let options = SessionOptions {
         renew_every: Duration::from_millis(400),
+        election_timeout: rscaler_raft::consensus::Timers::default().election_timeout(),
         capabilities: Capabilities {
             work: ["ssh".to_string()].into(),
             tasks_max: TASKS_MAX,

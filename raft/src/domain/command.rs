@@ -3,6 +3,7 @@
 
 mod audit;
 mod level;
+mod packed;
 mod readings;
 mod runs;
 mod scaling;
@@ -13,6 +14,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 pub use self::audit::{Activity, FailedLogins, LoginEvent, Refusals};
+pub use self::packed::Packed;
+pub(crate) use self::packed::Readings;
 pub use self::readings::{CheckBatch, CheckReport, Collected, SampleBatch, SampleSource};
 pub use self::runs::{DueTimes, RetryRun, StartRun, StartStep, What};
 pub use self::scaling::{MachineSeen, MachineState, RenewalChange};
@@ -302,6 +305,8 @@ pub enum Command {
     /// Like [`Command::Samples`] and [`Command::Checks`] for each of many nodes. The samples of a node that another peer collects by
     /// now count as dropped.
     Collected(Collected),
+    /// [`Command::Samples`] or [`Command::Collected`], compressed.
+    Packed(Packed),
 }
 
 /// An object's sealed values, sealed with another key.

@@ -5,6 +5,8 @@
 //! ([`crate::state::State::check_level`]).
 
 /// The highest level that this version supports. Increase it by one in each release that puts something new into the log.
-pub const FEATURE_LEVEL: u16 = 1;
+pub const FEATURE_LEVEL: u16 = COMPACT;
 /// The level that every version supports.
 pub(crate) const FIRST: u16 = 1;
+/// Samples may be compressed, and proposals may wait at the leader for its next write.
+pub(crate) const COMPACT: u16 = 2;

@@ -125,6 +125,7 @@ pub(crate) fn check(command: &Command) -> Result<(), Rejection> {
         | Command::Samples(_)
         | Command::Checks(_)
         | Command::Collected(_)
+        | Command::Packed(_)
         | Command::TaskReports(_)
         | Command::SetHostKeys { .. }
         | Command::RecordFailedLogins(_)

@@ -11,6 +11,7 @@ pub mod identity;
 pub mod network;
 pub mod priority;
 pub mod store;
+pub(crate) mod wakeups;
 
 use std::sync::Arc;
 
@@ -28,6 +29,10 @@ pub trait Engine: Send + Sync + 'static {
     /// Commits a payload and returns its outcome. A follower forwards it to the leader. If there is no leader, the same
     /// payload is tried again until `deadline`.
     async fn propose(&self, payload: Payload, deadline: Instant) -> Result<Outcome, EngineError>;
+    /// Like [`Engine::propose`], but the payload may wait for the next tick of the clock, to share its write to the log.
+    async fn propose_unhurried(&self, payload: Payload, deadline: Instant) -> Result<Outcome, EngineError> {
+        self.propose(payload, deadline).await
+    }
     /// Returns a log index. Once this peer has applied it, a local read is linearizable.
     async fn read_index(&self, deadline: Instant) -> Result<u64, EngineError>;
     /// The current leader, as far as this peer knows.

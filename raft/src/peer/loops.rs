@@ -7,15 +7,14 @@ use std::time::Duration;
 
 use tokio::runtime::Handle;
 use tokio::sync::{broadcast, watch};
-use tokio::time::{Instant, MissedTickBehavior};
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, info, warn};
 
-use super::{Stopped, submit, wall_clock};
+use super::{Stopped, payload, submit, wall_clock};
 use crate::command::Command;
 use crate::consensus::{Comparison, Digest, RaftEngine};
-use crate::durable;
 use crate::engine::Engine;
 use crate::identity::{DataDir, Identity, Origin};
 use crate::model::{Fingerprint, LogPosition, PeerId};
@@ -27,6 +26,7 @@ use crate::shared_state::{Committed, SharedState};
 use crate::state::{Notice, State};
 use crate::store::wal::Wal;
 use crate::store::{Failure, Fatal, SpaceWatch, free_bytes};
+use crate::{durable, wakeups};
 
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
 /// How long a peer must have worked with a majority before it doubts a single peer that says that it was removed.
@@ -187,7 +187,11 @@ impl LoopContext {
                 }
             }
             // There is no notice when Raft's membership changes, so it is checked regularly.
-            let _ = tokio::time::timeout(LOOK_INTERVAL, peers_change(&mut committed)).await;
+            tokio::select! {
+                biased;
+                () = peers_change(&mut committed) => {}
+                () = wakeups::next(LOOK_INTERVAL) => {}
+            }
         }
     }
 
@@ -221,10 +225,8 @@ impl LoopContext {
     /// The leader's loop that records in the state which entries each peer has on its disk. With that record any later
     /// leader, too, can refuse a peer that comes back with fewer.
     async fn record_acknowledged(self: Arc<Self>) {
-        let mut ticker = tokio::time::interval(RECORD_INTERVAL);
-        ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            ticker.tick().await;
+            wakeups::next(RECORD_INTERVAL).await;
             let acknowledged: Vec<_> = self.consensus.acknowledged().into_iter().collect();
             // The entry that wrote the last record does not count as a change. Otherwise an idle control plane would
             // write for ever.
@@ -235,8 +237,8 @@ impl LoopContext {
             if !acknowledged.iter().any(is_news) {
                 continue;
             }
-            let command = Command::RecordAcknowledged(acknowledged);
-            if let Err(error) = submit(&self.consensus, None, command, Instant::now() + PATIENCE).await {
+            let Ok(payload) = payload(None, Command::RecordAcknowledged(acknowledged)) else { continue };
+            if let Err(error) = self.consensus.propose_unhurried(payload, Instant::now() + PATIENCE).await {
                 debug!(%error, "could not record what peers have acknowledged");
             }
         }
@@ -331,7 +333,7 @@ impl LoopContext {
                 }
                 doubted = by;
             }
-            tokio::time::sleep(LOOK_INTERVAL).await;
+            wakeups::next(LOOK_INTERVAL).await;
         }
     }
 
@@ -348,10 +350,8 @@ impl LoopContext {
     /// Returns once this peer has been admitted, then removed from the state, and Raft's membership no longer has it.
     async fn removed_from_membership(&self) {
         let peer = self.identity.peer;
-        let mut ticker = tokio::time::interval(LOOK_INTERVAL);
-        ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            ticker.tick().await;
+            wakeups::next(LOOK_INTERVAL).await;
             let removed = self.replica.read(|state| state.last_peer() >= peer && state.peer(peer).is_none());
             if removed && !self.consensus.member_ids().contains(&peer) {
                 return;

@@ -171,13 +171,14 @@ async fn trigger_snapshot(consensus: Arc<RaftEngine>) {
     consensus.trigger_snapshot().await;
 }
 
-/// Limits the size of the log. Raft keeps a fixed number of entries from before the last snapshot, no matter how large
-/// they are.
+/// Limits the log from before the last snapshot to what some peer still lacks, and to `bytes_max`. Raft itself keeps a fixed number
+/// of entries, no matter how large they are.
 async fn limit_log(consensus: Arc<RaftEngine>, wal: Arc<Wal>, store: Store, bytes_max: u64) {
     loop {
-        tokio::time::sleep(LOG_PAUSE).await;
+        crate::wakeups::next(LOG_PAUSE).await;
         let snapshot = store.current_snapshot().map_or(0, |snapshot| snapshot.manifest().id());
-        if let Some(surplus) = wal.surplus(snapshot, bytes_max) {
+        let on_all_peers = snapshot.min(consensus.acknowledged_by_all());
+        if let Some(surplus) = wal.surplus(snapshot, bytes_max).max(wal.surplus(on_all_peers, 0)) {
             consensus.purge_log(surplus).await;
         }
     }

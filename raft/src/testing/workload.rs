@@ -53,6 +53,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
             let reports: usize = checks.iter().map(|batch| batch.reports.len()).sum();
             left_work + 100 * rows as u64 + (40 + 2 * fleet.counters as u64) * reports as u64
         }
+        Command::Packed(packed) => rows_max(&packed.readings().clone().into(), fleet),
         // All nodes may move to other peers.
         Command::OpenSession { .. }
         | Command::CloseSession { .. }
@@ -218,7 +219,8 @@ impl Workload<'_> {
             let keys: Vec<SeriesKey> = nodes.iter().map(key).collect();
             let rows = (0..keys.len() as u32).map(|row| SampleRow { series: RowSeries::New(row), at, value });
             let batch = SampleBatch { source: SampleSource::Push, rows: rows.collect(), keys };
-            self.apply(what, Command::Samples(batch)).unwrap();
+            let command = Command::Samples(batch);
+            self.apply(what, if counter.is_multiple_of(2) { command } else { command.packed() }).unwrap();
         }
     }
 

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, missing_docs)]
 
+mod compact;
 mod disk;
 mod fleet;
 mod largest;

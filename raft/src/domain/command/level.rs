@@ -1,7 +1,7 @@
 //! The feature level of each command.
 
 use super::{Change, Command, What};
-use crate::level::FIRST;
+use crate::level::{COMPACT, FIRST};
 use crate::model::Spec;
 
 impl Command {
@@ -18,6 +18,7 @@ impl Command {
                 });
                 inline.max().unwrap_or(FIRST)
             }
+            Command::Packed(_) => COMPACT,
             Command::Tick { .. }
             | Command::Samples(_)
             | Command::Checks(_)

@@ -235,3 +235,17 @@ impl Series {
         self.changed = false;
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::series::Resolution;
+
+    #[test]
+    fn deletions_beyond_the_limit_of_a_checkpoint_wait_for_the_next() {
+        let mut store = SeriesStore::new();
+        let block = |start| BlockId { resolution: Resolution::Raw, tier: 0, series: SeriesId(0), start };
+        store.deletions.extend((0..DELETIONS_MAX as i64 + 2).map(block));
+        assert_eq!([(); 3].map(|()| store.drain().deletions.len()), [DELETIONS_MAX, 2, 0]);
+    }
+}

@@ -12,7 +12,7 @@ use serde::de::Visitor;
 use serde::{Deserializer, Serializer};
 
 use super::SeriesId;
-use super::codec::{Bad, Reader, put_signed, put_varint, unzigzag, zigzag};
+use super::codec::{Bad, Reader, put_bytes, put_signed, put_varint, unzigzag, zigzag};
 
 /// One sample in a [`crate::command::SampleBatch`].
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -41,6 +41,9 @@ const PARTS: [f64; 4] = [0.0, 1.0, 100.0, 1000.0];
 const WHOLE_MAX: f64 = (1u64 << 53) as f64;
 /// The smallest row, in bytes.
 const ROW_BYTES_MIN: usize = 3;
+const HEADS: usize = 0;
+const TIMES: usize = 1;
+const VALUES: usize = 2;
 
 /// Chooses the form of a value. Returns it with the integer to store.
 fn form_of(value: f64) -> (usize, i64) {
@@ -57,9 +60,8 @@ fn form_of(value: f64) -> (usize, i64) {
     (0, 0)
 }
 
-fn pack(rows: &[SampleRow]) -> Vec<u8> {
-    let mut out = Vec::with_capacity(8 + rows.len() * 6);
-    put_varint(&mut out, rows.len() as u64);
+/// Appends heads, times and values to three columns or, if there is only one, all to that.
+fn write<const N: usize>(rows: &[SampleRow], columns: &mut [Vec<u8>; N]) {
     let (mut series_before, mut at_before) = (0, 0);
     for row in rows {
         let (number, is_new) = match row.series {
@@ -68,40 +70,74 @@ fn pack(rows: &[SampleRow]) -> Vec<u8> {
         };
         let (form, whole) = form_of(row.value);
         let step = zigzag(i64::from(number) - series_before);
-        put_varint(&mut out, step << 3 | is_new << 2 | form as u64);
-        put_signed(&mut out, row.at.wrapping_sub(at_before));
+        put_varint(&mut columns[HEADS % N], step << 3 | is_new << 2 | form as u64);
+        put_signed(&mut columns[TIMES % N], row.at.wrapping_sub(at_before));
         match form {
-            0 => out.extend_from_slice(&row.value.to_bits().to_le_bytes()),
-            _ => put_signed(&mut out, whole),
+            0 => columns[VALUES % N].extend_from_slice(&row.value.to_bits().to_le_bytes()),
+            _ => put_signed(&mut columns[VALUES % N], whole),
         }
         (series_before, at_before) = (i64::from(number), row.at);
     }
-    out
 }
 
-fn unpack(bytes: &[u8]) -> Result<Vec<SampleRow>, Bad> {
-    let mut from = Reader::new(bytes);
-    let count = from.at_most(bytes.len() / ROW_BYTES_MIN)?;
+/// The inverse of [`write()`].
+fn read<const N: usize>(count: usize, mut columns: [Reader<'_>; N]) -> Result<Vec<SampleRow>, Bad> {
     let mut rows = Vec::with_capacity(count);
     let (mut series_before, mut at) = (0i64, 0i64);
     for _ in 0..count {
-        let head = from.varint()?;
+        let head = columns[HEADS % N].varint()?;
         let number = u32::try_from(series_before.wrapping_add(unzigzag(head >> 3)))
             .map_err(|_| Bad("a series is out of range"))?;
         let series = match head & 4 {
             0 => RowSeries::Known(SeriesId(number)),
             _ => RowSeries::New(number),
         };
-        at = at.wrapping_add(from.signed()?);
+        at = at.wrapping_add(columns[TIMES % N].signed()?);
         let value = match (head & 3) as usize {
-            0 => f64::from_bits(from.u64()?),
-            form => from.signed()? as f64 / PARTS[form],
+            0 => f64::from_bits(columns[VALUES % N].u64()?),
+            form => columns[VALUES % N].signed()? as f64 / PARTS[form],
         };
         rows.push(SampleRow { series, at, value });
         series_before = i64::from(number);
     }
-    from.finish()?;
+    columns.into_iter().try_for_each(Reader::finish)?;
     Ok(rows)
+}
+
+fn pack(rows: &[SampleRow]) -> Vec<u8> {
+    let mut out = Vec::with_capacity(8 + rows.len() * 6);
+    put_varint(&mut out, rows.len() as u64);
+    write(rows, std::array::from_mut(&mut out));
+    out
+}
+
+fn unpack(bytes: &[u8]) -> Result<Vec<SampleRow>, Bad> {
+    let mut from = Reader::new(bytes);
+    read(from.at_most(bytes.len() / ROW_BYTES_MIN)?, [from])
+}
+
+/// Encodes rows as `count | heads | times | values`, each column with its length. This compresses better.
+pub(crate) fn pack_columns(rows: &[SampleRow]) -> Vec<u8> {
+    let mut columns = [2, 2, 4].map(|bytes| Vec::with_capacity(rows.len() * bytes));
+    write(rows, &mut columns);
+    let mut out = Vec::with_capacity(rows.len() * 8);
+    put_varint(&mut out, rows.len() as u64);
+    columns.iter().for_each(|column| put_bytes(&mut out, column));
+    out
+}
+
+/// The inverse of [`pack_columns`].
+///
+/// # Errors
+/// The reason why the bytes are not at most `rows_max` rows.
+pub(crate) fn unpack_columns(bytes: &[u8], rows_max: usize) -> Result<Vec<SampleRow>, &'static str> {
+    let unpack = |mut from: Reader<'_>| {
+        let count = from.at_most(rows_max)?;
+        let columns = [from.bytes()?, from.bytes()?, from.bytes()?];
+        from.finish()?;
+        read(count, columns.map(Reader::new))
+    };
+    unpack(Reader::new(bytes)).map_err(|Bad(why)| why)
 }
 
 /// Serializes rows in this encoding. For `#[serde(with)]`.

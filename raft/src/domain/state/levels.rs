@@ -20,9 +20,14 @@ impl State {
         Err(Rejection::conflict(message))
     }
 
+    /// The highest level that has been in the log.
+    pub fn level_in_log(&self) -> u16 {
+        self.globals.feature_level
+    }
+
     /// Refuses a new peer that is too old to read the log.
     pub(super) fn check_newcomer(&self, name: &str, level: u16) -> Result<(), Rejection> {
-        let needed = self.globals.feature_level;
+        let needed = self.level_in_log();
         if level >= needed {
             return Ok(());
         }

@@ -146,7 +146,7 @@ pub use views::View;
 use views::{GlobalsChanged, Views};
 
 use crate::codec;
-use crate::command::{Command, Outcome, Proposal, Rejection, RejectionKind, Reply};
+use crate::command::{Command, Outcome, Proposal, Readings, Rejection, RejectionKind, Reply};
 use crate::limits;
 use crate::model::{
     Action, Alarm, Assignment, CheckStatus, Clock, Elapsed, Event, EventId, HostPath, JoinToken, KeyInUse,
@@ -479,6 +479,10 @@ impl State {
             Command::Samples(batch) => self.take_samples(index, &origin.actor, batch),
             Command::Checks(batch) => self.take_checks(batch),
             Command::Collected(collected) => self.take_collected(index, &origin.actor, collected),
+            Command::Packed(packed) => match packed.readings() {
+                Readings::Samples(batch) => self.take_samples(index, &origin.actor, batch),
+                Readings::Collected(collected) => self.take_collected(index, &origin.actor, collected),
+            },
             Command::OpenSession { peer, boot, capabilities, api_url, wall } => {
                 self.open_session(*peer, *boot, capabilities, api_url, *wall)
             }

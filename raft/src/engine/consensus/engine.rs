@@ -1,4 +1,4 @@
-//! The data that all loops and services of one peer of the Raft group share, and how a leader commits.
+//! The data that all loops and services of one peer of the Raft group share.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -6,10 +6,9 @@ use std::time::Duration;
 
 use openraft::RaftMetrics;
 use openraft::async_runtime::WatchReceiver;
-use openraft::errors::{ClientWriteError, RaftError};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
-use tokio::sync::{Semaphore, mpsc, oneshot, watch};
+use tokio::sync::{Notify, Semaphore, mpsc, oneshot, watch};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -20,10 +19,8 @@ use super::machine::Applier;
 use super::transfer::Snapshots;
 use super::types::TypeConfig;
 use super::wire::Proposed;
-use crate::command::Outcome;
 use crate::engine::{Answerer, EngineError, Leadership};
-use crate::level;
-use crate::model::{LogPosition, PeerId};
+use crate::model::PeerId;
 use crate::network::client::{CallError, Lane, Link};
 use crate::network::links::Links;
 use crate::network::message::Pong;
@@ -50,6 +47,10 @@ pub struct RaftEngine {
     pub(super) seeds: BTreeMap<PeerId, String>,
     /// Answers questions of other peers that this package only carries.
     pub(super) answerer: OnceLock<Arc<dyn Answerer>>,
+    /// Notified when a heartbeat or entries of a leader were accepted.
+    pub(super) leader_heard: Notify,
+    /// Proposals that wait here, at the leader, for the next write to the log.
+    pub(super) unhurried: Mutex<Vec<(Payload, oneshot::Sender<Proposed>)>>,
     pub(super) forward: mpsc::Sender<Forward>,
     pub(super) reads: mpsc::Sender<ReadRequest>,
     pub(super) room: Semaphore,
@@ -170,22 +171,6 @@ impl RaftEngine {
         (voters.len() - refusals.len() <= voters.len() / 2).then(|| refusals.join("; "))
     }
 
-    /// Returns the refusal if some peer could not read this payload. Called before the payload is in the log.
-    pub(super) fn refuse_too_new(&self, payload: &Payload) -> Option<Proposed> {
-        let level = match payload.level() {
-            Ok(level::FIRST) => return None,
-            Ok(level) => level,
-            Err(error) => return Some(Proposed::Refused(error.to_string())),
-        };
-        // A new leader may not have applied the upgrade of a peer, or earlier proposals, yet. Read the metrics first:
-        // the state is then at least as new.
-        let metrics = self.metrics();
-        let applied = metrics.last_applied.map(LogPosition::from);
-        let is_up_to_date = applied.is_some_and(|applied| applied.term == metrics.current_term);
-        let refusal = self.replica.read(|state| state.check_level(level)).err()?;
-        Some(if is_up_to_date { Proposed::Applied(Err(refusal)) } else { Proposed::NotLeader })
-    }
-
     pub(super) fn pong(&self) -> Pong {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -210,20 +195,6 @@ impl RaftEngine {
         Some(self.links.get(peer, &addr, lane))
     }
 
-    /// Commits a payload as the leader.
-    pub(super) async fn commit(&self, payload: Payload) -> Proposed {
-        if let Some(reason) = self.refuses_to_commit() {
-            return Proposed::Refused(reason);
-        }
-        if let Some(refused) = self.refuse_too_new(&payload) {
-            return refused;
-        }
-        match self.raft.client_write(payload).await {
-            Ok(response) => applied(response.data.0),
-            Err(error) => not_written(error),
-        }
-    }
-
     /// Confirms that this peer still leads. Returns the index up to which the state must be applied for a linearizable
     /// read.
     pub(super) async fn read_index_here(&self) -> Option<u64> {
@@ -235,25 +206,5 @@ impl RaftEngine {
                 None
             }
         }
-    }
-}
-
-/// Converts the outcome of an applied entry.
-pub(super) fn applied(outcome: Option<Outcome>) -> Proposed {
-    match outcome {
-        Some(outcome) => Proposed::Applied(outcome),
-        None => Proposed::Unknown("the entry had no outcome".to_string()),
-    }
-}
-
-/// Converts an error of openraft, by whether the payload may have been committed.
-pub(super) fn not_written(error: RaftError<TypeConfig, ClientWriteError<TypeConfig>>) -> Proposed {
-    match error {
-        RaftError::APIError(ClientWriteError::ForwardToLeader(_)) => Proposed::NotLeader,
-        RaftError::APIError(ClientWriteError::LogEntryDiscarded(_)) => {
-            Proposed::Unknown("the leader changed".to_string())
-        }
-        RaftError::APIError(error) => Proposed::Refused(error.to_string()),
-        RaftError::Fatal(error) => Proposed::Unknown(format!("the leader is stopping: {error}")),
     }
 }

@@ -20,7 +20,7 @@ const BATCH_MAX: usize = 256;
 const BATCH_BYTES: usize = 512 << 10;
 const BATCHES_UNDER_WAY_MAX: usize = 16;
 /// Larger batches don't use the connection for heartbeats.
-const SMALL_BYTES_MAX: usize = 64 << 10;
+pub(super) const SMALL_BYTES_MAX: usize = 64 << 10;
 
 /// Sends the queued proposals. Runs until it is dropped.
 pub(super) async fn run(consensus: Arc<RaftEngine>, mut queued: mpsc::Receiver<Forward>) {

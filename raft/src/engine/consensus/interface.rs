@@ -11,7 +11,8 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::engine::{Forward, RaftEngine};
-use super::wire::{AskPeer, HandOver, Proposed};
+use super::forward::SMALL_BYTES_MAX;
+use super::wire::{AskPeer, HandOver, ProposeUnhurried, Proposed};
 use super::{progress, reads};
 use crate::command::Outcome;
 use crate::engine::{Answerer, Engine, EngineError, Leadership, Member};
@@ -20,7 +21,7 @@ use crate::network::client::{CallError, Lane};
 use crate::network::frame::GROUP;
 use crate::network::message::{Blob, FailureCode};
 use crate::payload::Payload;
-use crate::{backoff, limits};
+use crate::{backoff, level, limits};
 
 /// The size of all proposals in progress on this peer, in units of [`BYTES_UNIT`]: 64 MiB.
 pub(super) const ROOM_UNITS: usize = 64 << 10;
@@ -29,6 +30,13 @@ const BYTES_UNIT: usize = 1 << 10;
 const REFUSAL_PATIENCE: Duration = Duration::from_secs(2);
 const RETRY_MIN: Duration = Duration::from_millis(5);
 const RETRY_MAX: Duration = Duration::from_millis(100);
+
+/// Whether a proposal may wait at the leader ([`super::commit`]). Only its first attempt does.
+#[derive(Clone, Copy)]
+enum Pace {
+    Now,
+    Unhurried,
+}
 
 /// The result of one attempt to commit.
 enum Tried {
@@ -53,34 +61,12 @@ impl From<Proposed> for Tried {
 }
 
 impl RaftEngine {
-    async fn try_propose(&self, leader: PeerId, payload: &Payload, deadline: Instant) -> Tried {
-        if leader == self.local {
-            self.commit(payload.clone()).await.into()
-        } else {
-            self.forward_to(leader, payload.clone(), deadline).await
-        }
-    }
-
-    async fn forward_to(&self, leader: PeerId, payload: Payload, deadline: Instant) -> Tried {
-        let (answer, answered) = tokio::sync::oneshot::channel();
-        let forward = Forward { leader, payload, deadline, answer };
-        if self.forward.send(forward).await.is_err() {
-            return Tried::Retry("this peer is stopping".to_string());
-        }
-        match answered.await {
-            Ok(Ok(proposed)) => proposed.into(),
-            Ok(Err(error)) if error.is_unsent() => {
-                Tried::Retry(format!("the leader, peer {leader}: {error}"))
-            }
-            Ok(Err(error)) => Tried::Maybe(format!("the leader, peer {leader}: {error}")),
-            Err(_) => Tried::Maybe("this peer is stopping".to_string()),
-        }
-    }
-}
-
-#[async_trait::async_trait]
-impl Engine for RaftEngine {
-    async fn propose(&self, payload: Payload, deadline: Instant) -> Result<Outcome, EngineError> {
+    async fn propose_until(
+        &self,
+        mut pace: Pace,
+        payload: Payload,
+        deadline: Instant,
+    ) -> Result<Outcome, EngineError> {
         let bytes = payload.0.len();
         if bytes > limits::COMMAND_BYTES_MAX {
             return Err(EngineError::Refused(limits::too_large(bytes).message));
@@ -100,7 +86,7 @@ impl Engine for RaftEngine {
             if let Some(leader) = now.leader.or_else(|| self.rumoured_leader()) {
                 let attempt = tokio::select! {
                     biased;
-                    attempt = self.try_propose(leader, &payload, deadline) => attempt,
+                    attempt = self.try_propose(leader, pace, &payload, deadline) => attempt,
                     () = tokio::time::sleep_until(deadline) => Tried::Maybe("no answer in time".to_string()),
                     // A leader that is gone will not answer. Ask the next one, with the same payload.
                     () = replaced(&mut leadership, now) => Tried::Maybe("the leader changed".to_string()),
@@ -127,11 +113,54 @@ impl Engine for RaftEngine {
             }
             // A change of leadership ends the wait immediately.
             tries += 1;
+            pace = Pace::Now;
             let until = deadline.min(Instant::now() + backoff::pause(tries, RETRY_MIN, RETRY_MAX));
             if tokio::time::timeout_at(until, leadership.changed()).await.is_ok_and(|r| r.is_err()) {
                 return Err(EngineError::Unavailable("this peer is stopping".to_string()));
             }
         }
+    }
+
+    async fn try_propose(&self, leader: PeerId, pace: Pace, payload: &Payload, deadline: Instant) -> Tried {
+        let payload = payload.clone();
+        let answer = match (leader == self.local, pace) {
+            (true, Pace::Now) => Ok(self.commit(payload).await),
+            (true, Pace::Unhurried) => Ok(self.commit_unhurried(payload).await),
+            (false, Pace::Now) => {
+                let (answer, answered) = tokio::sync::oneshot::channel();
+                if self.forward.send(Forward { leader, payload, deadline, answer }).await.is_err() {
+                    return Tried::Retry("this peer is stopping".to_string());
+                }
+                let Ok(answer) = answered.await else {
+                    return Tried::Maybe("this peer is stopping".to_string());
+                };
+                answer
+            }
+            (false, Pace::Unhurried) => match self.link(leader, Lane::Control) {
+                Some(link) => {
+                    link.call(GROUP, &ProposeUnhurried { payload: Blob(payload.0) }, deadline).await
+                }
+                None => Err(CallError::Unreachable("its address is not known yet".into())),
+            },
+        };
+        match answer {
+            Ok(proposed) => proposed.into(),
+            Err(error) if error.is_unsent() => Tried::Retry(format!("the leader, peer {leader}: {error}")),
+            Err(error) => Tried::Maybe(format!("the leader, peer {leader}: {error}")),
+        }
+    }
+}
+
+#[async_trait::async_trait]
+impl Engine for RaftEngine {
+    async fn propose(&self, payload: Payload, deadline: Instant) -> Result<Outcome, EngineError> {
+        self.propose_until(Pace::Now, payload, deadline).await
+    }
+
+    async fn propose_unhurried(&self, payload: Payload, deadline: Instant) -> Result<Outcome, EngineError> {
+        let is_understood = self.replica.read(|state| state.check_level(level::COMPACT).is_ok());
+        let may_wait = is_understood && payload.0.len() <= SMALL_BYTES_MAX;
+        self.propose_until(if may_wait { Pace::Unhurried } else { Pace::Now }, payload, deadline).await
     }
 
     async fn ask(&self, peer: PeerId, question: Vec<u8>, deadline: Instant) -> Result<Vec<u8>, EngineError> {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
 use parking_lot::Mutex;
-use tokio::time::{Instant, MissedTickBehavior};
+use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::engine::{ALIVE_WITHIN, RaftEngine, Status};
@@ -16,6 +16,7 @@ use crate::network::client::{CallError, Lane};
 use crate::network::frame::GROUP;
 use crate::network::message::{Ping, Pong};
 use crate::store::Space;
+use crate::wakeups;
 
 /// How often peers ask each other for their status.
 const PING_INTERVAL: Duration = Duration::from_millis(500);
@@ -60,8 +61,6 @@ impl RaftEngine {
         // `metrics` changes with every entry, `server` only with the leadership. If Raft stops, the next tick notices
         // it.
         let mut server = self.raft.server_metrics();
-        let mut ticker = tokio::time::interval(PING_INTERVAL);
-        ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut raft = Leadership::default();
         let mut since = Instant::now();
         loop {
@@ -107,7 +106,7 @@ impl RaftEngine {
                     }
                     return;
                 },
-                _ = ticker.tick() => {}
+                () = wakeups::next(PING_INTERVAL) => {}
             }
         }
     }
@@ -143,11 +142,8 @@ impl RaftEngine {
 
     /// Asks all members for their status. This also keeps the connections open that an election will need.
     pub(super) async fn ask_around(self: Arc<Self>) {
-        let mut ticker = tokio::time::interval(PING_INTERVAL);
-        ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let silent = Arc::new(Silent::default());
         loop {
-            ticker.tick().await;
             let metrics = self.metrics();
             let membership = metrics.membership_config.membership();
             silent.0.lock().retain(|peer, _| membership.get_node(&peer.0).is_some());
@@ -172,6 +168,7 @@ impl RaftEngine {
                     }
                 });
             }
+            wakeups::next(PING_INTERVAL).await;
         }
     }
 

@@ -122,7 +122,8 @@ impl Applier {
     }
 
     /// Counts the entries after the last snapshot, so that the next one is due as if this peer had never stopped.
-    /// Entries after the checkpoint are counted when they are applied again.
+    /// Entries after the checkpoint are counted when they are applied again. Compressed ones count here with their stored size,
+    /// so that none has to be decoded.
     ///
     /// # Errors
     /// [`Error::Io`]. It is fatal.
@@ -219,7 +220,14 @@ fn decode(entry: convert::Entry, responder: Option<ApplyResponder<TypeConfig>>) 
         EntryPayload::Blank => (0, Content::Blank),
         EntryPayload::Membership(membership) => (0, Content::Membership((&membership).into())),
         EntryPayload::Normal(payload) => match payload.decode() {
-            Ok(proposal) => (payload.0.len(), Content::Proposal(Box::new(proposal))),
+            Ok(proposal) => {
+                // The size stands for the work of applying the entry, and for what it adds to the next checkpoint.
+                let bytes = match &proposal.command {
+                    Command::Packed(packed) => packed.unpacked_bytes(),
+                    _ => payload.0.len(),
+                };
+                (bytes, Content::Proposal(Box::new(proposal)))
+            }
             Err(error) => {
                 return Err(Error::Refused(format!("entry {} cannot be applied: {error}", position.index)));
             }

@@ -336,6 +336,35 @@ async fn where_the_storage_is_behind_entries_wait_for_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_snapshot_is_asked_for_only_after_the_checkpoint_that_is_due_with_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let config = UpkeepConfig { checkpoint_bytes: 10_000, snapshot_bytes: 10_000, ..UpkeepConfig::default() };
+    let mut parts = open_in(dir.path(), Expected::Nothing, config).await;
+    apply(&mut parts.machine, vec![file(0, "large", 20_000)]).await;
+    let (checkpointed, (ask, mut asked)) =
+        (parts.machine.store().checkpointed(), tokio::sync::mpsc::unbounded_channel());
+    let (_space, space) = tokio::sync::watch::channel(crate::store::Space::Ok);
+    let upkeep =
+        Upkeep::new(&parts.machine).run(space, || async { ask.send(*checkpointed.borrow()).unwrap() });
+    tokio::select! {
+        () = upkeep => panic!("the upkeep has ended"),
+        next = asked.recv() => assert_eq!(next, Some(1)),
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn packed_samples_count_with_their_whole_size() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut parts = open_in(dir.path(), Expected::Nothing, UpkeepConfig::default()).await;
+    let rows = vec![SampleRow { series: RowSeries::New(0), at: 0, value: 0.0 }; 2000];
+    let packed =
+        Command::Samples(SampleBatch { source: SampleSource::Push, keys: Vec::new(), rows }).packed();
+    assert!(crate::codec::size_plain(&packed) < 100);
+    apply(&mut parts.machine, vec![entry(0, packed)]).await;
+    assert!(parts.machine.core().since().0.bytes > 6000);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_start_applies_what_the_log_holds_however_much_it_is() {
     let dir = tempfile::tempdir().unwrap();
     let config = UpkeepConfig { checkpoint_bytes: 10_000, ..UpkeepConfig::default() };

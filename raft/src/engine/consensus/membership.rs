@@ -10,14 +10,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::ChangeMembers;
-use tokio::time::{Instant, MissedTickBehavior};
+use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::engine::RaftEngine;
 use super::types::PeerAddress;
 use crate::model::{PeerId, PeerRole};
 
-const LOOK_INTERVAL: Duration = Duration::from_millis(200);
+const LOOK_INTERVAL: Duration = Duration::from_millis(250);
 const STEP_PATIENCE: Duration = Duration::from_secs(10);
 /// A learner has caught up if it lacks at most this many entries.
 const CAUGHT_UP_ENTRIES: u64 = 500;
@@ -151,12 +151,10 @@ pub(super) fn next_step(view: &View) -> Result<Option<Step>, String> {
 
 /// Compares and changes the membership while this peer leads. Runs until it is dropped.
 pub(super) async fn run(consensus: Arc<RaftEngine>) {
-    let mut ticker = tokio::time::interval(LOOK_INTERVAL);
-    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let leadership = consensus.leadership.subscribe();
     let mut told: Option<String> = None;
     loop {
-        ticker.tick().await;
+        crate::wakeups::next(LOOK_INTERVAL).await;
         if !leadership.borrow().is_local() {
             told = None;
             continue;

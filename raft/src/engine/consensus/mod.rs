@@ -5,6 +5,7 @@
 //! [`RaftEngine`], at `machine` and `log` for the parts that openraft calls, and at `network` and `service` for the two
 //! ends of the transport.
 
+mod commit;
 mod compare;
 mod convert;
 mod differences;
@@ -17,6 +18,7 @@ pub(crate) mod fuzz;
 #[cfg(test)]
 #[path = "../../testing/golden/consensus.rs"]
 pub(crate) mod golden;
+mod heartbeats;
 mod interface;
 mod leadership;
 mod log;

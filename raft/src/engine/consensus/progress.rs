@@ -107,6 +107,12 @@ impl RaftEngine {
         all.iter().filter_map(|(peer, id)| Some((PeerId(*peer), last(id.as_ref()?)))).collect()
     }
 
+    /// The index of an entry that every peer has on its disk, according to the state. It may be some seconds old.
+    pub fn acknowledged_by_all(&self) -> u64 {
+        self.replica
+            .read(|state| state.peers().map(|(peer, _)| state.acknowledged(peer).index).min().unwrap_or(0))
+    }
+
     /// The progress of a member, as this peer knows it.
     fn progress_of(&self, peer: PeerId) -> Progress {
         let metrics = self.metrics();

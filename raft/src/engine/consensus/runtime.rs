@@ -35,6 +35,7 @@ impl RaftRuntime {
     /// # Errors
     /// I/O errors of the operating system.
     pub fn start() -> io::Result<RaftRuntime> {
+        crate::wakeups::align();
         let runtime = Builder::new_multi_thread()
             .worker_threads(THREADS)
             .thread_name("raft")

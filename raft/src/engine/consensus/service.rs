@@ -12,12 +12,12 @@ use tokio::time::Instant;
 use tracing::warn;
 
 use super::convert::RaftVote;
-use super::engine::{Raft, RaftEngine, applied, not_written};
+use super::engine::{Raft, RaftEngine};
 use super::transfer::{MAKE_PATIENCE, ReceiveError, SnapshotOffer, SnapshotPart, SnapshotRequest, Snapshots};
 use super::types::TypeConfig;
 use super::wire::{
-    Append, AskPeer, AskPreVote, AskProgress, AskRows, AskVote, HandOver, Propose, Proposed, ReadIndex,
-    TransferLeader, Vote, Voted,
+    Append, AskPeer, AskPreVote, AskProgress, AskRows, AskVote, HandOver, Propose, ProposeUnhurried,
+    ReadIndex, TransferLeader, Vote, Voted,
 };
 use crate::engine::EngineError;
 use crate::network::client::Lane;
@@ -97,6 +97,7 @@ impl Service for PeerService {
                 Kind::PreVote => self.pre_vote(request).await,
                 Kind::TransferLeader => self.transfer_leader(request).await,
                 Kind::Propose => self.propose(request).await,
+                Kind::ProposeUnhurried => self.propose_unhurried(request).await,
                 Kind::ReadIndex => self.read_index(request).await,
                 Kind::HandOver => self.hand_over(request).await,
                 Kind::Progress => self.progress(request).await,
@@ -119,7 +120,7 @@ impl Service for PeerService {
             let mut requests = requests;
             while let Some(first) = requests.recv().await {
                 match self.consensus() {
-                    Ok(consensus) => append_stream(&consensus.raft, first, &mut requests).await,
+                    Ok(consensus) => append_stream(consensus, first, &mut requests).await,
                     Err(failure) => first.answer::<Append>(Err(failure)).await,
                 }
             }
@@ -147,10 +148,10 @@ impl Service for PeerService {
 }
 
 /// Serves appends until one is refused. openraft then ends its stream, and the leader does the same.
-async fn append_stream(raft: &Raft, first: Incoming, requests: &mut mpsc::Receiver<Incoming>) {
+async fn append_stream(consensus: &RaftEngine, first: Incoming, requests: &mut mpsc::Receiver<Incoming>) {
     let (feed, mut fed) = mpsc::channel::<AppendEntriesRequest<TypeConfig>>(APPENDS_UNDER_WAY_MAX);
     let input = futures::stream::poll_fn(move |context| fed.poll_recv(context));
-    let mut results = raft_results(raft, input);
+    let mut results = raft_results(&consensus.raft, input);
     let mut under_way: VecDeque<Incoming> = VecDeque::new();
     let mut next = Some(first);
     loop {
@@ -173,6 +174,9 @@ async fn append_stream(raft: &Raft, first: Incoming, requests: &mut mpsc::Receiv
                 match result {
                     Some(Ok(result)) => {
                         let ended = result.is_err();
+                        if !ended {
+                            consensus.leader_heard.notify_one();
+                        }
                         request.answer::<Append>(Ok(result.into())).await;
                         if ended {
                             break;
@@ -249,10 +253,20 @@ impl PeerService {
     async fn propose(&self, mut request: Incoming) {
         let answer = async {
             let propose: Propose = request.read()?;
-            Ok(commit_all(self.consensus()?, propose).await)
+            let payloads = propose.payloads.into_iter().map(|payload| Payload(payload.0)).collect();
+            Ok(self.consensus()?.commit_all(payloads).await)
         };
         let answer = answer.await;
         request.answer::<Propose>(answer).await;
+    }
+
+    async fn propose_unhurried(&self, mut request: Incoming) {
+        let answer = async {
+            let ProposeUnhurried { payload } = request.read()?;
+            Ok(self.consensus()?.commit_unhurried(Payload(payload.0)).await)
+        };
+        let answer = answer.await;
+        request.answer::<ProposeUnhurried>(answer).await;
     }
 
     async fn read_index(&self, request: Incoming) {
@@ -355,41 +369,6 @@ impl PeerService {
         let answer = answer.await;
         request.answer::<SnapshotRequest>(answer).await;
     }
-}
-
-/// Commits forwarded payloads together.
-async fn commit_all(consensus: &RaftEngine, propose: Propose) -> Vec<Proposed> {
-    let count = propose.payloads.len();
-    let all = |proposed: Proposed| vec![proposed; count];
-    if let Some(reason) = consensus.refuses_to_commit() {
-        return all(Proposed::Refused(reason));
-    }
-    let payloads: Vec<Payload> = propose.payloads.into_iter().map(|payload| Payload(payload.0)).collect();
-    let refused: Vec<_> = payloads.iter().map(|payload| consensus.refuse_too_new(payload)).collect();
-    let taken = payloads.into_iter().zip(&refused).filter(|(_, refused)| refused.is_none());
-    let taken: Vec<Payload> = taken.map(|(payload, _)| payload).collect();
-    if taken.is_empty() {
-        return refused.into_iter().flatten().collect();
-    }
-    let stopping = |error| Proposed::Unknown(format!("the leader is stopping: {error}"));
-    let mut results = match consensus.raft.client_write_many(taken).await {
-        Ok(results) => results,
-        Err(error) => return all(stopping(error)),
-    };
-    let mut proposed = Vec::with_capacity(count);
-    for refused in refused {
-        proposed.push(match refused {
-            Some(refused) => refused,
-            None => match results.next().await {
-                Some(Ok(Ok(written))) => applied(written.response.0),
-                Some(Ok(Err(error))) => not_written(openraft::errors::RaftError::APIError(error)),
-                Some(Err(error)) => stopping(error),
-                // After such an error there are no more results.
-                None => break,
-            },
-        });
-    }
-    proposed
 }
 
 /// Returns the manifest of a snapshot that contains the entry at `index`, for a peer that has lost its state. If there

@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::sync::{Semaphore, mpsc, watch};
+use tokio::sync::{Notify, Semaphore, mpsc, watch};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -22,7 +22,7 @@ use super::network::NetworkFactory;
 use super::timers::Timers;
 use super::transfer::Snapshots;
 use super::types::PeerAddress;
-use super::{forward, membership, mend, reads};
+use super::{forward, heartbeats, membership, mend, reads};
 use crate::engine::Leadership;
 use crate::model::PeerId;
 use crate::network::links::Links;
@@ -101,6 +101,8 @@ impl RaftEngine {
             statuses: Mutex::default(),
             seeds: parts.seeds,
             answerer: OnceLock::new(),
+            leader_heard: Notify::new(),
+            unhurried: Mutex::default(),
             forward,
             reads,
             room: Semaphore::new(ROOM_UNITS),
@@ -112,6 +114,7 @@ impl RaftEngine {
         consensus.spawn(Arc::clone(&consensus).follow_raft());
         consensus.spawn(Arc::clone(&consensus).ask_around());
         consensus.spawn(Arc::clone(&consensus).hand_over_when_refusing());
+        consensus.spawn(heartbeats::run(Arc::clone(&consensus), parts.timers));
         consensus.spawn(forward::run(Arc::clone(&consensus), forwarded));
         consensus.spawn(reads::run(Arc::clone(&consensus), read_requests));
         consensus.spawn(membership::run(Arc::clone(&consensus)));

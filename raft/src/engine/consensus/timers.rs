@@ -18,19 +18,25 @@ pub struct Timers {
 impl Default for Timers {
     /// With these values, a dead leader is replaced within about a quarter of a second.
     fn default() -> Self {
-        Timers::of(Duration::from_millis(20))
+        Timers::of(Duration::from_millis(50), Duration::from_millis(200))
     }
 }
 
 impl Timers {
-    /// Timers for this time between two heartbeats. A follower starts an election after it has missed some of them.
-    pub fn of(heartbeat: Duration) -> Timers {
+    /// Timers with which a follower starts an election after about `election_timeout` without a heartbeat. That must be at least
+    /// four times `heartbeat`.
+    pub fn of(heartbeat: Duration, election_timeout: Duration) -> Timers {
         Timers {
             heartbeat,
-            election_min: heartbeat * 7 / 2,
-            election_max: heartbeat * 5,
+            election_min: election_timeout * 7 / 20,
+            election_max: election_timeout * 11 / 20,
             resends_forgotten: true,
         }
+    }
+
+    /// The mean time from the last heartbeat to an election.
+    pub fn election_timeout(self) -> Duration {
+        self.election_max + (self.election_min + self.election_max) / 2
     }
 
     pub(super) fn raft_config(

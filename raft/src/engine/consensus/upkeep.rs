@@ -11,9 +11,9 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::machine::{Applier, Core};
-use crate::series;
 use crate::shared_state::SharedState;
 use crate::store::{Blocks, Error, NewBlock, Space, Store};
+use crate::{series, wakeups};
 
 /// How often to check what is due by time.
 const TICK: Duration = Duration::from_secs(1);
@@ -55,14 +55,13 @@ impl Upkeep {
         F: Fn() -> Fut,
         Fut: Future<Output = ()>,
     {
-        let mut ticker = ticker();
         let begun = Instant::now();
         let (mut checkpointed, mut snapshot_asked) = (begun, begun);
         loop {
             tokio::select! {
                 biased;
                 () = self.core.wake.notified() => {}
-                _ = ticker.tick() => {}
+                () = wakeups::next(TICK) => {}
             }
             let space = *space.borrow();
             if space != Space::Ok && self.core.store.compact().await.is_err() {
@@ -127,18 +126,11 @@ impl Upkeep {
     }
 }
 
-fn ticker() -> tokio::time::Interval {
-    let mut ticker = tokio::time::interval(TICK);
-    ticker.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    ticker
-}
-
 /// Checks that the storage still makes progress. Runs separately, because the other loop waits for the storage and
 /// would not notice.
 async fn watch_storage(store: Store) {
-    let mut ticker = ticker();
     loop {
-        ticker.tick().await;
+        wakeups::next(TICK).await;
         store.check_alive();
     }
 }

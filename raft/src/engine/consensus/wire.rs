@@ -322,6 +322,17 @@ impl Request for Propose {
     type Answer = Vec<Proposed>;
 }
 
+/// A payload for the leader to commit with its next write. Only peers of level [`crate::level::COMPACT`] know this request.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct ProposeUnhurried {
+    pub(crate) payload: Blob,
+}
+
+impl Request for ProposeUnhurried {
+    const KIND: Kind = Kind::ProposeUnhurried;
+    type Answer = Proposed;
+}
+
 /// Asks the leader up to which index the state must be applied for a linearizable read.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct ReadIndex {}

@@ -65,6 +65,8 @@ pub enum Kind {
     Peers = 54,
     /// Asks for the control plane's secret keys.
     Keys = 55,
+    /// A payload for the leader to commit with its next write.
+    ProposeUnhurried = 56,
     /// Asks to join the control plane. A client that is not a peer can send only this, and [`Kind::Challenge`] before
     /// it.
     Join = 64,
@@ -73,7 +75,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    const ALL: [Kind; 20] = [
+    const ALL: [Kind; 21] = [
         Kind::Hello,
         Kind::Failure,
         Kind::Ping,
@@ -94,6 +96,7 @@ impl Kind {
         Kind::Keys,
         Kind::Join,
         Kind::Challenge,
+        Kind::ProposeUnhurried,
     ];
 
     /// Whether a peer that is missing in the state here may send it, because Raft needs it. All other kinds would give
@@ -111,6 +114,7 @@ impl Kind {
             | Kind::SnapshotPart
             | Kind::SnapshotRequest
             | Kind::Propose
+            | Kind::ProposeUnhurried
             | Kind::ReadIndex
             | Kind::HandOver
             | Kind::Progress

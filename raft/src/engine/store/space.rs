@@ -83,11 +83,8 @@ impl SpaceWatch {
 
     /// Checks every second until cancelled. A failed check is logged once and changes nothing.
     pub async fn run(self: std::sync::Arc<Self>) {
-        let mut ticker = tokio::time::interval(Self::EVERY);
-        ticker.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
         let mut failing = false;
         loop {
-            ticker.tick().await;
             let watch = std::sync::Arc::clone(&self);
             let looked = tokio::task::spawn_blocking(move || watch.check()).await;
             if let Ok(Err(error)) = &looked
@@ -96,6 +93,7 @@ impl SpaceWatch {
                 tracing::warn!(error = error.chain(), "could not determine the free disk space");
             }
             failing = !matches!(looked, Ok(Ok(_)));
+            crate::wakeups::next(Self::EVERY).await;
         }
     }
 }

@@ -198,6 +198,12 @@ variants!(pub(crate) commands: Command {
         samples: vec![SampleBatch { source: SampleSource::Collector { node: name("web01"), epoch: 2 }, keys: vec![series_key()], rows: Vec::new() }],
         checks: vec![CheckBatch { node: name("web01"), epoch: 2, reports: Vec::new() }],
     }),
+    Command::Packed(_) => Command::Samples(SampleBatch {
+        source: SampleSource::Push,
+        keys: vec![series_key()],
+        rows: vec![SampleRow { series: RowSeries::New(0), at: 1000, value: 12.34 }, SampleRow { series: RowSeries::New(0), at: 2000, value: 0.1 + 0.2 }],
+    }).packed(),
+    Command::Packed(_) => Command::Collected(Collected::default()).packed(),
 });
 variants!(activities: Activity {
     Activity::Answer(_) => Activity::Answer(TaskId(8)),

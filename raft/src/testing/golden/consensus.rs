@@ -7,7 +7,7 @@ use super::transfer::{Part, SnapshotOffer, SnapshotPart, SnapshotRequest};
 use super::types::{PeerAddress, TypeConfig};
 use super::wire::{
     Append, Appended, AskPeer, AskPreVote, AskProgress, AskRows, AskVote, HandOver, Progress, Propose,
-    Proposed, ReadIndex, Rows, TransferLeader, Transferred, Vote,
+    ProposeUnhurried, Proposed, ReadIndex, Rows, TransferLeader, Transferred, Vote,
 };
 use crate::command::Reply;
 use crate::golden::{Entry, entries, entry, raw, variants};
@@ -88,6 +88,7 @@ pub(crate) fn family() -> Vec<Entry> {
         entry("voted", &super::wire::Voted::from(voted)),
         entry("transfer-leader", &TransferLeader::from(transfer)),
         entry("propose", &Propose { payloads: vec![Blob(vec![1, 2].into()), Blob(vec![3].into())] }),
+        entry("propose-unhurried", &ProposeUnhurried { payload: Blob(vec![1, 2].into()) }),
         entry("proposed", &proposed_all),
         entry("read-index", &ReadIndex {}),
         entry("read-index-answer", &300u64),

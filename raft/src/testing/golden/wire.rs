@@ -40,6 +40,7 @@ variants!(frame_kinds: Kind {
     Kind::Keys => Kind::Keys,
     Kind::Join => Kind::Join,
     Kind::Challenge => Kind::Challenge,
+    Kind::ProposeUnhurried => Kind::ProposeUnhurried,
 });
 
 fn block_on<T>(future: impl Future<Output = T>) -> T {

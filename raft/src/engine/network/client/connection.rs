@@ -178,10 +178,8 @@ impl Connection {
     /// Returns when the peer owes answers and has sent nothing for too long, not even the answer to a ping.
     async fn watch(&self, lane: Lane) -> Arc<str> {
         let silence_max = lane.silence_max();
-        let mut ticker = tokio::time::interval(silence_max / 4);
-        ticker.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
-            ticker.tick().await;
+            crate::wakeups::next(silence_max / 4).await;
             let owed_since = self.waiting.lock().owed_since;
             let quiet = owed_since.map_or(Duration::ZERO, |since| since.elapsed());
             if quiet > silence_max {

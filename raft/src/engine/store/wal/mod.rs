@@ -54,8 +54,8 @@ impl WalConfig {
     pub fn new(dir: impl Into<PathBuf>) -> WalConfig {
         WalConfig {
             dir: dir.into(),
-            chunk_bytes_max: 16 << 20,
-            cache_bytes_max: 8 << 20,
+            chunk_bytes_max: 4 << 20,
+            cache_bytes_max: 4 << 20,
             flush_patience: Duration::from_secs(30),
         }
     }
@@ -149,7 +149,7 @@ impl Wal {
         }
         files::create_dir(&config.dir)?;
         let raft_log = open_raft_log(config)?;
-        let mut log = Log { raft_log, tail: Tail::default() };
+        let mut log = Log { raft_log, tail: Tail::new(config.cache_bytes_max / 2) };
         check_format(&mut log.raft_log, &config.dir)?;
         check_complete(&log.raft_log, &config.dir)?;
         sync_files(&config.dir)?;

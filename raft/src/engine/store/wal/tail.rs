@@ -1,26 +1,29 @@
 use std::collections::VecDeque;
 
-const BYTES_MAX: usize = 16 << 20;
 const ENTRIES_MAX: usize = 50_000;
 
 /// Tracks which of the newest entries `raft_log` certainly has in memory. Its cache is twice as large as this and drops
 /// the oldest entries first, so the entries in here can be read without the disk.
-#[derive(Default)]
 pub(super) struct Tail {
     sizes: VecDeque<usize>,
     next: u64,
     bytes: usize,
+    bytes_max: usize,
 }
 
 impl Tail {
+    pub(super) fn new(bytes_max: usize) -> Tail {
+        Tail { sizes: VecDeque::new(), next: 0, bytes: 0, bytes_max }
+    }
+
     pub(super) fn push(&mut self, index: u64, bytes: usize) {
         if index != self.next {
-            *self = Tail { next: index, ..Tail::default() };
+            *self = Tail { next: index, ..Tail::new(self.bytes_max) };
         }
         self.sizes.push_back(bytes);
         self.bytes += bytes;
         self.next += 1;
-        while self.bytes > BYTES_MAX || self.sizes.len() > ENTRIES_MAX {
+        while self.bytes > self.bytes_max || self.sizes.len() > ENTRIES_MAX {
             let Some(oldest) = self.sizes.pop_front() else { break };
             self.bytes -= oldest;
         }
@@ -46,7 +49,7 @@ mod tests {
 
     #[test]
     fn the_newest_entries_are_cached() {
-        let mut tail = Tail::default();
+        let mut tail = Tail::new(16 << 20);
         for index in 5..105 {
             tail.push(index, 1 << 20);
         }

@@ -1,0 +1,117 @@
+//! How the leader commits proposals.
+//!
+//! Each write to the log wakes all peers and syncs their disks, however small it is. So proposals that are *unhurried*, such as
+//! renewals of sessions and collected samples, wait for the next one that is not. At the latest that is the next tick of the replicated clock.
+
+use std::time::Duration;
+
+use futures::{StreamExt, stream};
+use openraft::errors::ClientWriteError;
+use tokio::sync::oneshot;
+
+use super::engine::{Raft, RaftEngine};
+use super::wire::Proposed;
+use crate::level;
+use crate::model::LogPosition;
+use crate::payload::Payload;
+
+/// How long an unhurried proposal waits if no tick comes.
+const WAIT_MAX: Duration = Duration::from_millis(250);
+
+impl RaftEngine {
+    /// Commits one payload now.
+    pub(super) async fn commit(&self, payload: Payload) -> Proposed {
+        self.commit_all(vec![payload]).await.pop().unwrap_or_else(no_outcome)
+    }
+
+    /// Commits a payload together with the next one that can't wait.
+    pub(super) async fn commit_unhurried(&self, payload: Payload) -> Proposed {
+        if !self.leadership.borrow().is_local() {
+            return Proposed::NotLeader;
+        }
+        let (answer, mut answered) = oneshot::channel();
+        self.unhurried.lock().push((payload, answer));
+        let answer = match tokio::time::timeout(WAIT_MAX, &mut answered).await {
+            Ok(answer) => answer,
+            Err(_) => {
+                self.commit_all(Vec::new()).await;
+                answered.await
+            }
+        };
+        answer.unwrap_or_else(|_| no_outcome())
+    }
+
+    /// Commits payloads in one write, after the unhurried ones that wait. Returns a result for each of `payloads`.
+    pub(super) async fn commit_all(&self, payloads: Vec<Payload>) -> Vec<Proposed> {
+        let waiting = std::mem::take(&mut *self.unhurried.lock());
+        let (mut all, answers): (Vec<_>, Vec<_>) =
+            waiting.into_iter().filter(|(_, answer)| !answer.is_closed()).unzip();
+        let count = payloads.len();
+        all.extend(payloads);
+        let refusal = self.refuses_to_commit().map(Proposed::Refused);
+        let refused =
+            all.iter().map(|payload| refusal.clone().or_else(|| self.refuse_too_new(payload))).collect();
+        let is_alone = answers.is_empty();
+        let written = write(self.raft.clone(), all, refused, answers);
+        if is_alone {
+            return written.await;
+        }
+        // The others need their answers even if this caller stops waiting.
+        tokio::spawn(written).await.unwrap_or_else(|_| vec![no_outcome(); count])
+    }
+
+    /// Returns the refusal if some peer could not read this payload. Called before the payload is in the log.
+    fn refuse_too_new(&self, payload: &Payload) -> Option<Proposed> {
+        let level = match payload.level() {
+            Ok(level::FIRST) => return None,
+            Ok(level) => level,
+            Err(error) => return Some(Proposed::Refused(error.to_string())),
+        };
+        // A new leader may not have applied the upgrade of a peer, or earlier proposals, yet. Read the metrics first:
+        // the state is then at least as new.
+        let metrics = self.metrics();
+        let applied = metrics.last_applied.map(LogPosition::from);
+        let is_up_to_date = applied.is_some_and(|applied| applied.term == metrics.current_term);
+        let refusal = self.replica.read(|state| state.check_level(level)).err()?;
+        Some(if is_up_to_date { Proposed::Applied(Err(refusal)) } else { Proposed::NotLeader })
+    }
+}
+
+/// Writes the payloads that are not `refused`. The results of the first ones go to `answers`, the others are returned.
+async fn write(
+    raft: Raft,
+    payloads: Vec<Payload>,
+    refused: Vec<Option<Proposed>>,
+    answers: Vec<oneshot::Sender<Proposed>>,
+) -> Vec<Proposed> {
+    let taken = payloads.into_iter().zip(&refused).filter(|(_, refused)| refused.is_none());
+    let taken: Vec<Payload> = taken.map(|(payload, _)| payload).collect();
+    let written =
+        if taken.is_empty() { Ok(stream::empty().boxed()) } else { raft.client_write_many(taken).await };
+    let mut written = written.unwrap_or_else(|error| stream::once(async { Err(error) }).boxed()).fuse();
+    let (mut answers, mut own) = (answers.into_iter(), Vec::new());
+    for refused in refused {
+        let result = match refused {
+            Some(refused) => refused,
+            None => match written.next().await {
+                Some(Ok(Ok(written))) => written.response.0.map_or_else(no_outcome, Proposed::Applied),
+                Some(Ok(Err(ClientWriteError::ForwardToLeader(_)))) => Proposed::NotLeader,
+                Some(Ok(Err(ClientWriteError::LogEntryDiscarded(_)))) => {
+                    Proposed::Unknown("the leader changed".to_string())
+                }
+                Some(Ok(Err(error))) => Proposed::Refused(error.to_string()),
+                Some(Err(error)) => Proposed::Unknown(format!("the leader is stopping: {error}")),
+                None => no_outcome(),
+            },
+        };
+        match answers.next() {
+            Some(answer) => drop(answer.send(result)),
+            None => own.push(result),
+        }
+    }
+    own
+}
+
+fn no_outcome() -> Proposed {
+    Proposed::Unknown("the outcome of the entry is not known".to_string())
+}
