@@ -25,10 +25,10 @@ const LINE_BYTES_MIN: usize = 6;
 const LINES_BYTES_MAX: usize = 64 << 10;
 const STARS: &[u8] = b"***";
 
-/// The secrets of one task or one connection.
-#[derive(Default)]
+/// The secrets of one task or one connection. Cheap to clone.
+#[derive(Clone, Default)]
 pub(crate) struct Secrets {
-    lines: BTreeSet<Vec<u8>>,
+    lines: Arc<BTreeSet<Vec<u8>>>,
     bytes: usize,
     /// The size of the lines that are quoted forms of others. They have a limit of their own, so that they displace no secret.
     quoted_bytes: usize,
@@ -69,12 +69,13 @@ impl Secrets {
         for line in value.split(|byte| *byte == b'\n') {
             let line = line.trim_ascii();
             let fits = line.len() >= LINE_BYTES_MIN && self.bytes + line.len() <= LINES_BYTES_MAX;
-            if fits && self.lines.insert(line.to_vec()) {
+            if fits && Arc::make_mut(&mut self.lines).insert(line.to_vec()) {
                 self.bytes += line.len();
                 self.search = None;
                 for quoted in quoted_forms(line) {
                     let bytes = self.quoted_bytes + quoted.len();
-                    if bytes <= LINES_BYTES_MAX && self.lines.insert(quoted.into_bytes()) {
+                    if bytes <= LINES_BYTES_MAX && Arc::make_mut(&mut self.lines).insert(quoted.into_bytes())
+                    {
                         self.quoted_bytes = bytes;
                     }
                 }
@@ -139,12 +140,17 @@ impl Secrets {
 
     /// The same secrets without those that consist only of digits. A number in the output may be a value that must be read.
     pub(crate) fn but_digits(&self) -> Secrets {
-        let lines = self.lines.iter().filter(|line| !line.iter().all(u8::is_ascii_digit)).cloned().collect();
-        Secrets { lines, search: None, ..*self }
+        let is_number = |line: &Vec<u8>| line.iter().all(u8::is_ascii_digit);
+        if !self.lines.iter().any(is_number) {
+            return self.clone();
+        }
+        let lines = self.lines.iter().filter(|line| !is_number(line)).cloned().collect();
+        Secrets { lines: Arc::new(lines), search: None, ..*self }
     }
 
     fn may_be_in(&self, text: &[u8]) -> bool {
-        self.lines.iter().any(|line| memmem::find(text, &line[..LINE_BYTES_MIN]).is_some())
+        text.len() >= LINE_BYTES_MIN
+            && self.lines.iter().any(|line| memmem::find(text, &line[..LINE_BYTES_MIN]).is_some())
     }
 
     fn search(&mut self) -> Option<&Arc<Search>> {

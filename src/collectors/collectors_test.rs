@@ -72,6 +72,24 @@ async fn samples_are_regular_and_a_bad_counter_costs_only_itself() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn scripts_that_hang_do_not_hold_up_those_after_them_in_a_round() {
+    let host = Sshd::start(Setup::default());
+    let world = World::start().await;
+    world.add_host("web01", &host).await;
+    // The first script ends only when the second has run in the same round. Otherwise it reaches its time limit.
+    let flag = host.dir().join("flag").display().to_string();
+    let first = format!("while [ ! -e {flag} ]; do sleep 0.05; done; echo 1");
+    let interval = Duration::from_secs(8);
+    world.add_counter_every(interval, "a", &first, Parse::Number).await;
+    world.add_counter_every(interval, "b", &format!("touch {flag}; echo 2"), Parse::Number).await;
+    let _stop = collect(&world);
+    let firsts =
+        || ["a", "b"].map(|counter| world.samples(counter, "web01", None).first().map(|(at, _)| *at));
+    until("both samples", || firsts().iter().all(Option::is_some), firsts).await;
+    assert_eq!(firsts()[0], firsts()[1]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn what_a_node_is_logged_in_with_is_shown_to_nobody() {
     let host = Sshd::start(Setup::default());
     let world = World::start().await;
@@ -204,10 +222,10 @@ async fn a_reading_that_was_lost_with_the_peer_before_is_made_at_once() {
     // was due a moment ago.
     let interval = Duration::from_secs(3600);
     let now = wall_clock().as_millis();
-    let cadence = |node: &str| Cadence::new(interval, node, "rare");
-    let lately = |node: &String| now - cadence(node).last_due(now).at_ms < 600_000;
+    let cadence = |node: &str| Cadence::new(interval, node);
+    let lately = |node: &String| now - cadence(node).last_due(now) < 600_000;
     let node = (0..).map(|number| format!("web{number}")).find(lately).unwrap();
-    let due = cadence(&node).last_due(now).slot_ms;
+    let due = cadence(&node).last_due(now);
 
     let host = Sshd::start(Setup::default());
     let world = World::start().await;

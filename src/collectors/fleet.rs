@@ -12,7 +12,7 @@ use tokio::sync::Semaphore;
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::{RecvError, TryRecvError};
 use tokio::sync::mpsc::{self, error::TrySendError};
-use tokio::task::{JoinError, JoinSet};
+use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, error, info, warn};
@@ -22,9 +22,10 @@ use super::clock::Clock;
 use super::jmx::Rates;
 use super::outbox::{Backlog, Parcel, Row};
 use super::plan::{Job, NodePlan, Planner};
-use super::read_result::{Measured, ReadResult};
-use super::schedule::{Agenda, Cadence, Due};
-use super::ssh::{Reader, read_bounded};
+use super::read_result::Measured;
+use super::round::{Due, Ended, Results, Round};
+use super::schedule::{Agenda, Cadence};
+use super::ssh::Reader;
 use super::status::{CheckLog, Urgency, calm_pause};
 use crate::lease::Lease;
 use crate::metrics::Metrics;
@@ -32,7 +33,7 @@ use crate::metrics::Metrics;
 /// The longest sleep. It bounds the time until a change of the wall clock is noticed.
 const SLEEP_MAX: Duration = Duration::from_millis(500);
 /// The shortest sleep. Readings that begin together share their wake-ups, here and in the kernel.
-const SLEEP_MIN: Duration = Duration::from_millis(25);
+const SLEEP_MIN: Duration = Duration::from_millis(80);
 /// A reading that is late by more than this, and by more than half its interval, is skipped.
 const LATE_MAX: Duration = Duration::from_secs(2);
 /// How often the logs of all counters are checked for reports that are not urgent.
@@ -51,8 +52,11 @@ pub(super) struct Fleet {
     backlog: Backlog,
     planner: Planner,
     nodes: BTreeMap<Name, Node>,
-    agenda: Agenda<Slot>,
-    readings: JoinSet<Reading>,
+    /// Has each node at its [`Node::due_ms`]. Entries with other times are outdated.
+    agenda: Agenda<Name>,
+    rounds: JoinSet<()>,
+    results: Results,
+    ended: mpsc::UnboundedReceiver<(Name, Vec<Ended>)>,
     next_id: u64,
     began: Instant,
     reviewed: Instant,
@@ -63,6 +67,8 @@ pub(super) struct Fleet {
 struct Node {
     epoch: u64,
     counters: BTreeMap<Name, Watched>,
+    /// When its next reading is due.
+    due_ms: Option<i64>,
     turns: Arc<Semaphore>,
     /// Cancels the node's readings.
     left: CancellationToken,
@@ -71,32 +77,26 @@ struct Node {
 
 /// A counter that is read on a node.
 struct Watched {
-    /// Tells this counter from an earlier one with the same name that is still on the agenda.
+    /// Tells this counter from an earlier one with the same name that is still being read.
     id: u64,
     job: Arc<Job>,
     cadence: Cadence,
-    /// The reading that was started last.
-    last: Option<Due>,
+    /// When its next reading is due.
+    due_ms: i64,
     is_going_on: bool,
     log: CheckLog,
     rates: Arc<Rates>,
 }
 
-/// An entry of the agenda.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-struct Slot {
-    node: Name,
-    counter: Name,
-    id: u64,
-}
-
-/// A reading that has ended.
-struct Reading {
-    slot: Slot,
-    tick: Timestamp,
-    /// `None` if it was cancelled.
-    outcome: Option<ReadResult>,
-    duration: Duration,
+impl Node {
+    /// Puts the node on the agenda for its next reading.
+    fn schedule(&mut self, name: &Name, agenda: &mut Agenda<Name>) {
+        let next = self.counters.values().map(|watched| watched.due_ms).min();
+        if let Some(at) = next.filter(|_| next != self.due_ms) {
+            agenda.add(at, name.clone());
+        }
+        self.due_ms = next;
+    }
 }
 
 /// What to plan again after a change of the state.
@@ -118,7 +118,7 @@ impl Fleet {
         parcels: mpsc::Sender<Parcel>,
         backlog: Backlog,
     ) -> Fleet {
-        let now = Instant::now();
+        let (now, (results, ended)) = (Instant::now(), mpsc::unbounded_channel());
         Fleet {
             clock: Clock::new(handle.clone()),
             handle,
@@ -131,7 +131,9 @@ impl Fleet {
             planner: Planner::default(),
             nodes: BTreeMap::new(),
             agenda: Agenda::new(),
-            readings: JoinSet::new(),
+            rounds: JoinSet::new(),
+            results,
+            ended,
             next_id: 0,
             began: now,
             reviewed: now,
@@ -144,8 +146,13 @@ impl Fleet {
         loop {
             // Done in every turn, whatever woke the loop, so that many notices can't delay readings.
             self.watch_clock();
-            while let Some(ended) = self.readings.try_join_next() {
-                self.joined(ended);
+            while let Ok((node, ended)) = self.ended.try_recv() {
+                self.take_results(node, ended);
+            }
+            while let Some(joined) = self.rounds.try_join_next() {
+                if let Err(error) = joined {
+                    error!(%error, "a reading panicked");
+                }
             }
             if session.is_some_and(|session| self.lease.holds(session)) && self.clock.is_shared() {
                 self.begin_due();
@@ -172,7 +179,7 @@ impl Fleet {
                         None => break,
                     }
                 }
-                Some(ended) = self.readings.join_next(), if !is_busy => self.joined(ended),
+                Some((node, ended)) = self.ended.recv(), if !is_busy => self.take_results(node, ended),
                 () = sleep(pause) => {}
             }
         }
@@ -226,6 +233,7 @@ impl Fleet {
             Node {
                 epoch: plan.epoch,
                 counters: BTreeMap::new(),
+                due_ms: None,
                 turns: Arc::new(Semaphore::new(turns)),
                 left: CancellationToken::new(),
                 reviewed: None,
@@ -239,21 +247,19 @@ impl Fleet {
                 continue;
             }
             self.next_id += 1;
-            let cadence = Cadence::new(job.interval, name.as_str(), job.rhythm());
-            let slot = Slot { node: name.clone(), counter: counter.clone(), id: self.next_id };
-            let newest = newest.get(&counter).copied();
-            self.agenda.add(cadence.first_due(now, newest).at_ms, slot);
+            let cadence = Cadence::new(job.interval, name.as_str());
             let watched = Watched {
                 id: self.next_id,
                 job,
                 cadence,
-                last: None,
+                due_ms: cadence.first_due(now, newest.get(&counter).copied()),
                 is_going_on: false,
                 log: CheckLog::default(),
                 rates: Arc::default(),
             };
             node.counters.insert(counter, watched);
         }
+        node.schedule(name, &mut self.agenda);
     }
 
     /// Stops reading a node. Its connection is closed soon, unless tasks use it or it is read here again.
@@ -294,98 +300,80 @@ impl Fleet {
         let now = self.clock.now().as_millis();
         self.agenda.clear();
         for (name, node) in &mut self.nodes {
-            for (counter, watched) in &mut node.counters {
-                watched.last = None;
-                let at = watched.cadence.next_due(now).at_ms;
-                self.agenda.add(at, Slot { node: name.clone(), counter: counter.clone(), id: watched.id });
-            }
+            node.counters.values_mut().for_each(|watched| watched.due_ms = watched.cadence.next_due(now));
+            node.due_ms = None;
+            node.schedule(name, &mut self.agenda);
         }
     }
 
     fn begin_due(&mut self) {
         let now = self.clock.now().as_millis();
-        while let Some(slot) = self.agenda.pop_due(now) {
-            let Some(node) = self.nodes.get_mut(&slot.node) else { continue };
-            let Some(watched) = node.counters.get_mut(&slot.counter).filter(|w| w.id == slot.id) else {
-                continue;
-            };
-            self.agenda.add(watched.cadence.next_due(now).at_ms, slot.clone());
-            // Missed readings are not made up for. Only the latest one may still be in time.
-            let due = watched.cadence.last_due(now);
-            if let Some(last) = watched.last {
-                let missed = watched.cadence.between(last, due).saturating_sub(1);
-                self.metrics.checks_overrun.add(missed);
+        while let Some(name) = self.agenda.pop_due(now) {
+            let Some(node) = self.nodes.get_mut(&name) else { continue };
+            let mut readings = Vec::new();
+            for watched in node.counters.values_mut().filter(|watched| watched.due_ms <= now) {
+                // Missed readings are not made up for. Only the latest one may still be in time.
+                let tick = Timestamp(watched.cadence.last_due(now));
+                self.metrics.checks_overrun.add(watched.cadence.between(watched.due_ms, tick.0));
+                watched.due_ms = watched.cadence.next_due(now);
+                let late = Timestamp(now).since(tick);
+                if watched.is_going_on || late > LATE_MAX.max(watched.job.interval / 2) {
+                    self.metrics.checks_overrun.add_one();
+                } else if self.backlog.is_high() {
+                    self.metrics.checks_shed.add_one();
+                } else {
+                    self.metrics.lag_ms.add(u64::try_from(late.as_millis()).unwrap_or(0));
+                    watched.is_going_on = true;
+                    let (job, rates) = (Arc::clone(&watched.job), Arc::clone(&watched.rates));
+                    readings.push(Due { id: watched.id, job, rates, tick });
+                }
             }
-            watched.last = Some(due);
-            let late = Timestamp(now).since(Timestamp(due.at_ms));
-            if watched.is_going_on || late > LATE_MAX.max(watched.job.interval / 2) {
-                self.metrics.checks_overrun.add_one();
+            node.schedule(&name, &mut self.agenda);
+            if readings.is_empty() {
                 continue;
             }
-            if self.backlog.is_high() {
-                self.metrics.checks_shed.add_one();
-                continue;
-            }
-            self.metrics.lag_ms.add(u64::try_from(late.as_millis()).unwrap_or(0));
-            watched.is_going_on = true;
-            let (reader, job) = (Arc::clone(&self.reader), Arc::clone(&watched.job));
-            let (turns, left) = (Arc::clone(&node.turns), node.left.clone());
-            let (metrics, rates) = (Arc::clone(&self.metrics), Arc::clone(&watched.rates));
-            self.readings.spawn(async move {
-                let _level = metrics.checks_in_flight.enter();
-                let tick = Timestamp(due.slot_ms);
-                let (outcome, duration) = tokio::select! {
-                    biased;
-                    () = left.cancelled() => (None, Duration::ZERO),
-                    read = read_bounded(&reader, &slot.node, &job, tick, &turns, &rates) => read,
-                };
-                Reading { slot, tick, outcome, duration }
+            let (round, left) =
+                (Round { node: name, turns: Arc::clone(&node.turns), readings }, node.left.clone());
+            let (reader, metrics, results) =
+                (Arc::clone(&self.reader), Arc::clone(&self.metrics), self.results.clone());
+            self.rounds.spawn(async move {
+                left.run_until_cancelled(round.run(&reader, &metrics, &results)).await;
             });
         }
     }
 
-    fn joined(&mut self, ended: Result<Reading, JoinError>) {
-        match ended {
-            Ok(reading) => self.ended(reading),
-            Err(error) if error.is_cancelled() => {}
-            Err(error) => error!(%error, "a reading panicked"),
-        }
-    }
-
-    fn ended(&mut self, reading: Reading) {
-        let Reading { slot, tick, outcome, duration } = reading;
-        let Some(node) = self.nodes.get_mut(&slot.node) else { return };
-        let Some(watched) = node.counters.get_mut(&slot.counter).filter(|w| w.id == slot.id) else { return };
-        watched.is_going_on = false;
-        let Some(outcome) = outcome else { return };
-        self.metrics.checks.add_one();
-        self.metrics.check_ms.add(u64::try_from(duration.as_millis()).unwrap_or(0));
-        let now = self.began.elapsed();
-        watched.log.observe(tick, &outcome);
-        let report = match watched.log.urgency(now) {
-            Urgency::Now => watched.log.take(&slot.counter, now),
-            _ => None,
-        };
-        let epoch = node.epoch;
-        match outcome.result {
-            Ok(readings) => {
-                let row = |measured: Measured| Row {
-                    counter: slot.counter.clone(),
-                    jvm: measured.jvm,
-                    instance: measured.instance,
-                    at: tick.as_millis(),
-                    value: measured.value,
-                };
-                let rows: Vec<Row> = readings.into_iter().map(row).collect();
-                self.send(Parcel::Samples { node: slot.node.clone(), epoch, rows });
+    fn take_results(&mut self, name: Name, ended: Vec<Ended>) {
+        let Some(node) = self.nodes.get_mut(&name) else { return };
+        let (now, epoch) = (self.began.elapsed(), node.epoch);
+        let (mut rows, mut reports) = (Vec::with_capacity(ended.len()), Vec::new());
+        for Ended { due: Due { id, job, tick, .. }, outcome, duration } in ended {
+            let counter = &job.counter;
+            let Some(watched) = node.counters.get_mut(counter).filter(|watched| watched.id == id) else {
+                continue;
+            };
+            watched.is_going_on = false;
+            let Some(outcome) = outcome else { continue };
+            self.metrics.checks.add_one();
+            self.metrics.check_ms.add(u64::try_from(duration.as_millis()).unwrap_or(0));
+            watched.log.observe(tick, &outcome);
+            if watched.log.urgency(now) == Urgency::Now {
+                reports.extend(watched.log.take(counter, now));
             }
-            Err(failure) => {
-                self.metrics.checks_failed.add_one();
-                debug!(node = %slot.node, counter = %slot.counter, ?failure, "reading failed");
+            match outcome.result {
+                Ok(readings) => rows.extend(readings.into_iter().map(|Measured { jvm, instance, value }| {
+                    Row { counter: counter.clone(), jvm, instance, at: tick.as_millis(), value }
+                })),
+                Err(failure) => {
+                    self.metrics.checks_failed.add_one();
+                    debug!(node = %name, %counter, ?failure, "reading failed");
+                }
             }
         }
-        if let Some(report) = report {
-            self.send(Parcel::Checks { node: slot.node, epoch, reports: vec![report] });
+        if !rows.is_empty() {
+            self.send(Parcel::Samples { node: name.clone(), epoch, rows });
+        }
+        if !reports.is_empty() {
+            self.send(Parcel::Checks { node: name, epoch, reports });
         }
     }
 

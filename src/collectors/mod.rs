@@ -1,9 +1,9 @@
 //! Reads the counters of the nodes that are assigned to this peer, and turns what they print into samples.
 //!
 //! ```text
-//!  assignments, counters ---> [fleet]: schedules readings ---> [ssh]: one reading ---> parse ---> [outbox] ---> the log
-//!                                ^      one agenda for all nodes                                     |
-//!                                +------------- fewer readings while many samples wait --------------+
+//!  assignments, counters ---> [fleet]: schedules ---> [round]: one node ---> [ssh]: one reading ---> parse ---> [outbox] ---> the log
+//!                                ^                                                                                 |
+//!                                +---------------------- fewer readings while many samples wait -------------------+
 //! ```
 //!
 //! A slow or broken node affects only itself: each reading is limited in time and output, each node has one connection and a
@@ -20,6 +20,7 @@ mod outbox;
 pub(crate) mod parse;
 mod plan;
 mod read_result;
+mod round;
 mod schedule;
 mod ssh;
 mod status;

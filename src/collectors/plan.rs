@@ -68,15 +68,6 @@ impl Check {
 }
 
 impl Job {
-    /// The name from which the delay within the interval is derived. All JMX counters share one, so that they are due together
-    /// and one request reads them.
-    pub(super) fn rhythm(&self) -> &str {
-        match &self.work {
-            Work::Ssh(_) => self.counter.as_str(),
-            Work::Jmx(_) => "jmx",
-        }
-    }
-
     /// Whether the counter can be read on this node at all.
     fn fits(&self, node: &Node) -> bool {
         match &self.work {

@@ -1,12 +1,12 @@
 //! Makes one reading of one counter: over SSH here, or through [`JmxReader`] for JVMs.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use rscaler_raft::handle::Handle;
 use rscaler_raft::model::{CheckOutput, FailureKind, Name, Timestamp};
 use tokio::sync::Semaphore;
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 
 use super::jmx::{JmxReader, Rates};
 use super::parse::{self, ParseError, Parsed, Warnings};
@@ -32,58 +32,76 @@ pub(super) struct Reader {
     pub(super) jmx: JmxReader,
 }
 
-impl Reader {
-    /// Reads a counter on a node; `tick` is when the reading was due. Returns `None` if the peer is shutting down. Takes at
-    /// most three times the counter's timeout: to connect, to wait for its turn, and to run the script. Cancel safe: if the
-    /// future is dropped, the script is killed.
-    pub(super) async fn read(
-        &self,
-        node: &Name,
-        job: &Job,
-        tick: Timestamp,
-        turns: &Semaphore,
-        rates: &Rates,
-    ) -> Option<ReadResult> {
-        let check = match &job.work {
-            Work::Ssh(check) => check,
-            // This needs no turn, because readings of the same JVM are combined into one request.
-            Work::Jmx(counter) => return Some(self.jmx.read(node, counter, rates, job.timeout).await),
-        };
-        let endpoint = match self.targets.endpoint(node) {
-            Ok(endpoint) => endpoint,
-            Err(error) => {
-                return Some(ReadResult::failed(Failure::new(FailureKind::Configuration, error.to_string())));
+/// What the readings of one node share while they are due together.
+pub(super) struct Visit<'a> {
+    reader: &'a Reader,
+    node: &'a Name,
+    turns: &'a Semaphore,
+    /// How to reach the node, and the secrets that must not appear in anything that is shown of it: the credentials of its
+    /// connection, and the sudo password. Determined when the first script needs them.
+    target: OnceLock<Result<(Arc<Endpoint>, Secrets), Failure>>,
+}
+
+impl<'a> Visit<'a> {
+    pub(super) fn new(reader: &'a Reader, node: &'a Name, turns: &'a Semaphore) -> Visit<'a> {
+        Visit { reader, node, turns, target: OnceLock::new() }
+    }
+
+    /// Reads a counter; `tick` is when the reading was due. Returns `None` if the peer is shutting down. Takes at most three
+    /// times the counter's timeout: to connect, to wait for its turn, and to run the script. Cancel safe: if the future is
+    /// dropped, the script is killed.
+    pub(super) async fn read(&self, job: &Job, tick: Timestamp, rates: &Rates) -> Option<ReadResult> {
+        let read = async {
+            match &job.work {
+                Work::Ssh(check) => self.read_script(job, check, tick).await,
+                // This needs no turn, because readings of the same JVM are combined into one request.
+                Work::Jmx(counter) => {
+                    Some(Box::pin(self.reader.jmx.read(self.node, counter, rates, job.timeout)).await)
+                }
             }
         };
-        let mut secrets = self.secrets(node, &endpoint);
-        let outcome = match self.run(node, &endpoint, job, check, turns).await {
+        // In case a step ignores its own time limit.
+        let longest = job.timeout * 3 + Duration::from_secs(10);
+        timeout(longest, read).await.unwrap_or_else(|_| {
+            let reason = format!("the reading had no result after {longest:?}");
+            Some(ReadResult::failed(Failure::new(FailureKind::TimedOut, reason)))
+        })
+    }
+
+    async fn read_script(&self, job: &Job, check: &Check, tick: Timestamp) -> Option<ReadResult> {
+        let (endpoint, mut secrets) = match self.target.get_or_init(|| self.find_target()) {
+            Ok((endpoint, secrets)) => (endpoint, secrets.clone()),
+            Err(failure) => return Some(ReadResult::failed(failure.clone())),
+        };
+        let outcome = match self.run(endpoint, job, check).await {
             Ok(output) => judge(job, check, tick, output, &mut secrets).await,
             Err(failure) => ReadResult::failed(failure?),
         };
         Some(outcome.cleaned(&mut secrets))
     }
 
-    /// Secrets that must not appear in anything that is shown of this node: the credentials of its connection, and
-    /// the sudo password.
-    fn secrets(&self, node: &Name, endpoint: &Endpoint) -> Secrets {
-        let sudo = self.targets.sudo_password(node).ok().flatten();
-        endpoint.secrets().into_iter().chain(&sudo).collect()
+    fn find_target(&self) -> Result<(Arc<Endpoint>, Secrets), Failure> {
+        let targets = &self.reader.targets;
+        let endpoint = targets
+            .endpoint(self.node)
+            .map_err(|error| Failure::new(FailureKind::Configuration, error.to_string()))?;
+        let sudo = targets.sudo_password(self.node).ok().flatten();
+        let secrets = endpoint.secrets().into_iter().chain(&sudo).collect();
+        Ok((endpoint, secrets))
     }
 
     /// Runs the script. `Err(None)` means that the peer is shutting down.
     async fn run(
         &self,
-        node: &Name,
         endpoint: &Arc<Endpoint>,
         job: &Job,
         check: &Check,
-        turns: &Semaphore,
     ) -> Result<ssh::CheckOutput, Option<Failure>> {
         let configuration = |reason: String| Some(Failure::new(FailureKind::Configuration, reason));
         if let Err(reason) = check.form() {
             return Err(configuration(reason.to_string()));
         }
-        let dial = self.pool.connection(node.as_str(), endpoint, Urgency::Background);
+        let dial = self.reader.pool.connection(self.node.as_str(), endpoint, Urgency::Background);
         // If connecting takes longer than the timeout, it continues in the background for the next reading.
         let connection = match timeout(job.timeout, dial).await {
             Ok(connected) => connected.map_err(|error| unreachable(&error))?,
@@ -92,12 +110,12 @@ impl Reader {
                 return Err(Some(Failure::new(FailureKind::Unreachable, reason)));
             }
         };
-        let Ok(Ok(_turn)) = timeout(job.timeout, turns.acquire()).await else {
+        let Ok(Ok(_turn)) = timeout(job.timeout, self.turns.acquire()).await else {
             let reason = format!("waited {:?} for other readings of this node", job.timeout);
             return Err(Some(Failure::new(FailureKind::TimedOut, reason)));
         };
         // Nothing to hide: validation refuses a secret as a script.
-        let script = inventory::text(&self.handle, &check.script, |_| ());
+        let script = inventory::text(&self.reader.handle, &check.script, |_| ());
         let script = script.map_err(|e| configuration(e.to_string()))?;
         let limits = CheckLimits { kept_bytes: OUTPUT_BYTES_MAX, output_bytes_max: FLOOD_BYTES_MAX };
         connection.run_check(&script, job.timeout, limits).await.map_err(|error| match error {
@@ -209,27 +227,4 @@ fn quote(stderr: &[u8], secrets: &mut Secrets) -> String {
     let text = secrets.quote(line, QUOTE_BYTES_MAX);
     let safe: String = text.chars().map(|c| if c.is_control() { '\u{fffd}' } else { c }).collect();
     format!("; on stderr: {safe}")
-}
-
-/// The longest time that a reading of `job` can take.
-pub(super) fn longest(job: &Job) -> Duration {
-    job.timeout * 3 + Duration::from_secs(10)
-}
-
-/// Like [`Reader::read`], with a time limit for the whole reading in case a step ignores its own.
-pub(super) async fn read_bounded(
-    reader: &Reader,
-    node: &Name,
-    job: &Job,
-    tick: Timestamp,
-    turns: &Semaphore,
-    rates: &Rates,
-) -> (Option<ReadResult>, Duration) {
-    let begun = Instant::now();
-    let read = timeout(longest(job), reader.read(node, job, tick, turns, rates)).await;
-    let outcome = read.unwrap_or_else(|_| {
-        let reason = format!("the reading had no result after {:?}", longest(job));
-        Some(ReadResult::failed(Failure::new(FailureKind::TimedOut, reason)))
-    });
-    (outcome, begun.elapsed())
 }

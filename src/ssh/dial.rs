@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use russh::client::{self, AuthResult, DisconnectReason, KeyboardInteractiveAuthResponse};
 use russh::keys::{Algorithm, HashAlg, PrivateKeyWithHashAlg, PublicKeyOrCertificate};
 use russh::{MethodKind, MethodSet, Preferred};
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncWrite, BufReader};
 use tokio::net::TcpStream;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{sleep, timeout};
@@ -25,6 +25,8 @@ use super::options::Options;
 
 /// If there are more semaphores for hosts than this, those that are no longer used are removed.
 const HOSTS_SWEEP: usize = 1024;
+/// Enough for the usual answer to a check.
+const READ_BUFFER_BYTES: usize = 512;
 /// The maximum number of hosts that are remembered as silent.
 const SILENT_MAX: usize = 100_000;
 
@@ -303,6 +305,8 @@ impl Dialer {
         S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
         let after = self.options.login_timeout;
+        // The library reads the length of each packet and its rest separately. Larger reads bypass the buffer.
+        let stream = BufReader::with_capacity(READ_BUFFER_BYTES, stream);
         match timeout(after, client::connect_stream(config, stream, client)).await {
             Ok(Ok(handle)) => Ok(handle),
             Ok(Err(HandlerError::HostKey(error))) => Err(Error::from(error).into()),

@@ -39,7 +39,8 @@ impl Default for Options {
             connect_timeout: Duration::from_secs(5),
             login_timeout: Duration::from_secs(15),
             dial_timeout: Duration::from_secs(30),
-            keepalive_interval: Duration::from_secs(5),
+            // Once between two readings at the usual interval of 10 s, not twice.
+            keepalive_interval: Duration::from_secs(6),
             keepalive_max: 3,
             idle_close: Duration::from_secs(15 * 60),
             dials_total: 64,

@@ -1,9 +1,13 @@
 //! One kept shell: started once, runs one check at a time, and is killed if its state is in doubt.
 
+use std::pin::pin;
 use std::sync::Arc;
+use std::task::{Context, Poll, Wake, Waker};
 use std::time::Duration;
 
-use tokio::sync::{OwnedSemaphorePermit, oneshot};
+use parking_lot::Mutex;
+use tokio::runtime::Handle;
+use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::super::channel::{Event, Session, Writer};
@@ -39,25 +43,42 @@ pub(super) enum Started {
     NoShell(String),
 }
 
-async fn wait_for_claim(mut kept: Kept, mut claimed: oneshot::Receiver<oneshot::Sender<Session>>) {
-    let event = match &mut kept.session {
-        None => return,
-        Some(session) => tokio::select! {
-            biased;
-            by = &mut claimed => Err(by),
-            event = session.next() => Ok(event),
-        },
-    };
-    match event {
-        Ok(event) => kept.in_doubt = matches!(event, Event::Stdout(_) | Event::Stderr(_)),
-        Err(Ok(by)) => {
-            if let Some(session) = kept.session.take() {
-                drop(by.send(session));
-            }
-        }
-        // The parked shell was dropped: end it with its session.
-        Err(Err(_)) => {}
+/// Watches a parked shell. It is a waker and not a future of its own, because a shell is parked after every check and hardly
+/// ever has anything to say.
+struct Listener {
+    connection: Arc<Inner>,
+    identity: Identity,
+    session: Arc<Mutex<Option<Session>>>,
+    runtime: Handle,
+}
+
+impl Listener {
+    fn listen(self: Arc<Self>) {
+        let mut parked = self.session.lock();
+        let Some(session) = parked.take() else { return };
+        let waker = Waker::from(Arc::clone(&self));
+        *parked = if_silent(&self.connection, session, self.identity, &waker);
     }
+}
+
+impl Wake for Listener {
+    fn wake(self: Arc<Self>) {
+        self.runtime.clone().spawn(async move { self.listen() });
+    }
+}
+
+/// Returns the session if its shell has neither ended nor printed anything. `waker` is woken when that may have changed.
+fn if_silent(
+    connection: &Arc<Inner>,
+    mut session: Session,
+    identity: Identity,
+    waker: &Waker,
+) -> Option<Session> {
+    let polled = pin!(session.next()).poll(&mut Context::from_waker(waker));
+    let Poll::Ready(event) = polled else { return Some(session) };
+    let mut ended = Kept::new(connection, session, identity);
+    ended.in_doubt = matches!(event, Event::Stdout(_) | Event::Stderr(_));
+    None
 }
 
 /// The result of a check, and the shell if it can run another one.
@@ -113,18 +134,24 @@ impl Kept {
 
     /// Lets the shell wait for its next check. Output is still read, because unread output would block the whole connection.
     /// Any output means that another process writes to the shell's output, so the shell can't be used again.
-    pub(super) fn park(self) -> Parked {
-        let (claim, claimed) = oneshot::channel();
-        let identity = self.identity;
-        tokio::spawn(wait_for_claim(self, claimed));
-        Parked { claim, identity, since: Instant::now() }
+    pub(super) fn park(mut self) -> Parked {
+        let (connection, identity) = (Arc::clone(&self.connection), self.identity);
+        let session = Arc::new(Mutex::new(self.session.take()));
+        Arc::new(Listener {
+            connection,
+            identity,
+            session: Arc::clone(&session),
+            runtime: Handle::current(),
+        })
+        .listen();
+        Parked { session, identity, since: Instant::now() }
     }
 
-    /// Returns the parked shell, unless it ended or printed something while it waited. Cancel safe: the shell ends then.
-    pub(super) async fn claim(connection: &Arc<Inner>, parked: Parked) -> Option<Self> {
-        let (send, receive) = oneshot::channel();
-        parked.claim.send(send).ok()?;
-        Some(Self::new(connection, receive.await.ok()?, parked.identity))
+    /// Returns the parked shell, unless it ended or printed something while it waited.
+    pub(super) fn claim(connection: &Arc<Inner>, parked: Parked) -> Option<Self> {
+        let session = parked.session.lock().take()?;
+        let session = if_silent(connection, session, parked.identity, Waker::noop())?;
+        Some(Self::new(connection, session, parked.identity))
     }
 
     /// Runs one check. The `permits` are returned when it has ended, or, if it must be killed, when its processes are gone.
@@ -238,7 +265,7 @@ impl Drop for Kept {
         let (true, Some(session)) = (self.in_doubt, self.session.take()) else { return };
         // Drop the session first: remaining output is then read while the shell is being killed.
         drop(session);
-        let Ok(runtime) = tokio::runtime::Handle::try_current() else { return };
+        let Ok(runtime) = Handle::try_current() else { return };
         let (connection, identity) = (self.connection.clone(), self.identity);
         connection.orphans.add_shell(identity);
         if connection.is_ended() {

@@ -74,10 +74,10 @@ async fn run(
     Ok(output)
 }
 
-async fn take_idle(inner: &Arc<Inner>) -> Option<Kept> {
+fn take_idle(inner: &Arc<Inner>) -> Option<Kept> {
     loop {
         let parked = inner.shells.idle.lock().pop()?;
-        if let Some(kept) = Kept::claim(inner, parked).await {
+        if let Some(kept) = Kept::claim(inner, parked) {
             return Some(kept);
         }
     }
@@ -123,7 +123,7 @@ async fn find(
             permits.push(place);
             return Ok((permits, Way::Raw));
         }
-        if let Some(kept) = take_idle(inner).await {
+        if let Some(kept) = take_idle(inner) {
             permits.push(place);
             return Ok((permits, Way::Shell(kept)));
         }

@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::sync::{Semaphore, oneshot};
+use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use super::super::channel::Session;
@@ -106,7 +106,15 @@ impl Shells {
 
 /// A shell that waits for its next check. It ends when this is dropped.
 pub(in crate::ssh) struct Parked {
-    pub(in crate::ssh) claim: oneshot::Sender<oneshot::Sender<Session>>,
+    /// Empty if the shell has ended meanwhile.
+    pub(in crate::ssh) session: Arc<Mutex<Option<Session>>>,
     pub(in crate::ssh) identity: Identity,
     pub(in crate::ssh) since: Instant,
+}
+
+impl Drop for Parked {
+    fn drop(&mut self) {
+        // The session refers to its listener, and that to the session.
+        self.session.lock().take();
+    }
 }

@@ -1,0 +1,105 @@
+//! Reads the counters of one node that are due together.
+//!
+//! Scripts run one after the other, so that they need only one shell on the node and do not disturb each other's measurements.
+//! But each has a latest time to begin. If the script before it is slow, it runs beside that one.
+
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt, StreamExt};
+use rscaler_raft::model::{FailureKind, Name, Timestamp};
+use tokio::sync::{Semaphore, mpsc};
+use tokio::time::{Instant, timeout_at};
+
+use super::jmx::Rates;
+use super::plan::{Job, Work};
+use super::read_result::{Failure, ReadResult};
+use super::ssh::{Reader, Visit};
+use crate::metrics::Metrics;
+
+/// All scripts of a round begin within this fraction of their interval, 1 / `SPREAD`, and within [`SPREAD_MAX`].
+const SPREAD: u32 = 8;
+const SPREAD_MAX: Duration = Duration::from_millis(400);
+
+/// A reading that is due.
+pub(super) struct Due {
+    /// Tells the counter from an earlier one with the same name.
+    pub(super) id: u64,
+    pub(super) job: Arc<Job>,
+    pub(super) rates: Arc<Rates>,
+    /// The timestamp of its samples.
+    pub(super) tick: Timestamp,
+}
+
+/// A reading that has ended.
+pub(super) struct Ended {
+    pub(super) due: Due,
+    /// `None` if the peer is shutting down.
+    pub(super) outcome: Option<ReadResult>,
+    pub(super) duration: Duration,
+}
+
+/// Receives readings that have ended, with their node. It needs no limit, because a counter has one reading at a time.
+pub(super) type Results = mpsc::UnboundedSender<(Name, Vec<Ended>)>;
+
+/// The readings of one node.
+pub(super) struct Round {
+    pub(super) node: Name,
+    /// Limits the readings of the node that run at once, in all of its rounds.
+    pub(super) turns: Arc<Semaphore>,
+    pub(super) readings: Vec<Due>,
+}
+
+impl Round {
+    /// Cancel safe: if the future is dropped, the scripts are killed.
+    pub(super) async fn run(self, reader: &Reader, metrics: &Metrics, results: &Results) {
+        let visit = &Visit::new(reader, &self.node, &self.turns);
+        let read = |due: Due| async move {
+            let (_level, begun) = (metrics.checks_in_flight.enter(), Instant::now());
+            // Otherwise the other readings of the round would never end.
+            let outcome = AssertUnwindSafe(visit.read(&due.job, due.tick, &due.rates)).catch_unwind().await;
+            let panicked = || {
+                Failure::new(
+                    FailureKind::Configuration,
+                    "rscaler has a bug in this reading: see the peer's log",
+                )
+            };
+            let outcome = outcome.unwrap_or_else(|_| Some(ReadResult::failed(panicked())));
+            Ended { due, outcome, duration: begun.elapsed() }
+        };
+        let is_script = |due: &Due| matches!(due.job.work, Work::Ssh(_));
+        let (scripts, of_jvms): (Vec<_>, Vec<_>) = self.readings.into_iter().partition(is_script);
+        // These begin together, so that one request to a JVM reads them all.
+        let mut running: FuturesUnordered<_> = of_jvms.into_iter().map(|due| Box::pin(read(due))).collect();
+        let shortest = scripts.iter().map(|due| due.job.interval).min().unwrap_or_default();
+        let share =
+            (shortest / SPREAD).min(SPREAD_MAX) / u32::try_from(scripts.len().max(1)).unwrap_or(u32::MAX);
+        let (mut latest, mut ended) = (Instant::now(), Vec::with_capacity(scripts.len()));
+        for due in scripts {
+            // Only slow readings join `running`, which wakes the runtime's other threads each time that it is polled.
+            let mut reading = Box::pin(read(due));
+            latest += share;
+            let turn = async {
+                loop {
+                    tokio::select! {
+                        biased;
+                        own = &mut reading => return own,
+                        Some(other) = running.next() => ended.push(other),
+                    }
+                }
+            };
+            match timeout_at(latest, turn).await {
+                Ok(own) => ended.push(own),
+                Err(_) => running.push(reading),
+            }
+        }
+        // Sending fails only if the peer is shutting down.
+        let _ = results.send((self.node.clone(), ended));
+        let mut slow = running.ready_chunks(64);
+        while let Some(ended) = slow.next().await {
+            let _ = results.send((self.node.clone(), ended));
+        }
+    }
+}
