@@ -20,6 +20,8 @@ mod testing;
 #[path = "../cluster/wait.rs"]
 mod wait;
 
+mod command;
+mod etcd;
 mod failover;
 mod fanout;
 mod fleet_data;
@@ -28,8 +30,10 @@ mod http;
 mod ingest;
 mod jmx;
 mod light_hosts;
+mod other_stores;
 mod process;
 mod reaction;
+mod sample_load;
 mod scaling;
 mod size;
 mod steady;
@@ -44,7 +48,7 @@ mod writes;
 use table::Table;
 
 /// All measurements, in the order of the table.
-const ROWS: [(&str, &str); 16] = [
+const ROWS: [(&str, &str); 17] = [
     ("A", "small replicated writes"),
     ("failover", "kill -9 of the leader to the next acknowledged write"),
     ("steady", "elections while every core is busy: 10 minutes"),
@@ -59,6 +63,7 @@ const ROWS: [(&str, &str); 16] = [
     ("scale", "from a sample to a new instance, and to its service"),
     ("I", "memory, start with a long log"),
     ("J", "three idle peers"),
+    ("K", "one command on one host, and with OpenSSH"),
     ("W", "the whole product: many hosts with ten counters over SSH, 10 minutes for each size"),
     ("flood", "100,000 commands at once, and what they print"),
 ];
@@ -184,7 +189,10 @@ async fn main() {
         size::measure(&asked, &mut table).await;
     }
     if asked.wants("J") {
-        steady::idle(&mut table).await;
+        steady::idle(&asked, &mut table).await;
+    }
+    if asked.wants("K") {
+        command::measure(&asked, &mut table).await;
     }
     if asked.wants("W") {
         whole::measure(&asked, &mut table).await;

@@ -1,178 +1,134 @@
-//! Row B: samples. 500 hosts with 20 push counters each are 10,000 series. Each has a sample every 10 s, with a different
-//! offset for each host. First the earlier samples of 50 hosts are pushed, without measuring. Then all others are pushed over
-//! two connections, as fast as they are accepted. Their requests are prepared beforehand.
+//! Row B: samples. The requests are prepared beforehand ([`crate::sample_load`]), and sent as fast as they are accepted.
 
-use std::fmt::Write as _;
-use std::sync::Arc;
 use std::time::Instant;
 
 use serde_json::{Value, json};
 
 use crate::Asked;
-use crate::fleet_data::{HOST, Source};
+use crate::fleet_data::HOST;
 use crate::http::Http1;
+use crate::other_stores::Product;
 use crate::plane::Plane;
 use crate::process::{Usage, disk_bytes, load_average, settle};
+use crate::sample_load::{Format, HOSTS, HOUR_MS, Load, Piece, STEP_MS, pieces};
 use crate::table::{Table, quantile};
 
-const HOSTS: usize = 500;
-const OLD_HOSTS: usize = 50;
-const STEP_MS: i64 = 10_000;
-const SAMPLES_A_REQUEST: usize = 2000;
-const CONNECTIONS: usize = 2;
-const HOUR_MS: i64 = 3_600_000;
 const QUERIES: usize = 30;
+/// One further series has samples for this long.
+const LONG_MS: i64 = 30 * 24 * HOUR_MS;
 
-/// The requests for a period of time, and the number of samples in them.
-struct Piece {
-    bodies: Vec<Vec<u8>>,
-    samples: usize,
+/// A control plane that has taken a load.
+struct Filled {
+    plane: Plane,
+    pids: Vec<u32>,
+    addr: String,
 }
 
-/// Generates the samples of some hosts, ordered by time. Each request contains complete steps of complete hosts.
-struct Fleet {
-    sources: Vec<Vec<Source>>,
-    hosts: std::ops::Range<usize>,
-}
-
-impl Fleet {
-    fn new(hosts: std::ops::Range<usize>, seed: u64) -> Fleet {
-        let sources = hosts
-            .clone()
-            .map(|host| {
-                let place = |c: usize| seed + (host * HOST.len() + c) as u64;
-                HOST.iter().enumerate().map(|(c, kind)| Source::new(*kind, place(c))).collect()
-            })
-            .collect();
-        Fleet { sources, hosts }
-    }
-
-    fn piece(&mut self, from: i64, steps: i64) -> Piece {
-        let mut bodies = Vec::new();
-        let mut body = String::new();
-        let (mut held, mut samples) = (0, 0);
-        for step in 0..steps {
-            for (place, host) in self.hosts.clone().enumerate() {
-                // Each host has its own offset within the step.
-                let t = from + step * STEP_MS + (host as i64 * 7919) % STEP_MS;
-                for (c, source) in self.sources[place].iter_mut().enumerate() {
-                    body.push_str(if held == 0 { "{\"samples\":[" } else { "," });
-                    let value = source.next();
-                    let _ = write!(
-                        body,
-                        "{{\"counter\":\"c{c:02}\",\"node\":\"h{host:03}\",\"t\":{t},\"v\":{value}}}"
-                    );
-                    held += 1;
-                    samples += 1;
-                }
-                if held >= SAMPLES_A_REQUEST {
-                    body.push_str("]}");
-                    bodies.push(std::mem::take(&mut body).into_bytes());
-                    held = 0;
-                }
-            }
-        }
-        if held > 0 {
-            body.push_str("]}");
-            bodies.push(body.into_bytes());
-        }
-        Piece { bodies, samples }
-    }
-}
-
-async fn send(plane: &Plane, addr: &str, piece: Piece) {
-    let bodies = Arc::new(piece.bodies);
-    // Both connections take the next request from one list. If each had its own half of the hosts, they would drift apart.
-    let next = Arc::new(std::sync::atomic::AtomicUsize::new(0));
-    let senders: Vec<_> = (0..CONNECTIONS)
-        .map(|_| {
-            let (bodies, next) = (Arc::clone(&bodies), Arc::clone(&next));
-            let (addr, token) = (addr.to_string(), plane.token.clone());
-            tokio::spawn(async move {
-                let mut http = Http1::connect(&addr, &token).await.unwrap();
-                let (mut accepted, mut dropped) = (0, 0);
-                loop {
-                    let place = next.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
-                    let Some(body) = bodies.get(place) else { return (accepted, dropped) };
-                    let answer =
-                        http.call("POST", "/api/v1/samples", "application/json", body).await.unwrap();
-                    assert_eq!(answer.status, 200, "{}", String::from_utf8_lossy(&answer.body));
-                    let answer: Value = serde_json::from_slice(&answer.body).unwrap();
-                    accepted += answer["accepted"].as_u64().unwrap() as usize;
-                    dropped += answer["dropped"].as_u64().unwrap() as usize;
-                }
-            })
-        })
-        .collect();
-    let (mut accepted, mut dropped) = (0, 0);
-    for sender in senders {
-        let (a, d) = sender.await.unwrap();
-        accepted += a;
-        dropped += d;
-    }
-    assert_eq!((accepted, dropped), (piece.samples, 0), "every sample is taken");
+/// What the timed part of a load took.
+struct Run {
+    usage: Usage,
+    seconds: f64,
+    samples: f64,
 }
 
 pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
-    let plane = Plane::start(3).await;
-    let pids: Vec<u32> = plane.peers.iter().filter_map(|peer| peer.pid()).collect();
-    define(&plane).await;
-    let addr = plane.peers[plane.leader().await].api.clone();
-    let now = jiff::Timestamp::now().as_millisecond();
     let hours = asked.hours as i64;
-    let begin = now - hours * HOUR_MS - STEP_MS;
+    let begin = jiff::Timestamp::now().as_millisecond() - hours * HOUR_MS - STEP_MS;
+    let (_, json) = Filled::with(Format::Json, &Load::new(Format::Json, begin, hours)).await;
+    table.note("B", "ingest as JSON: CPU per million samples", &[json.usage.cpu * 1e6 / json.samples], "s");
 
-    let mut total = 0;
-    let mut old = Fleet::new(0..OLD_HOSTS, 1);
-    for hour in 0..3 * hours {
-        let piece = old.piece(begin - (3 * hours - hour) * HOUR_MS, HOUR_MS / STEP_MS);
-        total += piece.samples;
-        send(&plane, &addr, piece).await;
+    let mut load = Load::new(Format::RemoteWrite, begin, hours);
+    let products = if asked.compare { Product::installed(table) } else { Vec::new() };
+    let mut others: Vec<_> = products.into_iter().map(|product| (product, Vec::new())).collect();
+    let (mut runs, mut last) = (Vec::new(), None);
+    for run in 1..=asked.runs {
+        for (product, runs) in &mut others {
+            runs.push(product.run(&load, begin, hours).await);
+        }
+        if run == asked.runs {
+            let end = begin + hours * HOUR_MS;
+            load.old.extend(pieces(
+                Format::RemoteWrite,
+                1,
+                HOST.len()..HOST.len() + 1,
+                end - LONG_MS..end,
+                LONG_MS,
+            ));
+        }
+        let (filled, took) = Filled::with(Format::RemoteWrite, &load).await;
+        runs.push(took);
+        last = (run == asked.runs).then_some(filled);
     }
-    let mut all = Fleet::new(0..HOSTS, 2);
-    let mut usage = Usage::default();
-    let (mut seconds, mut timed) = (0.0, 0);
-    for quarter in 0..4 * hours {
-        let piece = all.piece(begin + quarter * HOUR_MS / 4, HOUR_MS / 4 / STEP_MS);
-        timed += piece.samples;
-        let (before, began) = (Usage::of(&pids), Instant::now());
-        send(&plane, &addr, piece).await;
-        seconds += began.elapsed().as_secs_f64();
-        let used = Usage::of(&pids).since(before);
-        usage.cpu += used.cpu;
-        usage.written += used.written;
-        usage.rss_mb = used.rss_mb;
-    }
-    total += timed;
-    let millions = timed as f64 / 1e6;
-    table.at_most("B", "ingest: CPU per million samples", &[usage.cpu / millions], "s", 0.9);
-    table.note("B", "ingest: samples", &[timed as f64 / seconds], "/s");
-    table.note(
+    let of = |figure: fn(&Run) -> f64| runs.iter().map(figure).collect::<Vec<_>>();
+    table.at_most(
         "B",
-        "ingest: written to disk by all three",
-        &[usage.written as f64 / timed as f64],
-        "B a sample",
+        "ingest: CPU per million samples",
+        &of(|run| run.usage.cpu * 1e6 / run.samples),
+        "s",
+        0.9,
     );
-    table.at_most("I", "memory of a peer at 10,000 series, after ingest", &[usage.rss_mb / 3.0], "MB", 60.0);
+    table.note("B", "ingest: samples", &of(|run| run.samples / run.seconds), "/s");
+    let written = of(|run| run.usage.written as f64 / run.samples);
+    table.at_most("B", "ingest: written to disk by all three", &written, "B a sample", 25.0);
+    table.at_most(
+        "I",
+        "memory of a peer at 10,000 series, after ingest",
+        &of(|run| run.usage.rss_mb / 3.0),
+        "MB",
+        90.0,
+    );
+    others.iter().for_each(|(product, runs)| product.show(runs, table));
 
+    let (Filled { plane, pids, addr }, total) = (last.unwrap(), load.samples() as f64);
+    drop(load);
     settle(&pids, asked.minutes).await;
+    table.note("I", "memory of a peer at 10,000 series, settled", &[Usage::of(&pids).rss_mb / 3.0], "MB");
     queries(&plane, &addr, begin, hours, &pids, table).await;
     let of = |part: &str| -> Vec<f64> {
-        plane.peers.iter().map(|peer| disk_bytes(&peer.data.join(part)) as f64 / total as f64).collect()
+        plane.peers.iter().map(|peer| disk_bytes(&peer.data.join(part)) as f64 / total).collect()
     };
     let (rows, blocks) = (of("state"), of("blocks"));
     let both: Vec<f64> = rows.iter().zip(&blocks).map(|(rows, blocks)| rows + blocks).collect();
     table.at_most("B", "disk: data and index, a copy", &both, "B a sample", 1.0);
     table.note("B", "disk: of that the sealed blocks", &blocks, "B a sample");
     table.note("B", "disk: log kept beside", &of("log"), "B a sample");
-    let rss = Usage::of(&pids).rss_mb / 3.0;
-    table.note("I", "memory of a peer at 10,000 series, settled", &[rss], "MB");
+    table.note("B", "disk: snapshot kept beside", &of("snapshots"), "B a sample");
     println!("   load average {}", load_average());
+}
+
+impl Filled {
+    async fn with(format: Format, load: &Load) -> (Filled, Run) {
+        let plane = Plane::start(3).await;
+        let pids: Vec<u32> = plane.peers.iter().filter_map(|peer| peer.pid()).collect();
+        define(&plane).await;
+        let addr = plane.peers[plane.leader().await].api.clone();
+        let path = if format == Format::Json { "/api/v1/samples" } else { "/prometheus/api/v1/write" };
+        let send = async |pieces: &[Piece]| {
+            for piece in pieces {
+                let accepted = |answer: &Vec<u8>| {
+                    serde_json::from_slice::<Value>(answer).unwrap()["accepted"].as_u64().unwrap()
+                };
+                let answers = piece.send(&addr, &plane.token, path).await;
+                assert_eq!(
+                    answers.iter().map(accepted).sum::<u64>(),
+                    piece.samples as u64,
+                    "every sample is taken"
+                );
+            }
+        };
+        send(&load.old).await;
+        let (before, began) = (Usage::of(&pids), Instant::now());
+        send(&load.timed).await;
+        let samples = load.timed.iter().map(|piece| piece.samples as f64).sum();
+        let run =
+            Run { usage: Usage::of(&pids).since(before), seconds: began.elapsed().as_secs_f64(), samples };
+        (Filled { plane, pids, addr }, run)
+    }
 }
 
 async fn define(plane: &Plane) {
     let mut documents = vec![json!({"kind": "cluster", "name": "fleet"})];
-    for c in 0..HOST.len() {
+    for c in 0..=HOST.len() {
         let name = format!("c{c:02}");
         documents.push(json!({"kind": "counter", "name": name, "type": "push", "interval": "10s", "clusters": ["fleet"]}));
     }
@@ -181,6 +137,7 @@ async fn define(plane: &Plane) {
         documents.push(json!({"kind": "node", "name": name, "cluster": "fleet", "hostname": "127.0.0.1"}));
     }
     plane.post("apply", Value::Array(documents)).await.unwrap();
+    plane.cli_ok(&["settings", "set", "keep_raw=31d"]);
 }
 
 async fn queries(plane: &Plane, addr: &str, begin: i64, hours: i64, pids: &[u32], table: &mut Table) {
@@ -227,5 +184,12 @@ async fn queries(plane: &Plane, addr: &str, begin: i64, hours: i64, pids: &[u32]
             })
         })
         .collect();
-    ask("of 1,000 series", &many, (hours * 60 - 2) as usize, table, Some(12.0)).await;
+    ask("of 1,000 series", &many, (hours * 60 - 2) as usize, table, Some(10.0)).await;
+    let long: Vec<String> = (0..QUERIES as i64)
+        .map(|q| {
+            let (from, to) = (end - LONG_MS + q * 1000, end + q * 1000);
+            format!("/api/v1/nodes/h000/counters/c{}/samples?from={from}&to={to}&step=1h", HOST.len())
+        })
+        .collect();
+    ask("of one series, 30 days", &long, 718, table, Some(5.0)).await;
 }

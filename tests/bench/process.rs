@@ -17,6 +17,8 @@ pub(crate) struct Usage {
     pub(crate) written: u64,
     /// The resident memory of all processes, in MB.
     pub(crate) rss_mb: f64,
+    /// The part of it that is not mapped from files.
+    pub(crate) anonymous_mb: f64,
 }
 
 impl Usage {
@@ -26,6 +28,8 @@ impl Usage {
             cpu: sum.cpu + cpu(*pid),
             written: sum.written + field(&format!("/proc/{pid}/io"), "write_bytes:"),
             rss_mb: sum.rss_mb + field(&format!("/proc/{pid}/status"), "VmRSS:") as f64 / 1024.0,
+            anonymous_mb: sum.anonymous_mb
+                + field(&format!("/proc/{pid}/status"), "RssAnon:") as f64 / 1024.0,
         })
     }
 

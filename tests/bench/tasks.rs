@@ -212,23 +212,6 @@ async fn single(plane: &Plane, table: &mut Table) {
 async fn on_hosts(plane: &Plane, table: &mut Table) {
     let addr = &plane.peers[plane.leader().await].api;
     let mut http = Http1::connect(addr, &plane.token).await.unwrap();
-    let mut to_script = Vec::new();
-    for task in 0..SINGLE / 2 {
-        let submitted = jiff::Timestamp::now().as_nanosecond();
-        let path = format!("/api/v1/nodes/n{:03}/run", task % HOSTS);
-        let (task, _) =
-            watch(&mut http, &path, &body("command", "date +%s%N"), |state| state == "succeeded").await;
-        let output =
-            http.call("GET", &format!("/api/v1/tasks/{}/output", task["id"]), "", &[]).await.unwrap();
-        let text = String::from_utf8_lossy(&output.body);
-        let ran: i128 = text.trim().parse().unwrap_or_else(|_| panic!("{text}"));
-        to_script.push((ran - submitted) as f64 / 1e6);
-        tokio::time::sleep(SINGLE_EVERY).await;
-    }
-    to_script.sort_by(f64::total_cmp);
-    table.note("F", "submitted to its command on the host: p50", &[quantile(&to_script, 0.5)], "ms");
-    table.note("F", "submitted to its command on the host: p99", &[quantile(&to_script, 0.99)], "ms");
-
     let pids: Vec<u32> = plane.peers.iter().filter_map(|peer| peer.pid()).collect();
     let (before, began) = (Usage::of(&pids), Instant::now());
     let mut last = 0;
