@@ -84,6 +84,8 @@ struct Watched {
     /// When its next reading is due.
     due_ms: i64,
     is_going_on: bool,
+    /// How long its script ran the last time.
+    took_ms: u32,
     log: CheckLog,
     rates: Arc<Rates>,
 }
@@ -254,6 +256,7 @@ impl Fleet {
                 cadence,
                 due_ms: cadence.first_due(now, newest.get(&counter).copied()),
                 is_going_on: false,
+                took_ms: 0,
                 log: CheckLog::default(),
                 rates: Arc::default(),
             };
@@ -325,7 +328,7 @@ impl Fleet {
                     self.metrics.lag_ms.add(u64::try_from(late.as_millis()).unwrap_or(0));
                     watched.is_going_on = true;
                     let (job, rates) = (Arc::clone(&watched.job), Arc::clone(&watched.rates));
-                    readings.push(Due { id: watched.id, job, rates, tick });
+                    readings.push(Due { id: watched.id, job, rates, tick, took_ms: watched.took_ms });
                 }
             }
             node.schedule(&name, &mut self.agenda);
@@ -355,6 +358,7 @@ impl Fleet {
             let Some(outcome) = outcome else { continue };
             self.metrics.checks.add_one();
             self.metrics.check_ms.add(u64::try_from(duration.as_millis()).unwrap_or(0));
+            watched.took_ms = outcome.output.as_ref().map_or(0, |output| output.duration_ms);
             watched.log.observe(tick, &outcome);
             if watched.log.urgency(now) == Urgency::Now {
                 reports.extend(watched.log.take(counter, now));

@@ -31,6 +31,8 @@ pub(super) struct Due {
     pub(super) rates: Arc<Rates>,
     /// The timestamp of its samples.
     pub(super) tick: Timestamp,
+    /// How long its script ran the last time; 0 if it did not get its turn.
+    pub(super) took_ms: u32,
 }
 
 /// A reading that has ended.
@@ -70,7 +72,9 @@ impl Round {
             Ended { due, outcome, duration: begun.elapsed() }
         };
         let is_script = |due: &Due| matches!(due.job.work, Work::Ssh(_));
-        let (scripts, of_jvms): (Vec<_>, Vec<_>) = self.readings.into_iter().partition(is_script);
+        let (mut scripts, of_jvms): (Vec<_>, Vec<_>) = self.readings.into_iter().partition(is_script);
+        // Slow scripts would take all turns from the quick ones after them.
+        scripts.sort_by_key(|due| due.took_ms);
         // These begin together, so that one request to a JVM reads them all.
         let mut running: FuturesUnordered<_> = of_jvms.into_iter().map(|due| Box::pin(read(due))).collect();
         let shortest = scripts.iter().map(|due| due.job.interval).min().unwrap_or_default();

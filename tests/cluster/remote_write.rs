@@ -40,6 +40,10 @@ async fn prometheus_fills_the_push_counters_that_have_the_names_of_its_metrics()
     })
     .await;
     let up = series.iter().find(|series| series["counter"] == "up").unwrap();
-    assert_eq!((&up["instance"], &up["last"][1]), (&json!(r#"{job="self"}"#), &json!(1.0)));
-    assert!(series.iter().any(|series| series["instance"] == r#"{job="self",quantile="0.5"}"#), "{series:?}");
+    let labels = format!(r#"job="self",port="{}""#, address.rsplit_once(':').unwrap().1);
+    assert_eq!((&up["instance"], &up["last"][1]), (&json!(format!("{{{labels}}}")), &json!(1.0)));
+    assert!(
+        series.iter().any(|series| series["instance"] == format!(r#"{{{labels},quantile="0.5"}}"#)),
+        "{series:?}"
+    );
 }

@@ -16,8 +16,8 @@ use crate::types::{Check, FieldError, HostKeys, List, Time};
 
 /// Maximum number of readings that a search looks at for one page.
 const SEARCHED_MAX: usize = 50_000;
-/// The newest sample of a reading is looked for in this many of its series. That is enough, because they are all
-/// written together.
+/// The newest sample of a reading is looked for in this many of its series. These are the newest series, because
+/// older ones may have ended. Those that go on are all written together.
 const SERIES_LOOKED_AT: usize = 16;
 /// How many readings are looked at before the lock of the state is released for a moment.
 const LOOKED_AT_ONCE: usize = 10_000;
@@ -139,7 +139,7 @@ fn shown(state: &State, node: Name, counter: Name, status: &CheckStatus) -> Chec
 /// The time of the newest sample of a counter on a node.
 pub(super) fn newest_sample(state: &State, counter: &Name, node: &Name) -> Option<Timestamp> {
     let series = state.series().of_counter_on(counter.as_str(), node.as_str());
-    let newest = series.into_iter().take(SERIES_LOOKED_AT).filter_map(|id| state.series().latest(id));
+    let newest = series.into_iter().rev().take(SERIES_LOOKED_AT).filter_map(|id| state.series().latest(id));
     newest.map(|(at, _)| Timestamp(at)).max()
 }
 

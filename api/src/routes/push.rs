@@ -39,10 +39,44 @@ pub(super) async fn push(mut request: Request) -> Answer {
         Err(_) => {
             let pushed: Pushed = crate::request::read_as(crate::request::json_of(&body)?)?;
             let samples: Vec<_> = pushed.samples.iter().map(Measured::from).collect();
-            return reply::ok(&store(&request, 0, &samples).await?);
+            return reply::ok(&store(&request, 0, &samples, Sender::Json).await?);
         }
     };
-    reply::ok(&store(&request, 0, &pushed.samples).await?)
+    reply::ok(&store(&request, 0, &pushed.samples, Sender::Json).await?)
+}
+
+/// How samples came. Messages name them as their sender knows them.
+#[derive(Clone, Copy)]
+pub(super) enum Sender {
+    Json,
+    Agent,
+}
+
+impl Sender {
+    fn name(self, position: usize, sample: &Measured<'_>) -> String {
+        match self {
+            Sender::Json => format!("samples/{position}"),
+            Sender::Agent => format!("a sample of `{}` of `{}`", sample.counter, sample.node),
+        }
+    }
+
+    fn too_old(self, name: &str, t: i64, times: RangeInclusive<i64>) -> String {
+        let wrong = if times.contains(&t.saturating_mul(1000)) {
+            "has its time in seconds"
+        } else {
+            "is older than samples are kept"
+        };
+        let hint = if let Sender::Json = self { ": `t` is in ms since the Unix epoch" } else { "" };
+        format!("{name} {wrong}{hint}")
+    }
+
+    fn too_far_ahead(self, name: &str, beyond_ms: i64) -> String {
+        let (seconds, most) = (beyond_ms.saturating_add(AHEAD_MAX_MS) / 1000, AHEAD_MAX_MS / 1000);
+        let hint = if let Sender::Json = self { ", or leave `t` out" } else { "" };
+        format!(
+            "{name} is {seconds} s ahead of the control plane's clock, and may be {most}: set the clock of the machine that measures{hint}"
+        )
+    }
 }
 
 /// Stores one batch. `part` tells it from others of the same request.
@@ -50,6 +84,7 @@ pub(super) async fn store(
     request: &Request,
     part: u32,
     samples: &[Measured<'_>],
+    sender: Sender,
 ) -> Result<SamplesPushed, Problem> {
     if samples.is_empty() || samples.len() > SampleBatch::ROWS_MAX {
         let detail = format!("1 to {} samples at once, not {}", SampleBatch::ROWS_MAX, samples.len());
@@ -58,11 +93,14 @@ pub(super) async fn store(
     authorize(request, samples)?;
     let now = request.ctx.now_exactly().0;
     let latest = request.ctx.now_at_latest().0.saturating_add(AHEAD_MAX_MS);
-    let (batch, untimely) =
-        request.referred(|state| batch(state, samples, now, latest)).await.map_err(Problem::invalid)?;
+    let (batch, untimely) = request
+        .referred(|state| batch(state, samples, sender, now, latest))
+        .await
+        .map_err(Problem::invalid)?;
     let Untimely { left_out, ahead, late } = untimely;
-    let too_far_ahead =
-        ahead.map(|first| too_far_ahead_message(first, samples[first].t.unwrap_or(now) - latest));
+    let too_far_ahead = ahead.map(|first| {
+        sender.too_far_ahead(&sender.name(first, &samples[first]), samples[first].t.unwrap_or(now) - latest)
+    });
     if batch.rows.is_empty() {
         let answer = SamplesPushed {
             accepted: 0,
@@ -111,15 +149,6 @@ struct Untimely {
     late: Option<String>,
 }
 
-/// The message for a sample that is older than the time for which samples are kept.
-fn too_old_message(position: usize, t: i64, times: RangeInclusive<i64>) -> String {
-    if times.contains(&t.saturating_mul(1000)) {
-        format!("samples/{position} has its time in seconds: `t` is in ms since the Unix epoch")
-    } else {
-        format!("samples/{position} is older than samples are kept: `t` is in ms since the Unix epoch")
-    }
-}
-
 /// Why the store will refuse a sample with this time, if that can be determined here.
 fn why_late(state: &State, series: SeriesId, t: i64, looked_up: &mut u32) -> Option<&'static str> {
     let (newest, _) = state.series().latest(series)?;
@@ -138,15 +167,6 @@ fn why_late(state: &State, series: SeriesId, t: i64, looked_up: &mut u32) -> Opt
     } else {
         None
     }
-}
-
-fn too_far_ahead_message(position: usize, beyond_ms: i64) -> String {
-    let seconds = beyond_ms.saturating_add(AHEAD_MAX_MS) / 1000;
-    let most = AHEAD_MAX_MS / 1000;
-    format!(
-        "samples/{position} is {seconds} s ahead of the control plane's clock, and may be {most}: set the clock of the machine that \
-         measures, or leave `t` out"
-    )
 }
 
 /// Like [`Pushed`], but the texts are borrowed from the body.
@@ -202,6 +222,7 @@ impl Measured<'_> {
 fn batch(
     state: &State,
     samples: &[Measured<'_>],
+    sender: Sender,
     now: i64,
     latest: i64,
 ) -> Result<(SampleBatch, Untimely), Vec<FieldError>> {
@@ -227,13 +248,15 @@ fn batch(
             untimely.ahead.get_or_insert(position);
         } else if let Some(t) = sample.t.filter(|t| *t < oldest) {
             untimely.left_out += 1;
-            untimely.late.get_or_insert_with(|| too_old_message(position, t, oldest..=latest));
+            untimely
+                .late
+                .get_or_insert_with(|| sender.too_old(&sender.name(position, sample), t, oldest..=latest));
         } else {
             let series = match state.series().id(sample.key()) {
                 Some(id) => {
                     if untimely.late.is_none() {
                         let why = why_late(state, id, sample.t.unwrap_or(now), &mut looked_up);
-                        untimely.late = why.map(|why| format!("samples/{position} {why}"));
+                        untimely.late = why.map(|why| format!("{} {why}", sender.name(position, sample)));
                     }
                     RowSeries::Known(id)
                 }

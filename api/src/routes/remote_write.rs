@@ -17,7 +17,7 @@ use rscaler_raft::state::State;
 use warp::http::header;
 
 use super::endpoint::{Answer, Endpoint};
-use super::push::{INSTANCE_BYTES_MAX, Measured, store};
+use super::push::{INSTANCE_BYTES_MAX, Measured, Sender, store};
 use super::reply;
 use crate::access::{About, Access, OPERATE};
 use crate::auth::Caller;
@@ -76,7 +76,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .describe(
                 "Remote write 1.0: Protocol Buffers, compressed with Snappy; at most 8 MiB and 100,000 samples. The name of a metric, in \
                  lower case and with `.` for `:`, is that of a counter of type `push`. The label `node`, or else `instance` without its \
-                 port, is the name or the `hostname` of a node. The other labels become the instance. Other series are left out.",
+                 port, is the name or the `hostname` of a node. The other labels, and that port, become the instance. Other series are left out.",
             )
             .takes("application/x-protobuf")
             .answers::<SamplesPushed>(200, "How many samples were stored."),
@@ -125,8 +125,12 @@ async fn write(mut request: Request) -> Answer {
             }
         }
     }
+    // Otherwise a later batch, or a later sample of a series, could come too late.
+    if samples.len() > SampleBatch::ROWS_MAX || written.series.iter().any(|series| series.samples.len() > 1) {
+        samples.sort_by_key(|sample| sample.t);
+    }
     for (part, batch) in (0..).zip(samples.chunks(SampleBatch::ROWS_MAX)) {
-        let stored = store(&request, part, batch).await?;
+        let stored = store(&request, part, batch, Sender::Agent).await?;
         total = SamplesPushed {
             accepted: total.accepted + stored.accepted,
             dropped: total.dropped + stored.dropped,
@@ -188,7 +192,7 @@ fn decode(body: &[u8]) -> Result<Written, Problem> {
             .into_iter()
             .map(|metric| shortened(metric).to_ascii_lowercase().replace(':', "."))
             .collect(),
-        hosts: hosts.all.into_iter().map(|host| without_port(shortened(host).into_owned())).collect(),
+        hosts: hosts.all.into_iter().map(|host| shortened(host).into_owned()).collect(),
         series,
         samples,
     })
@@ -240,11 +244,16 @@ impl<'a> Numbered<'a> {
 /// The metric, the host and the instance of a series with these labels.
 fn named<'a>(labels: &mut Vec<Label<'a>>) -> (&'a [u8], &'a [u8], Option<String>) {
     labels.retain(|(_, value)| !value.is_empty());
-    labels.sort_unstable();
     let mut take =
         |wanted: &[u8]| Some(labels.remove(labels.iter().position(|(name, _)| *name == wanted)?).1);
     let metric = take(b"__name__").unwrap_or_default();
-    let host = take(b"node").or_else(|| take(b"instance")).unwrap_or_default();
+    let (host, port) = match take(b"node") {
+        Some(node) => (node, None),
+        None => split_port(take(b"instance").unwrap_or_default()),
+    };
+    // It tells several exporters of one job on a host apart.
+    labels.extend(port.map(|port| (&b"port"[..], port)));
+    labels.sort_unstable();
     let mut instance = String::new();
     for (name, value) in labels {
         let before = if instance.is_empty() { '{' } else { ',' };
@@ -263,12 +272,13 @@ fn shortened(text: &[u8]) -> Cow<'_, str> {
     String::from_utf8_lossy(&text[..text.len().min(300)])
 }
 
-fn without_port(address: String) -> String {
-    match address.rsplit_once(':') {
+/// The host of an address, and its port if it has one.
+fn split_port(address: &[u8]) -> (&[u8], Option<&[u8]>) {
+    match str::from_utf8(address).ok().and_then(|address| address.rsplit_once(':')) {
         Some((host, port)) if port.parse::<u16>().is_ok() && (host.ends_with(']') || !host.contains(':')) => {
-            host.trim_matches(['[', ']']).to_string()
+            (host.trim_matches(['[', ']']).as_bytes(), Some(port.as_bytes()))
         }
-        _ => address,
+        _ => (address, None),
     }
 }
 
@@ -345,8 +355,11 @@ mod tests {
     #[test]
     fn labels_name_the_counter_the_node_and_the_instance() {
         for (labels, expected) in [
-            ("__name__=job:Load1 instance=web01:9100", "job.load1 web01 -"),
-            ("mode=idle __name__=cpu cpu=0 instance=[::1]:9100 empty=", r#"cpu ::1 {cpu="0",mode="idle"}"#),
+            ("__name__=job:Load1 instance=web01:9100", r#"job.load1 web01 {port="9100"}"#),
+            (
+                "mode=idle __name__=cpu cpu=0 instance=[::1]:9100 empty=",
+                r#"cpu ::1 {cpu="0",mode="idle",port="9100"}"#,
+            ),
             ("__name__=up instance=::1", "up ::1 -"),
             ("__name__=up node=db01 instance=a:1", r#"up db01 {instance="a:1"}"#),
         ] {

@@ -325,6 +325,12 @@ fn refused(error: series::Error) -> Problem {
         series::Error::Invalid(_) | series::Error::Limit { .. } => {
             Problem::new(warp::http::StatusCode::UNPROCESSABLE_ENTITY, "invalid", error.to_string())
         }
+        series::Error::Source { .. } => {
+            tracing::error!(error = &error as &dyn std::error::Error, "could not read stored samples");
+            Problem::unavailable(
+                "this peer can't read some stored samples, and asks the others for them: try again, or ask another peer",
+            )
+        }
         other => Problem::internal(&other),
     }
 }

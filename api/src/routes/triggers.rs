@@ -17,12 +17,15 @@ use crate::types::{
     TriggerState, TriggerSubject, TriggerTest,
 };
 
+/// A page of states ends early once it names this many nodes.
+const PAGE_NODES_MAX: usize = 50_000;
+
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::get("/api/v1/triggers/{name}/state", Access::VIEWER.of(Kind::Trigger), "Shows the state of a trigger", state)
             .answers::<TriggerState>(200, "Its state, its last firings, and everything that it watches."),
         Endpoint::get("/api/v1/trigger-states", Access::VIEWER.somewhere(), "Lists the states of all triggers", states)
-            .describe("Sorted by name. Of each trigger, only subjects that are not `ok` are included, at most 50.")
+            .describe("Sorted by name. Of each trigger, only subjects that are not `ok` are included, at most 50; `more_nodes` has the nodes of the others.")
             .pages()
             .query("cluster", "Only triggers of this cluster.")
             .query("state", "Only triggers in this state: `firing`, `no-data`, `recovering`, `pending`, `waiting`, `ok`.")
@@ -106,7 +109,17 @@ async fn states(request: Request) -> Answer {
         Some((name, found))
     });
     let found = found.filter(|(_, found)| wanted.is_none_or(|wanted| found.report.standing() == wanted));
-    let items: Vec<_> = found.take(limit + 1).map(|(name, found)| show(name, found)).collect();
+    let (mut items, mut limit, mut nodes) = (Vec::new(), limit, 0);
+    for (name, found) in found {
+        nodes += found.report.more_nodes.len();
+        items.push(show(name, found));
+        if items.len() > limit {
+            break;
+        }
+        if nodes > PAGE_NODES_MAX {
+            limit = items.len();
+        }
+    }
     reply::page(items, limit, |last| last.trigger.to_string())
 }
 
@@ -155,6 +168,7 @@ fn show(trigger: Name, Found { report, runs, acknowledged }: Found) -> TriggerSt
         firings: report.alarms.into_iter().zip(runs).map(firing).collect(),
         subjects: report.subjects.into_iter().map(subject).collect(),
         more: report.more,
+        more_nodes: report.more_nodes.into_iter().map(|(node, standing)| (node, standing.into())).collect(),
         notified: acknowledged.is_some(),
         acknowledged: acknowledged.flatten(),
     }

@@ -1,5 +1,7 @@
 //! The state of triggers, and requests to run or test them.
 
+use std::collections::BTreeMap;
+
 use rscaler_raft::model::{self, Name};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -58,6 +60,10 @@ pub struct TriggerState {
     pub subjects: Vec<TriggerSubject>,
     /// How many subjects were left out of `subjects`.
     pub more: usize,
+    /// The nodes of those subjects that are neither `ok` nor `waiting`, each with its most urgent state.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schema(value_type = BTreeMap<String, Standing>)]
+    pub more_nodes: BTreeMap<Name, Standing>,
     /// Whether it has sent a message about something that still fires. Only then can it be acknowledged.
     #[serde(default)]
     pub notified: bool,

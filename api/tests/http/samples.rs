@@ -4,7 +4,7 @@ use rscaler_api::client::{EventFilter, ITEMS_MAX};
 use rscaler_api::types::{Agg, Pushed, Sample, SampleQuery, Span, Standing, TestTrigger};
 use rscaler_raft::in_memory::InMemoryEngine;
 
-use crate::support::{ADMIN, Fixture, OPERATOR, VIEWER, start};
+use crate::support::{ADMIN, Answer, Fixture, OPERATOR, VIEWER, start};
 
 fn sample(node: &str, t: i64, v: f64) -> Sample {
     Sample { counter: "queue".into(), node: node.into(), jvm: None, instance: None, t: Some(t), v }
@@ -254,34 +254,79 @@ async fn a_full_batch_is_taken_and_a_larger_one_is_not() {
     assert!(late.not_kept.as_deref().unwrap().starts_with("samples/0 is too late"), "{late:?}");
 }
 
+/// Writes samples of `queue` at these times for each of `instances`.
+async fn remote_write(fixture: &Fixture, token: &str, instances: &[&str], times: &[i64]) -> Answer {
+    let field = |number: u32, bytes: &[u8]| {
+        let mut out = Vec::new();
+        prost::encoding::bytes::encode(number, &bytes.to_vec(), &mut out);
+        out
+    };
+    let label =
+        |name: &str, value: &str| field(1, &[field(1, name.as_bytes()), field(2, value.as_bytes())].concat());
+    let sample = |at: &i64| {
+        let mut sample = Vec::new();
+        prost::encoding::int64::encode(2, at, &mut sample);
+        field(2, &sample)
+    };
+    let samples: Vec<u8> = times.iter().flat_map(sample).collect();
+    let series = |host: &&str| {
+        field(1, &[label("__name__", "queue"), label("instance", host), samples.clone()].concat())
+    };
+    let body = snap::raw::Encoder::new()
+        .compress_vec(&instances.iter().flat_map(series).collect::<Vec<_>>())
+        .unwrap();
+    let request = fixture.request(reqwest::Method::POST, "/prometheus/api/v1/write", token);
+    Answer::read(request.header("content-encoding", "snappy").body(body).send().await.unwrap()).await
+}
+
 #[tokio::test]
 async fn remote_write_reaches_only_the_nodes_of_the_caller() {
     let fixture = start().await;
     fixture.seed().await;
-    let field = |number: u8, bytes: &[u8]| [&[number << 3 | 2, bytes.len() as u8], bytes].concat();
-    let label =
-        |name: &str, value: &str| field(1, &[field(1, name.as_bytes()), field(2, value.as_bytes())].concat());
-    let mut sample = Vec::new();
-    prost::encoding::int64::encode(2, &now(&fixture), &mut sample);
-    let series =
-        |host| field(1, &[label("__name__", "queue"), label("instance", host), field(2, &sample)].concat());
-    let body = ["web01", "10.0.0.11:9100", "10.0.0.12:9100"].map(series).concat();
+    let (hosts, times) = (["web01", "10.0.0.11:9100", "10.0.0.12:9100"], [now(&fixture)]);
     let token = fixture
         .token("agent", serde_json::json!({"grants": [{"role": "operator", "labels": "old=yes"}]}))
         .await;
-    let write = async |token: &str| {
-        let request = fixture.request(reqwest::Method::POST, "/prometheus/api/v1/write", token);
-        let body = snap::raw::Encoder::new().compress_vec(&body).unwrap();
-        crate::support::Answer::read(
-            request.header("content-encoding", "snappy").body(body).send().await.unwrap(),
-        )
-        .await
-    };
-    assert_eq!(write(VIEWER).await.status, 403);
-    let answer = write(&token).await.json();
+    assert_eq!(remote_write(&fixture, VIEWER, &hosts, &times).await.status, 403);
+    let answer = remote_write(&fixture, &token, &hosts, &times).await.json();
     assert_eq!((answer["accepted"].as_u64(), answer["dropped"].as_u64()), (Some(1), Some(2)), "{answer}");
     assert_eq!(answer["not_kept"], "`queue` of `web01`: none of your nodes has this name or hostname");
     let counts =
         fixture.handle.read(|state| ["web01", "web02"].map(|node| state.series().count_of_node(node)));
     assert_eq!(counts, [0, 1]);
+}
+
+#[tokio::test]
+async fn remote_write_keeps_exporters_of_one_host_apart_and_takes_samples_in_any_order() {
+    let fixture = start().await;
+    fixture.seed().await;
+    let now = now(&fixture);
+    let times: Vec<i64> =
+        [now + 3_600_000].into_iter().chain((0..2000).map(|back| now - back * 1000)).collect();
+    let answer = remote_write(&fixture, OPERATOR, &["10.0.0.11:9121", "10.0.0.11:9122"], &times).await.json();
+    assert_eq!((answer["accepted"].as_u64(), answer["dropped"].as_u64()), (Some(4000), Some(2)), "{answer}");
+    let ahead = answer["too_far_ahead"].as_str().unwrap();
+    assert!(
+        ahead.starts_with("a sample of `queue` of `web01` is 3") && ahead.ends_with("that measures"),
+        "{ahead}"
+    );
+}
+
+#[tokio::test]
+async fn the_list_of_trigger_states_names_every_node_that_fires() {
+    use serde_json::json;
+    let fixture = start().await;
+    fixture.seed().await;
+    let nodes: Vec<String> = (0..60).map(|number| format!("n{number:02}")).collect();
+    let mut documents: Vec<_> = nodes
+        .iter()
+        .map(|name| json!({"kind": "node", "name": name, "cluster": "web", "hostname": "a"}))
+        .collect();
+    documents.push(json!({"kind": "trigger", "name": "all", "cluster": "web", "for": "0s", "when": [{"counter": "queue", "op": ">", "threshold": 1}], "steps": [{"action": "tidy", "target": "firing-node"}]}));
+    assert_eq!(fixture.post("/api/v1/apply", json!(documents)).await.status, 200);
+    let samples = nodes.iter().map(|node| sample(node, now(&fixture) + 1000, 5.0)).collect();
+    fixture.client(OPERATOR).push_samples(&Pushed { samples }).await.unwrap();
+    let state = &fixture.get("/api/v1/trigger-states?limit=1").await.json()["items"][0];
+    let more: Vec<_> = state["more_nodes"].as_object().unwrap().values().collect();
+    assert_eq!((state["subjects"].as_array().unwrap().len(), more), (50, vec![&json!("firing"); 10]));
 }

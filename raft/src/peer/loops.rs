@@ -416,7 +416,7 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn a_damaged_block_is_fetched_again_from_another_peer() {
+    async fn a_damaged_block_and_those_beside_it_are_fetched_again_from_another_peer() {
         let (first_dir, second_dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let config = |dir: &tempfile::TempDir, name: &str| {
             PeerConfig::new(dir.path(), name, "127.0.0.1:0", "http://127.0.0.1:1")
@@ -431,17 +431,22 @@ mod tests {
         let blocks = |peer: &Peer| peer.replica().read(|state| state.series().status().blocks);
         until("blocks on both", || blocks(&first) > 2 && blocks(&first) == blocks(&second)).await;
         let snapshot = second.backups().snapshot().await.unwrap();
-        let listed = snapshot.export().find_map(|part| match part.unwrap() {
+        let listed = snapshot.export().filter_map(|part| match part.unwrap() {
             crate::store::ExportedPart::Block { key, bytes } => Some((key, bytes)),
             crate::store::ExportedPart::Section { .. } => None,
         });
-        let (key, bytes) = listed.expect("a snapshot names blocks");
-        second.blocks().damage(&key);
+        let listed: Vec<_> = listed.collect();
+        let (key, segment) = (listed[0].0, second.blocks().segment_of(&listed[0].0).unwrap());
+        listed.iter().for_each(|(key, _)| second.blocks().damage(key));
+        assert!(second.blocks().damaged_in(segment).await.len() > 1);
         assert!(second.blocks().get(&key).is_err());
-        until("the block to be whole", || {
-            second.blocks().get(&key).is_ok_and(|read| read == Some(bytes.clone()))
-        })
-        .await;
+        // The others are not read here, which would report them.
+        let deadline = Instant::now() + Duration::from_secs(30);
+        while !second.blocks().damaged_in(segment).await.is_empty() {
+            assert!(Instant::now() < deadline, "not all blocks were replaced");
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        assert_eq!(second.blocks().get(&key).unwrap().as_ref(), Some(&listed[0].1));
         // Held until here, so that none of its blocks was deleted.
         drop(snapshot);
         second.shutdown(Duration::from_secs(1)).await;

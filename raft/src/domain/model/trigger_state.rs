@@ -4,6 +4,7 @@
 //! [`Alarm`] for each trigger (or node, with `per: node`) that has fired or is held back. `crate::decide::watch` explains the
 //! rules.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -228,6 +229,8 @@ pub struct TriggerReport {
     pub subjects: Vec<SubjectReport>,
     /// The number of subjects that were left out.
     pub more: usize,
+    /// The nodes of those among them that are neither ok nor waiting, each with its worst state.
+    pub more_nodes: BTreeMap<Name, Standing>,
 }
 
 impl TriggerReport {
@@ -246,6 +249,7 @@ impl TriggerReport {
             alarms: Vec::new(),
             subjects: Vec::new(),
             more: 0,
+            more_nodes: BTreeMap::new(),
         }
     }
 
@@ -317,7 +321,7 @@ pub enum Standing {
 }
 
 impl Standing {
-    fn new(phase: Phase, data: Data) -> Standing {
+    pub(crate) fn new(phase: Phase, data: Data) -> Standing {
         match (data, phase) {
             (Data::Missing, _) => Standing::NoData,
             (Data::Awaited, Phase::Ok) => Standing::Waiting,

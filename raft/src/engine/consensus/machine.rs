@@ -83,7 +83,10 @@ pub struct SnapshotBuilder {
 
 struct Decoded {
     position: LogPosition,
+    /// Its size without compression, which stands for the work of applying it.
     bytes: usize,
+    /// What it counts towards checkpoints and snapshots. However well it is compressed, that is at least half of `bytes`.
+    counted: usize,
     content: Content,
     responder: Option<ApplyResponder<TypeConfig>>,
 }
@@ -216,24 +219,24 @@ fn undigested(replica: &Arc<SharedState>) -> Option<ReadUndigested> {
 
 fn decode(entry: convert::Entry, responder: Option<ApplyResponder<TypeConfig>>) -> Result<Decoded, Error> {
     let position = LogPosition::from(entry.log_id);
-    let (bytes, content) = match entry.payload {
+    let (stored, content) = match entry.payload {
         EntryPayload::Blank => (0, Content::Blank),
         EntryPayload::Membership(membership) => (0, Content::Membership((&membership).into())),
         EntryPayload::Normal(payload) => match payload.decode() {
-            Ok(proposal) => {
-                // The size stands for the work of applying the entry, and for what it adds to the next checkpoint.
-                let bytes = match &proposal.command {
-                    Command::Packed(packed) => packed.unpacked_bytes(),
-                    _ => payload.0.len(),
-                };
-                (bytes, Content::Proposal(Box::new(proposal)))
-            }
+            Ok(proposal) => (payload.0.len(), Content::Proposal(Box::new(proposal))),
             Err(error) => {
                 return Err(Error::Refused(format!("entry {} cannot be applied: {error}", position.index)));
             }
         },
     };
-    Ok(Decoded { position, bytes: bytes + ENTRY_BYTES, content, responder })
+    let unpacked = match &content {
+        Content::Proposal(proposal) if let Command::Packed(packed) = &proposal.command => {
+            packed.unpacked_bytes()
+        }
+        _ => stored,
+    };
+    let (bytes, counted) = (unpacked + ENTRY_BYTES, stored.max(unpacked / 2) + ENTRY_BYTES);
+    Ok(Decoded { position, bytes, counted, content, responder })
 }
 
 /// Entries that are applied together, and the callers that wait for them.
@@ -263,7 +266,7 @@ impl Core {
         {
             let mut progress = self.progress.lock();
             let mut run = Run::default();
-            for Decoded { position, bytes, content, responder } in batch {
+            for Decoded { position, counted, content, responder, .. } in batch {
                 let mut is_proposal = false;
                 match content {
                     Content::Blank => {}
@@ -281,8 +284,8 @@ impl Core {
                 }
                 run.waiting.push((responder, is_proposal));
                 progress.applied.position = Some(position);
-                progress.since_checkpoint.add(bytes);
-                progress.since_snapshot.add(bytes);
+                progress.since_checkpoint.add(counted);
+                progress.since_snapshot.add(counted);
                 if self.config.is_digest_due(position.index) {
                     self.apply_run(&mut run, position.index, &mut replies);
                     self.comparer.digest(position.index, undigested(&self.replica));

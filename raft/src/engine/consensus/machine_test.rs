@@ -353,7 +353,7 @@ async fn a_snapshot_is_asked_for_only_after_the_checkpoint_that_is_due_with_it()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn packed_samples_count_with_their_whole_size() {
+async fn samples_bring_the_next_checkpoint_nearer_however_well_they_compress() {
     let dir = tempfile::tempdir().unwrap();
     let mut parts = open_in(dir.path(), Expected::Nothing, UpkeepConfig::default()).await;
     let rows = vec![SampleRow { series: RowSeries::New(0), at: 0, value: 0.0 }; 2000];
@@ -361,7 +361,7 @@ async fn packed_samples_count_with_their_whole_size() {
         Command::Samples(SampleBatch { source: SampleSource::Push, keys: Vec::new(), rows }).packed();
     assert!(crate::codec::size_plain(&packed) < 100);
     apply(&mut parts.machine, vec![entry(0, packed)]).await;
-    assert!(parts.machine.core().since().0.bytes > 6000);
+    assert!(parts.machine.core().since().0.bytes > 3000);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,7 +1,10 @@
 //! Replaces damaged blocks of samples on this peer by copies from other peers.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
+use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::engine::RaftEngine;
@@ -9,14 +12,28 @@ use crate::model::PeerId;
 use crate::network::client::Lane;
 use crate::store::BlockKey;
 
-/// Replaces each damaged block that is found. Runs until it is dropped.
+/// How often a segment is read completely, at most. Its damage stays if no other peer has the blocks.
+const CHECK_EVERY: Duration = Duration::from_secs(600);
+
+/// Replaces each damaged block that is found, and the others in its segment, since damage seldom ends at a block. Runs until it
+/// is dropped.
 pub(super) async fn run(consensus: Arc<RaftEngine>) {
+    let blocks = consensus.snapshots.blocks();
+    let mut checked: BTreeMap<u32, Instant> = BTreeMap::new();
     loop {
-        let key = consensus.snapshots.blocks().damaged().await;
-        match mend(&consensus, key).await {
-            Ok(from) => info!(block = ?key, %from, "replaced a damaged block of samples"),
-            Err(reason) => {
-                warn!(block = ?key, reason, "a block of samples is damaged, and no other peer could replace it")
+        let found = blocks.damaged().await;
+        let mut damaged = BTreeSet::from([found]);
+        checked.retain(|_, at| at.elapsed() < CHECK_EVERY);
+        if let Some(segment) = blocks.segment_of(&found).filter(|segment| !checked.contains_key(segment)) {
+            checked.insert(segment, Instant::now());
+            damaged.extend(blocks.damaged_in(segment).await);
+        }
+        for key in damaged {
+            match mend(&consensus, key).await {
+                Ok(from) => info!(block = ?key, %from, "replaced a damaged block of samples"),
+                Err(reason) => {
+                    warn!(block = ?key, reason, "a block of samples is damaged, and no other peer could replace it")
+                }
             }
         }
     }

@@ -79,6 +79,23 @@ impl Blocks {
         }
     }
 
+    /// The number of the segment that has a block.
+    pub fn segment_of(&self, key: &BlockKey) -> Option<u32> {
+        self.database.catalog().segment_of(key)
+    }
+
+    /// Reads all blocks of a segment, and returns those that are damaged.
+    pub async fn damaged_in(&self, segment: u32) -> Vec<BlockKey> {
+        let database = Arc::clone(&self.database);
+        let found = self.database.blocking(move || {
+            let catalog = database.catalog();
+            let keys =
+                catalog.infos().map(|info| info.key).filter(|key| catalog.segment_of(key) == Some(segment));
+            keys.filter(|key| matches!(catalog.get(key), Err(Error::Corrupt { .. }))).collect()
+        });
+        found.await.unwrap_or_default()
+    }
+
     /// Replaces a damaged block by a copy from another peer. Returns false if the copy has other samples, or if the
     /// block is no longer needed.
     ///

@@ -152,3 +152,11 @@ it("reads again what a change touches, and nothing else", async () => {
   expect(keysOf({ kind: "node" })).toEqual([["node"]]);
   expect(keysOf({ kind: "something later" })).toEqual([]);
 });
+
+it("reads the health of a large fleet again only after a rest", async () => {
+  const { isResting } = await import("./live");
+  const query = (nodes: number, fetchStatus = "idle") =>
+    ({ queryKey: ["check", "nodes"], state: { data: Array(nodes), dataUpdatedAt: 0, fetchStatus } }) as never;
+  expect([isResting(query(5000), 4000), isResting(query(5000), 6000)]).toEqual([true, false]);
+  expect([isResting(query(5000, "fetching"), 6000), isResting(query(20, "fetching"), 1)]).toEqual([true, false]);
+});

@@ -1,3 +1,4 @@
+import type { Query } from "@tanstack/react-query";
 import { useEffect } from "react";
 import { SseParser } from "../lib/sse";
 import { newStore, useStore } from "../lib/store";
@@ -88,6 +89,8 @@ export function followOutput(task: number): () => void {
 const HEARTBEAT_MS = 21_000;
 /** Changes within this time are read together. */
 const TOGETHER_MS = 120;
+/** Up to this many nodes, their health is read again after every change. */
+const LIVE_NODES_MAX = 200;
 /** How long a peer may be lost before the page looks for another one. */
 const GIVE_UP_MS = 2500;
 /** How long a hidden tab keeps its stream. */
@@ -170,9 +173,18 @@ function read(keys: unknown[][]): void {
     due.clear();
     for (const queryKey of now) {
       readAfterFirstAnswer(queryKey);
-      void client.invalidateQueries({ queryKey }, { cancelRefetch: true });
+      void client.invalidateQueries({ queryKey, predicate: (query) => !isResting(query) }, { cancelRefetch: true });
     }
   }, TOGETHER_MS);
+}
+
+/**
+ * In a large fleet some check changes all the time. Then the health of all nodes is read again only after a millisecond for each of
+ * them, and never while it is still being read. It is also read at intervals, so no change is missed for long.
+ */
+export function isResting({ queryKey, state }: Pick<Query, "queryKey" | "state">, now = Date.now()): boolean {
+  const nodes = queryKey.join() === "check,nodes" && Array.isArray(state.data) ? state.data.length : 0;
+  return nodes > LIVE_NODES_MAX && (state.fetchStatus === "fetching" || now - state.dataUpdatedAt < nodes);
 }
 
 /**

@@ -2,7 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { useMay } from "../api/rights";
 import { scaling } from "../api/scaling";
-import type { Host } from "../lib/nodes";
+import { type Host, worstFirst } from "../lib/nodes";
 import { squaresOf } from "../lib/squares";
 import "./HostSquares.css";
 
@@ -12,7 +12,9 @@ const SQUARES_MAX = 160;
 /** A square for each host of a cluster, in the colour of its state. */
 export function HostSquares({ cluster, hosts }: { cluster: string; hosts: Host[] }) {
   const enabled = useMay("viewer", { cluster });
-  const squares = squaresOf(cluster, hosts, useQuery({ ...scaling(cluster), enabled }).data?.machines ?? []);
+  // If not all fit, trouble must not be among those that are left out.
+  const ordered = hosts.length > SQUARES_MAX ? worstFirst(hosts) : hosts;
+  const squares = squaresOf(cluster, ordered, useQuery({ ...scaling(cluster), enabled }).data?.machines ?? []);
   return (
     <div className="strip" role="list" aria-label={`Hosts of ${cluster}`}>
       {squares.slice(0, SQUARES_MAX).map(({ name, to, tone, text, look }) => (

@@ -7,7 +7,7 @@ import { type AskingTask, NEEDS_ANSWER } from "./questions";
 import { awaited, doneText, identityOf, NEEDS_APPROVAL, placeText, stepPlace, stepText } from "./runs";
 import { renewalText, type Scaling } from "./scaling";
 import { spanText } from "./time";
-import { byCause, failureText, mishapsOf } from "./triggers";
+import { byCause, failureText, mishapsOf, subjectsOf } from "./triggers";
 import { listText, plural, valueText } from "./value";
 
 type TriggerState = Schemas["TriggerState"];
@@ -103,13 +103,15 @@ function inState(known: Known, state: string, isTold: (subject: Subject) => bool
     const trigger = triggers.find(({ name }) => name === one.trigger);
     const watched = trigger?.when.map(({ counter }) => counter) ?? [];
     const byWindow = new Map<Window | undefined, Subject[]>();
-    for (const subject of one.enabled ? one.subjects : []) {
+    for (const subject of one.enabled ? subjectsOf(one) : []) {
       if (subject.state === state && !isTold(subject)) {
         const muted = mutes(windows, trigger?.cluster, subject.node, now, {
           trigger: one.trigger,
           nodes: known.nodes ?? [],
         });
-        byWindow.set(muted, [...(byWindow.get(muted) ?? []), subject]);
+        const same = byWindow.get(muted) ?? [];
+        same.push(subject);
+        byWindow.set(muted, same);
       }
     }
     return [...byWindow].map(([muted, subjects]) => ({

@@ -1,4 +1,5 @@
 import type { Schemas } from "../api/client";
+import { subjectsOf } from "./triggers";
 
 export type Window = Schemas["MaintenanceWindow"];
 
@@ -74,7 +75,7 @@ export function mutesAll(
   nodes: readonly Labelled[] = [],
 ): Window | undefined {
   const about = { trigger: name, nodes };
-  const worst = state?.subjects.filter((one) => one.state === state.state && one.state !== "ok") ?? [];
+  const worst = state ? subjectsOf(state).filter((one) => one.state === state.state && one.state !== "ok") : [];
   const found = worst.map(({ node }) => mutes(windows, cluster, node, now, about));
   return mutes(windows, cluster, null, now, about) ?? (found.every(Boolean) ? found[0] : undefined);
 }

@@ -138,11 +138,12 @@ it("tells what triggers have against a node, and not what they have against othe
     { node: "web02", state: "firing", counter: "load", value: 5 },
   ];
   const states = [
-    { trigger: "busy", enabled: true, subjects },
+    { trigger: "busy", enabled: true, subjects, more_nodes: { web09: "no-data" } },
     { trigger: "calm", enabled: true, subjects: [{ node: "web01", state: "ok" }] },
     { trigger: "off", enabled: false, subjects },
   ] as never;
   expect(troublesOn(states, "web01")).toEqual([{ trigger: "busy", state: "firing", counter: "memory", value: 9 }]);
+  expect(troublesOn(states, "web09")).toEqual([{ trigger: "busy", state: "no-data", counter: null, value: null }]);
   expect(troublesOn(states, "web03")).toEqual([]);
 });
 

@@ -272,17 +272,27 @@ export interface Objection {
   value: number | null;
 }
 
+/** All subjects of a trigger that are known. Of those that the API has left out, only the node and the state are. */
+export function subjectsOf({ subjects, more_nodes }: Schemas["TriggerState"]): Schemas["TriggerSubject"][] {
+  const more = Object.entries(more_nodes ?? {});
+  return [...subjects, ...more.map(([node, state]) => ({ node, state, no_data: false, held: "0s", samples: [] }))];
+}
+
 /** The triggers that are not ok on each node, each with the worst of its series there. */
 export function troublesByNode(states: readonly Schemas["TriggerState"][]): Map<string, Objection[]> {
   const found = new Map<string, Objection[]>();
-  for (const { trigger, enabled, subjects } of states) {
-    const own = enabled ? subjects.filter(({ state }) => state !== "ok" && state !== "waiting") : [];
-    for (const node of new Set(own.map((subject) => subject.node))) {
-      const here = own.filter((subject) => subject.node === node);
+  for (const one of states.filter(({ enabled }) => enabled)) {
+    const byNode = new Map<string, Schemas["TriggerSubject"][]>();
+    for (const subject of subjectsOf(one)) {
+      if (subject.node && subject.state !== "ok" && subject.state !== "waiting") {
+        byNode.set(subject.node, [...(byNode.get(subject.node) ?? []), subject]);
+      }
+    }
+    for (const [node, here] of byNode) {
       const state = worstOf(here);
       const worst = here.find((subject) => subject.state === state);
-      if (node && state && worst) {
-        const objection = { trigger, state, counter: worst.counter ?? null, value: worst.value ?? null };
+      if (state && worst) {
+        const objection = { trigger: one.trigger, state, counter: worst.counter ?? null, value: worst.value ?? null };
         found.set(node, [...(found.get(node) ?? []), objection]);
       }
     }

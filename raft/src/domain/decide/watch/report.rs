@@ -1,12 +1,12 @@
 //! Reports on the state of a trigger, for people.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::super::hold;
 use super::{Environment, Mode, Subject, Watch, bits, short};
 use crate::model::{
-    AlarmReport, Data, Matching, Phase, SubjectReport, SubjectState, Timestamp, TriggerReport,
+    AlarmReport, Data, Matching, Phase, Standing, SubjectReport, SubjectState, Timestamp, TriggerReport,
 };
 
 impl Watch {
@@ -44,7 +44,15 @@ impl Watch {
             let phase = self.phase(subject);
             (std::cmp::Reverse(rank(phase, data(subject))), phase.since())
         });
-        subjects.truncate(max);
+        let mut more_nodes = BTreeMap::new();
+        for subject in subjects.drain(max.min(total)..) {
+            let standing = Standing::new(self.phase(&subject), data(&subject));
+            if let Some(node) =
+                self.node_of(&subject).filter(|_| !matches!(standing, Standing::Ok | Standing::Waiting))
+            {
+                more_nodes.entry(node.clone()).or_insert(standing);
+            }
+        }
         let first = subjects.first();
         let mut alarms: Vec<_> = self.alarms.iter().collect();
         if alarms.len() > max {
@@ -65,6 +73,7 @@ impl Watch {
             from: Some(self.row.from),
             alarms: alarms.collect(),
             more: total - subjects.len(),
+            more_nodes,
             subjects: subjects
                 .into_iter()
                 .map(|subject| SubjectReport { data: data(&subject), ..self.subject_report(subject) })

@@ -61,6 +61,11 @@ impl Catalog {
         std::iter::successors(after(Bound::Unbounded), move |last| after(Bound::Excluded(last.key)))
     }
 
+    /// The number of the segment that has a block.
+    pub(in crate::engine::store) fn segment_of(&self, key: &BlockKey) -> Option<u32> {
+        self.0.read().slots.get(key).map(|slot| slot.segment)
+    }
+
     /// Reads a block from the disk.
     ///
     /// # Errors

@@ -55,7 +55,7 @@ function Series({ subject: { node, counter, instance, no_data }, cluster }: { su
       ) : (
         cluster
       )}
-      {instance && <div className="desc mono">{instance}</div>}
+      {instance && <div className="desc mono anywhere">{instance}</div>}
       {no_data && <div className="desc">missing samples</div>}
     </>
   );
