@@ -273,6 +273,7 @@ async fn leadership_goes_to_a_peer_that_has_just_come_back() {
         if missed { Ok(()) } else { Err(format!("{members:?}")) }
     })
     .await;
+    fleet.put(leader, "meanwhile").await.unwrap();
     fleet.open(back).await;
     fleet.peer(leader).engine().transfer_leader(PeerId(back), Instant::now() + PATIENCE).await.unwrap();
     assert_eq!(fleet.leader().await, back);

@@ -20,7 +20,7 @@ use crate::wakeups;
 
 /// How often peers ask each other for their status.
 const PING_INTERVAL: Duration = Duration::from_millis(500);
-/// How long the new leader may take to answer a ping before the handover, and the pause between attempts.
+/// How long the new leader may take to answer a ping and to catch up before the handover, and the pause between attempts.
 const ANSWER_PATIENCE: Duration = Duration::from_secs(2);
 const ANSWER_PAUSE: Duration = Duration::from_millis(50);
 /// How long one attempt to hand over may take before the next.
@@ -235,14 +235,21 @@ impl RaftEngine {
             return refused(format!("the address of peer {to} is not known"));
         };
         let patience = deadline.min(Instant::now() + ANSWER_PATIENCE);
+        let applied = self.replica.applied();
         loop {
-            match link.call(GROUP, &Ping {}, patience).await {
+            let answer = link.call(GROUP, &Ping {}, patience).await;
+            let may_wait = Instant::now() + ANSWER_PAUSE * 2 < patience;
+            match answer {
                 Ok(Pong { refuses: Some(reason), .. }) => {
                     return refused(format!("peer {to} refuses writes: {reason}"));
                 }
+                // If it lacks entries, another peer would be elected.
+                Ok(Pong { last_log, .. }) if last_log < applied && may_wait => {
+                    tokio::time::sleep(ANSWER_PAUSE).await
+                }
                 Ok(_) => break,
                 // It may have just restarted, and this peer may not have reconnected yet.
-                Err(_) if Instant::now() + ANSWER_PAUSE < patience => tokio::time::sleep(ANSWER_PAUSE).await,
+                Err(_) if may_wait => tokio::time::sleep(ANSWER_PAUSE).await,
                 Err(error) => {
                     return refused(format!("peer {to} does not answer, so it can't lead: {error}"));
                 }
