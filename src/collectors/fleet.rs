@@ -23,7 +23,7 @@ use super::jmx::Rates;
 use super::outbox::{Backlog, Parcel, Row};
 use super::plan::{Job, NodePlan, Planner};
 use super::read_result::Measured;
-use super::round::{Due, Ended, Results, Round};
+use super::round::{Due, Ended, Pace, Results, Round};
 use super::schedule::{Agenda, Cadence};
 use super::ssh::Reader;
 use super::status::{CheckLog, Urgency, calm_pause};
@@ -84,8 +84,7 @@ struct Watched {
     /// When its next reading is due.
     due_ms: i64,
     is_going_on: bool,
-    /// How long its script ran the last time.
-    took_ms: u32,
+    pace: Pace,
     log: CheckLog,
     rates: Arc<Rates>,
 }
@@ -256,7 +255,7 @@ impl Fleet {
                 cadence,
                 due_ms: cadence.first_due(now, newest.get(&counter).copied()),
                 is_going_on: false,
-                took_ms: 0,
+                pace: Pace::default(),
                 log: CheckLog::default(),
                 rates: Arc::default(),
             };
@@ -328,7 +327,7 @@ impl Fleet {
                     self.metrics.lag_ms.add(u64::try_from(late.as_millis()).unwrap_or(0));
                     watched.is_going_on = true;
                     let (job, rates) = (Arc::clone(&watched.job), Arc::clone(&watched.rates));
-                    readings.push(Due { id: watched.id, job, rates, tick, took_ms: watched.took_ms });
+                    readings.push(Due { id: watched.id, job, rates, tick, pace: watched.pace });
                 }
             }
             node.schedule(&name, &mut self.agenda);
@@ -358,7 +357,7 @@ impl Fleet {
             let Some(outcome) = outcome else { continue };
             self.metrics.checks.add_one();
             self.metrics.check_ms.add(u64::try_from(duration.as_millis()).unwrap_or(0));
-            watched.took_ms = outcome.output.as_ref().map_or(0, |output| output.duration_ms);
+            watched.pace.observe(outcome.output.as_ref().map(|output| output.duration_ms));
             watched.log.observe(tick, &outcome);
             if watched.log.urgency(now) == Urgency::Now {
                 reports.extend(watched.log.take(counter, now));

@@ -31,8 +31,27 @@ pub(super) struct Due {
     pub(super) rates: Arc<Rates>,
     /// The timestamp of its samples.
     pub(super) tick: Timestamp,
-    /// How long its script ran the last time; 0 if it did not get its turn.
-    pub(super) took_ms: u32,
+    pub(super) pace: Pace,
+}
+
+/// Orders the scripts of a round. Slow ones come last, or they would take all turns from quick ones. Among each of the two, those
+/// come first that did not get their turn the last time.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub(super) struct Pace {
+    is_slow: bool,
+    has_run: bool,
+}
+
+impl Pace {
+    const SLOW_MS: u32 = 100;
+
+    /// Records how long the script ran, or that it did not.
+    pub(super) fn observe(&mut self, took_ms: Option<u32>) {
+        *self = Pace {
+            is_slow: took_ms.map_or(self.is_slow, |ms| ms >= Pace::SLOW_MS),
+            has_run: took_ms.is_some(),
+        };
+    }
 }
 
 /// A reading that has ended.
@@ -73,8 +92,7 @@ impl Round {
         };
         let is_script = |due: &Due| matches!(due.job.work, Work::Ssh(_));
         let (mut scripts, of_jvms): (Vec<_>, Vec<_>) = self.readings.into_iter().partition(is_script);
-        // Slow scripts would take all turns from the quick ones after them.
-        scripts.sort_by_key(|due| due.took_ms);
+        scripts.sort_by_key(|due| due.pace);
         // These begin together, so that one request to a JVM reads them all.
         let mut running: FuturesUnordered<_> = of_jvms.into_iter().map(|due| Box::pin(read(due))).collect();
         let shortest = scripts.iter().map(|due| due.job.interval).min().unwrap_or_default();
@@ -105,5 +123,21 @@ impl Round {
         while let Some(ended) = slow.next().await {
             let _ = results.send((self.node.clone(), ended));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn quick_scripts_come_before_slow_ones_even_if_these_got_no_turn() {
+        let after = |runs: &[Option<u32>]| {
+            let mut pace = Pace::default();
+            runs.iter().for_each(|took_ms| pace.observe(*took_ms));
+            pace
+        };
+        let ordered = [&[Some(5), None][..], &[Some(5)], &[Some(3000), None], &[Some(3000)]].map(after);
+        assert!(ordered.is_sorted_by(|one, next| one < next), "{ordered:?}");
     }
 }

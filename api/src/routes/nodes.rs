@@ -16,8 +16,8 @@ use crate::types::{Check, FieldError, HostKeys, List, Time};
 
 /// Maximum number of readings that a search looks at for one page.
 const SEARCHED_MAX: usize = 50_000;
-/// The newest sample of a reading is looked for in this many of its series. These are the newest series, because
-/// older ones may have ended. Those that go on are all written together.
+/// The newest sample of a counter on a node is looked for in this many of its oldest series, and of its newest. Those that go on are
+/// all written together, but either end may have ended.
 const SERIES_LOOKED_AT: usize = 16;
 /// How many readings are looked at before the lock of the state is released for a moment.
 const LOOKED_AT_ONCE: usize = 10_000;
@@ -139,7 +139,9 @@ fn shown(state: &State, node: Name, counter: Name, status: &CheckStatus) -> Chec
 /// The time of the newest sample of a counter on a node.
 pub(super) fn newest_sample(state: &State, counter: &Name, node: &Name) -> Option<Timestamp> {
     let series = state.series().of_counter_on(counter.as_str(), node.as_str());
-    let newest = series.into_iter().rev().take(SERIES_LOOKED_AT).filter_map(|id| state.series().latest(id));
+    let (oldest, rest) = series.split_at(series.len().min(SERIES_LOOKED_AT));
+    let ends = oldest.iter().chain(rest.iter().rev().take(SERIES_LOOKED_AT));
+    let newest = ends.filter_map(|id| state.series().latest(*id));
     newest.map(|(at, _)| Timestamp(at)).max()
 }
 

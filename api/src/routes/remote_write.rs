@@ -252,7 +252,9 @@ fn named<'a>(labels: &mut Vec<Label<'a>>) -> (&'a [u8], &'a [u8], Option<String>
         None => split_port(take(b"instance").unwrap_or_default()),
     };
     // It tells several exporters of one job on a host apart.
-    labels.extend(port.map(|port| (&b"port"[..], port)));
+    let name: &[u8] =
+        if labels.iter().any(|(name, _)| *name == b"port") { b"instance_port" } else { b"port" };
+    labels.extend(port.map(|port| (name, port)));
     labels.sort_unstable();
     let mut instance = String::new();
     for (name, value) in labels {
@@ -360,6 +362,7 @@ mod tests {
                 "mode=idle __name__=cpu cpu=0 instance=[::1]:9100 empty=",
                 r#"cpu ::1 {cpu="0",mode="idle",port="9100"}"#,
             ),
+            ("__name__=up port=80 instance=a:1", r#"up a {instance_port="1",port="80"}"#),
             ("__name__=up instance=::1", "up ::1 -"),
             ("__name__=up node=db01 instance=a:1", r#"up db01 {instance="a:1"}"#),
         ] {
