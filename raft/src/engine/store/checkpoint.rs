@@ -215,6 +215,11 @@ impl Rows {
     }
 
     fn commit(&mut self, mut batch: Batch, record: Record, puts: u64) -> Result<(), Error> {
+        // A large batch is written in steps. A version that can't complete it after a crash then finds a record that it refuses.
+        batch.changes.insert(
+            0,
+            (RECORD_KEY.into(), Some(codec::encode(FormatKind::Checkpoint, SCHEMA + 1, &())?.into())),
+        );
         batch.insert(RECORD_KEY, codec::encode(FormatKind::Checkpoint, SCHEMA, &record)?);
         batch.insert(PUTS_KEY, &stored_puts(puts));
         self.tree.apply(batch)?;
@@ -351,7 +356,7 @@ impl Rows {
             moved();
             batch.insert(part.stored_key(generation)?, part.stored_value());
             bytes += part.bytes.len() + part.key.len();
-            if bytes > COPY_BYTES {
+            if bytes > COPY_BYTES || batch.changes.len() == Batch::SMALL_MAX {
                 bytes = 0;
                 self.tree.apply(std::mem::take(&mut batch))?;
                 sync()?;

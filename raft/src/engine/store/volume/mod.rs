@@ -2,6 +2,7 @@
 //! with the files of the operating system and sled. Simulations use others, which can lose unsynced data or fail on
 //! demand.
 
+mod sled_tree;
 mod system;
 
 use std::io;
@@ -129,6 +130,9 @@ pub struct Batch {
 }
 
 impl Batch {
+    /// A batch with more changes than this is written twice, to save memory.
+    pub const SMALL_MAX: usize = 8192;
+
     /// Adds a write of `value` under `key` to the batch. It replaces any existing value.
     pub fn insert(&mut self, key: impl Into<Bytes>, value: impl Into<Bytes>) {
         self.changes.push((key.into(), Some(value.into())));

@@ -1,13 +1,13 @@
 use std::fs::{self, OpenOptions};
 use std::io;
-use std::ops::Bound;
 use std::os::unix::fs::FileExt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::{Batch, Bytes, Database, Entries, File, Jobs, Mode, Tree, Volume};
+use super::sled_tree::{SledTree, sled_error};
+use super::{Database, File, Jobs, Mode, Tree, Volume};
 use crate::store::{Error, files};
 
 /// How long to wait for a database that was just closed and is still locked.
@@ -92,15 +92,15 @@ impl File for fs::File {
     }
 }
 
-struct Sled {
-    db: sled::Db,
-    dir: PathBuf,
+#[derive(Clone)]
+pub(super) struct Sled {
+    pub(super) db: sled::Db,
+    pub(super) dir: PathBuf,
 }
 
 impl Database for Sled {
     fn tree(&self, name: &str) -> Result<Arc<dyn Tree>, Error> {
-        let tree = self.db.open_tree(name).map_err(|error| sled_error("opening the state", error))?;
-        Ok(Arc::new(tree))
+        Ok(Arc::new(SledTree::open(&self.db, name, self.clone())?))
     }
 
     // sled's own flush does not always reach the disk.
@@ -115,37 +115,6 @@ impl Database for Sled {
 
     fn size_on_disk(&self) -> Result<u64, Error> {
         self.db.size_on_disk().map_err(|error| sled_error("measuring the state", error))
-    }
-}
-
-impl Tree for sled::Tree {
-    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        sled::Tree::get(self, key).map_err(|error| sled_error("reading the state", error))
-    }
-
-    fn range(&self, from: &[u8], to: Option<&[u8]>) -> Entries {
-        let to = to.map_or(Bound::Unbounded, |to| Bound::Excluded(to.to_vec()));
-        let entries = sled::Tree::range(self, (Bound::Included(from.to_vec()), to));
-        Box::new(entries.map(|entry| entry.map_err(|error| sled_error("reading the state", error))))
-    }
-
-    fn apply(&self, batch: Batch) -> Result<(), Error> {
-        let mut changes = sled::Batch::default();
-        for (key, value) in batch.changes {
-            match value {
-                Some(value) => changes.insert(key, value),
-                None => changes.remove(key),
-            }
-        }
-        self.apply_batch(changes).map_err(|error| sled_error("writing the state", error))
-    }
-}
-
-fn sled_error(doing: &str, error: sled::Error) -> Error {
-    match error {
-        sled::Error::Io(error) => Error::io(doing, error),
-        sled::Error::Corruption { .. } => Error::corrupt("the state's database", format!("{doing}: {error}")),
-        other => Error::io(doing, io::Error::other(other.to_string())),
     }
 }
 
