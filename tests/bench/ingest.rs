@@ -87,9 +87,9 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     let of = |part: &str| -> Vec<f64> {
         plane.peers.iter().map(|peer| disk_bytes(&peer.data.join(part)) as f64 / total).collect()
     };
-    let (rows, blocks) = (of("state"), of("blocks"));
-    let both: Vec<f64> = rows.iter().zip(&blocks).map(|(rows, blocks)| rows + blocks).collect();
-    table.at_most("B", "disk: data and index, a copy", &both, "B a sample", 1.0);
+    let (rows, layers, blocks) = (of("state"), of("layers"), of("blocks"));
+    let all: Vec<f64> = (0..blocks.len()).map(|peer| rows[peer] + layers[peer] + blocks[peer]).collect();
+    table.at_most("B", "disk: data and index, a copy", &all, "B a sample", 1.0);
     table.note("B", "disk: of that the sealed blocks", &blocks, "B a sample");
     table.note("B", "disk: log kept beside", &of("log"), "B a sample");
     table.note("B", "disk: snapshot kept beside", &of("snapshots"), "B a sample");

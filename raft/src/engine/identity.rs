@@ -31,7 +31,7 @@ const NEIGHBOURS_SCHEMA: u16 = 1;
 const IDENTITY_FILE: &str = "identity";
 
 /// The subdirectories of a data directory.
-const OWN_DIRS: [&str; 6] = ["tls", "log", "state", "blocks", "snapshots", "incoming"];
+const OWN_DIRS: [&str; 7] = ["tls", "log", "state", "layers", "blocks", "snapshots", "incoming"];
 
 /// Why a data directory can't be used.
 #[derive(Debug, thiserror::Error)]

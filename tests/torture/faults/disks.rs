@@ -129,7 +129,7 @@ pub(super) async fn damaged_state(plane: &mut Plane, place: usize, rng: &mut Std
     plane.disturb(place);
     plane.peers[place].kill();
     let data = &plane.peers[place].data;
-    let files = [files(&data.join("state")), files(&data.join("blocks"))].concat();
+    let files = ["state", "layers", "blocks"].map(|dir| files(&data.join(dir))).concat();
     let file = files.choose(rng).ok_or("there is no database")?;
     let what = match rng.random_range(0..3) {
         0 => flip(file, rng).map(|()| "a bit was flipped")?,

@@ -377,6 +377,12 @@ mod prefix {
     pub(super) const FAILURES: u8 = b'f';
 }
 
+/// Whether a row is a measurement: the name or the open samples of a series, or the result of a check. These are stored apart from the
+/// other rows, so the answer for a key is part of the format.
+pub(crate) fn is_measurement(key: &[u8]) -> bool {
+    matches!(key.first(), Some(&(prefix::CHECKS | series::DICTIONARY_PREFIX | series::HEAD_PREFIX)))
+}
+
 /// All tables of a state, borrowed in the way in which the state is given. The macro names every field of [`State`], either
 /// as a table or as something else, so a new field does not compile until it is added here.
 macro_rules! tables {

@@ -1,14 +1,10 @@
-//! The rows of the state in the database, as of one log position.
+//! The rows of the state on disk, as of one log position.
 //!
-//! A checkpoint is one atomic batch: the rows that changed, the position, and the membership. Values above 6 KiB are
-//! split into parts, each with its own checksum. The reason is that sled writes up to 17 values as one page, and puts a
-//! page above 128 KiB into a separate file, which our sync does not cover and which sled does not delete reliably. Keys
-//! begin with a generation: a snapshot is written as a new generation next to the current rows, and one small batch
-//! makes it the current one.
+//! A checkpoint is one atomic batch in sled: the rows that changed (`parts`), the position, and the membership. The rows of measurements
+//! are written before it, as a new file that the batch names (`layers`). Keys in sled begin with a generation: a snapshot is written as
+//! a new generation next to the current rows, and one small batch makes it the current one.
 //!
 //! ```text
-//! key    generation u32 | length of key u16 | key | part u16
-//! value  crc32 u32 | parts u16 | bytes                          the checksum covers everything except the generation
 //! key    0 u32 | "checkpoint"     value  the record, in its envelope
 //! key    0 u32 | "puts"           value  crc32 u32 | u64        how many times blocks had been stored
 //! ```
@@ -18,42 +14,63 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::layers::{self, Layer, Layers};
+use super::parts::{Joiner, Part, Row, check_size, split, stored_key};
 use super::volume::{Batch, Database, Entries, Tree};
 use super::{Applied, Error};
 use crate::codec::{self, FormatKind};
 use crate::series::RowChange;
+use crate::state::is_measurement;
 
-/// The maximum number of bytes of a value under one key.
-pub(super) const PART_BYTES_MAX: usize = 6 << 10;
-const SCHEMA: u16 = 6;
+const SCHEMA: u16 = 7;
+/// The schema in which all rows were in sled.
+const SCHEMA_WITHOUT_LAYERS: u16 = 6;
 /// How many bytes are copied at a time. They stay in memory until they are synced.
 const COPY_BYTES: usize = 4 << 20;
+/// More layers than this are merged, however small they are. Reading needs an open file and a buffer for each.
+const LAYERS_MAX: usize = 32;
 const RECORD_KEY: &[u8] = b"\0\0\0\0checkpoint";
 const PUTS_KEY: &[u8] = b"\0\0\0\0puts";
 const FIRST_GENERATION: u32 = 1;
 
+/// A complete set of rows.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(super) struct Generation {
+    number: u32,
+    /// The number of parts in sled. Without it, a lost part would go unnoticed.
+    parts: u64,
+    /// The oldest first.
+    layers: Vec<Layer>,
+}
+
 /// Describes the current rows.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 struct Record {
-    generation: u32,
-    /// The number of parts. Without it, a lost part would go unnoticed.
-    parts: u64,
+    generation: Generation,
     applied: Applied,
 }
 
-/// A part of a row, in the database or in a snapshot.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Part<'a> {
-    pub(super) key: &'a [u8],
-    pub(super) part: u16,
-    pub(super) parts: u16,
-    pub(super) bytes: &'a [u8],
+impl Record {
+    /// Also returns whether it has the present schema.
+    fn decode(bytes: &[u8]) -> Result<(Record, bool), codec::Error> {
+        match codec::decode(FormatKind::Checkpoint, SCHEMA, bytes) {
+            Err(codec::Error::UnknownSchema { found: SCHEMA_WITHOUT_LAYERS, .. }) => {
+                let (number, parts, applied) =
+                    codec::decode(FormatKind::Checkpoint, SCHEMA_WITHOUT_LAYERS, bytes)?;
+                Ok((Record { generation: Generation { number, parts, layers: Vec::new() }, applied }, false))
+            }
+            record => Ok((record?, true)),
+        }
+    }
 }
 
 /// The rows. Only the storage thread uses them.
 pub(super) struct Rows {
+    db: Arc<dyn Database>,
     tree: Arc<dyn Tree>,
+    layers: Layers,
     record: Record,
+    has_present_schema: bool,
     /// How many times blocks had been stored when the checkpoint was written.
     puts: u64,
     next_generation: u32,
@@ -83,84 +100,26 @@ fn read_puts(value: &[u8]) -> Result<u64, Error> {
     }
 }
 
-impl<'a> Part<'a> {
-    fn checksum(&self) -> u32 {
-        let mut hasher = crc32fast::Hasher::new();
-        hasher.update(&(self.key.len() as u64).to_be_bytes());
-        hasher.update(self.key);
-        hasher.update(&self.part.to_be_bytes());
-        hasher.update(&self.parts.to_be_bytes());
-        hasher.update(self.bytes);
-        hasher.finalize()
-    }
-
-    fn stored_key(&self, generation: u32) -> Result<Vec<u8>, Error> {
-        stored_key(generation, self.key, self.part)
-    }
-
-    fn stored_value(&self) -> Vec<u8> {
-        let mut value = Vec::with_capacity(6 + self.bytes.len());
-        value.extend_from_slice(&self.checksum().to_be_bytes());
-        value.extend_from_slice(&self.parts.to_be_bytes());
-        value.extend_from_slice(self.bytes);
-        value
-    }
-
-    /// Decodes and checks what [`Part::stored_key`] and [`Part::stored_value`] returned.
-    fn read(key: &'a [u8], value: &'a [u8]) -> Result<Part<'a>, Error> {
-        let damaged = || corrupt(format!("the row {} does not match its checksum", key.escape_ascii()));
-        let (_, rest) = key.split_at_checked(4).ok_or_else(damaged)?;
-        let (len, rest) = rest.split_first_chunk::<2>().ok_or_else(damaged)?;
-        let (key, part) = rest.split_at_checked(usize::from(u16::from_be_bytes(*len))).ok_or_else(damaged)?;
-        let part = u16::from_be_bytes(part.try_into().map_err(|_| damaged())?);
-        let (crc, rest) = value.split_first_chunk::<4>().ok_or_else(damaged)?;
-        let (parts, bytes) = rest.split_first_chunk::<2>().ok_or_else(damaged)?;
-        let found = Part { key, part, parts: u16::from_be_bytes(*parts), bytes };
-        if u32::from_be_bytes(*crc) != found.checksum() || found.part >= found.parts {
-            return Err(damaged());
-        }
-        Ok(found)
-    }
-}
-
-fn stored_key(generation: u32, key: &[u8], part: u16) -> Result<Vec<u8>, Error> {
-    let len = u16::try_from(key.len()).map_err(|_| Error::Refused("a row's key is too long".to_string()))?;
-    let mut out = Vec::with_capacity(8 + key.len());
-    out.extend_from_slice(&generation.to_be_bytes());
-    out.extend_from_slice(&len.to_be_bytes());
-    out.extend_from_slice(key);
-    out.extend_from_slice(&part.to_be_bytes());
-    Ok(out)
-}
-
-/// Splits a value into parts. A value that is too large to be read again is refused.
-fn parts<'a>(key: &'a [u8], value: &'a [u8]) -> Result<impl Iterator<Item = Part<'a>>, Error> {
-    let count = value.len().div_ceil(PART_BYTES_MAX).max(1);
-    let parts = u16::try_from(count).ok().filter(|_| value.len() <= codec::BYTES_MAX).ok_or_else(|| {
-        let (key, bytes) = (key.escape_ascii(), value.len());
-        Error::Refused(format!("the row {key} has {bytes} bytes; at most {} can be stored", codec::BYTES_MAX))
-    })?;
-    Ok((0..parts).map(move |part| {
-        let from = usize::from(part) * PART_BYTES_MAX;
-        Part { key, part, parts, bytes: &value[from..value.len().min(from + PART_BYTES_MAX)] }
-    }))
-}
-
 impl Rows {
-    pub(super) fn open(db: &dyn Database) -> Result<Rows, Error> {
+    pub(super) fn open(db: &Arc<dyn Database>, layers: Layers) -> Result<Rows, Error> {
         let tree = db.tree("rows")?;
-        let record = match tree.get(RECORD_KEY)? {
-            Some(bytes) => codec::decode(FormatKind::Checkpoint, SCHEMA, &bytes)?,
-            None => Record { generation: FIRST_GENERATION, parts: 0, applied: Applied::default() },
+        let (record, has_present_schema) = match tree.get(RECORD_KEY)? {
+            Some(bytes) => Record::decode(&bytes)?,
+            None => {
+                let generation = Generation { number: FIRST_GENERATION, parts: 0, layers: Vec::new() };
+                (Record { generation, applied: Applied::default() }, true)
+            }
         };
         let puts = tree.get(PUTS_KEY)?.map_or(Ok(0), |value| read_puts(&value))?;
-        let mut rows = Rows { tree, next_generation: record.generation + 1, stale: Vec::new(), record, puts };
+        let (db, next_generation) = (Arc::clone(db), record.generation.number + 1);
+        let mut rows =
+            Rows { db, tree, layers, record, has_present_schema, puts, next_generation, stale: Vec::new() };
         let mut from = FIRST_GENERATION;
         while let Some(entry) = rows.tree.range(&from.to_be_bytes(), None).next() {
             let (key, _) = entry?;
             let first = key.first_chunk().ok_or_else(|| corrupt("a key is too short"))?;
             let generation = u32::from_be_bytes(*first);
-            if generation != rows.record.generation {
+            if generation != rows.record.generation.number {
                 rows.stale.push(generation);
             }
             let Some(next) = generation.checked_add(1) else { break };
@@ -180,8 +139,8 @@ impl Rows {
         self.puts
     }
 
-    /// Writes a checkpoint without syncing it. If a key changes several times, the last change counts. `puts` is the
-    /// number of times that blocks were stored; those blocks must already be durable.
+    /// Writes a checkpoint durably. If a key changes several times, the last change counts. `puts` is the number of times that blocks
+    /// were stored; those blocks must already be durable.
     pub(super) fn write(
         &mut self,
         changes: Vec<RowChange>,
@@ -189,62 +148,74 @@ impl Rows {
         puts: u64,
         moved: impl Fn(),
     ) -> Result<(), Error> {
-        let changes: BTreeMap<_, _> = changes.into_iter().map(|change| (change.key, change.value)).collect();
-        let mut batch = Batch::default();
-        let mut record = Record { applied, ..self.record.clone() };
-        for (key, value) in changes {
+        let in_order = |RowChange { key, value }| ((layers::order(&key).0, key), value);
+        let changes: BTreeMap<_, _> = changes.into_iter().map(in_order).collect();
+        let mut generation = self.record.generation.clone();
+        let (mut batch, mut layer) = (Batch::default(), self.layers.begin(&generation.layers));
+        for ((_, key), make) in changes {
             moved();
-            let first = stored_key(record.generation, &key, 0)?;
-            let before = match self.tree.get(&first)? {
-                Some(value) => Part::read(&first, &value)?.parts,
-                None => 0,
-            };
-            let mut after = 0;
-            if let Some(make) = value {
-                for part in parts(&key, &make())? {
-                    batch.insert(part.stored_key(record.generation)?, part.stored_value());
-                    after = part.parts;
-                }
+            let value = make.map(|make| make());
+            if is_measurement(&key) {
+                layer.add(key, value.as_deref())?;
+            } else {
+                self.change(&mut generation, &mut batch, &key, value.as_deref())?;
             }
-            for part in after..before {
-                batch.remove(stored_key(record.generation, &key, part)?);
-            }
-            record.parts = record.parts - u64::from(before) + u64::from(after);
         }
-        self.commit(batch, record, puts)
+        generation.layers.extend(layer.finish()?);
+        self.commit(batch, Record { generation, applied }, puts)
     }
 
-    fn commit(&mut self, mut batch: Batch, record: Record, puts: u64) -> Result<(), Error> {
-        // A large batch is written in steps. A version that can't complete it after a crash then finds a record that it refuses.
-        batch.changes.insert(
-            0,
-            (RECORD_KEY.into(), Some(codec::encode(FormatKind::Checkpoint, SCHEMA + 1, &())?.into())),
-        );
-        batch.insert(RECORD_KEY, codec::encode(FormatKind::Checkpoint, SCHEMA, &record)?);
-        batch.insert(PUTS_KEY, &stored_puts(puts));
-        self.tree.apply(batch)?;
-        (self.record, self.puts) = (record, puts);
+    /// Adds what replaces a row in sled to the batch.
+    fn change(
+        &self,
+        generation: &mut Generation,
+        batch: &mut Batch,
+        key: &[u8],
+        value: Option<&[u8]>,
+    ) -> Result<(), Error> {
+        check_size(key, &[])?;
+        let first = stored_key(generation.number, key, 0);
+        let before = match self.tree.get(&first)? {
+            Some(value) => Part::read(&first, &value)?.parts,
+            None => 0,
+        };
+        let mut after = 0;
+        for part in value.map(|value| split(key, value)).transpose()?.into_iter().flatten() {
+            batch.insert(part.stored_key(generation.number), part.stored_value());
+            after = part.parts;
+        }
+        (after..before).for_each(|part| batch.remove(stored_key(generation.number, key, part)));
+        generation.parts = generation.parts - u64::from(before) + u64::from(after);
         Ok(())
     }
 
-    /// Checks every row.
+    fn commit(&mut self, mut batch: Batch, record: Record, puts: u64) -> Result<(), Error> {
+        batch.insert(RECORD_KEY, codec::encode(FormatKind::Checkpoint, SCHEMA, &record)?);
+        batch.insert(PUTS_KEY, &stored_puts(puts));
+        self.tree.apply(batch)?;
+        self.db.sync()?;
+        (self.record, self.has_present_schema, self.puts) = (record, true, puts);
+        Ok(())
+    }
+
+    /// Checks every row. Then it deletes the layers that a crash has left, and converts rows of the older schema.
     ///
     /// # Errors
-    /// [`Error::Corrupt`].
-    pub(super) fn verify(&self) -> Result<(), Error> {
-        let mut found = 0;
-        for row in self.iter() {
-            row?;
+    /// [`Error::Corrupt`], [`Error::Io`].
+    pub(super) fn recover(&mut self) -> Result<(), Error> {
+        let Generation { number, parts, layers } = &self.record.generation;
+        self.iter()?.try_for_each(|row| row.map(drop))?;
+        let found = self.range(*number).count() as u64;
+        if found != *parts {
+            return Err(corrupt(format!("it has {found} parts of rows where {parts} were written")));
         }
-        self.for_each_part(|_| {
-            found += 1;
-            Ok(())
-        })?;
-        if found == self.record.parts {
-            Ok(())
-        } else {
-            Err(corrupt(format!("it has {found} parts of rows where {} were written", self.record.parts)))
+        self.layers.keep_only(layers)?;
+        if self.has_present_schema {
+            return Ok(());
         }
+        let mut next = self.begin_generation();
+        self.iter()?.try_for_each(|row| next.add(row?))?;
+        self.switch(next.finish()?, self.record.applied.clone(), self.puts)
     }
 
     fn range(&self, generation: u32) -> Entries {
@@ -252,64 +223,85 @@ impl Rows {
         self.tree.range(&generation.to_be_bytes(), next.as_ref().map(<[u8; 4]>::as_slice))
     }
 
-    /// Calls `visit` with every part, in the order of keys.
-    pub(super) fn for_each_part(
+    /// All rows. They are only known to be whole when the last one was read without an error.
+    pub(super) fn iter(&self) -> Result<impl Iterator<Item = Result<Row, Error>> + use<>, Error> {
+        self.iter_generation(&self.record.generation)
+    }
+
+    pub(super) fn iter_generation(
         &self,
-        mut visit: impl FnMut(Part<'_>) -> Result<(), Error>,
-    ) -> Result<(), Error> {
-        for entry in self.range(self.record.generation) {
-            let (key, value) = entry?;
-            visit(Part::read(&key, &value)?)?;
-        }
-        Ok(())
+        generation: &Generation,
+    ) -> Result<impl Iterator<Item = Result<Row, Error>> + use<>, Error> {
+        Ok(self.in_sled(generation.number).chain(self.layers.rows(&generation.layers)?))
     }
 
-    /// All rows: key and complete value.
-    pub(super) fn iter(&self) -> RowIter {
-        self.iter_generation(self.record.generation)
+    fn in_sled(&self, generation: u32) -> impl Iterator<Item = Result<Row, Error>> + use<> {
+        let (mut entries, mut joiner) = (self.range(generation), Joiner::default());
+        let mut row = move || {
+            for entry in &mut entries {
+                let (key, value) = entry?;
+                if let Some(row) = joiner.add(Part::read(&key, &value)?)? {
+                    return Ok(Some(row));
+                }
+            }
+            joiner.finish().map(|()| None)
+        };
+        std::iter::from_fn(move || row().transpose())
     }
 
-    pub(super) fn iter_generation(&self, generation: u32) -> RowIter {
-        RowIter { entries: self.range(generation), failed: false }
-    }
-
-    /// Returns a new generation, under which the rows of a snapshot can be written next to the current ones.
-    pub(super) fn begin_generation(&mut self) -> u32 {
-        let generation = self.next_generation;
+    /// Begins to write other rows next to the current ones. No checkpoint may be written before they are switched to.
+    pub(super) fn begin_generation(&mut self) -> NewGeneration {
         self.next_generation += 1;
-        generation
+        self.writer(self.next_generation - 1, &self.record.generation.layers)
     }
 
-    /// Writes some parts of a new generation.
-    pub(super) fn put_parts<'a>(
-        &self,
-        generation: u32,
-        parts: impl IntoIterator<Item = Part<'a>>,
-    ) -> Result<(), Error> {
-        let mut batch = Batch::default();
-        for part in parts {
-            batch.insert(part.stored_key(generation)?, part.stored_value());
+    fn writer(&self, number: u32, layers: &[Layer]) -> NewGeneration {
+        NewGeneration {
+            db: Arc::clone(&self.db),
+            tree: Arc::clone(&self.tree),
+            generation: Generation { number, parts: 0, layers: Vec::new() },
+            layer: self.layers.begin(layers),
+            batch: Batch::default(),
+            batch_bytes: 0,
         }
-        self.tree.apply(batch)
     }
 
-    /// Makes a generation the current one. It must be complete and synced. This change itself is not synced yet.
+    /// Makes a generation the current one, durably.
     pub(super) fn switch(
         &mut self,
-        generation: u32,
-        parts: u64,
+        generation: Generation,
         applied: Applied,
         puts: u64,
     ) -> Result<(), Error> {
-        let before = self.record.generation;
-        self.commit(Batch::default(), Record { generation, parts, applied }, puts)?;
+        let before = self.record.generation.number;
+        self.commit(Batch::default(), Record { generation, applied }, puts)?;
         self.stale.push(before);
-        Ok(())
+        self.layers.keep_only(&self.record.generation.layers)
     }
 
-    /// Discards a generation that was begun.
-    pub(super) fn abandon(&mut self, generation: u32) {
-        self.stale.push(generation);
+    /// Merges all layers into one, if the later ones are larger than `garbage_max` allows for the size of the first, and there is room.
+    pub(super) fn merge_layers_if_due(
+        &mut self,
+        garbage_max: impl Fn(u64) -> u64,
+        moved: impl Fn(),
+    ) -> Result<(), Error> {
+        let mut record = self.record.clone();
+        let layers = &mut record.generation.layers;
+        let [first, later @ ..] = &layers[..] else { return Ok(()) };
+        let later_bytes: u64 = later.iter().map(|layer| layer.bytes).sum();
+        let is_due = layers.len() > LAYERS_MAX || later_bytes > garbage_max(first.bytes);
+        if !is_due || self.layers.free_bytes()? < 2 * (first.bytes + later_bytes) {
+            return Ok(());
+        }
+        let mut merged = self.layers.begin(layers);
+        for row in self.layers.rows(layers)? {
+            moved();
+            let (key, value) = row?;
+            merged.add(key, Some(&value))?;
+        }
+        *layers = merged.finish()?.into_iter().collect();
+        self.commit(Batch::default(), record, self.puts)?;
+        self.layers.keep_only(&self.record.generation.layers)
     }
 
     pub(super) fn has_stale(&self) -> bool {
@@ -332,44 +324,25 @@ impl Rows {
         Ok(count)
     }
 
+    /// The size of the current rows in sled.
     pub(super) fn live_bytes(&self, moved: impl Fn()) -> Result<u64, Error> {
-        let mut bytes = 0;
-        self.for_each_part(|part| {
-            moved();
-            bytes += (part.key.len() + part.bytes.len() + 32) as u64;
-            Ok(())
-        })?;
-        Ok(bytes)
+        let sizes = self.range(self.record.generation.number).inspect(|_| moved());
+        sizes.map(|entry| entry.map(|(key, value)| (key.len() + value.len() + 18) as u64)).sum()
     }
 
-    /// Copies all rows of another database into this one, which must be new.
-    pub(super) fn copy_from(
-        &mut self,
-        from: &Rows,
-        moved: impl Fn(),
-        sync: impl Fn() -> Result<(), Error>,
-    ) -> Result<(), Error> {
-        let generation = from.record.generation;
-        let mut batch = Batch::default();
-        let mut bytes = 0;
-        from.for_each_part(|part| {
-            moved();
-            batch.insert(part.stored_key(generation)?, part.stored_value());
-            bytes += part.bytes.len() + part.key.len();
-            if bytes > COPY_BYTES || batch.changes.len() == Batch::SMALL_MAX {
-                bytes = 0;
-                self.tree.apply(std::mem::take(&mut batch))?;
-                sync()?;
-            }
-            Ok(())
-        })?;
-        self.commit(batch, from.record.clone(), from.puts)
+    /// Copies what is in sled to a new database, durably.
+    pub(super) fn copy_to(&self, db: &Arc<dyn Database>, moved: impl Fn()) -> Result<(), Error> {
+        let (mut copy, number) = (Rows::open(db, self.layers.clone())?, self.record.generation.number);
+        let mut writer = copy.writer(number, &[]);
+        self.in_sled(number).inspect(|_| moved()).try_for_each(|row| writer.add_to_sled(row?))?;
+        writer.write()?;
+        copy.commit(Batch::default(), self.record.clone(), self.puts)
     }
 
     /// Flips a bit in a row, like a failing disk.
     #[cfg(test)]
     pub(super) fn damage_one(&self) -> Result<(), Error> {
-        let (key, value) = self.range(self.record.generation).next().expect("there are rows")?;
+        let (key, value) = self.range(self.record.generation.number).next().expect("there are rows")?;
         let mut value = value.to_vec();
         value[5] ^= 1;
         let mut batch = Batch::default();
@@ -377,65 +350,58 @@ impl Rows {
         self.tree.apply(batch)
     }
 
-    /// Uses another database's tree instead, while the files of this one are being replaced.
-    pub(super) fn swap_tree(&mut self, db: &dyn Database) -> Result<(), Error> {
-        self.tree = db.tree("rows")?;
+    /// Uses another database instead, while the files of this one are being replaced.
+    pub(super) fn swap_database(&mut self, db: &Arc<dyn Database>) -> Result<(), Error> {
+        (self.tree, self.db) = (db.tree("rows")?, Arc::clone(db));
+        Ok(())
+    }
+
+    /// Uses the copy that [`Rows::copy_to`] has made.
+    pub(super) fn use_copy(&mut self, db: &Arc<dyn Database>) -> Result<(), Error> {
+        *self = Rows::open(db, self.layers.clone())?;
         Ok(())
     }
 }
 
-type KeyAndValue = (Vec<u8>, Vec<u8>);
-
-/// Iterates over rows, joined from their parts. Ends after the first error.
-pub(super) struct RowIter {
-    entries: Entries,
-    failed: bool,
+/// A generation that is being written.
+pub(super) struct NewGeneration {
+    db: Arc<dyn Database>,
+    tree: Arc<dyn Tree>,
+    generation: Generation,
+    layer: layers::Writer,
+    batch: Batch,
+    batch_bytes: usize,
 }
 
-impl RowIter {
-    fn row(&mut self) -> Option<Result<KeyAndValue, Error>> {
-        let (key, value) = match self.entries.next()? {
-            Ok(entry) => entry,
-            Err(error) => return Some(Err(error)),
-        };
-        let first = match Part::read(&key, &value) {
-            Ok(part) if part.part == 0 => part,
-            Ok(part) => {
-                let row = part.key.escape_ascii();
-                return Some(Err(corrupt(format!("the row {row} lacks its beginning"))));
-            }
-            Err(error) => return Some(Err(error)),
-        };
-        let (row_key, mut whole) = (first.key.to_vec(), first.bytes.to_vec());
-        for expected in 1..first.parts {
-            let missing = || corrupt(format!("the row {} lacks part {expected}", row_key.escape_ascii()));
-            let (key, value) = match self.entries.next() {
-                Some(Ok(entry)) => entry,
-                Some(Err(error)) => return Some(Err(error)),
-                None => return Some(Err(missing())),
-            };
-            match Part::read(&key, &value) {
-                Ok(part) if part.key == row_key && part.part == expected && part.parts == first.parts => {
-                    whole.extend_from_slice(part.bytes);
-                }
-                Ok(_) => return Some(Err(missing())),
-                Err(error) => return Some(Err(error)),
-            }
-        }
-        Some(Ok((row_key, whole)))
+impl NewGeneration {
+    /// Each key may come once. Measurements must come in [`layers::order`].
+    pub(super) fn add(&mut self, (key, value): Row) -> Result<(), Error> {
+        if is_measurement(&key) { self.layer.add(key, Some(&value)) } else { self.add_to_sled((key, value)) }
     }
-}
 
-impl Iterator for RowIter {
-    type Item = Result<KeyAndValue, Error>;
-
-    fn next(&mut self) -> Option<Self::Item> {
-        if self.failed {
-            return None;
+    fn add_to_sled(&mut self, (key, value): Row) -> Result<(), Error> {
+        for part in split(&key, &value)? {
+            self.batch.insert(part.stored_key(self.generation.number), part.stored_value());
+            self.batch_bytes += key.len() + part.bytes.len();
+            self.generation.parts += 1;
+            if self.batch_bytes > COPY_BYTES || self.batch.changes.len() == Batch::SMALL_MAX {
+                self.write()?;
+            }
         }
-        let row = self.row();
-        self.failed = matches!(row, Some(Err(_)));
-        row
+        Ok(())
+    }
+
+    fn write(&mut self) -> Result<(), Error> {
+        self.batch_bytes = 0;
+        self.tree.apply(std::mem::take(&mut self.batch))?;
+        self.db.sync()
+    }
+
+    /// Makes it durable, for [`Rows::switch`].
+    pub(super) fn finish(mut self) -> Result<Generation, Error> {
+        self.write()?;
+        self.generation.layers.extend(self.layer.finish()?);
+        Ok(self.generation)
     }
 }
 
@@ -443,17 +409,28 @@ impl Iterator for RowIter {
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
 pub(super) fn golden(applied: &Applied) -> Vec<crate::golden::Entry> {
-    let record = Record { generation: 2, parts: 300, applied: applied.clone() };
+    let layers = vec![Layer { number: 4, bytes: 5000, crc: 11 }];
+    let record =
+        Record { generation: Generation { number: 2, parts: 300, layers }, applied: applied.clone() };
     let sealed = |record: &Record| codec::encode(FormatKind::Checkpoint, SCHEMA, record).unwrap();
+    let without_layers = |Record { generation, applied }: &Record| {
+        codec::encode(
+            FormatKind::Checkpoint,
+            SCHEMA_WITHOUT_LAYERS,
+            &(generation.number, generation.parts, applied),
+        )
+        .unwrap()
+    };
+    let read =
+        |bytes: &[u8]| Record::decode(bytes).map(|(record, _)| record).map_err(|error| error.to_string());
     let part = Part { key: b"Ok", part: 1, parts: 2, bytes: b"value" };
-    let (key, value) = (part.stored_key(2).unwrap(), part.stored_value());
+    let (key, value) = (part.stored_key(2), part.stored_value());
     let len = key.len();
     vec![
-        crate::golden::raw("checkpoint", sealed(&record), move |bytes| {
-            let read =
-                codec::decode(FormatKind::Checkpoint, SCHEMA, bytes).map_err(|error| error.to_string())?;
-            Ok(sealed(&read))
+        crate::golden::raw("checkpoint", without_layers(&record), move |bytes| {
+            Ok(without_layers(&read(bytes)?))
         }),
+        crate::golden::raw("checkpoint-with-layers", sealed(&record), move |bytes| Ok(sealed(&read(bytes)?))),
         crate::golden::raw("checkpoint-key", RECORD_KEY.to_vec(), |bytes| Ok(bytes.to_vec())),
         crate::golden::raw("checkpoint-puts", [PUTS_KEY, &stored_puts(300)].concat(), |bytes| {
             let (key, value) = bytes.split_at(PUTS_KEY.len());
@@ -463,158 +440,39 @@ pub(super) fn golden(applied: &Applied) -> Vec<crate::golden::Entry> {
         crate::golden::raw("stored-part", [key, value].concat(), move |bytes| {
             let (key, value) = bytes.split_at(len);
             let read = Part::read(key, value).map_err(|error| error.to_string())?;
-            Ok([read.stored_key(2).unwrap(), read.stored_value()].concat())
+            Ok([read.stored_key(2), read.stored_value()].concat())
         }),
+        layers::golden(),
     ]
 }
 
-/// Fuzz target for [`crate::fuzz`]: a stored row. The first byte is the length of its key. The row is decoded as it is,
+/// Fuzz target for [`crate::fuzz`]: a layer, and a stored row. The first byte is the length of its key. The row is decoded as it is,
 /// and again with a correct checksum.
 #[cfg(any(test, feature = "fuzz"))]
 #[allow(clippy::unwrap_used)]
 pub(crate) fn fuzz_rows(data: &[u8]) {
+    assert!(layers::again(data).ok().is_none_or(|again| again == data));
     let Some((len, rest)) = data.split_first() else { return };
     let (key, value) = rest.split_at(usize::from(*len).min(rest.len()));
-    let read = |key: &[u8], value: &[u8]| {
-        if let Ok(part) = Part::read(key, value) {
-            let generation = u32::from_be_bytes(*key.first_chunk().unwrap());
-            assert_eq!(
-                (part.stored_key(generation).unwrap(), part.stored_value()),
-                (key.to_vec(), value.to_vec())
-            );
-        }
-    };
-    read(key, value);
+    if let Ok(part) = Part::read(key, value) {
+        let generation = u32::from_be_bytes(*key.first_chunk().unwrap());
+        assert_eq!((part.stored_key(generation), part.stored_value()), (key.to_vec(), value.to_vec()));
+    }
     if let Some((number, bytes)) = value.split_first_chunk::<4>() {
         let word = |at: usize| u16::from_be_bytes([number[at], number[at + 1]]);
         let part = Part { key, part: word(0), parts: word(2), bytes };
-        let (key, value) = (part.stored_key(7).unwrap(), part.stored_value());
-        assert_eq!(Part::read(&key, &value).is_ok(), part.part < part.parts);
+        assert_eq!(Part::read(&part.stored_key(7), &part.stored_value()).is_ok(), part.part < part.parts);
     }
     crate::fuzz::stable::<Record>(value);
-    let _ = codec::decode::<Record>(FormatKind::Checkpoint, SCHEMA, value);
+    let _ = Record::decode(value);
     if let Ok(puts) = read_puts(value) {
         assert_eq!(stored_puts(puts), value);
     }
-    let whole: Vec<u8> = parts(key, value).unwrap().flat_map(|part| part.bytes.to_vec()).collect();
-    assert_eq!(whole, value);
+    let mut joiner = Joiner::default();
+    let rows: Vec<Row> = split(key, value).unwrap().filter_map(|part| joiner.add(part).unwrap()).collect();
+    assert_eq!(rows, [(key.to_vec(), value.to_vec())]);
 }
 
 #[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-    use proptest::prelude::*;
-
-    use super::*;
-    use crate::model::LogPosition;
-    use crate::store::volume::{System, Volume};
-
-    fn change(key: &[u8], value: Option<Vec<u8>>) -> RowChange {
-        RowChange { key: key.to_vec(), value: value.map(|value| Box::new(move || value) as Box<_>) }
-    }
-
-    fn applied(index: u64) -> Applied {
-        Applied { position: Some(LogPosition { term: 1, index }), ..Applied::default() }
-    }
-
-    fn content(rows: &Rows) -> BTreeMap<Vec<u8>, Vec<u8>> {
-        rows.verify().unwrap();
-        rows.iter().collect::<Result<_, _>>().unwrap()
-    }
-
-    proptest! {
-        #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
-
-        #[test]
-        fn rows_are_what_was_written_whatever_their_size(
-            steps in prop::collection::vec(
-                prop::collection::vec((0u8..12, prop::option::of(prop_oneof![0usize..100, 40_000usize..200_000])), 0..6),
-                1..8,
-            ),
-        ) {
-            let dir = tempfile::tempdir().unwrap();
-            let mut known = BTreeMap::new();
-            for (index, step) in (0u64..).zip(steps) {
-                let db = System.database(dir.path(), 1 << 20).unwrap();
-                let mut rows = Rows::open(&*db).unwrap();
-                prop_assert_eq!(&content(&rows), &known);
-                prop_assert_eq!(rows.applied().next_index(), index);
-                let changes = step.iter().map(|(key, len)| {
-                    // Keys that are prefixes of one another, which must not confuse their parts.
-                    let key = vec![0; usize::from(*key)];
-                    let value = len.map(|len| vec![len as u8; len]);
-                    match value.clone() {
-                        Some(value) => known.insert(key.clone(), value),
-                        None => known.remove(&key),
-                    };
-                    change(&key, value)
-                });
-                let changes = changes.collect();
-                rows.write(changes, applied(index), index, || {}).unwrap();
-                prop_assert_eq!(rows.puts(), index);
-                prop_assert_eq!(&content(&rows), &known);
-                db.sync().unwrap();
-            }
-        }
-    }
-
-    #[test]
-    fn a_generation_that_was_not_switched_to_does_not_count_and_goes() {
-        let dir = tempfile::tempdir().unwrap();
-        let part = |key| Part { key, part: 0, parts: 1, bytes: b"new" };
-        {
-            let db = System.database(dir.path(), 1 << 20).unwrap();
-            let mut rows = Rows::open(&*db).unwrap();
-            rows.write(vec![change(b"a", Some(b"old".to_vec()))], applied(4), 0, || {}).unwrap();
-            let generation = rows.begin_generation();
-            rows.put_parts(generation, [part(b"a"), part(b"b")]).unwrap();
-            db.sync().unwrap();
-        }
-        {
-            let db = System.database(dir.path(), 1 << 20).unwrap();
-            let mut rows = Rows::open(&*db).unwrap();
-            assert_eq!(content(&rows), BTreeMap::from([(b"a".to_vec(), b"old".to_vec())]));
-            // The number of the discarded generation is not used again, so that its rows can't be mixed in.
-            let generation = rows.begin_generation();
-            rows.put_parts(generation, [part(b"b")]).unwrap();
-            rows.switch(generation, 1, applied(9), 3).unwrap();
-            db.sync().unwrap();
-        }
-        let db = System.database(dir.path(), 1 << 20).unwrap();
-        let mut rows = Rows::open(&*db).unwrap();
-        assert_eq!(content(&rows), BTreeMap::from([(b"b".to_vec(), b"new".to_vec())]));
-        assert_eq!((rows.applied(), rows.puts()), (&applied(9), 3));
-        let before = rows.tree.keys().len();
-        while rows.has_stale() {
-            rows.sweep(1).unwrap();
-        }
-        assert_eq!((before, rows.tree.keys().len()), (6, 3));
-        assert_eq!(content(&rows).len(), 1);
-    }
-
-    #[test]
-    fn damage_is_found() {
-        let dir = tempfile::tempdir().unwrap();
-        let db = System.database(dir.path(), 1 << 20).unwrap();
-        let mut rows = Rows::open(&*db).unwrap();
-        let long = vec![7; 2 * PART_BYTES_MAX + 1];
-        rows.write(vec![change(b"a", Some(long)), change(b"b", Some(b"x".to_vec()))], applied(1), 0, || {})
-            .unwrap();
-        rows.verify().unwrap();
-        let middle = stored_key(1, b"a", 1).unwrap();
-        let whole = rows.tree.get(&middle).unwrap().unwrap();
-
-        let mut flipped = whole.to_vec();
-        flipped[1000] ^= 1;
-        rows.tree.put(&middle, flipped);
-        assert!(matches!(rows.verify(), Err(Error::Corrupt { .. })));
-
-        rows.tree.delete(&middle);
-        assert!(matches!(rows.verify(), Err(Error::Corrupt { .. })));
-
-        rows.tree.put(&middle, whole);
-        rows.verify().unwrap();
-        rows.tree.delete(&stored_key(1, b"b", 0).unwrap());
-        assert!(matches!(rows.verify(), Err(Error::Corrupt { detail, .. }) if detail.contains("3 parts")));
-    }
-}
+#[path = "checkpoint_test.rs"]
+mod tests;

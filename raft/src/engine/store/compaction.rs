@@ -144,13 +144,13 @@ impl Compacted {
     /// [`Error`]. The database is then closed, and the peer must stop.
     pub(super) fn replace(
         &mut self,
-        let_go: impl FnOnce(&dyn Database) -> Result<(), Error>,
+        let_go: impl FnOnce(&Arc<dyn Database>) -> Result<(), Error>,
     ) -> Result<(), Error> {
         let [old, closed] = ["old", "closed"].map(|word| self.beside(word));
         self.db.sync()?;
         self.volume.remove_dir(&closed)?;
         let empty = self.volume.database(&closed, 1 << 20)?;
-        let_go(&*empty)?;
+        let_go(&empty)?;
         self.db = empty;
         self.volume.rename(&self.dir, &old)?;
         self.volume.rename(&fresh_dir(&self.dir), &self.dir)?;

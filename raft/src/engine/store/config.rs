@@ -5,7 +5,7 @@ use std::path::PathBuf;
 /// The configuration of the store.
 #[derive(Clone, Debug)]
 pub struct StoreConfig {
-    /// The data directory. The store creates `state`, `blocks`, `snapshots` and `incoming` in it.
+    /// The data directory. The store creates `state`, `layers`, `blocks`, `snapshots` and `incoming` in it.
     pub dir: PathBuf,
     /// Memory for sled's cache of rows, in bytes. Rows are read at the start, and after that only written.
     pub rows_cache_bytes: u64,
@@ -28,6 +28,10 @@ impl StoreConfig {
 
     pub(super) fn rows_dir(&self) -> PathBuf {
         self.dir.join("state")
+    }
+
+    pub(super) fn layers_dir(&self) -> PathBuf {
+        self.dir.join("layers")
     }
 
     pub(super) fn blocks_dir(&self) -> PathBuf {

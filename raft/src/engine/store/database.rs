@@ -15,6 +15,7 @@ use super::block_cache::BlockCache;
 use super::checkpoint::Rows;
 use super::compaction::{Compacted, Garbage};
 use super::deletions::{Deletions, Pins};
+use super::layers::Layers;
 use super::segments::{Catalog, Segments};
 use super::volume::{Jobs, Volume};
 use super::{Error, Fatal, StoreConfig};
@@ -80,7 +81,7 @@ pub(crate) struct Worker {
     pub(super) pins: Arc<Pins>,
     pub(super) volume: Arc<dyn Volume>,
     of_rows: Compacted,
-    /// With less garbage than this, no segment is rewritten.
+    /// With less garbage than this, no segment or layer is rewritten.
     garbage_bytes: u64,
     pulse: Arc<Pulse>,
 }
@@ -346,14 +347,15 @@ fn caught<T>(work: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
 }
 
 impl Worker {
-    /// Opens the rows and the blocks, or creates them.
+    /// Opens the rows and the blocks, or creates them. Checks every row and the list of blocks.
     ///
     /// # Errors
     /// [`Error::Corrupt`] if the blocks are older than the rows, or if sled reports damage; [`Error::Io`].
     pub(super) fn open(volume: &Arc<dyn Volume>, config: &StoreConfig) -> Result<Worker, Error> {
         let of_rows =
             Compacted::open(volume, config.rows_dir(), config.rows_cache_bytes, config.garbage_bytes)?;
-        let (rows, blocks) = (Rows::open(&*of_rows.db)?, Segments::open(volume, config.blocks_dir())?);
+        let mut rows = Rows::open(&of_rows.db, Layers::open(volume, config.layers_dir())?)?;
+        let blocks = Segments::open(volume, config.blocks_dir())?;
         let puts = blocks.puts;
         if puts < rows.puts() {
             return Err(Error::corrupt(
@@ -361,6 +363,7 @@ impl Worker {
                 format!("it ends with put {puts}, and {} were made before the checkpoint", rows.puts()),
             ));
         }
+        rows.recover()?;
         Ok(Worker {
             rows,
             blocks,
@@ -384,20 +387,9 @@ impl Worker {
         Arc::clone(&self.pulse)
     }
 
-    pub(super) fn sync_rows(&self) -> Result<(), Error> {
-        self.pulse();
-        self.of_rows.db.sync()
-    }
-
     pub(super) fn sync_blocks(&mut self) -> Result<(), Error> {
         self.pulse();
         self.blocks.sync()
-    }
-
-    /// Syncs both. The blocks come first, because rows refer to them.
-    pub(super) fn sync(&mut self) -> Result<(), Error> {
-        self.sync_blocks()?;
-        self.sync_rows()
     }
 
     fn wants_sweep(&self) -> bool {
@@ -422,16 +414,14 @@ impl Worker {
     pub(super) fn compact_if_due(&mut self, garbage: Garbage) -> Result<(), Error> {
         let (rows, pulse) = (&mut self.rows, &self.pulse);
         if self.of_rows.is_due(garbage, || rows.live_bytes(|| pulse.beat()))? {
-            let db = self.of_rows.begin_copy()?;
-            Rows::open(&*db)?.copy_from(rows, || pulse.beat(), || db.sync())?;
-            db.sync()?;
-            drop(db);
-            self.of_rows.replace(|empty| rows.swap_tree(empty))?;
-            *rows = Rows::open(&*self.of_rows.db)?;
+            rows.copy_to(&self.of_rows.begin_copy()?, || pulse.beat())?;
+            self.of_rows.replace(|empty| rows.swap_database(empty))?;
+            rows.use_copy(&self.of_rows.db)?;
             self.of_rows.clean_up()?;
         }
-        // Segments are rewritten one by one, the worst first. So it costs little to keep their garbage small.
         let spare = self.garbage_bytes;
+        rows.merge_layers_if_due(|first| garbage.bytes_max(first) + spare, || pulse.beat())?;
+        // Segments are rewritten one by one, the worst first. So it costs little to keep their garbage small.
         self.blocks.compact(|live| garbage.bytes_max(live) / 8 + spare, || pulse.beat())
     }
 }

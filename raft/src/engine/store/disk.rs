@@ -174,7 +174,7 @@ impl Store {
         self.database
             .run(move |worker| {
                 let mut infos = worker.blocks.catalog().infos().map(Ok);
-                read(&mut worker.rows.iter(), &mut infos, worker.rows.applied())
+                read(&mut worker.rows.iter()?, &mut infos, worker.rows.applied())
             })
             .await
     }
@@ -283,7 +283,7 @@ impl Store {
                 let generation = snapshot::write_generation(worker, &handle)?;
                 let applied = &handle.manifest().applied;
                 let state =
-                    snapshot::load(worker, &handle, generation, |rows, infos| read(rows, infos, applied))?;
+                    snapshot::load(worker, &handle, &generation, |rows, infos| read(rows, infos, applied))?;
                 snapshot::switch(worker, &handle, generation)?;
                 checkpointed.send_replace(handle.manifest().id());
                 snapshots.set_current(snapshot::adopt(worker, &handle, &snapshots)?);
@@ -366,7 +366,6 @@ fn write_checkpoint(
     // The rows no longer have the samples of these blocks.
     worker.sync_blocks()?;
     worker.rows.write(rows, applied, worker.blocks.puts, || pulse.beat())?;
-    worker.sync_rows()?;
     // Not earlier: after a crash the old rows would still need these blocks.
     worker.deletions.add(deletions.iter().map(BlockKey::from), &worker.pins);
     checkpointed.send_replace(next_index);
@@ -376,16 +375,11 @@ fn write_checkpoint(
 /// Opens the databases and checks every row and the list of blocks.
 fn open_checked(volume: &Arc<dyn Volume>, config: &StoreConfig) -> Result<Worker, Error> {
     // sled reports some kinds of damage with a panic when it reads the damaged place.
-    catch_unwind(AssertUnwindSafe(|| {
-        let worker = Worker::open(volume, config)?;
-        worker.rows.verify()?;
-        Ok(worker)
-    }))
-    .unwrap_or_else(|_| Err(Error::corrupt("the stored state", "sled cannot read it")))
+    catch_unwind(AssertUnwindSafe(|| Worker::open(volume, config)))
+        .unwrap_or_else(|_| Err(Error::corrupt("the stored state", "sled cannot read it")))
 }
 
-/// Renames the rows and the blocks if either are damaged, and deletes older damaged ones. The blocks are moved into the directory of
-/// the rows.
+/// Moves the rows, layers and blocks into one directory if any of them are damaged, and deletes older damaged ones.
 fn set_aside(volume: &dyn Volume, config: &StoreConfig) -> Result<(), Error> {
     let mut numbers: Vec<u64> = volume
         .list(&config.dir)?
@@ -399,8 +393,7 @@ fn set_aside(volume: &dyn Volume, config: &StoreConfig) -> Result<(), Error> {
     }
     let aside = path(numbers.last().map_or(1, |last| last + 1));
     volume.rename(&config.rows_dir(), &aside)?;
-    match config.blocks_dir() {
-        blocks if volume.is_dir(&blocks) => volume.rename(&blocks, &aside.join("blocks")),
-        _ => Ok(()),
-    }
+    let others = [(config.layers_dir(), "layers"), (config.blocks_dir(), "blocks")];
+    let mut existing = others.iter().filter(|(dir, _)| volume.is_dir(dir));
+    existing.try_for_each(|(dir, name)| volume.rename(dir, &aside.join(name)))
 }

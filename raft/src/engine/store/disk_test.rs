@@ -49,8 +49,13 @@ async fn content(store: &Store) -> Content {
         .unwrap()
 }
 
+/// Every fourth row is a measurement.
 fn row(key: u32, value: Vec<u8>) -> RowChange {
-    RowChange { key: key.to_be_bytes().to_vec(), value: Some(Box::new(move || value)) }
+    let prefix = (key % 4 == 2).then_some(crate::series::HEAD_PREFIX);
+    RowChange {
+        key: prefix.into_iter().chain(key.to_be_bytes()).collect(),
+        value: Some(Box::new(move || value)),
+    }
 }
 
 fn changes_of(drain: Drain, applied: Applied) -> Changes {
@@ -222,6 +227,7 @@ async fn rows_without_the_blocks_that_they_name_do_not_count() {
         std::fs::remove_dir_all(peer.join("state")).unwrap();
         std::fs::rename(peer.join("state.damaged-1"), peer.join("state")).unwrap();
         std::fs::remove_dir_all(peer.join("state/blocks")).unwrap();
+        std::fs::rename(peer.join("state/layers"), peer.join("layers")).unwrap();
     }
 }
 
@@ -438,7 +444,7 @@ async fn a_crash_at_any_step_of_an_installation_leaves_one_state() {
             first();
             let generation = snapshot::write_generation(worker, &received)?;
             second();
-            let rows = snapshot::load(worker, &received, generation, |rows, _| Ok(rows.count()))?;
+            let rows = snapshot::load(worker, &received, &generation, |rows, _| Ok(rows.count()))?;
             assert_eq!(rows, 30);
             snapshot::switch(worker, &received, generation)?;
             third();
@@ -525,7 +531,7 @@ async fn files_much_larger_than_their_content_are_copied() {
         store.checkpoint(|| changes(round, rows)).await.unwrap();
     }
     let known = content(&store).await;
-    for database in ["state", "blocks"] {
+    for database in ["state", "layers", "blocks"] {
         let size = files::bytes_in(&dir.path().join(database), "").unwrap();
         assert!(size < 6 << 20, "{database}: {size} bytes of 32 million that were written for 800,000");
     }

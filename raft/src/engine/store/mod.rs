@@ -1,4 +1,4 @@
-//! The files of a peer on disk: the log and the vote (`wal`), the checkpointed state (`checkpoint`), sealed blocks of
+//! The files of a peer on disk: the log and the vote (`wal`), the checkpointed state (`checkpoint`, `layers`), sealed blocks of
 //! samples (`blocks`, `segments`), snapshots (`snapshot`). `DESIGN.md` lists what survives which crash.
 //!
 //! Nothing is acknowledged before the log has synced it. sled only stores data that can be rebuilt from the log or
@@ -25,8 +25,10 @@ pub(crate) mod fuzz;
 #[cfg(test)]
 #[path = "../../testing/golden/store.rs"]
 pub(crate) mod golden;
+mod layers;
 mod log;
 mod membership;
+mod parts;
 mod segments;
 mod snapshot;
 mod space;

@@ -101,11 +101,13 @@ impl SpaceWatch {
 /// The space that a snapshot or a copy of the state may still need. It is at most the current size of the state's
 /// files, minus what has already been written of the snapshot or copy.
 fn reserve_bytes(dir: &Path) -> Result<u64, Error> {
-    let state = StoreConfig::new(dir).rows_dir();
+    let config = StoreConfig::new(dir);
+    let state = config.rows_dir();
     let written = files::bytes_in(&fresh_dir(&state), "")?
         + files::bytes_in(&dir.join("snapshots"), ".tmp")?
         + files::bytes_in(&dir.join("incoming"), "")?;
-    Ok(files::bytes_in(&state, "")?.saturating_sub(written))
+    Ok((files::bytes_in(&state, "")? + files::bytes_in(&config.layers_dir(), ".layer")?)
+        .saturating_sub(written))
 }
 
 /// The free space that a peer needs before it starts again after the disk was full. This is more than the limit below
@@ -165,7 +167,8 @@ mod tests {
         let reserve = || reserve_bytes(dir.path()).unwrap();
         assert_eq!(reserve(), 0);
         fill(&dir.path().join("log/1.wal"), 5000);
-        fill(&dir.path().join("state/db"), 3000);
+        fill(&dir.path().join("state/db"), 2000);
+        fill(&dir.path().join("layers/1.layer"), 1000);
         assert_eq!(reserve(), 3000);
         // A snapshot in progress must not make the peer refuse writes, since the space was reserved for it.
         fill(&dir.path().join("snapshots/7-0.rows"), 1000);

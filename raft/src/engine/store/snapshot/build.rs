@@ -6,6 +6,7 @@ use super::{Snapshots, Stored};
 use crate::store::Error;
 use crate::store::block_format::BlockInfo;
 use crate::store::database::Worker;
+use crate::store::parts::split;
 use crate::store::volume::{File, Mode, Volume};
 
 /// Creates a snapshot of the last checkpoint. Runs on the storage thread, so the rows can't change meanwhile. Keeps one
@@ -17,12 +18,15 @@ pub(in crate::engine::store) fn build(worker: &Worker, snapshots: &Snapshots) ->
     let path = snapshots.new_path(applied.next_index());
     let mut out = Sections::create(&*worker.volume, &path.with_extension("tmp"))?;
     let (mut parts, mut listed) = (0, 0);
-    worker.rows.for_each_part(|part| {
+    for row in worker.rows.iter()? {
         worker.pulse();
-        parts += 1;
-        out.make_room(SectionKind::Rows, 10 + part.key.len() + part.bytes.len())?;
-        put_part(&mut out.buffer, part)
-    })?;
+        let (key, value) = row?;
+        for part in split(&key, &value)? {
+            parts += 1;
+            out.make_room(SectionKind::Rows, 10 + part.key.len() + part.bytes.len())?;
+            put_part(&mut out.buffer, part)?;
+        }
+    }
     for info in worker.blocks.catalog().infos() {
         worker.pulse();
         // The samples of blocks that were sealed later are still in the rows of this checkpoint.

@@ -6,36 +6,28 @@ use super::{Manifest, SnapshotHandle, Snapshots, Source, Stored};
 use crate::store::Error;
 use crate::store::block_format::{BlockInfo, NewBlock};
 use crate::store::blocks;
+use crate::store::checkpoint::Generation;
 use crate::store::database::Worker;
+use crate::store::parts::Joiner;
 use crate::store::volume::Mode;
-
-/// How many bytes are written between syncs. Unsynced data stays in memory.
-const FLUSH_BYTES: usize = 32 << 20;
 
 /// First step: writes the rows as a new generation, and the missing blocks, and syncs both.
 pub(in crate::engine::store) fn write_generation(
     worker: &mut Worker,
     handle: &SnapshotHandle,
-) -> Result<u32, Error> {
-    let generation = worker.rows.begin_generation();
-    let written = write(worker, handle, generation);
-    if written.is_err() {
-        worker.rows.abandon(generation);
-    }
-    written.map(|()| generation)
-}
-
-fn write(worker: &mut Worker, handle: &SnapshotHandle, generation: u32) -> Result<(), Error> {
+) -> Result<Generation, Error> {
     let manifest = handle.manifest();
-    let (mut parts, mut listed, mut unflushed) = (0, 0, 0);
+    let (mut generation, mut joiner) = (worker.rows.begin_generation(), Joiner::default());
+    let (mut parts, mut listed) = (0, 0);
     for (offset, section) in manifest.offsets() {
         worker.pulse();
         let bytes = handle.section(offset, section)?;
         match section.kind {
             SectionKind::Rows => {
-                let rows = read_parts(&bytes)?;
-                parts += rows.len() as u64;
-                worker.rows.put_parts(generation, rows)?;
+                for part in read_parts(&bytes)? {
+                    parts += 1;
+                    joiner.add(part)?.map_or(Ok(()), |row| generation.add(row))?;
+                }
             }
             SectionKind::Blocks => {
                 let infos = read_infos(&bytes)?;
@@ -45,12 +37,8 @@ fn write(worker: &mut Worker, handle: &SnapshotHandle, generation: u32) -> Resul
                 }
             }
         }
-        unflushed += bytes.len();
-        if unflushed > FLUSH_BYTES {
-            unflushed = 0;
-            worker.sync()?;
-        }
     }
+    joiner.finish()?;
     if parts != manifest.parts || listed != manifest.blocks {
         return Err(Error::corrupt(
             "a snapshot",
@@ -60,7 +48,8 @@ fn write(worker: &mut Worker, handle: &SnapshotHandle, generation: u32) -> Resul
             ),
         ));
     }
-    worker.sync()
+    worker.sync_blocks()?;
+    generation.finish()
 }
 
 fn put_if_lacking(worker: &mut Worker, handle: &SnapshotHandle, info: &BlockInfo) -> Result<(), Error> {
@@ -77,7 +66,7 @@ fn put_if_lacking(worker: &mut Worker, handle: &SnapshotHandle, info: &BlockInfo
 pub(in crate::engine::store) fn load<T>(
     worker: &Worker,
     handle: &SnapshotHandle,
-    generation: u32,
+    generation: &Generation,
     read: impl FnOnce(
         &mut dyn Iterator<Item = Result<(Vec<u8>, Vec<u8>), Error>>,
         &mut dyn Iterator<Item = Result<BlockInfo, Error>>,
@@ -93,7 +82,7 @@ pub(in crate::engine::store) fn load<T>(
             .info(&info.key)
             .ok_or_else(|| Error::corrupt("a snapshot", format!("block {:?} is missing", info.key)))
     });
-    read(&mut worker.rows.iter_generation(generation), &mut listed)
+    read(&mut worker.rows.iter_generation(generation)?, &mut listed)
 }
 
 /// The blocks of a snapshot, sorted by id. Keeps one section in memory.
@@ -112,11 +101,10 @@ fn listed(handle: &SnapshotHandle) -> impl Iterator<Item = Result<BlockInfo, Err
 pub(in crate::engine::store) fn switch(
     worker: &mut Worker,
     handle: &SnapshotHandle,
-    generation: u32,
+    generation: Generation,
 ) -> Result<(), Error> {
     let manifest = handle.manifest();
-    worker.rows.switch(generation, manifest.parts, manifest.applied.clone(), worker.blocks.puts)?;
-    worker.sync_rows()?;
+    worker.rows.switch(generation, manifest.applied.clone(), worker.blocks.puts)?;
     let mut unnamed = Vec::new();
     {
         let mut named = listed(handle).peekable();

@@ -2,7 +2,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::codec::{self, FormatKind};
 use crate::store::block_format::BlockInfo;
-use crate::store::checkpoint::{PART_BYTES_MAX, Part};
+use crate::store::parts::{PART_BYTES_MAX, Part};
 use crate::store::{Applied, Error};
 
 /// Describes a snapshot. It is small, no matter how large the snapshot is: the rows and the list of blocks are sections
