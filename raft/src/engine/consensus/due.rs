@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use crate::store::Space;
 
+const SMALL_SNAPSHOT_BYTES: u64 = 8 << 20;
+
 /// When checkpoints, snapshots and digests are due.
 #[derive(Clone, Debug)]
 pub struct UpkeepConfig {
@@ -15,7 +17,8 @@ pub struct UpkeepConfig {
     /// A snapshot is due after this much was applied, in bytes of the log, but at least as much as the size of the last
     /// snapshot, since writing one costs as much.
     pub snapshot_bytes: u64,
-    /// A snapshot is due after this long, if at least [`UpkeepConfig::snapshot_entries_min`] entries were applied.
+    /// A snapshot is due after this long, if at least [`UpkeepConfig::snapshot_entries_min`] entries were applied. After a large
+    /// snapshot it is up to six times as long.
     pub snapshot_every: Duration,
     /// How many entries must have been applied before [`UpkeepConfig::snapshot_every`] makes a snapshot due.
     pub snapshot_entries_min: u64,
@@ -85,8 +88,9 @@ impl UpkeepConfig {
     ) -> bool {
         match space {
             Space::Ok => {
+                let every = self.snapshot_every * (last_bytes / SMALL_SNAPSHOT_BYTES).clamp(1, 6) as u32;
                 since.bytes >= self.snapshot_bytes.max(last_bytes)
-                    || since.entries >= self.snapshot_entries_min && elapsed >= self.snapshot_every
+                    || since.entries >= self.snapshot_entries_min && elapsed >= every
             }
             Space::Low { free_bytes, .. } => {
                 since.bytes >= self.snapshot_bytes && free_bytes > last_bytes + since.bytes
@@ -115,10 +119,12 @@ mod tests {
             ("enough, but recently", since(1000, 1 << 20), half, false, false),
         ] {
             assert_eq!(config.is_checkpoint_due(&since, elapsed), checkpoint, "{name}");
-            assert_eq!(config.is_snapshot_due(&since, elapsed, 50 << 20, Space::Ok), snapshot, "{name}");
+            assert_eq!(config.is_snapshot_due(&since, elapsed, 5 << 20, Space::Ok), snapshot, "{name}");
         }
         let large = since(5, 64 << 20);
         assert!(!config.is_snapshot_due(&large, second, 300 << 20, Space::Ok), "the last one was longer");
+        let is_due = |elapsed| config.is_snapshot_due(&since(1000, 1 << 20), elapsed, 300 << 20, Space::Ok);
+        assert_eq!([is_due(ten * 5), is_due(ten * 6)], [false, true], "a large one is written once an hour");
     }
 
     #[test]
