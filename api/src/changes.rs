@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use rscaler_raft::handle::Handle;
@@ -9,6 +10,7 @@ use rscaler_raft::shared_state::Committed;
 use rscaler_raft::state::Notice;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::watch;
+use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use crate::types::{Change, Changes};
@@ -17,6 +19,8 @@ use crate::types::{Change, Changes};
 const BATCHES_MAX: usize = 8192;
 /// Maximum number of changes in all batches: a few megabytes.
 const CHANGES_MAX: usize = 32_768;
+/// Changes that follow each other more closely are collected together. Otherwise each write would wake two more threads on every peer.
+const PAUSE: Duration = Duration::from_millis(20);
 
 /// The last changes, in log order. The index of a batch is that of its last log entry. Other peers may form different
 /// batches, so a client that comes from another peer may see a change twice, but misses none.
@@ -118,7 +122,11 @@ impl Ring {
         let mut committed = handle.subscribe();
         // Changes between the creation of the ring and now are not known.
         self.forget(handle.applied());
+        let mut woken = Instant::now();
         loop {
+            if committed.is_empty() && std::mem::replace(&mut woken, Instant::now()).elapsed() < PAUSE * 2 {
+                sleep(PAUSE).await;
+            }
             let next = tokio::select! {
                 biased;
                 () = closing.cancelled() => return,

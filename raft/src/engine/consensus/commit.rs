@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use futures::{StreamExt, stream};
+use openraft::async_runtime::WatchReceiver;
 use openraft::errors::ClientWriteError;
 use tokio::sync::oneshot;
 
@@ -69,9 +70,13 @@ impl RaftEngine {
         };
         // A new leader may not have applied the upgrade of a peer, or earlier proposals, yet. Read the metrics first:
         // the state is then at least as new.
-        let metrics = self.metrics();
-        let applied = metrics.last_applied.map(LogPosition::from);
-        let is_up_to_date = applied.is_some_and(|applied| applied.term == metrics.current_term);
+        let is_up_to_date = {
+            let metrics = self.raft.metrics();
+            let metrics = metrics.borrow_watched();
+            metrics
+                .last_applied
+                .is_some_and(|applied| LogPosition::from(applied).term == metrics.current_term)
+        };
         let refusal = self.replica.read(|state| state.check_level(level)).err()?;
         Some(if is_up_to_date { Proposed::Applied(Err(refusal)) } else { Proposed::NotLeader })
     }

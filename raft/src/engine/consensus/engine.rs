@@ -14,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::debug;
 
+use super::commit_notices::Forwarded;
 use super::compare::Comparison;
 use super::machine::Applier;
 use super::transfer::Snapshots;
@@ -51,6 +52,7 @@ pub struct RaftEngine {
     pub(super) leader_heard: Notify,
     /// Proposals that wait here, at the leader, for the next write to the log.
     pub(super) unhurried: Mutex<Vec<(Payload, oneshot::Sender<Proposed>)>>,
+    pub(super) last_forwarded: Forwarded,
     pub(super) forward: mpsc::Sender<Forward>,
     pub(super) reads: mpsc::Sender<ReadRequest>,
     pub(super) room: Semaphore,

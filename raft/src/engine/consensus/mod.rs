@@ -6,6 +6,7 @@
 //! ends of the transport.
 
 mod commit;
+mod commit_notices;
 mod compare;
 mod convert;
 mod differences;

@@ -254,7 +254,9 @@ impl PeerService {
         let answer = async {
             let propose: Propose = request.read()?;
             let payloads = propose.payloads.into_iter().map(|payload| Payload(payload.0)).collect();
-            Ok(self.consensus()?.commit_all(payloads).await)
+            let consensus = self.consensus()?;
+            consensus.last_forwarded.note(Instant::now());
+            Ok(consensus.commit_all(payloads).await)
         };
         let answer = answer.await;
         request.answer::<Propose>(answer).await;

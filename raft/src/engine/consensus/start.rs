@@ -14,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{info, warn};
 
+use super::commit_notices::Forwarded;
 use super::engine::{Raft, RaftEngine};
 use super::interface::ROOM_UNITS;
 use super::log::LogStore;
@@ -79,7 +80,9 @@ impl RaftEngine {
     /// [`Error`].
     pub async fn start(parts: RaftParts) -> Result<Arc<RaftEngine>, Error> {
         let config = Arc::new(parts.timers.raft_config(parts.log_entries_kept)?);
+        let last_forwarded = Forwarded::default();
         let factory = NetworkFactory {
+            forwarded: last_forwarded.clone(),
             local: parts.local.0,
             links: Arc::clone(&parts.links),
             snapshots: Arc::clone(&parts.snapshots),
@@ -103,6 +106,7 @@ impl RaftEngine {
             answerer: OnceLock::new(),
             leader_heard: Notify::new(),
             unhurried: Mutex::default(),
+            last_forwarded,
             forward,
             reads,
             room: Semaphore::new(ROOM_UNITS),
