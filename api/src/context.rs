@@ -1,11 +1,13 @@
 //! What request handlers have access to: the control plane, and services that the surrounding peer provides.
 
+use std::num::NonZeroU32;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::Stream;
+use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 use parking_lot::Mutex;
 use rscaler_raft::handle::Handle;
 use rscaler_raft::model::Timestamp;
@@ -156,6 +158,7 @@ struct Inner {
     bodies: Arc<Bodies>,
     parsing: FairSemaphore,
     queries: FairSemaphore,
+    warnings_of_agents: DefaultDirectRateLimiter,
     /// The last result of `/readyz`. It is reused for a short time, so that frequent probes do not each ask the leader.
     ready: Mutex<Option<Readied>>,
     closing: CancellationToken,
@@ -193,6 +196,7 @@ impl Context {
                 bodies: Bodies::new(limits.bodies_bytes_max),
                 parsing: FairSemaphore::new(PARSING_MAX, PARSING_MAX / 2),
                 queries: FairSemaphore::new(QUERIES_MAX, QUERIES_MAX / 2),
+                warnings_of_agents: RateLimiter::direct(Quota::per_minute(NonZeroU32::MIN)),
                 ready: Mutex::new(None),
                 closing: CancellationToken::new(),
                 limits,
@@ -256,6 +260,11 @@ impl Context {
 
     pub(crate) fn parsing(&self) -> &FairSemaphore {
         &self.inner.parsing
+    }
+
+    /// Whether the log may say now what is wrong with the samples of an agent. That is so once a minute.
+    pub(crate) fn may_warn_of_agent(&self) -> bool {
+        self.inner.warnings_of_agents.check().is_ok()
     }
 
     pub(crate) fn queries(&self) -> &FairSemaphore {

@@ -1,7 +1,7 @@
 //! Takes samples in Prometheus's protocol "remote write" 1.0, which nearly all agents can send.
 //!
 //! Agents send all that they have, and treat an error as the loss of the whole request. So series that belong to no push counter or
-//! to no node are left out, and the answer says so.
+//! to no node are left out. The answer says so and, because agents don't show it, so does the peer's log.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -99,10 +99,13 @@ async fn write(mut request: Request) -> Answer {
     let written = written.await.map_err(|error| Problem::internal(&error))??;
     let (caller, handle) = (request.caller()?, request.ctx.handle());
     let counters = look_up(handle, &written.metrics, push_counter);
-    let nodes = look_up(handle, &written.hosts, |state, host| own_node(state, caller, host));
+    let nodes = look_up(handle, &written.hosts, |state, host| {
+        own_node(state, caller, host)
+            .or_else(|why| own_node(state, caller, &host.to_ascii_lowercase()).or(Err(why)))
+    });
     let mut total =
         SamplesPushed { accepted: 0, dropped: 0, too_far_ahead: None, not_kept: None, no_new_series: None };
-    let mut samples = Vec::with_capacity(written.samples.len());
+    let (mut samples, mut unwanted) = (Vec::with_capacity(written.samples.len()), None);
     for series in &written.series {
         match place(series, &counters[series.metric], &nodes[series.host]) {
             // Prometheus marks the end of a series with a NaN.
@@ -121,7 +124,10 @@ async fn write(mut request: Request) -> Answer {
             Err(why) => {
                 total.dropped += series.samples.len() as u32;
                 let (metric, host) = (&written.metrics[series.metric], &written.hosts[series.host]);
-                total.not_kept.get_or_insert_with(|| format!("`{metric:.80}` of `{host:.80}`: {why}"));
+                // Most metrics of an agent have no counter. That is no mistake, and must not hide one.
+                let reason =
+                    if counters[series.metric].is_ok() { &mut total.not_kept } else { &mut unwanted };
+                reason.get_or_insert_with(|| format!("`{metric:.80}` of `{host:.80}`: {why}"));
             }
         }
     }
@@ -139,7 +145,13 @@ async fn write(mut request: Request) -> Answer {
             no_new_series: total.no_new_series.or(stored.no_new_series),
         };
     }
-    reply::ok(&total)
+    if let Some(why) =
+        total.not_kept.as_ref().or(total.too_far_ahead.as_ref()).or(total.no_new_series.as_ref())
+        && request.ctx.may_warn_of_agent()
+    {
+        tracing::warn!(sender = %caller.actor, ?why, "samples of remote write were left out");
+    }
+    reply::ok(&SamplesPushed { not_kept: total.not_kept.or(unwanted), ..total })
 }
 
 fn malformed(error: impl std::fmt::Display) -> Problem {
