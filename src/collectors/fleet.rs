@@ -52,7 +52,7 @@ pub(super) struct Fleet {
     backlog: Backlog,
     planner: Planner,
     nodes: BTreeMap<Name, Node>,
-    /// Has each node at its [`Node::due_ms`]. Entries with other times are outdated.
+    /// Has each node at its [`Node::due_ms`], and perhaps at earlier plans' times, when nothing of it is due.
     agenda: Agenda<Name>,
     rounds: JoinSet<()>,
     results: Results,

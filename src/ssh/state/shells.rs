@@ -1,6 +1,6 @@
 //! Counts the shells of a connection, and holds those that wait for a check.
 
-use std::collections::HashMap;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
@@ -14,8 +14,8 @@ use super::shell_identity::Identity;
 
 /// A script that takes this long is slow.
 const SLOW: Duration = Duration::from_millis(500);
-/// For how many scripts the duration is remembered.
-const PACES_MAX: usize = 1024;
+/// How many slow scripts are remembered.
+const SLOW_SCRIPTS_MAX: usize = 1024;
 /// After this time without a check, all shells but one are closed.
 const SPARE_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -30,8 +30,8 @@ pub(in crate::ssh) struct Shells {
     max: Mutex<usize>,
     /// If the node has no POSIX shell: what it printed instead.
     pub(in crate::ssh) no_shell: Mutex<Option<String>>,
-    /// How long each script took the last time, keyed by its hash.
-    paces: Mutex<HashMap<u64, Duration>>,
+    /// The hashes of the scripts that were slow the last time.
+    slow_scripts: Mutex<BTreeSet<u64>>,
     /// How many shells were started on this connection.
     pub(in crate::ssh) started: AtomicUsize,
 }
@@ -44,7 +44,7 @@ impl Shells {
             idle: Mutex::default(),
             max: Mutex::new(max),
             no_shell: Mutex::default(),
-            paces: Mutex::default(),
+            slow_scripts: Mutex::default(),
             started: AtomicUsize::new(0),
         }
     }
@@ -92,15 +92,18 @@ impl Shells {
     }
 
     pub(in crate::ssh) fn is_slow(&self, script: u64) -> bool {
-        self.paces.lock().get(&script).is_some_and(|pace| *pace >= SLOW)
+        self.slow_scripts.lock().contains(&script)
     }
 
     pub(in crate::ssh) fn remember_pace(&self, script: u64, pace: Duration) {
-        let mut paces = self.paces.lock();
-        if paces.len() >= PACES_MAX && !paces.contains_key(&script) {
-            paces.clear();
+        let mut slow = self.slow_scripts.lock();
+        slow.remove(&script);
+        if pace >= SLOW {
+            if slow.len() == SLOW_SCRIPTS_MAX {
+                slow.clear();
+            }
+            slow.insert(script);
         }
-        paces.insert(script, pace);
     }
 }
 
