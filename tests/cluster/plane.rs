@@ -22,6 +22,9 @@ pub(crate) const HEARTBEAT: (&str, &str) = if cfg!(debug_assertions) {
     ("RSCALER_SERVER_ELECTION_TIMEOUT", "200ms")
 };
 
+/// What peers log. Benchmarks use the default, because the libraries would write several lines for each entry of the log.
+const LOG: &str = if cfg!(debug_assertions) { "info" } else { rscaler::for_tests::server::DEFAULT_FILTER };
+
 /// The peers of a control plane.
 pub(crate) struct Plane {
     // Declared before `dir`, which contains their logs, so that they are dropped first.
@@ -309,7 +312,7 @@ impl Peer {
             .arg(&self.data)
             .args(["--api", &self.api, "--peer", &self.peer_addr, "--name", &self.name])
             .args(more)
-            .env("RSCALER_SERVER_LOG", std::env::var("RSCALER_SERVER_LOG").unwrap_or("info".to_string()))
+            .env("RSCALER_SERVER_LOG", std::env::var("RSCALER_SERVER_LOG").unwrap_or(LOG.to_string()))
             .env(HEARTBEAT.0, HEARTBEAT.1)
             .envs(self.environment.iter().map(|(name, value)| (name, value)))
             .stdin(Stdio::null())
