@@ -1,7 +1,7 @@
 //! A data directory of an earlier version can be opened, and its content is complete.
 //!
-//! The fixture `tests/fixtures/data-directory.tar.gz` is the first such directory: a checkpoint, followed by log entries, and
-//! the log was not closed. `UPDATE_GOLDEN=1` creates it again with the current version. Only do that for a format that was
+//! The fixture `tests/fixtures/data-directory.tar.gz` is the first such directory: a checkpoint with all rows and a sealed block in sled,
+//! followed by log entries, and the log was not closed. `UPDATE_GOLDEN=1` creates it again with the current version. Only do that for a format that was
 //! never released (`raft/DESIGN.md`, "How to change a format").
 
 use std::path::{Path, PathBuf};
@@ -37,7 +37,7 @@ const DOCUMENTS: &str = r#"
 ---
 {kind: action, name: tidy, type: command, script: {file: tidy.sh}, timeout: 5s}
 ---
-{kind: trigger, name: hot, cluster: web, when: [{counter: pushed, op: ">", threshold: 1000}], steps: [{action: tidy, target: firing-node}]}
+{kind: trigger, name: hot, cluster: web, when: [{counter: pushed, op: ">", threshold: 10000}], steps: [{action: tidy, target: firing-node}]}
 ---
 {kind: user, name: ada, role: operator, password: correct horse}
 ---
@@ -47,7 +47,7 @@ const DOCUMENTS: &str = r#"
 "#;
 
 /// The number of samples in the fixture. They are one second apart.
-const SAMPLES: i64 = 500;
+const SAMPLES: i64 = 2000;
 
 async fn push(plane: &Plane, from: i64) {
     let begin = jiff::Timestamp::now().as_millisecond() - SAMPLES * 1000;
@@ -55,6 +55,8 @@ async fn push(plane: &Plane, from: i64) {
     let samples: Vec<Value> = (from..from + SAMPLES / 2).map(sample).collect();
     let pushed = plane.post("samples", json!({"samples": samples})).await.unwrap();
     assert_eq!(pushed["accepted"], json!(SAMPLES / 2));
+    // Sealed samples are stored once a second.
+    tokio::time::sleep(std::time::Duration::from_secs(3)).await;
 }
 
 /// Creates the fixture. Everything before the first stop is in the checkpoint, later changes are only in the log.
@@ -127,6 +129,10 @@ async fn a_data_directory_of_the_first_version_opens_and_serves_what_it_held() {
         assert!(events["items"].as_array().unwrap().len() >= 12, "{events}");
         let login = plane.post("login", json!({"user": "ada", "password": "correct horse"})).await.unwrap();
         assert!(login["token"].is_string(), "its passwords are still right");
+        assert!(
+            !plane.peers[0].data.join("state.damaged-1").exists(),
+            "it was converted, not rebuilt from the log"
+        );
         // This version must also read what it has written.
         plane.peers[0].kill();
         plane.peers[0].restart();

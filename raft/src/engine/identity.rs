@@ -24,8 +24,8 @@ use crate::durable;
 use crate::model::{Neighbour, PeerId};
 use crate::secrets::{self, Keyring, SecretBytes};
 
-/// The format of the identity file. It stands for the whole data directory, because this file is read before any other:
-/// raise it whenever the format of any file in the directory changes.
+/// The format of the identity file. This file is read before any other, so raising it refuses all older data directories. Formats
+/// that a start converts have the version of the checkpoint instead.
 pub(crate) const IDENTITY_SCHEMA: u16 = 7;
 const NEIGHBOURS_SCHEMA: u16 = 1;
 const IDENTITY_FILE: &str = "identity";

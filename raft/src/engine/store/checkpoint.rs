@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use super::layers::{self, Layer, Layers};
 use super::parts::{Joiner, Part, Row, check_size, split, stored_key};
 use super::volume::{Batch, Database, Entries, Tree};
-use super::{Applied, Error};
+use super::{Applied, Error, SpaceWatch};
 use crate::codec::{self, FormatKind};
 use crate::series::RowChange;
 use crate::state::is_measurement;
@@ -51,15 +51,14 @@ struct Record {
 }
 
 impl Record {
-    /// Also returns whether it has the present schema.
-    fn decode(bytes: &[u8]) -> Result<(Record, bool), codec::Error> {
+    fn decode(bytes: &[u8]) -> Result<Record, codec::Error> {
         match codec::decode(FormatKind::Checkpoint, SCHEMA, bytes) {
             Err(codec::Error::UnknownSchema { found: SCHEMA_WITHOUT_LAYERS, .. }) => {
                 let (number, parts, applied) =
                     codec::decode(FormatKind::Checkpoint, SCHEMA_WITHOUT_LAYERS, bytes)?;
-                Ok((Record { generation: Generation { number, parts, layers: Vec::new() }, applied }, false))
+                Ok(Record { generation: Generation { number, parts, layers: Vec::new() }, applied })
             }
-            record => Ok((record?, true)),
+            record => record,
         }
     }
 }
@@ -70,7 +69,6 @@ pub(super) struct Rows {
     tree: Arc<dyn Tree>,
     layers: Layers,
     record: Record,
-    has_present_schema: bool,
     /// How many times blocks had been stored when the checkpoint was written.
     puts: u64,
     next_generation: u32,
@@ -91,7 +89,7 @@ fn stored_puts(puts: u64) -> [u8; 12] {
     out
 }
 
-fn read_puts(value: &[u8]) -> Result<u64, Error> {
+pub(super) fn read_puts(value: &[u8]) -> Result<u64, Error> {
     let puts = value.last_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes));
     if value == stored_puts(puts) {
         Ok(puts)
@@ -103,17 +101,16 @@ fn read_puts(value: &[u8]) -> Result<u64, Error> {
 impl Rows {
     pub(super) fn open(db: &Arc<dyn Database>, layers: Layers) -> Result<Rows, Error> {
         let tree = db.tree("rows")?;
-        let (record, has_present_schema) = match tree.get(RECORD_KEY)? {
+        let record = match tree.get(RECORD_KEY)? {
             Some(bytes) => Record::decode(&bytes)?,
             None => {
                 let generation = Generation { number: FIRST_GENERATION, parts: 0, layers: Vec::new() };
-                (Record { generation, applied: Applied::default() }, true)
+                Record { generation, applied: Applied::default() }
             }
         };
         let puts = tree.get(PUTS_KEY)?.map_or(Ok(0), |value| read_puts(&value))?;
         let (db, next_generation) = (Arc::clone(db), record.generation.number + 1);
-        let mut rows =
-            Rows { db, tree, layers, record, has_present_schema, puts, next_generation, stale: Vec::new() };
+        let mut rows = Rows { db, tree, layers, record, puts, next_generation, stale: Vec::new() };
         let mut from = FIRST_GENERATION;
         while let Some(entry) = rows.tree.range(&from.to_be_bytes(), None).next() {
             let (key, _) = entry?;
@@ -194,23 +191,24 @@ impl Rows {
         batch.insert(PUTS_KEY, &stored_puts(puts));
         self.tree.apply(batch)?;
         self.db.sync()?;
-        (self.record, self.has_present_schema, self.puts) = (record, true, puts);
+        (self.record, self.puts) = (record, puts);
         Ok(())
     }
 
-    /// Checks every row. Then it deletes the layers that a crash has left, and converts rows of the older schema.
+    /// Checks every row. Then it deletes the layers that a crash has left, and moves measurements that are still in sled.
     ///
     /// # Errors
     /// [`Error::Corrupt`], [`Error::Io`].
     pub(super) fn recover(&mut self) -> Result<(), Error> {
-        let Generation { number, parts, layers } = &self.record.generation;
-        self.iter()?.try_for_each(|row| row.map(drop))?;
-        let found = self.range(*number).count() as u64;
-        if found != *parts {
-            return Err(corrupt(format!("it has {found} parts of rows where {parts} were written")));
+        let (generation, mut must_move) = (&self.record.generation, false);
+        for row in self.in_sled(generation) {
+            must_move |= is_measurement(&row?.0);
         }
-        self.layers.keep_only(layers)?;
-        if self.has_present_schema {
+        self.layers.rows(&generation.layers)?.try_for_each(|row| row.map(drop))?;
+        // If the process was killed before its sync, a power failure could still bring back the record with the older layers.
+        self.db.sync()?;
+        self.layers.keep_only(&generation.layers)?;
+        if !must_move {
             return Ok(());
         }
         let mut next = self.begin_generation();
@@ -232,19 +230,25 @@ impl Rows {
         &self,
         generation: &Generation,
     ) -> Result<impl Iterator<Item = Result<Row, Error>> + use<>, Error> {
-        Ok(self.in_sled(generation.number).chain(self.layers.rows(&generation.layers)?))
+        Ok(self.in_sled(generation).chain(self.layers.rows(&generation.layers)?))
     }
 
-    fn in_sled(&self, generation: u32) -> impl Iterator<Item = Result<Row, Error>> + use<> {
-        let (mut entries, mut joiner) = (self.range(generation), Joiner::default());
+    fn in_sled(&self, generation: &Generation) -> impl Iterator<Item = Result<Row, Error>> + use<> {
+        let (mut entries, mut joiner) = (self.range(generation.number), Joiner::default());
+        let (mut found, written) = (0, generation.parts);
         let mut row = move || {
             for entry in &mut entries {
                 let (key, value) = entry?;
+                found += 1;
                 if let Some(row) = joiner.add(Part::read(&key, &value)?)? {
                     return Ok(Some(row));
                 }
             }
-            joiner.finish().map(|()| None)
+            joiner.finish()?;
+            match std::mem::replace(&mut found, written) {
+                found if found == written => Ok(None),
+                found => Err(corrupt(format!("it has {found} parts of rows where {written} were written"))),
+            }
         };
         std::iter::from_fn(move || row().transpose())
     }
@@ -290,7 +294,7 @@ impl Rows {
         let [first, later @ ..] = &layers[..] else { return Ok(()) };
         let later_bytes: u64 = later.iter().map(|layer| layer.bytes).sum();
         let is_due = layers.len() > LAYERS_MAX || later_bytes > garbage_max(first.bytes);
-        if !is_due || self.layers.free_bytes()? < 2 * (first.bytes + later_bytes) {
+        if !is_due || self.layers.free_bytes()? < first.bytes + later_bytes + SpaceWatch::START_BYTES {
             return Ok(());
         }
         let mut merged = self.layers.begin(layers);
@@ -334,7 +338,9 @@ impl Rows {
     pub(super) fn copy_to(&self, db: &Arc<dyn Database>, moved: impl Fn()) -> Result<(), Error> {
         let (mut copy, number) = (Rows::open(db, self.layers.clone())?, self.record.generation.number);
         let mut writer = copy.writer(number, &[]);
-        self.in_sled(number).inspect(|_| moved()).try_for_each(|row| writer.add_to_sled(row?))?;
+        self.in_sled(&self.record.generation)
+            .inspect(|_| moved())
+            .try_for_each(|row| writer.add_to_sled(row?))?;
         writer.write()?;
         copy.commit(Batch::default(), self.record.clone(), self.puts)
     }
@@ -421,8 +427,7 @@ pub(super) fn golden(applied: &Applied) -> Vec<crate::golden::Entry> {
         )
         .unwrap()
     };
-    let read =
-        |bytes: &[u8]| Record::decode(bytes).map(|(record, _)| record).map_err(|error| error.to_string());
+    let read = |bytes: &[u8]| Record::decode(bytes).map_err(|error| error.to_string());
     let part = Part { key: b"Ok", part: 1, parts: 2, bytes: b"value" };
     let (key, value) = (part.stored_key(2), part.stored_value());
     let len = key.len();
@@ -443,6 +448,11 @@ pub(super) fn golden(applied: &Applied) -> Vec<crate::golden::Entry> {
             Ok([read.stored_key(2), read.stored_value()].concat())
         }),
         layers::golden(),
+        crate::golden::entry(
+            "prefixes-in-layers",
+            &(0..=u8::MAX).filter(|first| is_measurement(&[*first])).collect::<Vec<_>>(),
+        ),
+        super::volume::golden_journal(),
     ]
 }
 

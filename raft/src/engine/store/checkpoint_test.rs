@@ -164,7 +164,8 @@ fn damage_in_sled_is_found() {
     rows.tree.put(&middle, whole);
     rows.recover().unwrap();
     rows.tree.delete(&stored_key(1, b"b", 0));
-    assert!(matches!(rows.recover(), Err(Error::Corrupt { detail, .. }) if detail.contains("3 parts")));
+    let for_a_snapshot = rows.iter().unwrap().last().unwrap();
+    assert!(matches!(for_a_snapshot, Err(Error::Corrupt { detail, .. }) if detail.contains("3 parts")));
 }
 
 #[test]

@@ -10,6 +10,7 @@ mod catalog;
 mod format;
 #[cfg(test)]
 mod segments_test;
+mod upgrade;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -78,6 +79,11 @@ impl Segments {
     /// # Errors
     /// [`Error::Corrupt`], [`Error::Codec`], [`Error::Io`].
     pub(super) fn open(volume: &Arc<dyn Volume>, dir: PathBuf) -> Result<Segments, Error> {
+        upgrade::from_sled(volume, &dir)?;
+        Segments::read(volume, dir)
+    }
+
+    fn read(volume: &Arc<dyn Volume>, dir: PathBuf) -> Result<Segments, Error> {
         volume.create_dir(&dir)?;
         let list = volume.read(&dir.join(LIST))?.map_or(Ok(List::default()), |bytes| List::decode(&bytes))?;
         let mut unlisted: BTreeSet<String> = volume.list(&dir)?.into_iter().collect();

@@ -10,6 +10,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+#[cfg(test)]
+pub(super) use sled_tree::golden_journal;
 pub use system::System;
 
 use super::Error;

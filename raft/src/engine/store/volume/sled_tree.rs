@@ -155,6 +155,15 @@ fn write(tree: &sled::Tree, batch: Batch) -> Result<(), Error> {
     Ok(())
 }
 
+/// The golden bytes ([`crate::golden`]) of a group in the journal.
+#[cfg(test)]
+pub(crate) fn golden_journal() -> crate::golden::Entry {
+    crate::golden::entry(
+        "journal",
+        &vec![Change::Insert(UNFINISHED.into(), b"value".into()), Change::Remove(b"key".into())],
+    )
+}
+
 pub(super) fn sled_error(doing: &str, error: sled::Error) -> Error {
     match error {
         sled::Error::Io(error) => Error::io(doing, error),
