@@ -82,7 +82,7 @@ pub(crate) struct Worker {
     pub(super) volume: Arc<dyn Volume>,
     of_rows: Compacted,
     /// With less garbage than this, no segment or layer is rewritten.
-    garbage_bytes: u64,
+    spare_bytes: u64,
     pulse: Arc<Pulse>,
 }
 
@@ -373,7 +373,7 @@ impl Worker {
             pulse: Arc::default(),
             volume: Arc::clone(volume),
             of_rows,
-            garbage_bytes: config.garbage_bytes / 8,
+            spare_bytes: config.garbage_bytes / 8,
         })
     }
 
@@ -419,7 +419,7 @@ impl Worker {
             rows.use_copy(&self.of_rows.db)?;
             self.of_rows.clean_up()?;
         }
-        let spare = self.garbage_bytes;
+        let spare = self.spare_bytes;
         rows.merge_layers_if_due(|first| garbage.bytes_max(first) + spare, || pulse.beat())?;
         // Segments are rewritten one by one, the worst first. So it costs little to keep their garbage small.
         self.blocks.compact(|live| garbage.bytes_max(live) / 8 + spare, || pulse.beat())

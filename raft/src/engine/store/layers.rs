@@ -19,6 +19,8 @@ use super::parts::{Row, check_size};
 use super::volume::{File, Mode, Volume};
 use crate::codec;
 
+/// The name of a layer while it is being written.
+pub(super) const UNFINISHED: &str = "unfinished";
 const BUFFER_BYTES: usize = 64 << 10;
 const HEAD_BYTES: usize = 6;
 const REMOVED: u32 = u32::MAX;
@@ -137,7 +139,7 @@ impl Writer {
     }
 
     fn unfinished(&self) -> PathBuf {
-        self.layers.dir.join("unfinished")
+        self.layers.dir.join(UNFINISHED)
     }
 
     /// Makes the layer durable. `None` if it has no changes.

@@ -4,6 +4,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use super::compaction::{fresh_dir, recover_dir};
+use super::layers::UNFINISHED;
 use super::volume::System;
 use super::{Error, StoreConfig, files};
 
@@ -104,6 +105,7 @@ fn reserve_bytes(dir: &Path) -> Result<u64, Error> {
     let config = StoreConfig::new(dir);
     let state = config.rows_dir();
     let written = files::bytes_in(&fresh_dir(&state), "")?
+        + files::bytes_in(&config.layers_dir(), UNFINISHED)?
         + files::bytes_in(&dir.join("snapshots"), ".tmp")?
         + files::bytes_in(&dir.join("incoming"), "")?;
     Ok((files::bytes_in(&state, "")? + files::bytes_in(&config.layers_dir(), ".layer")?)
@@ -120,7 +122,7 @@ pub fn enough_bytes(dir: &Path) -> Result<u64, Error> {
 }
 
 /// Returns the free space in bytes. If it is less than `wanted`, this first removes files that a peer would delete,
-/// rebuild or fetch again anyway when it starts: partial copies of databases, and snapshots. No peer may be using the
+/// rebuild or fetch again anyway when it starts: partial copies of databases and layers, and snapshots. No peer may be using the
 /// data directory `dir`.
 ///
 /// # Errors
@@ -132,6 +134,8 @@ pub fn make_room(dir: &Path, wanted: u64) -> Result<u64, Error> {
     }
     let config = StoreConfig::new(dir);
     recover_dir(&System, &config.rows_dir())?;
+    recover_dir(&System, &config.blocks_dir())?;
+    files::remove_file(&config.layers_dir().join(UNFINISHED))?;
     files::remove_dir(&dir.join("incoming"))?;
     files::remove_dir(&dir.join("snapshots"))?;
     files::free_bytes(dir)
@@ -185,6 +189,7 @@ mod tests {
             "state.old/db",
             "state.fresh/db",
             "blocks/list",
+            "layers/unfinished",
             "incoming/rows.part",
             "snapshots/7-0.rows",
             "log/1.wal",
@@ -192,12 +197,13 @@ mod tests {
             fill(&dir.path().join(path), 1);
         }
         assert!(make_room(dir.path(), 1).unwrap() > 0);
-        assert_eq!(files::list(dir.path()).unwrap().len(), 6, "there is room: nothing is removed");
+        assert_eq!(files::list(dir.path()).unwrap().len(), 7, "there is room: nothing is removed");
         assert!(make_room(dir.path(), u64::MAX).unwrap() > 0);
         assert_eq!(
             files::list(dir.path()).unwrap(),
-            ["blocks", "log", "state"],
+            ["blocks", "layers", "log", "state"],
             "a copy that was the last is kept"
         );
+        assert!(!dir.path().join("layers/unfinished").exists());
     }
 }
