@@ -1,4 +1,4 @@
-//! Decides whether a *commit notice*, an append without entries, waits for the next entries.
+//! Leaves out a *commit notice*, an append without entries, if the next entries follow at once.
 //!
 //! A client that writes one thing after the other causes two messages to each follower for each write: the entry, and the notice that it
 //! is committed. The next entry follows at once and says that, too. So leaving the notice out saves half of the messages. But it must not
@@ -7,8 +7,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::{Stream, StreamExt, stream};
 use parking_lot::Mutex;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 /// How long a notice waits for entries.
 const WAIT_MAX: Duration = Duration::from_millis(2);
@@ -25,8 +26,26 @@ impl Forwarded {
     }
 }
 
-/// The notices for one follower.
-pub(super) struct CommitNotices {
+/// Passes on the requests for one follower. A notice that waits is replaced by any later request, whose answer openraft takes for both.
+/// The first request never waits. So neither do heartbeats, each of which has a stream of its own.
+pub(super) fn thin_out<T>(
+    requests: impl Stream<Item = T> + Unpin,
+    is_notice: fn(&T) -> bool,
+    forwarded: Forwarded,
+) -> impl Stream<Item = T> {
+    let notices = Notices { forwarded, last: None, was_followed: false };
+    stream::unfold((requests.fuse(), notices), move |(mut requests, mut notices)| async move {
+        let mut request = requests.next().await?;
+        while let Some(until) = notices.wait_until(is_notice(&request), Instant::now())
+            && let Ok(Some(later)) = timeout_at(until, requests.next()).await
+        {
+            request = later;
+        }
+        Some((request, (requests, notices)))
+    })
+}
+
+struct Notices {
     forwarded: Forwarded,
     /// When the last one was made, unless entries have come since.
     last: Option<Instant>,
@@ -34,19 +53,13 @@ pub(super) struct CommitNotices {
     was_followed: bool,
 }
 
-impl CommitNotices {
-    pub(super) fn new(forwarded: Forwarded) -> CommitNotices {
-        CommitNotices { forwarded, last: None, was_followed: false }
-    }
-
-    pub(super) fn note_entries(&mut self, now: Instant) {
-        if let Some(last) = self.last.take() {
-            self.was_followed = now <= last + WAIT_MAX;
+impl Notices {
+    /// Until when a new request may wait. `None` if it must be sent now.
+    fn wait_until(&mut self, is_notice: bool, now: Instant) -> Option<Instant> {
+        if !is_notice {
+            self.was_followed = self.last.take().map_or(self.was_followed, |last| now <= last + WAIT_MAX);
+            return None;
         }
-    }
-
-    /// Until when a new notice may wait. `None` if it must be sent now.
-    pub(super) fn wait_until(&mut self, now: Instant) -> Option<Instant> {
         self.last = Some(now);
         let is_awaited = self.forwarded.0.lock().is_some_and(|at| now < at + AFTER_FORWARDED);
         (std::mem::take(&mut self.was_followed) && !is_awaited).then_some(now + WAIT_MAX)
@@ -57,18 +70,35 @@ impl CommitNotices {
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_notice_waits_only_while_writes_follow_each_other_closely_and_none_was_forwarded() {
+    /// Each letter takes a millisecond: `e` has entries, `n` is a notice, `.` is nothing, and `f` a forwarded write. Returns what is sent.
+    async fn sent(story: &str) -> String {
         let (forwarded, began) = (Forwarded::default(), Instant::now());
-        let (mut notices, at) =
-            (CommitNotices::new(forwarded.clone()), |ms| began + Duration::from_millis(ms));
-        let mut write = |entry, commit| {
-            notices.note_entries(at(entry));
-            notices.wait_until(at(commit))
+        let requests = stream::iter((0..).zip(story.bytes())).filter_map(async |(ms, letter)| {
+            tokio::time::sleep_until(began + Duration::from_millis(ms)).await;
+            if letter == b'f' {
+                forwarded.note(Instant::now());
+            }
+            b"en".contains(&letter).then_some(letter)
+        });
+        let mut sent = vec![b'.'; story.len()];
+        let each = |letter| {
+            sent[began.elapsed().as_millis() as usize] = letter;
+            async {}
         };
-        assert_eq!([write(0, 5), write(6, 11), write(12, 17)], [None, Some(at(13)), Some(at(19))]);
-        assert_eq!([write(30, 35), write(36, 41)], [None, Some(at(43))], "after a pause");
-        forwarded.note(at(42));
-        assert_eq!([write(42, 47), write(48, 150)], [None, Some(at(152))]);
+        thin_out(Box::pin(requests), |letter| *letter == b'n', forwarded.clone()).for_each(each).await;
+        sent.into_iter().map(char::from).collect()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_notice_is_left_out_only_while_writes_follow_each_other_closely_and_none_was_forwarded() {
+        for (story, expected) in [
+            ("en...en...en", "en...en...en"),
+            ("enenenen....", "ene.e.e..n.."),
+            ("enenen", "ene.en"),
+            ("enen....enen....", "ene..n..ene..n.."),
+            ("fenenenen", ".enenenen"),
+        ] {
+            assert_eq!(sent(story).await, expected, "{story}");
+        }
     }
 }

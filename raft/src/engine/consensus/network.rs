@@ -14,9 +14,9 @@ use openraft::raft::{
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{OptionalSend, RaftNetworkFactory, RaftNetworkV2};
-use tokio::time::{Instant, sleep_until};
+use tokio::time::Instant;
 
-use super::commit_notices::{CommitNotices, Forwarded};
+use super::commit_notices::{self, Forwarded};
 use super::convert::RaftVote;
 use super::transfer::{SnapshotData, SnapshotOf, Snapshots};
 use super::types::{PeerAddress, TypeConfig};
@@ -112,9 +112,6 @@ struct Appends<'s, S> {
     network: &'s Network,
     input: Option<S>,
     pending: VecDeque<(Pending<Append>, Instant)>,
-    notices: CommitNotices,
-    /// A commit notice that waits until then. Any later request replaces it, and openraft takes the answer to that for both.
-    held: Option<(AppendEntriesRequest<TypeConfig>, Instant)>,
     ended: bool,
 }
 
@@ -123,8 +120,7 @@ impl<S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Appends<'_, S> 
     async fn next(&mut self) -> Option<Rpc<StreamAppendResult<TypeConfig>>> {
         while !self.ended {
             let may_send = self.input.is_some() && self.pending.len() < PIPELINE_MAX;
-            let held_until = self.held.as_ref().map(|(_, until)| *until);
-            let request = tokio::select! {
+            tokio::select! {
                 biased;
                 answer = first_answer(&mut self.pending), if !self.pending.is_empty() => {
                     self.pending.pop_front();
@@ -135,39 +131,17 @@ impl<S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Appends<'_, S> 
                     self.ended = !matches!(answer, Ok(Ok(_)));
                     return Some(answer);
                 }
-                request = next_request(&mut self.input), if may_send => self.hold_if_notice(request),
-                () = async { sleep_until(held_until.unwrap_or_else(Instant::now)).await }, if held_until.is_some() => {
-                    self.held.take().map(|(request, _)| request)
-                }
+                request = next_request(&mut self.input), if may_send => match request {
+                    Some(request) => if let Err(error) = self.send(&request).await {
+                        self.ended = true;
+                        return Some(Err(error));
+                    },
+                    None => self.input = None,
+                },
                 else => break,
-            };
-            if let Some(request) = request
-                && let Err(error) = self.send(&request).await
-            {
-                self.ended = true;
-                return Some(Err(error));
             }
         }
         None
-    }
-
-    /// Takes the next request, or the end of the input. Returns what must be sent now.
-    fn hold_if_notice(
-        &mut self,
-        request: Option<AppendEntriesRequest<TypeConfig>>,
-    ) -> Option<AppendEntriesRequest<TypeConfig>> {
-        let (replaced, now) = (self.held.take(), Instant::now());
-        let Some(request) = request else {
-            self.input = None;
-            return replaced.map(|(request, _)| request);
-        };
-        if !request.entries.is_empty() {
-            self.notices.note_entries(now);
-        } else if let Some(until) = self.notices.wait_until(now) {
-            self.held = Some((request, until));
-            return None;
-        }
-        Some(request)
     }
 
     async fn send(&mut self, request: &AppendEntriesRequest<TypeConfig>) -> Rpc<()> {
@@ -223,15 +197,10 @@ impl RaftNetworkV2<TypeConfig> for Network {
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
-        let notices = CommitNotices::new(self.forwarded.clone());
-        let appends = Appends {
-            network: self,
-            input: Some(input),
-            pending: VecDeque::new(),
-            notices,
-            held: None,
-            ended: false,
-        };
+        let input =
+            commit_notices::thin_out(input, |request| request.entries.is_empty(), self.forwarded.clone())
+                .boxed();
+        let appends = Appends { network: self, input: Some(input), pending: VecDeque::new(), ended: false };
         let answers = futures::stream::unfold(appends, |mut appends| async move {
             let answer = appends.next().await?;
             Some((answer, appends))
