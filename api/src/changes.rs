@@ -20,6 +20,7 @@ const BATCHES_MAX: usize = 8192;
 /// Maximum number of changes in all batches: a few megabytes.
 const CHANGES_MAX: usize = 32_768;
 /// Changes that follow each other more closely are collected together. Otherwise each write would wake two more threads on every peer.
+/// Watching clients, and streams whose token has ended, wait that long at most.
 const PAUSE: Duration = Duration::from_millis(20);
 
 /// The last changes, in log order. The index of a batch is that of its last log entry. Other peers may form different
@@ -122,10 +123,13 @@ impl Ring {
         let mut committed = handle.subscribe();
         // Changes between the creation of the ring and now are not known.
         self.forget(handle.applied());
-        let mut woken = Instant::now();
+        let mut busy_until = Instant::now();
         loop {
-            if committed.is_empty() && std::mem::replace(&mut woken, Instant::now()).elapsed() < PAUSE * 2 {
-                sleep(PAUSE).await;
+            if committed.is_empty() {
+                if Instant::now() < busy_until {
+                    sleep(PAUSE).await;
+                }
+                busy_until = Instant::now() + PAUSE;
             }
             let next = tokio::select! {
                 biased;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::Stream;
-use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
+use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
 use parking_lot::Mutex;
 use rscaler_raft::handle::Handle;
 use rscaler_raft::model::Timestamp;
@@ -158,7 +158,7 @@ struct Inner {
     bodies: Arc<Bodies>,
     parsing: FairSemaphore,
     queries: FairSemaphore,
-    warnings_of_agents: DefaultDirectRateLimiter,
+    warnings_of_agents: DefaultKeyedRateLimiter<String>,
     /// The last result of `/readyz`. It is reused for a short time, so that frequent probes do not each ask the leader.
     ready: Mutex<Option<Readied>>,
     closing: CancellationToken,
@@ -196,7 +196,7 @@ impl Context {
                 bodies: Bodies::new(limits.bodies_bytes_max),
                 parsing: FairSemaphore::new(PARSING_MAX, PARSING_MAX / 2),
                 queries: FairSemaphore::new(QUERIES_MAX, QUERIES_MAX / 2),
-                warnings_of_agents: RateLimiter::direct(Quota::per_minute(NonZeroU32::MIN)),
+                warnings_of_agents: RateLimiter::keyed(Quota::per_minute(NonZeroU32::MIN)),
                 ready: Mutex::new(None),
                 closing: CancellationToken::new(),
                 limits,
@@ -262,9 +262,10 @@ impl Context {
         &self.inner.parsing
     }
 
-    /// Whether the log may say now what is wrong with the samples of an agent. That is so once a minute.
-    pub(crate) fn may_warn_of_agent(&self) -> bool {
-        self.inner.warnings_of_agents.check().is_ok()
+    /// Whether the log may say now what is wrong with the samples of this sender. That is so once a minute.
+    pub(crate) fn may_warn_of_agent(&self, sender: String) -> bool {
+        let warnings = &self.inner.warnings_of_agents;
+        warnings.check_key(&sender).inspect(|()| warnings.retain_recent()).is_ok()
     }
 
     pub(crate) fn queries(&self) -> &FairSemaphore {

@@ -147,7 +147,7 @@ async fn write(mut request: Request) -> Answer {
     }
     if let Some(why) =
         total.not_kept.as_ref().or(total.too_far_ahead.as_ref()).or(total.no_new_series.as_ref())
-        && request.ctx.may_warn_of_agent()
+        && request.ctx.may_warn_of_agent(caller.actor.to_string())
     {
         tracing::warn!(sender = %caller.actor, ?why, "samples of remote write were left out");
     }

@@ -294,7 +294,11 @@ async fn remote_write_reaches_only_the_nodes_of_the_caller() {
     let counts =
         fixture.handle.read(|state| ["web01", "web02"].map(|node| state.series().count_of_node(node)));
     assert_eq!(counts, [0, 1]);
-    assert_eq!(remote_write(&fixture, &token, &["WEB02"], &times).await.json()["accepted"], 1, "in any case");
+    assert_eq!(
+        remote_write(&fixture, &token, &["WEB02"], &times).await.json()["accepted"],
+        1,
+        "also in capitals"
+    );
 }
 
 #[tokio::test]
