@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::sync::{broadcast, watch};
 use tokio::time::Instant;
 
-use crate::command::{Command, Outcome, Proposal, Rejection, RejectionKind, Reply};
+use crate::command::{Collected, Command, Outcome, Proposal, Rejection, RejectionKind, Reply};
 pub use crate::engine::{Answerer, Engine, EngineError, Leadership, Member};
 use crate::model::{Origin, PeerId, RequestId};
 use crate::payload::Payload;
@@ -15,6 +15,9 @@ use crate::series::BlockSource;
 use crate::shared_state::{Committed, SharedState};
 use crate::state::State;
 use crate::{codec, level, limits};
+
+/// How many commands for single nodes are proposed together while some peer is too old for [`Command::Collected`].
+const SINGLE_COMMANDS_AT_ONCE: usize = 256;
 
 /// How long a proposal is retried while no leader can be found, before the caller gets an error.
 pub const PATIENCE: Duration = Duration::from_secs(10);
@@ -129,7 +132,24 @@ impl Handle {
                 outcome => return Ok(outcome?),
             }
         }
-        Ok(propose(encode(proposal)?).await??)
+        let Command::Collected(Collected { samples, checks }) = proposal.command else {
+            return Ok(propose(encode(proposal)?).await??);
+        };
+        // An older peer knows only commands for one node.
+        let rows: u32 = samples.iter().map(|batch| batch.rows.len() as u32).sum();
+        let commands =
+            samples.into_iter().map(Command::Samples).chain(checks.into_iter().map(Command::Checks));
+        let payloads = commands
+            .map(|command| encode(Proposal { request: None, origin: proposal.origin.clone(), command }));
+        let mut accepted = 0;
+        for payloads in payloads.collect::<Result<Vec<_>, _>>()?.chunks(SINGLE_COMMANDS_AT_ONCE) {
+            for outcome in futures::future::try_join_all(payloads.iter().cloned().map(&propose)).await? {
+                if let Ok(Reply::Samples { accepted: more, .. }) = outcome {
+                    accepted += more;
+                }
+            }
+        }
+        Ok(Reply::Samples { accepted, dropped: rows - accepted, full: None })
     }
 
     /// Reads the state of this peer, which may lag behind the leader. No command is applied while `look` runs, so it should

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use rscaler_raft::command::{
-    Change, Command, Expect, Reply, RowSeries, SampleBatch, SampleRow, SampleSource,
+    Change, Collected, Command, Expect, Reply, RowSeries, SampleBatch, SampleRow, SampleSource,
 };
 use rscaler_raft::consensus::Timers;
 use rscaler_raft::handle::{Handle, SubmitError};
@@ -89,24 +89,26 @@ async fn unhurried_proposals_wait_for_others_but_not_for_ever() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn samples_are_packed_only_once_every_peer_can_read_that() {
+async fn the_samples_of_many_nodes_share_a_packed_entry_only_once_every_peer_can_read_that() {
     let mut fleet =
         Fleet::start(3, |config| config.feature_level = if config.name == "p2" { 1 } else { 2 }).await;
     let push = async |fleet: &Fleet| {
         let row = |at| SampleRow { series: RowSeries::Known(SeriesId(7)), at, value: 1.0 };
         let batch =
             SampleBatch { source: SampleSource::Push, keys: Vec::new(), rows: (0..100).map(row).collect() };
-        let reply = handle(fleet, 1).submit_unhurried(PATIENCE, Actor::System, Command::Samples(batch)).await;
-        assert_eq!(reply, Ok(Reply::Samples { accepted: 0, dropped: 100, full: None }));
-        handle(fleet, 1).linearize().await.unwrap();
-        fleet.peer(1).replica().read(|state| state.level_in_log())
+        let command = Command::Collected(Collected { samples: vec![batch; 20], checks: Vec::new() });
+        let before = handle(fleet, 1).linearize().await.unwrap();
+        let reply = handle(fleet, 1).submit_unhurried(PATIENCE, Actor::System, command).await;
+        assert_eq!(reply, Ok(Reply::Samples { accepted: 0, dropped: 2000, full: None }));
+        let entries = handle(fleet, 1).linearize().await.unwrap() - before;
+        (fleet.peer(1).replica().read(|state| state.level_in_log()), entries >= 20)
     };
-    assert_eq!(push(&fleet).await, 1);
+    assert_eq!(push(&fleet).await, (1, true));
     fleet.shutdown(2).await;
     fleet.change = |_| {};
     fleet.open(2).await;
     wait_for("packed samples", || async {
-        if push(&fleet).await == 2 { Ok(()) } else { Err("level 1".to_string()) }
+        if push(&fleet).await == (2, false) { Ok(()) } else { Err("level 1".to_string()) }
     })
     .await;
 }

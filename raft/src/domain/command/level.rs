@@ -19,10 +19,11 @@ impl Command {
                 inline.max().unwrap_or(FIRST)
             }
             Command::Packed(_) => COMPACT,
+            // Logs have it with this level, although the first versions do not know it. So it is now proposed only in its packed form.
+            Command::Collected(_) => FIRST,
             Command::Tick { .. }
             | Command::Samples(_)
             | Command::Checks(_)
-            | Command::Collected(_)
             | Command::OpenSession { .. }
             | Command::RenewSession { .. }
             | Command::CloseSession { .. }

@@ -13,7 +13,7 @@ use crate::series::rows;
 const LEVEL: i32 = 1;
 /// The largest size after decompression. Larger commands stay as they are.
 const UNPACKED_BYTES_MAX: usize = 1 << 20;
-/// Fewer samples and reports than this get no smaller.
+/// Fewer samples than this get no smaller.
 const ITEMS_MIN: usize = 16;
 
 /// Readings, together with their compressed form. Only that is encoded.
@@ -48,14 +48,12 @@ struct Columns {
 }
 
 impl Command {
-    /// Whether [`Command::packed`] is likely to make it smaller.
+    /// Whether [`Command::packed`] should be proposed instead.
     pub(crate) fn is_worth_packing(&self) -> bool {
         match self {
             Command::Samples(batch) => batch.rows.len() >= ITEMS_MIN,
-            Command::Collected(Collected { samples, checks }) => {
-                let rows = samples.iter().map(|batch| batch.rows.len());
-                rows.chain(checks.iter().map(|batch| batch.reports.len())).sum::<usize>() >= ITEMS_MIN
-            }
+            // However small it is. Some versions of the first level can't read it, and only its packed form keeps them from joining.
+            Command::Collected(_) => true,
             _ => false,
         }
     }
