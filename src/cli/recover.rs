@@ -20,7 +20,7 @@ pub(crate) struct RecoverArgs {
     /// Data directory of the surviving peer, which must be stopped
     #[arg(long, value_name = "DIR")]
     data_dir: PathBuf,
-    /// Change nothing: only show which data this survivor has, to compare it with others
+    /// Only show what this peer has. Like a start, this converts or repairs its files if they need it
     #[arg(long)]
     dry_run: bool,
     /// Do not ask for confirmation

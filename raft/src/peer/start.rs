@@ -71,9 +71,11 @@ pub(super) async fn start(setup: PeerSetup, identity: Identity, expected: Expect
 
     let mut machine = Applier::open(store.clone(), config.upkeep.clone()).await?;
     if let Some(reason) = needs_snapshot {
-        warn!(reason, "this peer needs a snapshot of another peer to start");
+        warn!(reason, "this peer needs a snapshot to start: one of another peer, or else its own");
         let index = wal.state().purged.map_or(0, |purged| purged.index);
         let snapshot = fetch_snapshot(&snapshots, &links, &neighbours, index).await;
+        // Its own comes last, because whatever has damaged the state may have damaged that, too.
+        let snapshot = snapshot.or_else(|last| store.current_snapshot().ok_or(last));
         let snapshot = snapshot.map_err(|last| Error::NoSnapshot { reason, last })?;
         machine.install(snapshot).await?;
     }

@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::compaction::Garbage;
 use super::layers::{self, Layer, Layers};
 use super::parts::{Joiner, Part, Row, check_size, split, stored_key};
 use super::volume::{Batch, Database, Entries, Tree};
@@ -69,6 +70,8 @@ pub(super) struct Rows {
     tree: Arc<dyn Tree>,
     layers: Layers,
     record: Record,
+    /// The size that the present layers would have as one, once that is known.
+    live_in_layers: Option<u64>,
     /// How many times blocks had been stored when the checkpoint was written.
     puts: u64,
     next_generation: u32,
@@ -110,7 +113,8 @@ impl Rows {
         };
         let puts = tree.get(PUTS_KEY)?.map_or(Ok(0), |value| read_puts(&value))?;
         let (db, next_generation) = (Arc::clone(db), record.generation.number + 1);
-        let mut rows = Rows { db, tree, layers, record, puts, next_generation, stale: Vec::new() };
+        let mut rows =
+            Rows { db, tree, layers, record, live_in_layers: None, puts, next_generation, stale: Vec::new() };
         let mut from = FIRST_GENERATION;
         while let Some(entry) = rows.tree.range(&from.to_be_bytes(), None).next() {
             let (key, _) = entry?;
@@ -191,7 +195,7 @@ impl Rows {
         batch.insert(PUTS_KEY, &stored_puts(puts));
         self.tree.apply(batch)?;
         self.db.sync()?;
-        (self.record, self.puts) = (record, puts);
+        (self.record, self.puts, self.live_in_layers) = (record, puts, None);
         Ok(())
     }
 
@@ -200,14 +204,18 @@ impl Rows {
     /// # Errors
     /// [`Error::Corrupt`], [`Error::Io`].
     pub(super) fn recover(&mut self) -> Result<(), Error> {
-        let (generation, mut must_move) = (&self.record.generation, false);
-        for row in self.in_sled(generation) {
+        if self.tree.get(RECORD_KEY)?.is_none() && !self.layers.is_empty()? {
+            return Err(corrupt("it is missing, although there are layers"));
+        }
+        let mut must_move = false;
+        for row in self.in_sled(&self.record.generation) {
             must_move |= is_measurement(&row?.0);
         }
-        self.layers.rows(&generation.layers)?.try_for_each(|row| row.map(drop))?;
-        // If the process was killed before its sync, a power failure could still bring back the record with the older layers.
-        self.db.sync()?;
-        self.layers.keep_only(&generation.layers)?;
+        self.layers.rows(&self.record.generation.layers)?.try_for_each(|row| row.map(drop))?;
+        // Before any file changes, the record must be one that older versions refuse. And it must be durable: if the process was killed
+        // before its sync, a power failure could still bring back the one with the older layers.
+        self.commit(Batch::default(), self.record.clone(), self.puts)?;
+        self.layers.keep_only(&self.record.generation.layers)?;
         if !must_move {
             return Ok(());
         }
@@ -283,18 +291,29 @@ impl Rows {
         self.layers.keep_only(&self.record.generation.layers)
     }
 
-    /// Merges all layers into one, if the later ones are larger than `garbage_max` allows for the size of the first, and there is room.
+    /// Merges all layers into one, if they are too many or have too much garbage, and there is room. `spare_bytes` of garbage are allowed
+    /// in any case.
     pub(super) fn merge_layers_if_due(
         &mut self,
-        garbage_max: impl Fn(u64) -> u64,
+        garbage: Garbage,
+        spare_bytes: u64,
         moved: impl Fn(),
     ) -> Result<(), Error> {
         let mut record = self.record.clone();
         let layers = &mut record.generation.layers;
-        let [first, later @ ..] = &layers[..] else { return Ok(()) };
-        let later_bytes: u64 = later.iter().map(|layer| layer.bytes).sum();
-        let is_due = layers.len() > LAYERS_MAX || later_bytes > garbage_max(first.bytes);
-        if !is_due || self.layers.free_bytes()? < first.bytes + later_bytes + SpaceWatch::START_BYTES {
+        let (total, are_many) =
+            (layers.iter().map(|layer| layer.bytes).sum::<u64>(), layers.len() > LAYERS_MAX);
+        // Finding the garbage means reading everything. A busy peer does that only after the layers have doubled.
+        let may_wait = layers.len() < 2 || garbage == Garbage::Much && total < 2 * layers[0].bytes;
+        if may_wait && !are_many {
+            return Ok(());
+        }
+        let live = match self.live_in_layers {
+            Some(live) => live,
+            None => *self.live_in_layers.insert(self.layers.merged_bytes(layers, &moved)?),
+        };
+        let is_due = are_many || total > live + garbage.bytes_max(live) + spare_bytes;
+        if !is_due || self.layers.free_bytes()? < live + SpaceWatch::START_BYTES {
             return Ok(());
         }
         let mut merged = self.layers.begin(layers);

@@ -72,13 +72,25 @@ proptest! {
             });
             rows.write(changes.collect(), applied(index), index, || {}).unwrap();
             if merges {
-                rows.merge_layers_if_due(|_| 0, || {}).unwrap();
-                prop_assert!(files::list(&dir.path().join("layers")).unwrap().len() <= 1);
+                rows.merge_layers_if_due(Garbage::No, 0, || {}).unwrap();
             }
             prop_assert_eq!(rows.puts(), index);
             prop_assert_eq!(content(&mut rows), Vec::from_iter(known.clone()));
         }
     }
+}
+
+#[test]
+fn layers_are_merged_for_their_garbage_and_not_for_growing() {
+    let dir = tempfile::tempdir().unwrap();
+    let (mut rows, long) = (open(dir.path()), "7".repeat(1000));
+    let mut files_after = |index, key: &str, value: Option<&str>| {
+        rows.write(vec![change(key.as_bytes(), value.map(Vec::from))], applied(index), 0, || {}).unwrap();
+        rows.merge_layers_if_due(Garbage::Little, 100, || {}).unwrap();
+        files::list(&dir.path().join("layers")).unwrap().len()
+    };
+    assert_eq!([1, 2, 3].map(|at| files_after(at, &format!("h{at}"), Some(&long))), [1, 2, 3]);
+    assert_eq!([1, 2].map(|at| files_after(at + 3, &format!("h{at}"), None)), [4, 1]);
 }
 
 #[test]
@@ -88,7 +100,7 @@ fn small_layers_do_not_pile_up() {
     for index in 0..=LAYERS_MAX as u64 {
         assert_eq!(rows.record.generation.layers.len() as u64, index);
         write(&mut rows, index, &[row("h", &index.to_string())]);
-        rows.merge_layers_if_due(|_| u64::MAX, || {}).unwrap();
+        rows.merge_layers_if_due(Garbage::Much, 1 << 20, || {}).unwrap();
     }
     assert_eq!((rows.record.generation.layers.len(), content(&mut rows)), (1, vec![row("h", "32")]));
 }
@@ -184,7 +196,10 @@ fn every_flip_and_cut_in_a_layer_is_found_and_never_merged() {
     for bytes in flipped.chain((0..whole.len()).map(|len| whole[..len].to_vec())) {
         std::fs::write(&path, &bytes).unwrap();
         assert!(matches!(rows.recover(), Err(Error::Corrupt { .. })), "{bytes:?}");
-        assert!(matches!(rows.merge_layers_if_due(|_| 0, || {}), Err(Error::Corrupt { .. })), "{bytes:?}");
+        assert!(
+            matches!(rows.merge_layers_if_due(Garbage::No, 0, || {}), Err(Error::Corrupt { .. })),
+            "{bytes:?}"
+        );
     }
     std::fs::remove_file(&path).unwrap();
     assert!(matches!(rows.recover(), Err(Error::Corrupt { .. })));

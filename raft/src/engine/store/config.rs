@@ -22,7 +22,7 @@ impl StoreConfig {
             dir: dir.into(),
             rows_cache_bytes: 10 << 20,
             read_cache_bytes: 12 << 20,
-            garbage_bytes: 8 << 20,
+            garbage_bytes: 2 << 20,
         }
     }
 
@@ -32,6 +32,10 @@ impl StoreConfig {
 
     pub(super) fn layers_dir(&self) -> PathBuf {
         self.dir.join("layers")
+    }
+
+    pub(super) fn snapshots_dir(&self) -> PathBuf {
+        self.dir.join("snapshots")
     }
 
     pub(super) fn blocks_dir(&self) -> PathBuf {

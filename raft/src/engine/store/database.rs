@@ -355,6 +355,7 @@ impl Worker {
         let of_rows =
             Compacted::open(volume, config.rows_dir(), config.rows_cache_bytes, config.garbage_bytes)?;
         let mut rows = Rows::open(&of_rows.db, Layers::open(volume, config.layers_dir())?)?;
+        rows.recover()?;
         let blocks = Segments::open(volume, config.blocks_dir())?;
         let puts = blocks.puts;
         if puts < rows.puts() {
@@ -363,7 +364,6 @@ impl Worker {
                 format!("it ends with put {puts}, and {} were made before the checkpoint", rows.puts()),
             ));
         }
-        rows.recover()?;
         Ok(Worker {
             rows,
             blocks,
@@ -420,7 +420,7 @@ impl Worker {
             self.of_rows.clean_up()?;
         }
         let spare = self.spare_bytes;
-        rows.merge_layers_if_due(|first| garbage.bytes_max(first) + spare, || pulse.beat())?;
+        rows.merge_layers_if_due(garbage, spare, || pulse.beat())?;
         // Segments are rewritten one by one, the worst first. So it costs little to keep their garbage small.
         self.blocks.compact(|live| garbage.bytes_max(live) / 8 + spare, || pulse.beat())
     }

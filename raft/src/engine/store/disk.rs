@@ -11,6 +11,7 @@ use super::block_format::BlockInfo;
 use super::blocks::Blocks;
 use super::compaction::{Garbage, recover_dir};
 use super::database::{Database, Worker};
+use super::segments::Segments;
 use super::snapshot::{self, Incoming, Manifest, SnapshotHandle, Snapshots};
 use super::volume::{System, Volume};
 use super::wal::WalState;
@@ -35,7 +36,7 @@ pub enum Opened {
     /// The stored state is lost, or so old that the log no longer has the entries after it. Install a snapshot of
     /// another peer before Raft starts. It must reach at least the entry up to which the log was purged.
     NeedsSnapshot {
-        /// An empty store, to receive and install into.
+        /// The store to receive and install into. If it still has a snapshot of its own, that one reaches far enough.
         store: Store,
         /// Why the stored state can't be used, as text for the operator.
         reason: String,
@@ -125,9 +126,8 @@ impl Store {
             }
             Err(error @ (Error::Corrupt { .. } | Error::Codec(_))) => {
                 tracing::error!(error = error.chain(), "the stored state is damaged, moving it aside");
-                set_aside(&*volume, config)?;
-                // The snapshots refer to blocks that were set aside, too.
-                volume.remove_dir(&config.dir.join("snapshots"))?;
+                let keeps_snapshot = wal.first_index() > 0 && has_snapshot_with_blocks(&volume, config)?;
+                set_aside(&*volume, config, keeps_snapshot)?;
                 (open_checked(&volume, config)?, Some(error.chain()))
             }
             Err(error) => return Err(error),
@@ -137,8 +137,9 @@ impl Store {
         // A checkpoint may include entries that a majority had synced, but this peer had not. After a power failure
         // they are missing here, and the log continues after the checkpoint.
         let log_begins = if wal.next_index() < next_index { next_index } else { wal.first_index() };
-        let snapshots_dir = config.dir.join("snapshots");
-        let snapshots = Snapshots::open(&volume, snapshots_dir, log_begins..=next_index, &worker.pins)?;
+        // A snapshot that is newer than the state is all that is left, if the log does not continue from the state.
+        let newest = if next_index < log_begins { u64::MAX } else { next_index };
+        let snapshots = Snapshots::open(&volume, config.snapshots_dir(), log_begins..=newest, &worker.pins)?;
         let incoming_dir = config.dir.join("incoming");
         snapshot::remove_if_older(&*volume, &incoming_dir, next_index)?;
         let database = Arc::new(Database::start(worker, fatal)?);
@@ -379,8 +380,20 @@ fn open_checked(volume: &Arc<dyn Volume>, config: &StoreConfig) -> Result<Worker
         .unwrap_or_else(|_| Err(Error::corrupt("the stored state", "sled cannot read it")))
 }
 
-/// Moves the rows, layers and blocks into one directory if any of them are damaged, and deletes older damaged ones.
-fn set_aside(volume: &dyn Volume, config: &StoreConfig) -> Result<(), Error> {
+/// Whether there is a snapshot, and the blocks that it needs seem to be whole.
+fn has_snapshot_with_blocks(volume: &Arc<dyn Volume>, config: &StoreConfig) -> Result<bool, Error> {
+    if volume.list(&config.snapshots_dir())?.is_empty() {
+        return Ok(false);
+    }
+    match catch_unwind(AssertUnwindSafe(|| Segments::open(volume, config.blocks_dir()))) {
+        Ok(Ok(blocks)) => Ok(blocks.puts > 0 || volume.list(&config.blocks_dir())?.is_empty()),
+        Ok(Err(Error::Corrupt { .. } | Error::Codec(_))) | Err(_) => Ok(false),
+        Ok(Err(error)) => Err(error),
+    }
+}
+
+/// Moves the damaged state into one directory, and deletes older damaged ones. The snapshot and its blocks go too, unless they are kept.
+fn set_aside(volume: &dyn Volume, config: &StoreConfig, keeps_snapshot: bool) -> Result<(), Error> {
     let mut numbers: Vec<u64> = volume
         .list(&config.dir)?
         .iter()
@@ -393,7 +406,7 @@ fn set_aside(volume: &dyn Volume, config: &StoreConfig) -> Result<(), Error> {
     }
     let aside = path(numbers.last().map_or(1, |last| last + 1));
     volume.rename(&config.rows_dir(), &aside)?;
-    let others = [(config.layers_dir(), "layers"), (config.blocks_dir(), "blocks")];
-    let mut existing = others.iter().filter(|(dir, _)| volume.is_dir(dir));
-    existing.try_for_each(|(dir, name)| volume.rename(dir, &aside.join(name)))
+    let others: &[&str] = if keeps_snapshot { &["layers"] } else { &["snapshots", "layers", "blocks"] };
+    let mut existing = others.iter().filter(|name| volume.is_dir(&config.dir.join(name)));
+    existing.try_for_each(|name| volume.rename(&config.dir.join(name), &aside.join(name)))
 }

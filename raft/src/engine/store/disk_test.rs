@@ -239,7 +239,6 @@ async fn a_damaged_state_is_set_aside() {
             Opened::Ready(store) | Opened::NeedsSnapshot { store, .. } => store,
         };
         fill(&store, 10, 4, 5).await;
-        let _ = snapshot_of(&store).await;
         store.database().run(|worker| worker.rows.damage_one()).await.unwrap();
     };
     for round in 0..3 {
@@ -247,7 +246,7 @@ async fn a_damaged_state_is_set_aside() {
         let opened = Store::open(&StoreConfig::new(dir.path()), &purged(10), Fatal::new()).unwrap();
         let Opened::NeedsSnapshot { store, reason } = opened else { panic!("the damage was not seen") };
         assert!(reason.contains("does not match its checksum"), "{reason}");
-        assert!(store.current_snapshot().is_none() && content(&store).await.0.is_empty());
+        assert!(content(&store).await.0.is_empty());
         let aside = files::list(dir.path()).unwrap();
         let aside: Vec<_> = aside.iter().filter(|name| name.starts_with("state.damaged-")).collect();
         assert_eq!(aside.len(), (round + 1).min(2), "{aside:?}");
@@ -255,6 +254,34 @@ async fn a_damaged_state_is_set_aside() {
     // If the log goes back to the beginning, no snapshot is needed.
     damage().await;
     assert!(matches!(open(dir.path()), Opened::Ready(_)));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lost_state_is_made_again_from_the_own_snapshot_if_its_blocks_are_whole() {
+    for lost in ["state", "layers/00000001.layer", "blocks/00000001.segment"] {
+        let dir = tempfile::tempdir().unwrap();
+        let store = ready(dir.path());
+        fill(&store, 10, 40, 5).await;
+        drop(snapshot_of(&store).await);
+        let known = content(&store).await.0;
+        store.checkpoint(|| changes(20, vec![row(2, b"later".to_vec())])).await.unwrap();
+        drop(store);
+        std::fs::rename(dir.path().join(lost), dir.path().join("lost")).unwrap();
+
+        let opened = Store::open(&StoreConfig::new(dir.path()), &purged(10), Fatal::new()).unwrap();
+        let Opened::NeedsSnapshot { store, .. } = opened else { panic!("{lost}: nobody missed it") };
+        assert!(
+            dir.path().join("state.damaged-1/layers/00000002.layer").exists(),
+            "{lost}: nothing is deleted"
+        );
+        assert_eq!(store.current_snapshot().is_none(), lost.starts_with("blocks"));
+        if let Some(own) = store.current_snapshot() {
+            store.install(own, |_, _, _| Ok(())).await.unwrap();
+            let (rows, _, at) = content(&store).await;
+            assert_eq!((rows, at), (known, applied(10)));
+            assert_eq!(store.blocks().get(&key(4)).unwrap(), Some(block(4, 10, 100 + 4 * 7919).bytes));
+        }
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -87,11 +87,21 @@ impl Layers {
         Ok(Merged(listed.iter().rev().map(open).collect::<Result<_, _>>()?))
     }
 
+    /// The size of one layer with the rows of these. Reads them all.
+    pub(super) fn merged_bytes(&self, listed: &[Layer], moved: impl Fn()) -> Result<u64, Error> {
+        let rows = self.rows(listed)?.inspect(|_| moved());
+        rows.map(|row| row.map(|(key, value)| (HEAD_BYTES + key.len() + value.len()) as u64)).sum()
+    }
+
     /// Deletes all other files. The record with this list must be durable.
     pub(super) fn keep_only(&self, listed: &[Layer]) -> Result<(), Error> {
         let mut names = self.volume.list(&self.dir)?;
         names.retain(|name| !listed.iter().any(|layer| file_name(layer.number) == *name));
         names.iter().try_for_each(|name| self.volume.remove_file(&self.dir.join(name)))
+    }
+
+    pub(super) fn is_empty(&self) -> Result<bool, Error> {
+        Ok(self.volume.list(&self.dir)?.is_empty())
     }
 
     pub(super) fn free_bytes(&self) -> Result<u64, Error> {
