@@ -1,7 +1,10 @@
 //! `status`: the state of the control plane, on one screen.
 
-use rscaler_api::client::{CheckFilter, Client, EventFilter, RunFilter};
-use rscaler_api::types::{Counts, Event, EventType, Peer, PeerRole, Span, Standing, TriggerState, Usage};
+use rscaler_api::client::{CheckFilter, Client, Error, EventFilter, ITEMS_MAX, RunFilter};
+use rscaler_api::types::{
+    Counts, Event, EventType, Kind, Peer, PeerRole, Span, Standing, TriggerState, Usage,
+};
+use serde::de::IgnoredAny;
 use serde_json::json;
 
 use super::connection;
@@ -27,8 +30,20 @@ pub(crate) async fn show(at: &Where, format: Format) -> Done {
     check_leader(&peers).and(shown)
 }
 
+/// An older peer does not count by itself, and this command is needed most during an upgrade.
+async fn counts(client: &Client) -> Result<Counts, Error> {
+    let count =
+        async |kind| client.list::<IgnoredAny>(kind, None, ITEMS_MAX).await.map(|objects| objects.len());
+    match client.counts().await {
+        Err(Error::Problem(problem)) if problem.status == 404 => {
+            Ok(Counts { clusters: count(Kind::Cluster).await?, nodes: count(Kind::Node).await? })
+        }
+        counts => counts,
+    }
+}
+
 async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -> Done {
-    let Counts { clusters, nodes } = client.counts().await?;
+    let Counts { clusters, nodes } = counts(client).await?;
     let events = telling(client.events(&EventFilter::default(), EVENTS_READ).await?);
     let failing = CheckFilter { failing: true, ..CheckFilter::default() };
     let failing = client.search_checks(&failing, FAILING_MAX).await?.len();
