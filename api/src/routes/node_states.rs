@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rscaler_raft::model::{CheckStatus, FailureKind, Kind, Name};
+use rscaler_raft::model::{CheckStatus, CounterSource, FailureKind, Kind, Name};
 use rscaler_raft::state::State;
 
 use super::endpoint::{Answer, Endpoint};
@@ -62,7 +62,6 @@ fn stand(state: &State, name: Name) -> Option<NodeState> {
         checks.iter().filter_map(|status| CheckFailure::of(status, now)).collect();
     let refused = failures.iter().find(|failure| failure.is_of_host());
     let stands = match refused {
-        _ if checks.is_empty() => "not-read",
         _ if failures.is_empty() && !is_read(state, &name, &checks) => "not-read",
         _ if failures.is_empty() => "ok",
         Some(_) if failures.len() == checks.len() => "unreachable",
@@ -81,10 +80,16 @@ fn stand(state: &State, name: Name) -> Option<NodeState> {
     })
 }
 
-/// Whether anything was read within three intervals. If no peer reads the node, there are no failures either.
+/// Whether anything was read within three intervals. If no peer reads the node, there are no failures either. A node without
+/// checks is judged by the samples that are pushed for it.
 fn is_read(state: &State, name: &Name, checks: &[&CheckStatus]) -> bool {
     let Some(node) = state.node(name) else { return false };
-    let counters = || state.counters_of(&node.cluster).filter(|(_, counter)| counter.is_read_on(node));
+    let counters = || {
+        state.counters_of(&node.cluster).filter(|(_, counter)| match checks {
+            [] => counter.source == CounterSource::Push,
+            _ => counter.is_read_on(node),
+        })
+    };
     let shortest = counters().map(|(_, counter)| counter.interval).min().unwrap_or_default();
     let samples = counters().filter_map(|(counter, _)| newest_sample(state, counter, name));
     let newest = checks.iter().map(|status| status.last).chain(samples).max();

@@ -328,6 +328,7 @@ fn own_node(state: &State, caller: &Caller, host: &str) -> Found<Name> {
     match (at_host.next(), at_host.next()) {
         (Some(only), None) => Ok(only),
         (Some(_), Some(_)) => Err("several nodes have this hostname: name one in the label `node`"),
+        (None, _) if host.is_empty() => Err("it has neither the label `node` nor `instance`"),
         (None, _) => Err("none of your nodes has this name or hostname"),
     }
 }

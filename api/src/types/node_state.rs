@@ -11,8 +11,8 @@ pub struct NodeState {
     #[schema(value_type = String)]
     pub node: Name,
     /// `ok`: all counters can be read; `failing`: some cannot; `unreachable`: none can, because the host does not
-    /// answer or refuses the login; `not-read`: the node has no counters that peers read, or there was no reading for
-    /// three intervals.
+    /// answer or refuses the login; `not-read`: there was no reading for three intervals, and for at least 90 s. If no counter
+    /// is read on the node, pushed samples count as readings.
     pub state: String,
     /// Why the node is `failing` or `unreachable`: a failure that concerns the whole host, otherwise the failure of the
     /// first counter by name.

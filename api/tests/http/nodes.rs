@@ -15,6 +15,18 @@ async fn tell(fixture: &Fixture, counter: &str, at: i64, failure: Option<(Failur
 }
 
 #[tokio::test]
+async fn a_node_whose_samples_are_pushed_is_ok_as_long_as_they_come() {
+    let fixture = start().await;
+    fixture.seed().await;
+    let now = fixture.handle.read(|state| state.clock().wall.0);
+    for (age_ms, expected) in [(600_000, "not-read"), (5000, "ok")] {
+        let samples = json!({"samples": [{"counter": "queue", "node": "web01", "t": now - age_ms, "v": 1}]});
+        assert_eq!(fixture.post("/api/v1/samples", samples).await.json()["accepted"], 1);
+        assert_eq!(fixture.get("/api/v1/node-states").await.json()["items"][0]["state"], expected);
+    }
+}
+
+#[tokio::test]
 async fn one_request_says_how_all_nodes_stand() {
     let fixture = start().await;
     fixture.seed().await;

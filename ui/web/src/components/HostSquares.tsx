@@ -2,7 +2,7 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { useMay } from "../api/rights";
 import { scaling } from "../api/scaling";
-import { type Host, worstFirst } from "../lib/nodes";
+import { type Host, troubleText, worstFirst } from "../lib/nodes";
 import { squaresOf } from "../lib/squares";
 import "./HostSquares.css";
 
@@ -15,6 +15,7 @@ export function HostSquares({ cluster, hosts }: { cluster: string; hosts: Host[]
   // If not all fit, trouble must not be among those that are left out.
   const ordered = hosts.length > SQUARES_MAX ? worstFirst(hosts) : hosts;
   const squares = squaresOf(cluster, ordered, useQuery({ ...scaling(cluster), enabled }).data?.machines ?? []);
+  const trouble = troubleText(hosts);
   return (
     <div className="strip" role="list" aria-label={`Hosts of ${cluster}`}>
       {squares.slice(0, SQUARES_MAX).map(({ name, to, tone, text, look }) => (
@@ -24,7 +25,7 @@ export function HostSquares({ cluster, hosts }: { cluster: string; hosts: Host[]
       ))}
       {squares.length > SQUARES_MAX && (
         <Link className="quiet small" to={`/hosts?cluster=${encodeURIComponent(cluster)}`}>
-          and {squares.length - SQUARES_MAX} more
+          and {squares.length - SQUARES_MAX} more{trouble && `; in all ${trouble}`}
         </Link>
       )}
     </div>

@@ -63,6 +63,13 @@ it("says what is missing where a trigger fires for want of data", () => {
   expect(texts({ states: [all] })).toEqual(["busy no-data: load has no data on a, b, c and 1 more"]);
 });
 
+it("counts hosts, not series, where a trigger fires on many of both", () => {
+  const subjects = ["a", "a", "b", "b"].map((node) => ({ node, state: "firing", counter: "disk", value: 93 }));
+  const state = { ...trigger("full", "firing", "a"), subjects, more_nodes: { c: "firing", d: "firing" } } as never;
+  const triggers = [{ name: "full", when: [{ counter: "disk" }] }] as never;
+  expect(texts({ states: [state], triggers })).toEqual(["full firing: disk on a, b, c and 1 more"]);
+});
+
 it("tells of an action that fails on many hosts once, and which trigger started it", () => {
   const cause = { type: "trigger", trigger: "busy" };
   const runs = [4, 3, 2, 1].map((id) => run(id, "failed", "tidy", 9 - id, { node: `web0${id}`, cause }));

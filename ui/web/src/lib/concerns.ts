@@ -136,6 +136,14 @@ function seenText(subjects: TriggerState["subjects"], watched: string, units: Re
     const counters = new Set(subjects.map(({ counter }) => counter ?? watched));
     return `${[...counters].join(" or ")} has no data on ${listText([...new Set(subjects.map(placeOf))])}`;
   }
+  const places = [...new Set(subjects.map(placeOf))];
+  // The API names further nodes without their series, so series can't be counted.
+  if (
+    subjects.some(({ counter }) => counter === undefined) ||
+    (subjects.length > 3 && places.length < subjects.length)
+  ) {
+    return `${watched} on ${listText(places)}`;
+  }
   return listText(
     subjects.map((one) => {
       const measured = isMissing(one) ? "has no data" : valueText(one.value, units[one.counter ?? ""]);

@@ -34,17 +34,11 @@ export interface Health {
   why: string;
 }
 
-/** A host whose samples are pushed counts as ok for this long after its last sample, in ms. */
-const SILENT_MS = 900_000;
-
-/** The health of a host: whether its counters can be read, and which triggers are not ok on it. */
-export function healthOf(stand: NodeState | undefined, troubles: readonly Objection[], now: number): Health {
-  // On a host whose samples are pushed, no counter is read.
-  const isPushed = stand?.state === "not-read" && stand.counters === 0 && stand.last_contact;
-  const isHeard = isPushed && now - Date.parse(isPushed) < SILENT_MS;
-  const all = troubles.map(({ trigger, state }) => ({ state, why: `${trigger}: ${state.replace("-", " ")}` }));
-  if (stand) {
-    all.push(isHeard ? { state: "ok", why: "ok" } : { state: stand.state, why: standText(stand) });
+/** The health of a host: whether its counters can be read, and which triggers are not ok on it. It is ok only once both are known. */
+export function healthOf(stand: NodeState | undefined, troubles: readonly Objection[] | undefined): Health {
+  const all = (troubles ?? []).map(({ trigger, state }) => ({ state, why: `${trigger}: ${state.replace("-", " ")}` }));
+  if (stand && (troubles || stand.state !== "ok")) {
+    all.push({ state: stand.state, why: standText(stand) });
   }
   all.sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
   const states = [...new Set(all.map(({ state }) => state))];
@@ -65,13 +59,12 @@ export function hostsOf(
   nodes: readonly Schemas["Node"][],
   stands: readonly NodeState[] | undefined,
   states: readonly Schemas["TriggerState"][] | undefined,
-  now: number,
 ): Host[] {
   const known = new Map(stands?.map((stand) => [stand.node, stand]));
-  const troubles = troublesByNode(states ?? []);
+  const troubles = states && troublesByNode(states);
   return nodes.map((node) => {
     const stand = known.get(node.name);
-    return { node, stand, health: healthOf(stand, troubles.get(node.name) ?? [], now) };
+    return { node, stand, health: healthOf(stand, troubles && (troubles.get(node.name) ?? [])) };
   });
 }
 
@@ -79,6 +72,17 @@ export function hostsOf(
 export function worstFirst(hosts: readonly Host[]): Host[] {
   const rank = ({ health }: Host) => severity(health) ?? STATES.length;
   return [...hosts].sort((a, b) => rank(a) - rank(b));
+}
+
+/** `220 firing, 3 no data`: how many hosts are in each state that is not ok. */
+export function troubleText(hosts: readonly Host[]): string {
+  const counts = STATES.map(
+    (state) => [state, hosts.filter(({ health }) => health.states[0] === state).length] as const,
+  );
+  return counts
+    .filter(([state, count]) => count > 0 && state !== "ok")
+    .map(([state, count]) => `${count} ${state.replace("-", " ")}`)
+    .join(", ");
 }
 
 /** The labels of a host as `app=shop`. */

@@ -4,6 +4,12 @@ import { type Band, drawBands } from "./drawing";
 
 vi.stubGlobal("devicePixelRatio", 1);
 vi.stubGlobal("document", {});
+vi.stubGlobal(
+  "Path2D",
+  class {
+    rect() {}
+  },
+);
 vi.stubGlobal("getComputedStyle", () => ({ getPropertyValue: () => "red" }));
 
 /** What is written into a graph 100 px wide, of 100 s, with its place. */

@@ -37,15 +37,20 @@ export function drawBands(plot: uPlot, bands: Band[]): void {
   ctx.beginPath();
   ctx.rect(bbox.left, bbox.top, bbox.width, bbox.height);
   ctx.clip();
-  for (const band of bands) {
-    const left = plot.valToPos(band.from / 1000, "x", true);
-    const right = Math.max(plot.valToPos(band.to / 1000, "x", true), left + devicePixelRatio);
-    const colour = css(band.state === "firing" ? "--firing" : "--pending");
-    ctx.globalAlpha = band.state === "firing" ? 0.13 : 0.12;
-    ctx.fillStyle = colour;
-    ctx.fillRect(left, bbox.top, right - left, bbox.height);
+  for (const state of ["pending", "firing"]) {
+    // All bands are filled as one path. One by one, those of many hosts would add up to a solid block.
+    const [area, edge] = [new Path2D(), new Path2D()];
+    for (const band of bands.filter((one) => one.state === state)) {
+      const left = plot.valToPos(band.from / 1000, "x", true);
+      const width = Math.max(plot.valToPos(band.to / 1000, "x", true) - left, devicePixelRatio);
+      area.rect(left, bbox.top, width, bbox.height);
+      edge.rect(left, bbox.top + bbox.height - 3 * devicePixelRatio, width, 3 * devicePixelRatio);
+    }
+    ctx.fillStyle = css(`--${state}`);
+    ctx.globalAlpha = 0.13;
+    ctx.fill(area);
     ctx.globalAlpha = 0.9;
-    ctx.fillRect(left, bbox.top + bbox.height - 3 * devicePixelRatio, right - left, 3 * devicePixelRatio);
+    ctx.fill(edge);
   }
   drawLabels(plot, bands);
   ctx.restore();

@@ -4,7 +4,6 @@ import { Link, useParams } from "react-router";
 import type { Schemas } from "../../api/client";
 import { nodeStates, objects, triggerStates } from "../../api/queries";
 import { useMay } from "../../api/rights";
-import { useNow } from "../../app/prefs";
 import { PlaceGraphs } from "../../components/graph/PlaceGraphs";
 import { HistoryButton } from "../../components/HistoryButton";
 import { HostCauses } from "../../components/HostCauses";
@@ -77,7 +76,7 @@ function One({ cluster: { name, description } }: { cluster: Schemas["Cluster"] }
 
 function Hosts({ cluster }: { cluster: string }) {
   const nodes = useQuery(objects("node")).data?.filter((node) => node.cluster === cluster) ?? [];
-  const hosts = hostsOf(nodes, useQuery(nodeStates).data, useQuery(triggerStates).data, useNow(60_000));
+  const hosts = hostsOf(nodes, useQuery(nodeStates).data, useQuery(triggerStates).data);
   return (
     <div className="row wide">
       <Link className="link" to={`/hosts?cluster=${encodeURIComponent(cluster)}`}>

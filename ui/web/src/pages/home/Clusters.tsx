@@ -3,7 +3,6 @@ import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { nodeStates, objects, triggerStates } from "../../api/queries";
 import { useMay } from "../../api/rights";
-import { useNow } from "../../app/prefs";
 import { HostSquares } from "../../components/HostSquares";
 import { Empty, Section } from "../../components/parts";
 import { mainCounter } from "../../lib/fleet";
@@ -17,7 +16,7 @@ import "./Clusters.css";
 export function Clusters({ clusters, nodes }: { clusters: Schemas["Cluster"][]; nodes: Schemas["Node"][] }) {
   const counters = useQuery(objects("counter")).data ?? [];
   const triggers = useQuery(objects("trigger")).data ?? [];
-  const hosts = hostsOf(nodes, useQuery(nodeStates).data, useQuery(triggerStates).data, useNow(60_000));
+  const hosts = hostsOf(nodes, useQuery(nodeStates).data, useQuery(triggerStates).data);
   return (
     <Section
       title="Clusters"

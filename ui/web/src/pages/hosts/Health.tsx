@@ -14,6 +14,9 @@ interface Props {
 }
 
 function readText(counters: number): string {
+  if (counters === 0) {
+    return "none; its samples are pushed";
+  }
   return counters === 1 ? "its counter is read" : `all ${counters} counters are read`;
 }
 

@@ -4,7 +4,6 @@ import { Link, useParams } from "react-router";
 import type { Schemas } from "../../api/client";
 import { nodeStates, objects, triggerStates } from "../../api/queries";
 import { useMay } from "../../api/rights";
-import { useNow } from "../../app/prefs";
 import { ActiveWindows } from "../../components/ActiveWindows";
 import { HistoryButton } from "../../components/HistoryButton";
 import { HostCauses } from "../../components/HostCauses";
@@ -62,8 +61,7 @@ function One({ node }: { node: Schemas["Node"] }) {
   const shown = asked in VIEWS ? (asked as keyof typeof VIEWS) : "graphs";
   const stand = useQuery(nodeStates).data?.find((one) => one.node === node.name);
   const states = useQuery(triggerStates).data;
-  const now = useNow(60_000);
-  const [worst] = states ? healthOf(stand, troublesOn(states, node.name), now).states : [];
+  const [worst] = states ? healthOf(stand, troublesOn(states, node.name)).states : [];
   const windows = covering(useWindows(), node.cluster, [node]);
   const seesTriggers = useMay("viewer", { cluster: node.cluster });
   const { title, Content } = VIEWS[shown];

@@ -3,7 +3,6 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { nodeStates, objects, triggerStates } from "../../api/queries";
 import { useMay } from "../../api/rights";
-import { useNow } from "../../app/prefs";
 import { Icon } from "../../components/Icon";
 import { Mute } from "../../components/Mute";
 import { Pick } from "../../components/Pick";
@@ -23,8 +22,7 @@ import { hostColumns } from "./columns";
 export function Hosts() {
   const query = useQuery(objects("node"));
   const stands = useQuery(nodeStates).data;
-  const states = useQuery(triggerStates).data;
-  const now = useNow(60_000);
+  const { data: states, isError: lacksStates } = useQuery(triggerStates);
   const clusters = useNames("cluster");
   const { filter, set } = useFilter(["filter", "cluster", "state"], true);
   const mayConfigure = useMay(...needToChange("node"));
@@ -34,7 +32,7 @@ export function Hosts() {
   // A window knows only labels, so with a further filter it would mute hosts that are not listed.
   const selector = filter["cluster"] || filter["state"] ? null : selectorIn(typed, query.data ?? []);
   const mayMute = useMay(...needToChange("maintenance-window", { name: "", node_labels: selector }));
-  const shown = worstFirst(hostsOf(query.data ?? [], stands, states, now)).filter(
+  const shown = worstFirst(hostsOf(query.data ?? [], stands, states)).filter(
     (host) =>
       isLike(host, typed) &&
       (!filter["cluster"] || host.node.cluster === filter["cluster"]) &&
@@ -63,6 +61,7 @@ export function Hosts() {
         {selector && mayMute && <Mute scope={{ field: "node_labels", value: selector }} />}
         <span className="quiet small push">{query.data && plural(shown.length, "host")}</span>
       </div>
+      {lacksStates && <p className="quiet">The states of triggers cannot be read now. Any of them may fire.</p>}
       {unseen && <p className="quiet">{unseen} A host can be listed as ok while one fires.</p>}
       <Loaded query={query} lines={8}>
         {(all) =>

@@ -17,6 +17,7 @@ const SHOWN_MAX = 200;
 export function Subjects({ trigger, state }: { trigger: Trigger; state: Schemas["TriggerState"] }) {
   const units = unitsOf(useQuery(objects("counter")).data ?? []);
   const held = parseSpan(trigger.for ?? "0s") ?? 0;
+  const more = state.more + Math.max(0, state.subjects.length - SHOWN_MAX);
   if (state.subjects.length === 0) {
     return (
       <Empty title={state.enabled ? "There are no samples to judge yet." : "It is disabled, and keeps no state."} />
@@ -40,7 +41,7 @@ export function Subjects({ trigger, state }: { trigger: Trigger; state: Schemas[
           { title: "Sample", tight: true, cell: (one) => <When at={one.at} /> },
         ]}
       />
-      {state.more > 0 && <p className="quiet small">and {countText(state.more)} more, none of them worse</p>}
+      {more > 0 && <p className="quiet small">and {countText(more)} more, none of them worse</p>}
     </>
   );
 }
