@@ -155,16 +155,19 @@ impl SeriesStore {
     /// be merged. Earlier, a crash could take the peer back to a state in which their samples were in the head.
     pub fn checkpointed(&mut self, index: u64) {
         self.durable = self.durable.max(index);
-        // Blocks that were newer than the state when the peer started are made again, unless their series is removed before
-        // that. Then nothing else would delete them.
-        for (sealed_at, id) in std::mem::take(&mut self.ahead) {
-            if sealed_at > self.durable || self.is_about_to_be_stored(&id) {
-                self.ahead.push((sealed_at, id));
-            } else if !self.is_in_use(&id) {
-                self.deletions.push_back(id);
-            }
-        }
         self.candidates.append(&mut self.too_new);
+    }
+
+    /// Blocks that were newer than the state when the peer started are made again, unless their series is removed before that. Returns
+    /// those that were not, since nothing else would delete them. They must not wait for a later checkpoint, because a merge may still
+    /// make them again. Only the storage notices that.
+    pub(super) fn take_not_made_again(&mut self) -> Vec<BlockId> {
+        let may_be_made = |(sealed_at, id): &(u64, BlockId)| {
+            *sealed_at > self.durable || self.is_about_to_be_stored(id) || self.merging.contains(&id.series)
+        };
+        let (ahead, past): (Vec<_>, Vec<_>) = self.ahead.iter().copied().partition(may_be_made);
+        self.ahead = ahead;
+        past.into_iter().map(|(_, id)| id).filter(|id| !self.is_in_use(id)).collect()
     }
 
     /// Finds the next merge or rollup of a series, if one is due.

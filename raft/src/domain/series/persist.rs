@@ -239,7 +239,24 @@ impl Series {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::series::Resolution;
+    use crate::series::{At, BlockMeta, Resolution};
+
+    #[test]
+    fn a_block_from_before_the_start_is_not_deleted_while_or_after_it_is_made_again() {
+        let (mut store, key) =
+            (SeriesStore::new(), KeyRef { counter: "load", node: "web01", jvm: None, instance: None });
+        let series = store.intern(At { index: 1, now_ms: 0 }, key).expect("there is room");
+        let [again, never] =
+            [0, 9].map(|start| BlockId { resolution: Resolution::Raw, tier: 1, series, start });
+        store.ahead = vec![(5, again), (5, never)];
+        store.checkpointed(5);
+        store.merging.insert(series);
+        assert_eq!(store.drain().deletions, []);
+        store.merging.clear();
+        let made = BlockMeta { id: again, end: 8, count: 2, sealed_at: 5, digest: 0, bytes: 30 };
+        store.series_mut(series).expect("it exists").insert_blocks(&[made]);
+        assert_eq!(store.drain().deletions, [never]);
+    }
 
     #[test]
     fn deletions_beyond_the_limit_of_a_checkpoint_wait_for_the_next() {

@@ -82,7 +82,9 @@ impl SeriesStore {
             self.views.rows.push(global_row(global));
         }
         let count = DELETIONS_MAX.min(self.deletions.len());
-        self.deletions.drain(..count).collect()
+        let mut deletions = self.take_not_made_again();
+        deletions.extend(self.deletions.drain(..count));
+        deletions
     }
 
     /// Appends the next rows of the view to `out`. Takes about as long as reading `max` rows of other tables. Returns the
