@@ -98,6 +98,10 @@ impl StoppedPeer {
         let (wal, opened) = open_store(&data, Expected::Log, Fatal::new()).await?;
         let store = match opened {
             Opened::Ready(store) => store,
+            Opened::NeedsSnapshot { store, .. } if let Some(own) = store.current_snapshot() => {
+                store.install(own, read_state).await?;
+                store
+            }
             Opened::NeedsSnapshot { reason, .. } => {
                 return Err(Error::Recovery(format!(
                     "this peer has lost its state ({reason}): use another surviving peer, or restore a backup"

@@ -118,7 +118,10 @@ fn reserve_bytes(dir: &Path) -> Result<u64, Error> {
 /// # Errors
 /// [`Error::Io`].
 pub fn enough_bytes(dir: &Path) -> Result<u64, Error> {
-    Ok(SpaceWatch::THRESHOLD_BYTES + SpaceWatch::THRESHOLD_BYTES / 8 + reserve_bytes(dir)?)
+    // The blocks of an older version, which have no list, are copied first.
+    let blocks = StoreConfig::new(dir).blocks_dir();
+    let to_convert = if blocks.join("list").exists() { 0 } else { files::bytes_in(&blocks, "db")? };
+    Ok(SpaceWatch::THRESHOLD_BYTES + SpaceWatch::THRESHOLD_BYTES / 8 + reserve_bytes(dir)? + to_convert)
 }
 
 /// Returns the free space in bytes. If it is less than `wanted`, this first removes files that a peer would delete,
@@ -137,7 +140,10 @@ pub fn make_room(dir: &Path, wanted: u64) -> Result<u64, Error> {
     recover_dir(&System, &config.blocks_dir())?;
     files::remove_file(&config.layers_dir().join(UNFINISHED))?;
     files::remove_dir(&dir.join("incoming"))?;
-    files::remove_dir(&dir.join("snapshots"))?;
+    // After damage, the snapshot may be the only copy of the state.
+    if !files::list(dir)?.iter().any(|name| name.starts_with("state.damaged-")) {
+        files::remove_dir(&config.snapshots_dir())?;
+    }
     files::free_bytes(dir)
 }
 
@@ -180,6 +186,18 @@ mod tests {
         assert_eq!(reserve(), 2600);
         fill(&dir.path().join("state.fresh/db"), 2900);
         assert_eq!(reserve(), 0);
+    }
+
+    #[test]
+    fn old_blocks_need_room_and_a_damaged_state_keeps_its_snapshot() {
+        let dir = tempfile::tempdir().unwrap();
+        let before = enough_bytes(dir.path()).unwrap();
+        ["blocks/db", "state.damaged-1/db", "snapshots/7-0.rows"]
+            .iter()
+            .for_each(|path| fill(&dir.path().join(path), 500));
+        make_room(dir.path(), u64::MAX).unwrap();
+        assert!(dir.path().join("snapshots/7-0.rows").exists());
+        assert_eq!(enough_bytes(dir.path()).unwrap(), before + 500);
     }
 
     #[test]

@@ -59,6 +59,11 @@ fn put_if_lacking(worker: &mut Worker, handle: &SnapshotHandle, info: &BlockInfo
     }
     let lacking = || Error::corrupt("a snapshot", format!("block {:?} is missing", info.key));
     let bytes = handle.read_block(&info.key)?.ok_or_else(lacking)?;
+    if matches!(handle.source, Source::Stored { .. }) && crc32fast::hash(&bytes) != info.crc {
+        // A transfer that broke off has replaced it by another peer's. That one keeps its own description.
+        worker.deletions.cancel(&info.key);
+        return Ok(());
+    }
     blocks::put(worker, &[NewBlock { info: *info, bytes }])
 }
 
