@@ -160,13 +160,14 @@ impl SeriesStore {
 
     /// Blocks that were newer than the state when the peer started are made again, unless their series is removed before that. Returns
     /// those that were not, since nothing else would delete them. They must not wait for a later checkpoint, because a merge may still
-    /// make them again. Only the storage notices that.
-    pub(super) fn take_not_made_again(&mut self) -> Vec<BlockId> {
+    /// make them again. Only the storage notices that. Looks at `max` blocks at most.
+    pub(super) fn take_not_made_again(&mut self, max: usize) -> Vec<BlockId> {
         let may_be_made = |(sealed_at, id): &(u64, BlockId)| {
             *sealed_at > self.durable || self.is_about_to_be_stored(id) || self.merging.contains(&id.series)
         };
-        let (ahead, past): (Vec<_>, Vec<_>) = self.ahead.iter().copied().partition(may_be_made);
-        self.ahead = ahead;
+        let from = self.ahead.len().saturating_sub(max);
+        let (ahead, past): (Vec<_>, Vec<_>) = self.ahead[from..].iter().copied().partition(may_be_made);
+        self.ahead.splice(from.., ahead);
         past.into_iter().map(|(_, id)| id).filter(|id| !self.is_in_use(id)).collect()
     }
 

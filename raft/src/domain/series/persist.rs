@@ -264,5 +264,9 @@ mod tests {
         let block = |start| BlockId { resolution: Resolution::Raw, tier: 0, series: SeriesId(0), start };
         store.deletions.extend((0..DELETIONS_MAX as i64 + 2).map(block));
         assert_eq!([(); 3].map(|()| store.drain().deletions.len()), [DELETIONS_MAX, 2, 0]);
+
+        store.deletions.push_back(block(-1));
+        store.ahead.extend((0..DELETIONS_MAX as i64 + 2).map(|start| (0, block(start))));
+        assert_eq!([(); 3].map(|()| store.drain().deletions.len()), [DELETIONS_MAX, 3, 0]);
     }
 }

@@ -81,8 +81,8 @@ impl SeriesStore {
             self.persisted_global.clone_from(&global);
             self.views.rows.push(global_row(global));
         }
-        let count = DELETIONS_MAX.min(self.deletions.len());
-        let mut deletions = self.take_not_made_again();
+        let mut deletions = self.take_not_made_again(DELETIONS_MAX);
+        let count = (DELETIONS_MAX - deletions.len()).min(self.deletions.len());
         deletions.extend(self.deletions.drain(..count));
         deletions
     }
