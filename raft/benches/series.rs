@@ -198,7 +198,7 @@ fn queries(fleet: &Fleet) {
         .map(|shift| {
             let from = START + shift * 1_000;
             let (mut total, mut planned, mut samples) = (0.0, 0.0, 0);
-            for counter in ["cpu-0", "memory-8"] {
+            for counter in ["cpu-0", "bytes-10"] {
                 let (plan, all, result) = ask(counter, from, from + 6 * HOUR, 60_000, Some(Agg::Avg), None);
                 total += all.as_secs_f64() * 1e3;
                 planned += plan.as_secs_f64() * 1e3;
@@ -268,7 +268,7 @@ fn fleet() {
 /// Only runs queries, many times, for use with a profiler.
 fn query() {
     let mut fleet = Fleet::new(500);
-    fleet.sources.retain(|(id, _, _)| id.0 % 20 == 0 || id.0 % 20 == 8);
+    fleet.sources.retain(|(id, _, _)| id.0 % 20 == 0 || id.0 % 20 == 10);
     fleet.store.checkpointed(u64::MAX);
     fleet.run(0, 2_160);
     for _ in 0..10 {

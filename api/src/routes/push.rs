@@ -1,9 +1,10 @@
 //! Stores samples that clients send. Their series are looked up before the samples are submitted to the log.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::RangeInclusive;
 
+use foldhash::fast::RandomState;
 use rscaler_raft::command::{Command, Reply, RowSeries, SampleBatch, SampleRow, SampleSource};
 use rscaler_raft::model::{Counter, CounterSource, Kind, Name, SeriesKey};
 use rscaler_raft::series::{KeyRef, SEAL_SPAN_MS, SeriesId};
@@ -231,7 +232,7 @@ fn batch(
     let mut untimely = Untimely::default();
     let mut looked_up = 0;
     let mut errors = Vec::new();
-    let mut places = Places { state, counters: BTreeMap::new(), node: None };
+    let mut places = Places { state, counters: HashMap::default(), node: None };
     let mut positions: BTreeMap<SeriesKey, u32> = BTreeMap::new();
     let mut keys = Vec::new();
     let mut rows = Vec::with_capacity(samples.len());
@@ -294,7 +295,7 @@ fn too_long(sample: &Measured<'_>) -> Option<&'static str> {
 /// Checks to which counters and nodes samples may be written. Caches each counter and the last node.
 struct Places<'s, 'a> {
     state: &'s State,
-    counters: BTreeMap<&'a str, &'s Counter>,
+    counters: HashMap<&'a str, &'s Counter, RandomState>,
     node: Option<(&'a str, &'s Name)>,
 }
 

@@ -8,6 +8,7 @@ use std::collections::HashMap;
 use std::fmt::Write as _;
 use std::ops::Range;
 
+use foldhash::fast::RandomState;
 use prost::Message;
 use prost::encoding::{self, DecodeContext, WireType};
 use rscaler_raft::command::SampleBatch;
@@ -110,8 +111,7 @@ async fn write(mut request: Request) -> Answer {
         match place(series, &counters[series.metric], &nodes[series.host]) {
             // Prometheus marks the end of a series with a NaN.
             Ok((counter, node)) => {
-                let measured =
-                    written.samples[series.samples.clone()].iter().filter(|it| it.value.is_finite());
+                let measured = written.samples[series.samples.clone()].iter().filter(|it| !it.value.is_nan());
                 samples.extend(measured.map(|it| Measured {
                     counter: counter.as_str().into(),
                     node: node.as_str().into(),
@@ -211,7 +211,23 @@ fn decode(body: &[u8]) -> Result<Written, Problem> {
 }
 
 /// Takes the next field that has a length, and returns its number and its bytes. prost's own messages would copy each label.
+#[inline(always)]
 fn next_field<'a>(rest: &mut &'a [u8]) -> Result<Option<(u32, &'a [u8])>, Problem> {
+    match **rest {
+        [] => Ok(None),
+        // A sample comes with about eight fields, and nearly all have a key and a length of one byte each.
+        [key @ 8..0x80, length @ ..0x80, ref after @ ..]
+            if key & 7 == WireType::LengthDelimited as u8
+                && let Some((bytes, after)) = after.split_at_checked(length.into()) =>
+        {
+            *rest = after;
+            Ok(Some((u32::from(key >> 3), bytes)))
+        }
+        _ => any_next_field(rest),
+    }
+}
+
+fn any_next_field<'a>(rest: &mut &'a [u8]) -> Result<Option<(u32, &'a [u8])>, Problem> {
     while !rest.is_empty() {
         let (field, wire) = encoding::decode_key(rest).map_err(malformed)?;
         if wire != WireType::LengthDelimited {
@@ -225,6 +241,7 @@ fn next_field<'a>(rest: &mut &'a [u8]) -> Result<Option<(u32, &'a [u8])>, Proble
     Ok(None)
 }
 
+#[inline(always)]
 fn label(mut fields: &[u8]) -> Result<Label<'_>, Problem> {
     let mut label = Label::default();
     while let Some((field, bytes)) = next_field(&mut fields)? {
@@ -240,7 +257,7 @@ fn label(mut fields: &[u8]) -> Result<Label<'_>, Problem> {
 /// Numbers different texts in the order in which they appear.
 #[derive(Default)]
 struct Numbered<'a> {
-    numbers: HashMap<&'a [u8], usize>,
+    numbers: HashMap<&'a [u8], usize, RandomState>,
     all: Vec<&'a [u8]>,
 }
 
@@ -256,12 +273,10 @@ impl<'a> Numbered<'a> {
 /// The metric, the host and the instance of a series with these labels.
 fn named<'a>(labels: &mut Vec<Label<'a>>) -> (&'a [u8], &'a [u8], Option<String>) {
     labels.retain(|(_, value)| !value.is_empty());
-    let mut take =
-        |wanted: &[u8]| Some(labels.remove(labels.iter().position(|(name, _)| *name == wanted)?).1);
-    let metric = take(b"__name__").unwrap_or_default();
-    let (host, port) = match take(b"node") {
+    let metric = take(labels, b"__name__").unwrap_or_default();
+    let (host, port) = match take(labels, b"node") {
         Some(node) => (node, None),
-        None => split_port(take(b"instance").unwrap_or_default()),
+        None => split_port(take(labels, b"instance").unwrap_or_default()),
     };
     // It tells several exporters of one job on a host apart.
     let name: &[u8] =
@@ -279,6 +294,11 @@ fn named<'a>(labels: &mut Vec<Label<'a>>) -> (&'a [u8], &'a [u8], Option<String>
         }
     }
     (metric, host, (!instance.is_empty()).then(|| instance + "}"))
+}
+
+/// Removes a label, and returns its value.
+fn take<'a, const N: usize>(labels: &mut Vec<Label<'a>>, wanted: &[u8; N]) -> Option<&'a [u8]> {
+    Some(labels.swap_remove(labels.iter().position(|(name, _)| *name == wanted)?).1)
 }
 
 /// A longer text is no name, host or instance.
@@ -406,6 +426,12 @@ mod tests {
     }
 
     proptest! {
+        #[test]
+        fn short_fields_are_read_like_any_other(bytes in prop::collection::vec(prop_oneof![0..24_u8, any::<u8>()], 0..32)) {
+            let (mut quick, mut slow) = (bytes.as_slice(), bytes.as_slice());
+            prop_assert_eq!((next_field(&mut quick).ok(), quick), (any_next_field(&mut slow).ok(), slow));
+        }
+
         #[test]
         fn any_body_is_read_or_refused(plain in prop::collection::vec(0..24_u8, 0..64)) {
             let _ = (decode(&plain), decode(&compressed(&plain)));

@@ -256,6 +256,16 @@ async fn a_full_batch_is_taken_and_a_larger_one_is_not() {
 
 /// Writes samples of `queue` at these times for each of `instances`.
 async fn remote_write(fixture: &Fixture, token: &str, instances: &[&str], times: &[i64]) -> Answer {
+    remote_write_of(0.0, fixture, token, instances, times).await
+}
+
+async fn remote_write_of(
+    value: f64,
+    fixture: &Fixture,
+    token: &str,
+    instances: &[&str],
+    times: &[i64],
+) -> Answer {
     let field = |number: u32, bytes: &[u8]| {
         let mut out = Vec::new();
         prost::encoding::bytes::encode(number, &bytes.to_vec(), &mut out);
@@ -265,6 +275,7 @@ async fn remote_write(fixture: &Fixture, token: &str, instances: &[&str], times:
         |name: &str, value: &str| field(1, &[field(1, name.as_bytes()), field(2, value.as_bytes())].concat());
     let sample = |at: &i64| {
         let mut sample = Vec::new();
+        prost::encoding::double::encode(1, &value, &mut sample);
         prost::encoding::int64::encode(2, at, &mut sample);
         field(2, &sample)
     };
@@ -299,6 +310,17 @@ async fn remote_write_reaches_only_the_nodes_of_the_caller() {
         1,
         "also in capitals"
     );
+}
+
+#[tokio::test]
+async fn remote_write_tells_of_infinite_values_but_not_of_the_end_of_a_series() {
+    let fixture = start().await;
+    fixture.seed().await;
+    for (value, dropped) in [(f64::INFINITY, 1), (f64::NAN, 0)] {
+        let answer = remote_write_of(value, &fixture, OPERATOR, &["web01"], &[now(&fixture)]).await.json();
+        assert_eq!((answer["accepted"].as_u64(), answer["dropped"].as_u64()), (Some(0), Some(dropped)));
+        assert_eq!(answer["not_kept"].as_str().is_some_and(|why| why.contains("too large")), dropped == 1);
+    }
 }
 
 #[tokio::test]

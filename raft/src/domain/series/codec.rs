@@ -11,6 +11,7 @@ pub(super) const ROW_VERSION: u8 = 1;
 pub(super) struct Bad(pub(super) &'static str);
 
 /// Appends `value` in LEB128, which takes 1 to 10 bytes.
+#[inline]
 pub(super) fn put_varint(out: &mut Vec<u8>, mut value: u64) {
     while value >= 0x80 {
         out.push(value as u8 | 0x80);
@@ -68,6 +69,7 @@ impl<'a> Reader<'a> {
         Ok(low | u64::from(self.u32()?) << 32)
     }
 
+    #[inline]
     pub(super) fn varint(&mut self) -> Result<u64, Bad> {
         let mut value = 0u64;
         for shift in (0..64).step_by(7) {
@@ -90,6 +92,7 @@ impl<'a> Reader<'a> {
         if value > max as u64 { Err(Bad("a count is out of range")) } else { Ok(value as usize) }
     }
 
+    #[inline]
     pub(super) fn signed(&mut self) -> Result<i64, Bad> {
         Ok(unzigzag(self.varint()?))
     }

@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
+use foldhash::fast::RandomState;
+
 use super::{KeyRef, SeriesId, SeriesKey};
 
 /// Allows lookups with a [`KeyRef`] in a map whose keys are shared [`SeriesKey`]s.
@@ -71,7 +73,7 @@ struct OfCounter {
 #[derive(Debug, Default)]
 struct OfNode {
     ids: BTreeSet<SeriesId>,
-    keys: HashMap<Shared, SeriesId>,
+    keys: HashMap<Shared, SeriesId, RandomState>,
     /// How many series count for each client that pushes them or, if peers collect them, for each counter. Without those
     /// that were set aside.
     shares: BTreeMap<Arc<str>, usize>,
@@ -97,7 +99,8 @@ pub(super) struct Dictionary {
     next: u32,
     entries: BTreeMap<SeriesId, Entry>,
     by_counter: BTreeMap<Arc<str>, OfCounter>,
-    by_node: BTreeMap<Arc<str>, OfNode>,
+    /// Each pushed sample is looked up here. Like the maps in it, it is never iterated.
+    by_node: HashMap<Arc<str>, Box<OfNode>, RandomState>,
     /// How many series each client has pushed.
     by_client: BTreeMap<Arc<str>, usize>,
     pushed: usize,
@@ -176,13 +179,13 @@ impl Dictionary {
     }
 
     fn put(&mut self, id: SeriesId, key: KeyRef<'_>, born_ms: i64, client: Option<&str>) {
-        let client = client.map(|client| shared(&self.by_client, client));
+        let client = client.map(|client| shared(self.by_client.get_key_value(client), client));
         if let Some(client) = &client {
             *self.by_client.entry(Arc::clone(client)).or_default() += 1;
             self.pushed += 1;
         }
-        let counter = shared(&self.by_counter, key.counter);
-        let node = shared(&self.by_node, key.node);
+        let counter = shared(self.by_counter.get_key_value(key.counter), key.counter);
+        let node = shared(self.by_node.get_key_value(key.node), key.node);
         let mut key = key.to_key();
         (key.counter, key.node) = (counter.clone(), node.clone());
         let key = Arc::new(key);
@@ -318,9 +321,9 @@ fn count_down(counts: &mut BTreeMap<Arc<str>, usize>, name: &str) {
     }
 }
 
-/// The shared name from the map's keys, or a new one if the map does not have it.
-fn shared<V>(map: &BTreeMap<Arc<str>, V>, name: &str) -> Arc<str> {
-    map.get_key_value(name).map_or_else(|| name.into(), |(shared, _)| shared.clone())
+/// The shared name of a map's entry, or a new one if there is no entry.
+fn shared<V>(entry: Option<(&Arc<str>, V)>, name: &str) -> Arc<str> {
+    entry.map_or_else(|| name.into(), |(shared, _)| shared.clone())
 }
 
 fn own_text(key: &SeriesKey) -> u64 {

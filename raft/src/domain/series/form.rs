@@ -44,13 +44,15 @@ impl Form {
     pub(super) fn values(self, ints: &[i64], values: &mut [f64]) {
         let shift = u32::from(self.shift & 63);
         let pairs = values.iter_mut().zip(ints);
+        // Unlike a cast, this converts several numbers with one instruction. Decimals are below `INTEGER_MAX`.
+        let float = |int: i64| f64::from_bits(MAGIC.to_bits().wrapping_add_signed(int << shift)) - MAGIC;
         if self.decimals == BITS {
             pairs.for_each(|(value, &int)| *value = f64::from_bits((int << shift) as u64));
         } else if self.decimals == 0 {
-            pairs.for_each(|(value, &int)| *value = (int << shift) as f64);
+            pairs.for_each(|(value, &int)| *value = float(int));
         } else {
             let power = POWERS[usize::from(self.decimals).min(POWERS.len() - 1)];
-            pairs.for_each(|(value, &int)| *value = (int << shift) as f64 / power);
+            pairs.for_each(|(value, &int)| *value = float(int) / power);
         }
     }
 

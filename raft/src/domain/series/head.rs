@@ -31,20 +31,21 @@ impl Packed {
     }
 }
 
-/// The head of a series. Samples are ordered by time, and each time occurs once.
+/// The head of a series. Samples are ordered by time, and each time occurs once. The fields are ordered like those of a series.
 #[derive(Debug, Clone)]
+#[repr(C)]
 pub(super) struct Head {
     /// Time of the first sample. Undefined if there is none.
     base: i64,
-    packed: Vec<u8>,
+    /// Sum of the hashes of all samples.
+    hash: u64,
     packed_count: u32,
-    packer: Packer,
+    waiting: u8,
     /// Times of the waiting samples, in ms after `base`. They fit into 32 bits because the time span of a head is limited.
     times: [u32; CHUNK],
     values: [f64; CHUNK],
-    waiting: u8,
-    /// Sum of the hashes of all samples.
-    hash: u64,
+    packed: Vec<u8>,
+    packer: Packer,
 }
 
 /// What happened to a sample that was not the newest.

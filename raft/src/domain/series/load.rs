@@ -109,7 +109,7 @@ impl SeriesStore {
         // A series in the dictionary that has no rows yet has no samples.
         for id in self.dictionary.ids().collect::<Vec<_>>() {
             if self.series(id).is_none() {
-                self.add_series(id, Series::new());
+                self.add_series(id);
             }
         }
         let dictionary = &self.dictionary;
@@ -118,9 +118,8 @@ impl SeriesStore {
                 let id = SeriesId(number * GROUP as u32 + slot);
                 let corrupt = |why| Error::corrupt(format_args!("the head of {id}"), why);
                 let Some(series) = place else { continue };
-                if dictionary.entry(id).is_none() {
-                    return Err(corrupt("it is not in the dictionary"));
-                }
+                let entry = dictionary.entry(id).ok_or_else(|| corrupt("it is not in the dictionary"))?;
+                series.node = Arc::clone(&entry.key.node);
                 series.finish_load().map_err(|bad| corrupt(bad.0))?;
             }
         }

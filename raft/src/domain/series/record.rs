@@ -1,6 +1,7 @@
 //! What the store keeps in memory of each series, and of the groups in which series are persisted.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 use super::head::{Head, Inserted, Packed};
 use super::sample::{Refusal, Refused};
@@ -63,13 +64,17 @@ impl Stored {
     }
 }
 
-/// The data of a series, without its key.
+/// The data of a series, without its key. The fields that each sample needs come first, so that they share cache lines.
 #[derive(Debug)]
+#[repr(C)]
 pub(super) struct Series {
-    pub(super) head: Head,
+    /// The name of its node, shared with the dictionary.
+    pub(super) node: Arc<str>,
+    pub(super) changed: bool,
     /// Time and value of the newest sample. The time is `i64::MIN` if there never was one.
     pub(super) last: i64,
     pub(super) last_value: f64,
+    pub(super) head: Head,
     /// Time of the newest sealed sample, or `i64::MIN` if there is none.
     pub(super) sealed_to: i64,
     /// All samples up to this time are in stored blocks; `i64::MIN` if there are none. Differs between peers.
@@ -81,12 +86,12 @@ pub(super) struct Series {
     pub(super) refused: Option<Box<Refused>>,
     /// How many bytes of the head's stream are already in persisted rows. `None` if those rows have to be replaced.
     pub(super) persisted: Option<u32>,
-    pub(super) changed: bool,
 }
 
 impl Series {
     pub(super) fn new() -> Self {
         Self {
+            node: Arc::default(),
             head: Head::new(),
             last: i64::MIN,
             last_value: 0.0,

@@ -109,7 +109,10 @@ impl SeriesStore {
         }
     }
 
-    pub(super) fn add_series(&mut self, id: SeriesId, series: Series) {
+    /// Adds an empty series for an entry of the dictionary.
+    pub(super) fn add_series(&mut self, id: SeriesId) {
+        let node = self.dictionary.entry(id).map(|entry| Arc::clone(&entry.key.node)).unwrap_or_default();
+        let series = Series { node, ..Series::new() };
         let at = id.0 as usize / GROUP;
         if self.groups.len() <= at {
             self.groups.resize_with(at + 1, || None);
@@ -154,7 +157,7 @@ impl SeriesStore {
             return Err(QuotaExceeded::Memory);
         }
         let id = self.dictionary.add(key, at.now_ms, client);
-        self.add_series(id, Series::new());
+        self.add_series(id);
         self.made.insert(id);
         Ok(id)
     }
@@ -178,6 +181,11 @@ impl SeriesStore {
     pub fn key(&self, id: SeriesId) -> Option<&Arc<SeriesKey>> {
         rows_touched(1);
         self.dictionary.entry(id).map(|entry| &entry.key)
+    }
+
+    /// The node of a series. Much faster than [`Self::key`].
+    pub fn node(&self, id: SeriesId) -> Option<&Arc<str>> {
+        self.series(id).map(|series| &series.node)
     }
 
     /// The ids of a node's series, ascending.

@@ -17,8 +17,6 @@ use crate::series::{At, QuotaExceeded, SeriesId, SeriesKey, SetAside};
 const REASON_BYTES_MAX: usize = 512;
 /// The longest name of an instance, in bytes.
 const INSTANCE_BYTES_MAX: usize = 200;
-/// How many series of a node are looked up together.
-const SERIES_LOOKED_UP: usize = 64;
 /// How often the status of a counter notes again that a quota is full.
 const FULL_SAID_EVERY: Duration = Duration::from_secs(60);
 /// How often the control plane begins to look for old samples to delete.
@@ -141,21 +139,11 @@ impl State {
             self.notify(Notice::Samples(node.clone()));
             return;
         }
-        // Samples of a node mostly come together, so the node's series are looked up once for all of them.
-        let mut of_node: Vec<SeriesId> = Vec::new();
-        let mut last = None;
-        for (id, _, _) in accepted {
-            if of_node.binary_search(id).is_ok() {
-                continue;
-            }
-            let Some(key) = self.series.key(*id) else { continue };
-            if last.as_ref() == Some(&key.node) {
-                continue;
-            }
-            last = Some(Arc::clone(&key.node));
-            of_node = self.series.some_of_node(&key.node, SERIES_LOOKED_UP);
-            if let Ok(node) = Name::new(&key.node) {
-                self.notify(Notice::Samples(node));
+        // Samples of a node mostly come together, and share its name.
+        let mut last: Option<&Arc<str>> = None;
+        for node in accepted.iter().filter_map(|(id, _, _)| self.series.node(*id)) {
+            if !last.replace(node).is_some_and(|last| Arc::ptr_eq(last, node)) {
+                self.notices.extend(Name::new(node).map(Notice::Samples));
             }
         }
     }
