@@ -68,7 +68,9 @@ impl Router {
     fn new(endpoints: Vec<Endpoint>) -> Router {
         let methods = [Method::GET, Method::POST, Method::PUT, Method::PATCH, Method::DELETE];
         let mut all = methods.map(|method| (method, matchit::Router::new()));
-        for endpoint in endpoints {
+        for mut endpoint in endpoints {
+            // The descriptions take 3 MB, and are made again if a client asks for them.
+            endpoint.operation = Default::default();
             let paths = all.iter_mut().find(|(method, _)| *method == endpoint.method);
             let (_, paths) = paths.expect("endpoints have no other methods");
             paths.insert(endpoint.path.to_string(), endpoint).expect("no two endpoints have the same path");
