@@ -14,11 +14,11 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::compaction::Garbage;
+use super::compaction::{FREE_BYTES_MIN, Garbage};
 use super::layers::{self, Layer, Layers};
 use super::parts::{Joiner, Part, Row, check_size, split, stored_key};
 use super::volume::{Batch, Database, Entries, Tree};
-use super::{Applied, Error, SpaceWatch};
+use super::{Applied, Error};
 use crate::codec::{self, FormatKind};
 use crate::series::RowChange;
 use crate::state::is_measurement;
@@ -70,8 +70,8 @@ pub(super) struct Rows {
     tree: Arc<dyn Tree>,
     layers: Layers,
     record: Record,
-    /// The size that the present layers would have as one, once that is known.
-    live_in_layers: Option<u64>,
+    /// The layers that were last measured, and the size that they would have as one.
+    measured: Option<(Vec<Layer>, u64)>,
     /// How many times blocks had been stored when the checkpoint was written.
     puts: u64,
     next_generation: u32,
@@ -114,7 +114,7 @@ impl Rows {
         let puts = tree.get(PUTS_KEY)?.map_or(Ok(0), |value| read_puts(&value))?;
         let (db, next_generation) = (Arc::clone(db), record.generation.number + 1);
         let mut rows =
-            Rows { db, tree, layers, record, live_in_layers: None, puts, next_generation, stale: Vec::new() };
+            Rows { db, tree, layers, record, measured: None, puts, next_generation, stale: Vec::new() };
         let mut from = FIRST_GENERATION;
         while let Some(entry) = rows.tree.range(&from.to_be_bytes(), None).next() {
             let (key, _) = entry?;
@@ -195,7 +195,7 @@ impl Rows {
         batch.insert(PUTS_KEY, &stored_puts(puts));
         self.tree.apply(batch)?;
         self.db.sync()?;
-        (self.record, self.puts, self.live_in_layers) = (record, puts, None);
+        (self.record, self.puts) = (record, puts);
         Ok(())
     }
 
@@ -288,6 +288,7 @@ impl Rows {
         let before = self.record.generation.number;
         self.commit(Batch::default(), Record { generation, applied }, puts)?;
         self.stale.push(before);
+        self.measured = None;
         self.layers.keep_only(&self.record.generation.layers)
     }
 
@@ -303,17 +304,19 @@ impl Rows {
         let layers = &mut record.generation.layers;
         let (total, are_many) =
             (layers.iter().map(|layer| layer.bytes).sum::<u64>(), layers.len() > LAYERS_MAX);
-        // Finding the garbage means reading everything. A busy peer does that only after the layers have doubled.
-        let may_wait = layers.len() < 2 || garbage == Garbage::Much && total < 2 * layers[0].bytes;
+        // Finding the garbage means reading everything. A busy peer does that only when the layers are twice as large as their rows were.
+        let live_before =
+            self.measured.as_ref().map(|(_, live)| *live).or(layers.first().map(|first| first.bytes));
+        let may_wait = layers.len() < 2 || garbage == Garbage::Much && total < 2 * live_before.unwrap_or(0);
         if may_wait && !are_many {
             return Ok(());
         }
-        let live = match self.live_in_layers {
-            Some(live) => live,
-            None => *self.live_in_layers.insert(self.layers.merged_bytes(layers, &moved)?),
+        let live = match &self.measured {
+            Some((measured, live)) if measured == layers => *live,
+            _ => self.measured.insert((layers.clone(), self.layers.merged_bytes(layers, &moved)?)).1,
         };
         let is_due = are_many || total > live + garbage.bytes_max(live) + spare_bytes;
-        if !is_due || self.layers.free_bytes()? < live + SpaceWatch::START_BYTES {
+        if !is_due || self.layers.free_bytes()? < live + FREE_BYTES_MIN {
             return Ok(());
         }
         let mut merged = self.layers.begin(layers);

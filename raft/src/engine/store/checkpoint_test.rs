@@ -94,6 +94,19 @@ fn layers_are_merged_for_their_garbage_and_not_for_growing() {
 }
 
 #[test]
+fn a_busy_peer_reads_growing_layers_only_when_they_have_doubled() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut rows = open(dir.path());
+    let is_read_after = |index: &u64| {
+        write(&mut rows, *index, &[row(&format!("h{index}"), "new")]);
+        let is_read = std::cell::Cell::new(false);
+        rows.merge_layers_if_due(Garbage::Much, 0, || is_read.set(true)).unwrap();
+        is_read.get()
+    };
+    assert_eq!((1..=9).filter(is_read_after).collect::<Vec<_>>(), [2, 4, 8]);
+}
+
+#[test]
 fn small_layers_do_not_pile_up() {
     let dir = tempfile::tempdir().unwrap();
     let mut rows = open(dir.path());

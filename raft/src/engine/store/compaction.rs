@@ -7,6 +7,9 @@ use std::sync::Arc;
 use super::Error;
 use super::volume::{Database, Volume};
 
+/// How much disk space must stay free, so that the stored data can be opened again.
+pub(super) const FREE_BYTES_MIN: u64 = 16 << 20;
+
 /// The cache for the copy, which is only written to, and only once.
 const COPY_CACHE_BYTES: u64 = 4 << 20;
 

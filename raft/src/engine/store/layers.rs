@@ -9,6 +9,7 @@
 //! change length of key u16 | length of value u32 | key | value      a removed row has the length 0xffffffff
 //! ```
 
+use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -81,7 +82,11 @@ impl Layers {
             if !names.contains(&name) {
                 return Err(damaged(layer, "its file is missing"));
             }
-            let mut reader = Reader::new(*layer, self.volume.open(&self.dir.join(name), Mode::Read)?)?;
+            let file = self.volume.open(&self.dir.join(name), Mode::Read)?;
+            if file.len().map_err(|error| Error::io("reading a layer", error))? != layer.bytes {
+                return Err(damaged(layer, "it does not have the length that was written"));
+            }
+            let mut reader = Reader::new(*layer, move |buffer, at| file.read_exact_at(buffer, at));
             Ok((reader.next()?, reader))
         };
         Ok(Merged(listed.iter().rev().map(open).collect::<Result<_, _>>()?))
@@ -174,7 +179,8 @@ fn put_change(out: &mut Vec<u8>, key: &[u8], value: Option<&[u8]>) {
 /// Reads one layer from its beginning to its end.
 struct Reader {
     layer: Layer,
-    file: Arc<dyn File>,
+    /// Fills a buffer from an offset of the file on.
+    read_at: Box<dyn Fn(&mut [u8], u64) -> io::Result<()> + Send>,
     read: u64,
     hasher: crc32fast::Hasher,
     buffer: Vec<u8>,
@@ -183,11 +189,9 @@ struct Reader {
 }
 
 impl Reader {
-    fn new(layer: Layer, file: Arc<dyn File>) -> Result<Reader, Error> {
-        if file.len().map_err(|error| Error::io("reading a layer", error))? != layer.bytes {
-            return Err(damaged(&layer, "it does not have the length that was written"));
-        }
-        Ok(Reader { layer, file, read: 0, hasher: crc32fast::Hasher::new(), buffer: Vec::new(), taken: 0 })
+    fn new(layer: Layer, read_at: impl Fn(&mut [u8], u64) -> io::Result<()> + Send + 'static) -> Reader {
+        let (read_at, hasher) = (Box::new(read_at), crc32fast::Hasher::new());
+        Reader { layer, read_at, read: 0, hasher, buffer: Vec::new(), taken: 0 }
     }
 
     fn next(&mut self) -> Result<Option<Change>, Error> {
@@ -218,7 +222,7 @@ impl Reader {
             self.buffer.drain(..std::mem::take(&mut self.taken));
             self.buffer.resize(buffered + (count - buffered).max(BUFFER_BYTES).min(left), 0);
             let more = &mut self.buffer[buffered..];
-            self.file.read_exact_at(more, self.read).map_err(|error| Error::io("reading a layer", error))?;
+            (self.read_at)(more, self.read).map_err(|error| Error::io("reading a layer", error))?;
             self.hasher.update(more);
             self.read += more.len() as u64;
         }
@@ -263,11 +267,9 @@ impl Iterator for Merged {
 #[cfg(any(test, feature = "fuzz"))]
 pub(super) fn again(bytes: &[u8]) -> Result<Vec<u8>, Error> {
     let layer = Layer { number: 1, bytes: bytes.len() as u64, crc: crc32fast::hash(bytes) };
-    let file =
-        Arc::new(std::fs::File::open("/dev/null").map_err(|error| Error::io("opening no file", error))?);
-    let mut hasher = crc32fast::Hasher::new();
-    hasher.update(bytes);
-    let mut reader = Reader { layer, file, read: layer.bytes, hasher, buffer: bytes.to_vec(), taken: 0 };
+    let bytes = bytes.to_vec();
+    let mut reader =
+        Reader::new(layer, move |buffer, at| io::Read::read_exact(&mut &bytes[at as usize..], buffer));
     let mut out = Vec::new();
     while let Some((key, value)) = reader.next()? {
         put_change(&mut out, &key, value.as_deref());

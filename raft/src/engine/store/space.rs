@@ -3,8 +3,9 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
-use super::compaction::{fresh_dir, recover_dir};
+use super::compaction::{FREE_BYTES_MIN, fresh_dir, recover_dir};
 use super::layers::UNFINISHED;
+use super::segments::are_in_sled;
 use super::volume::System;
 use super::{Error, StoreConfig, files};
 
@@ -40,7 +41,7 @@ impl SpaceWatch {
 
     /// With less free space a peer does not start: opening the stored data writes a little, and a database that runs
     /// out of space looks like a damaged one.
-    pub const START_BYTES: u64 = 16 << 20;
+    pub const START_BYTES: u64 = FREE_BYTES_MIN;
 
     /// Watches the file system that contains `dir`. Checks it once immediately.
     ///
@@ -118,9 +119,9 @@ fn reserve_bytes(dir: &Path) -> Result<u64, Error> {
 /// # Errors
 /// [`Error::Io`].
 pub fn enough_bytes(dir: &Path) -> Result<u64, Error> {
-    // The blocks of an older version, which have no list, are copied first.
+    // The blocks of an older version are copied first.
     let blocks = StoreConfig::new(dir).blocks_dir();
-    let to_convert = if blocks.join("list").exists() { 0 } else { files::bytes_in(&blocks, "db")? };
+    let to_convert = if are_in_sled(&files::list(&blocks)?) { files::bytes_in(&blocks, "db")? } else { 0 };
     Ok(SpaceWatch::THRESHOLD_BYTES + SpaceWatch::THRESHOLD_BYTES / 8 + reserve_bytes(dir)? + to_convert)
 }
 

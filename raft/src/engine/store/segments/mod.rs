@@ -23,6 +23,7 @@ pub(crate) use self::format::fuzz_segments;
 #[cfg(test)]
 pub(super) use self::format::golden;
 use self::format::{HEAD_BYTES, Index, List};
+pub(super) use self::upgrade::are_in_sled;
 use super::volume::{File, Mode, Volume};
 use super::{BlockInfo, BlockKey, Error, NewBlock};
 

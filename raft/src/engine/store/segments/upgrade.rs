@@ -17,11 +17,15 @@ use crate::store::{BlockInfo, Error, NewBlock};
 
 const CACHE_BYTES: u64 = 4 << 20;
 
+/// Whether a directory with these files has the blocks of an older version.
+pub(in crate::engine::store) fn are_in_sled(names: &[String]) -> bool {
+    names.iter().any(|name| name == "db") && !names.iter().any(|name| name == LIST)
+}
+
 /// Does nothing if `dir` has no such database. After a crash it begins again.
 pub(super) fn from_sled(volume: &Arc<dyn Volume>, dir: &Path) -> Result<(), Error> {
     recover_dir(&**volume, dir)?;
-    let names = volume.list(dir)?;
-    if !names.iter().any(|name| name == "db") || names.iter().any(|name| name == LIST) {
+    if !are_in_sled(&volume.list(dir)?) {
         return Ok(());
     }
     tracing::info!("moving the samples into files of the new format");
