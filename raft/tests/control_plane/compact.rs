@@ -96,6 +96,8 @@ async fn the_samples_of_many_nodes_share_a_packed_entry_only_once_every_peer_can
         let row = |at| SampleRow { series: RowSeries::Known(SeriesId(7)), at, value: 1.0 };
         let batch =
             SampleBatch { source: SampleSource::Push, keys: Vec::new(), rows: (0..100).map(row).collect() };
+        let reply = handle(fleet, 1).submit(Actor::System, Command::Samples(batch.clone())).await;
+        assert_eq!(reply, Ok(Reply::Samples { accepted: 0, dropped: 100, full: None }));
         let command = Command::Collected(Collected { samples: vec![batch; 20], checks: Vec::new() });
         let before = handle(fleet, 1).linearize().await.unwrap();
         let reply = handle(fleet, 1).submit_unhurried(PATIENCE, Actor::System, command).await;

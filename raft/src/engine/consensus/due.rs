@@ -123,6 +123,7 @@ mod tests {
         }
         let large = since(5, 64 << 20);
         assert!(!config.is_snapshot_due(&large, second, 300 << 20, Space::Ok), "the last one was longer");
+        assert!(config.is_snapshot_due(&large, second, 50 << 20, Space::Ok), "the last one was shorter");
         let is_due = |elapsed| config.is_snapshot_due(&since(1000, 1 << 20), elapsed, 300 << 20, Space::Ok);
         assert_eq!([is_due(ten * 5), is_due(ten * 6)], [false, true], "a large one is written once an hour");
     }

@@ -175,6 +175,11 @@ pub(super) fn sled_error(doing: &str, error: sled::Error) -> Error {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
+    use std::process::Command;
+    use std::sync::Arc;
+
+    use parking_lot::Mutex;
+
     use super::super::system::Sled;
     use super::*;
 
@@ -211,6 +216,43 @@ mod tests {
         let (_db, tree) = open(&dir);
         tree.apply(large()).unwrap();
         assert_complete(&tree);
+    }
+
+    /// Keeps a copy of the file after each sync: what is left if the power fails before the next one.
+    struct Copying(Sled, Arc<Mutex<Vec<tempfile::TempDir>>>);
+
+    impl Database for Copying {
+        fn tree(&self, name: &str) -> Result<Arc<dyn Tree>, Error> {
+            self.0.tree(name)
+        }
+
+        fn sync(&self) -> Result<(), Error> {
+            self.0.sync()?;
+            let copy = tempfile::tempdir().unwrap();
+            let copied = Command::new("cp").arg("-R").arg(self.0.dir.join(".")).arg(copy.path()).status();
+            assert!(copied.unwrap().success());
+            self.1.lock().push(copy);
+            Ok(())
+        }
+
+        fn size_on_disk(&self) -> Result<u64, Error> {
+            self.0.size_on_disk()
+        }
+    }
+
+    #[test]
+    fn after_a_power_failure_at_any_sync_a_large_batch_is_there_completely_or_not_at_all() {
+        let (dir, copies) = (tempfile::tempdir().unwrap(), Arc::default());
+        let db = sled::Config::new().path(dir.path()).flush_every_ms(None).open().unwrap();
+        let copying = Copying(Sled { db: db.clone(), dir: dir.path().into() }, Arc::clone(&copies));
+        let tree = SledTree::open(&db, "rows", copying).unwrap();
+        tree.rows.insert("old", "value").unwrap();
+        tree.apply(large()).unwrap();
+
+        let rows_in = |dir| reopen(&sled::open(dir).unwrap(), dir).rows.len();
+        let rows: Vec<usize> = copies.lock().iter().map(rows_in).collect();
+        // The first sync is that of the journal, and one follows each group.
+        assert_eq!((rows[0], &rows[1..]), (1, &[COUNT as usize; COUNT as usize / GROUP + 1][..]));
     }
 
     #[test]
