@@ -87,7 +87,10 @@ async fn write_backup(client: &Client, out: &mut File) -> Result<u64, Failure> {
             Err(error) => {
                 // A stream breaks off without a reason. If the token was deleted meanwhile, this request says so.
                 client.whoami().await?;
-                return Err(error.into());
+                return Err(Failure::NoAnswer(format!(
+                    "the backup broke off after {bytes} bytes ({error}). If the peer could not read its data, its log says so: \
+                     try again, or ask another peer"
+                )));
             }
         };
         out.write_all(&piece)?;

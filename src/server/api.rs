@@ -215,7 +215,10 @@ impl Backup for StreamedBackups {
         // Pieces are read from disk as the client receives them. If the client disconnects, reading stops.
         tokio::task::spawn_blocking(move || {
             for piece in pieces {
-                let piece = piece.map(Bytes::from).map_err(std::io::Error::other);
+                let piece = piece.map(Bytes::from).map_err(|error| {
+                    tracing::error!(error = &error as &dyn std::error::Error, "a backup was broken off");
+                    std::io::Error::other(error)
+                });
                 let failed = piece.is_err();
                 if sender.blocking_send(piece).is_err() || failed {
                     break;

@@ -173,6 +173,14 @@ impl DataDir {
         &self.path
     }
 
+    /// The subdirectories that have files of a log or a state.
+    pub fn stored(&self) -> Vec<PathBuf> {
+        let dirs = OWN_DIRS.iter().filter(|dir| **dir != "tls").map(|dir| self.path.join(dir));
+        // One of them may be the mount point of another disk.
+        let is_own = |entry: fs::DirEntry| entry.file_name() != "lost+found";
+        dirs.filter(|dir| dir.read_dir().is_ok_and(|entries| entries.flatten().any(is_own))).collect()
+    }
+
     /// Which peer it belongs to. `None` if it does not belong to a peer yet.
     ///
     /// # Errors

@@ -33,7 +33,7 @@ const PIECES_AHEAD: usize = 4;
 /// peer of a new control plane with the data of `source`. Then start it like any peer.
 ///
 /// # Errors
-/// [`Error`]. Delete a partly restored directory before the next attempt.
+/// [`Error`]. What was restored until then is deleted.
 pub async fn restore(
     config: PeerConfig,
     old: &Keyring,
@@ -41,6 +41,25 @@ pub async fn restore(
 ) -> Result<Identity, Error> {
     let setup = PeerSetup::new(config)?;
     setup.refuse_identity()?;
+    if let Some(dir) = setup.data.stored().first() {
+        return Err(Error::Founding(format!(
+            "{} has files of another peer, or of a restore that was interrupted: use an empty data directory",
+            dir.display()
+        )));
+    }
+    let restored = restore_into(&setup, old, source).await;
+    for dir in setup.data.stored().iter().filter(|_| restored.is_err()) {
+        // If this fails, the next attempt says that files are left.
+        let _ = std::fs::remove_dir_all(dir);
+    }
+    restored
+}
+
+async fn restore_into(
+    setup: &PeerSetup,
+    old: &Keyring,
+    source: impl Read + Send + 'static,
+) -> Result<Identity, Error> {
     let (wal, opened) = open_store(&setup.data, Expected::Nothing, Fatal::new()).await?;
     let Opened::Ready(store) = opened else {
         return Err(Error::Founding("the data directory is not empty".to_string()));
@@ -58,7 +77,7 @@ pub async fn restore(
     })?;
     opens_secrets(&keyring, &state)?;
     let peer =
-        save_first_state(&setup, &store, state, certificate::fingerprint(&key)?, keyring.newest()).await?;
+        save_first_state(setup, &store, state, certificate::fingerprint(&key)?, keyring.newest()).await?;
 
     let control_plane = ControlPlaneId::generate()?;
     let data = &setup.data;

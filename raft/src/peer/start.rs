@@ -56,6 +56,11 @@ pub(super) async fn start(setup: PeerSetup, identity: Identity, expected: Expect
     let links = Links::new(Arc::clone(&dialer));
 
     let (store, needs_snapshot) = match opened {
+        // Its log is empty until its first start, so it seems to continue from an empty state.
+        Opened::Ready(store) if identity.origin == Origin::Restore && *store.checkpointed().borrow() == 0 => {
+            let advice = "the restored state is damaged or missing: restore the backup again, into an empty data directory";
+            return Err(Error::Recovery(advice.to_string()));
+        }
         Opened::Ready(store) => (store, None),
         Opened::NeedsSnapshot { store, reason } => (store, Some(reason)),
     };

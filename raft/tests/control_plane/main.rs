@@ -549,7 +549,7 @@ async fn wait_for_a_key_that_is_not_of(known: &Keyring, peer: &Peer) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_backup_is_not_restored_with_the_keyring_of_another_control_plane() {
+async fn a_restore_is_refused_with_another_keyring_can_be_repeated_and_never_starts_empty() {
     let fleet = Fleet::start(1, |_| {}).await;
     let sealed = fleet.peer(1).keyring().seal("secret/db", b"hunter2").unwrap();
     let secret = Change::Put {
@@ -567,7 +567,21 @@ async fn a_backup_is_not_restored_with_the_keyring_of_another_control_plane() {
     let other = Keyring::generate().unwrap();
     let refused = restore(fleet.config(8), &other, std::io::Cursor::new(backup.clone())).await.unwrap_err();
     assert!(refused.to_string().contains("belongs to another control plane"), "{refused}");
-    restore(fleet.config(9), &fleet.peer(1).keyring(), std::io::Cursor::new(backup)).await.unwrap();
+    let again = async |bytes: &[u8]| {
+        restore(fleet.config(8), &fleet.peer(1).keyring(), std::io::Cursor::new(bytes.to_vec())).await
+    };
+    assert!(matches!(again(&backup[..backup.len() - 9]).await, Err(Error::Backup(_))));
+    again(&backup).await.unwrap();
+
+    let dir = fleet.config(8).data_dir;
+    std::fs::remove_dir_all(dir.join("state")).unwrap();
+    let Err(refused) = Peer::open(fleet.config(8)).await else { panic!("it runs without its data") };
+    assert!(refused.to_string().contains("restore the backup again"), "{refused}");
+
+    std::fs::remove_file(dir.join("identity")).unwrap();
+    let refused = again(&backup).await.unwrap_err();
+    assert!(refused.to_string().contains("use an empty data directory"), "{refused}");
+    assert!(dir.join("log").exists(), "it deletes only what it has made");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
