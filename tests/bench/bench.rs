@@ -81,7 +81,7 @@ pub(crate) struct Asked {
     pub(crate) hours: u64,
     /// The sizes of the fleet for row W.
     pub(crate) hosts: Vec<usize>,
-    /// How many minutes the rows `steady` and W last, and row B waits for the peers to settle.
+    /// How many minutes the rows `steady` and W last.
     pub(crate) minutes: u64,
 }
 

@@ -9,7 +9,7 @@ use crate::fleet_data::HOST;
 use crate::http::Http1;
 use crate::other_stores::Product;
 use crate::plane::Plane;
-use crate::process::{Usage, disk_bytes, load_average, settle};
+use crate::process::{Usage, checkpoint, disk_bytes, load_average, settle};
 use crate::sample_load::{Format, HOSTS, HOUR_MS, Load, Piece, STEP_MS, pieces};
 use crate::table::{Table, quantile};
 
@@ -79,11 +79,21 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     );
     others.iter().for_each(|(product, runs)| product.show(runs, table));
 
-    let (Filled { plane, pids, addr }, total) = (last.unwrap(), load.samples() as f64);
+    let (Filled { mut plane, pids, addr }, total) = (last.unwrap(), load.samples() as f64);
     drop(load);
-    settle(&pids, asked.minutes).await;
+    // Each step waits for a checkpoint: merging blocks, merging their rollups, and deleting the inputs that the last snapshot has.
+    for _ in 0..4 {
+        checkpoint(&plane).await;
+        settle(&pids).await;
+    }
     table.note("I", "memory of a peer at 10,000 series, settled", &[Usage::of(&pids).rss_mb / 3.0], "MB");
     queries(&plane, &addr, begin, hours, &pids, table).await;
+    // A start removes garbage from files by the same rules as a periodic checkpoint.
+    for place in 0..plane.peers.len() {
+        assert_eq!(plane.peers[place].stop(), Some(0));
+        plane.peers[place].restart();
+        plane.ready(place).await;
+    }
     let of = |part: &str| -> Vec<f64> {
         plane.peers.iter().map(|peer| disk_bytes(&peer.data.join(part)) as f64 / total).collect()
     };
@@ -91,6 +101,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     let all: Vec<f64> = (0..blocks.len()).map(|peer| rows[peer] + layers[peer] + blocks[peer]).collect();
     table.at_most("B", "disk: data and index, a copy", &all, "B a sample", 1.0);
     table.note("B", "disk: of that the sealed blocks", &blocks, "B a sample");
+    table.note("B", "disk: of that names and open samples", &layers, "B a sample");
     table.note("B", "disk: log kept beside", &of("log"), "B a sample");
     table.note("B", "disk: snapshot kept beside", &of("snapshots"), "B a sample");
     println!("   load average {}", load_average());

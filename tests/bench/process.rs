@@ -3,6 +3,7 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
+use crate::plane::Plane;
 use crate::wait::until;
 
 /// Linux always uses this unit in `/proc`, whatever its internal clock.
@@ -77,10 +78,17 @@ pub(crate) fn disk_bytes(path: &std::path::Path) -> u64 {
 /// How long peers may take to finish their background work: to seal blocks of samples, write a checkpoint and copy files.
 const SETTLED_MAX: Duration = Duration::from_secs(180);
 
-/// Waits until the peers have finished their background work: they have used little CPU time for some seconds, and a
-/// checkpoint and a snapshot were due. They are every ten minutes.
-pub(crate) async fn settle(pids: &[u32], minutes: u64) {
-    tokio::time::sleep(Duration::from_secs(60 * minutes + 40)).await;
+/// Makes each peer write a checkpoint and a snapshot, which it otherwise does every ten minutes. A backup begins with them.
+pub(crate) async fn checkpoint(plane: &Plane) {
+    let http = reqwest::Client::new();
+    for peer in &plane.peers {
+        let backup = http.get(format!("http://{}/api/v1/backup", peer.api)).bearer_auth(&plane.token);
+        backup.send().await.unwrap().error_for_status().unwrap();
+    }
+}
+
+/// Waits until the peers have finished their background work: they have used little CPU time for some seconds.
+pub(crate) async fn settle(pids: &[u32]) {
     let last = std::cell::Cell::new(f64::INFINITY);
     let began = Instant::now();
     until("the peers to settle", SETTLED_MAX * 2, || async {
@@ -88,7 +96,7 @@ pub(crate) async fn settle(pids: &[u32], minutes: u64) {
         tokio::time::sleep(Duration::from_secs(5)).await;
         last.set(Usage::of(pids).since(before).cpu);
         // The heartbeats and ticks of three peers need less than this.
-        if last.get() < 1.0 || began.elapsed() > SETTLED_MAX { Ok(()) } else { Err(last.get()) }
+        if last.get() < 0.5 || began.elapsed() > SETTLED_MAX { Ok(()) } else { Err(last.get()) }
     })
     .await;
 }

@@ -48,7 +48,7 @@ async fn snapshot(table: &mut Table) {
     }
     let pids: Vec<u32> = plane.peers.iter().filter_map(|peer| peer.pid()).collect();
     // The peer is still compacting the written data.
-    settle(&pids, 0).await;
+    settle(&pids).await;
     let (before, began) = (Usage::of(&pids), Instant::now());
     plane.join().await;
     let seconds = began.elapsed().as_secs_f64();

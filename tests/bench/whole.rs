@@ -11,7 +11,7 @@ use crate::Asked;
 use crate::http::Http1;
 use crate::light_hosts::{self, CLOCK, LightHosts, PORT};
 use crate::plane::Plane;
-use crate::process::{Usage, load_average};
+use crate::process::{Usage, checkpoint, load_average};
 use crate::steady::term;
 use crate::table::{Table, quantile};
 use crate::wait::until;
@@ -38,6 +38,8 @@ async fn with(count: usize, time: Duration, table: &mut Table) {
         if (0.99..1.02).contains(&share) { Ok(()) } else { Err(share) }
     })
     .await;
+    // The new configuration is written only once.
+    checkpoint(&plane).await;
 
     let before = (stored(&plane).await, missed(&plane).await, term(&plane).await, Usage::of(&pids));
     let (began, mut lags) = (Instant::now(), Vec::new());
