@@ -399,12 +399,17 @@ impl Worker {
     /// Deletes some of the unneeded data.
     pub(super) fn sweep(&mut self) -> Result<(), Error> {
         let deleted = self.rows.sweep(SWEEP_KEYS_MAX)?;
-        let left = SWEEP_KEYS_MAX.saturating_sub(deleted);
-        for key in self.deletions.take_ready(&self.pins, left) {
+        self.delete_blocks(SWEEP_KEYS_MAX.saturating_sub(deleted));
+        Ok(())
+    }
+
+    /// Deletes up to `max` unneeded blocks that no snapshot has. The next sync makes that durable.
+    pub(super) fn delete_blocks(&mut self, max: usize) {
+        for key in self.deletions.take_ready(&self.pins, max) {
+            self.pulse();
             self.blocks.remove(&key);
             self.cached.remove(&key);
         }
-        Ok(())
     }
 
     /// Copies rows and blocks with much garbage to smaller files.

@@ -288,6 +288,9 @@ impl Store {
                 snapshot::switch(worker, &handle, generation)?;
                 checkpointed.send_replace(handle.manifest().id());
                 snapshots.set_current(snapshot::adopt(worker, &handle, &snapshots)?);
+                // This peer may have merged other blocks than the snapshot's. After a crash both would count.
+                worker.delete_blocks(usize::MAX);
+                worker.sync_blocks()?;
                 snapshot::remove_if_older(&*worker.volume, &incoming_dir, handle.manifest().id())?;
                 Ok(state)
             })

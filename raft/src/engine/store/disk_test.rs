@@ -369,15 +369,18 @@ async fn a_snapshot_is_received_piece_by_piece_over_restarts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn blocks_that_a_new_snapshot_does_not_name_go() {
+async fn blocks_that_a_new_snapshot_does_not_name_are_gone_even_after_a_crash() {
     let dir = tempfile::tempdir().unwrap();
     let giver = ready(&dir.path().join("giver"));
     fill(&giver, 99, 3, 2).await;
     let taker = ready(&dir.path().join("taker"));
     taker.blocks().put(vec![block(0, 99, 100), block(800_000, 4, 10)]).await.unwrap();
+    fill(&taker, 5, 1, 0).await;
+    drop(snapshot_of(&taker).await);
     taker.install(snapshot_of(&giver).await, |_, _, _| Ok(())).await.unwrap();
-    until("the other block is gone", async || taker.blocks().get(&key(800_000)).unwrap().is_none()).await;
     assert_eq!(content(&taker).await.1, [key(0), key(1)]);
+    drop(taker);
+    assert_eq!(content(&ready(&dir.path().join("taker"))).await.1, [key(0), key(1)]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
