@@ -5,9 +5,10 @@ use std::sync::Arc;
 use super::jobs::{Job, MergeJob};
 use super::record::{GROUP, Sealed, Series, Stored};
 use super::store::SeriesStore;
-use super::{BlockId, BlockMeta, Resolution, SeriesId};
+use super::{BlockId, BlockMeta, DELETIONS_MAX, Resolution, SeriesId};
 
 /// The most bytes that the inputs of a merged block may have. The merged block then stays below [`super::BLOCK_BYTES_MAX`].
+/// If an encoder changed the sizes of blocks, peers of two versions would merge different ones, and could not repair each other's.
 const MERGED_BYTES_MAX: u32 = 40 * 1024;
 const DAY_MS: i64 = 24 * 3_600_000;
 /// Blocks of this tier are not merged further.
@@ -159,13 +160,13 @@ impl SeriesStore {
     }
 
     /// Blocks that were newer than the state when the peer started are made again, unless their series is removed before that. Returns
-    /// those that were not, since nothing else would delete them. They must not wait for a later checkpoint, because a merge may still
-    /// make them again. Only the storage notices that. Looks at `max` blocks at most.
-    pub(super) fn take_not_made_again(&mut self, max: usize) -> Vec<BlockId> {
+    /// some of those that were not, since nothing else would delete them. A merge may still make them again, and storing a block cancels
+    /// its deletion. So the storage must learn of these deletions before it stores another block.
+    pub(crate) fn take_not_made_again(&mut self) -> Vec<BlockId> {
         let may_be_made = |(sealed_at, id): &(u64, BlockId)| {
             *sealed_at > self.durable || self.is_about_to_be_stored(id) || self.merging.contains(&id.series)
         };
-        let from = self.ahead.len().saturating_sub(max);
+        let from = self.ahead.len().saturating_sub(DELETIONS_MAX);
         let (ahead, past): (Vec<_>, Vec<_>) = self.ahead[from..].iter().copied().partition(may_be_made);
         self.ahead.splice(from.., ahead);
         past.into_iter().map(|(_, id)| id).filter(|id| !self.is_in_use(id)).collect()

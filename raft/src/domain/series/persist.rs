@@ -28,7 +28,7 @@ pub const DICTIONARY_PREFIX: u8 = b'd';
 pub const INFO_PREFIX: u8 = b'i';
 /// The longest value of a row, in bytes.
 pub const ROW_BYTES_MAX: usize = 48 * 1024;
-/// The most blocks that one checkpoint deletes.
+/// The most blocks that one checkpoint deletes. After a start it may delete as many more that were not made again.
 pub const DELETIONS_MAX: usize = 100_000;
 
 /// When a row has this length, the next one is started. A single addition is always smaller than the rest up to
@@ -91,8 +91,9 @@ impl SeriesStore {
     /// the peer if that fails. Takes about 100 ns for each changed series; the values are computed later, by
     /// [`RowChange::value`].
     pub fn drain(&mut self) -> Drain {
-        let (deletions, mut rows) = (self.begin_drain(), Vec::new());
+        let (mut deletions, mut rows) = (self.begin_drain(), Vec::new());
         while self.read_drain(usize::MAX, &mut rows) > 0 {}
+        deletions.append(&mut self.take_not_made_again());
         Drain { rows, deletions }
     }
 
@@ -265,8 +266,7 @@ mod tests {
         store.deletions.extend((0..DELETIONS_MAX as i64 + 2).map(block));
         assert_eq!([(); 3].map(|()| store.drain().deletions.len()), [DELETIONS_MAX, 2, 0]);
 
-        store.deletions.push_back(block(-1));
         store.ahead.extend((0..DELETIONS_MAX as i64 + 2).map(|start| (0, block(start))));
-        assert_eq!([(); 3].map(|()| store.drain().deletions.len()), [DELETIONS_MAX, 3, 0]);
+        assert_eq!([(); 3].map(|()| store.drain().deletions.len()), [DELETIONS_MAX, 2, 0]);
     }
 }

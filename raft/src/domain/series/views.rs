@@ -81,10 +81,8 @@ impl SeriesStore {
             self.persisted_global.clone_from(&global);
             self.views.rows.push(global_row(global));
         }
-        let mut deletions = self.take_not_made_again(DELETIONS_MAX);
-        let count = (DELETIONS_MAX - deletions.len()).min(self.deletions.len());
-        deletions.extend(self.deletions.drain(..count));
-        deletions
+        let count = DELETIONS_MAX.min(self.deletions.len());
+        self.deletions.drain(..count).collect()
     }
 
     /// Appends the next rows of the view to `out`. Takes about as long as reading `max` rows of other tables. Returns the

@@ -327,7 +327,14 @@ impl Core {
         let (view, replica) =
             (self.replica.with_state_mut(State::view_for_checkpoint), Arc::clone(&self.replica));
         let drain = Box::new(move || match replica.read_view(view) {
-            Some(view) => Ok(view.into_drain()),
+            Some(view) => {
+                let mut drain = view.into_drain();
+                // Here on the storage thread, no block can be stored between the choice and the deletion.
+                drain
+                    .deletions
+                    .extend(replica.with_state_mut(|state| state.series_mut().take_not_made_again()));
+                Ok(drain)
+            }
             None => {
                 Err(Error::Refused("the state was replaced before its checkpoint was written".to_string()))
             }
