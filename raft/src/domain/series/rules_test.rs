@@ -83,6 +83,22 @@ fn the_batch_tells_what_became_of_it() {
     assert_eq!(store.latest(series), Some((NOW, 1.0)), "the first one stays");
 }
 
+/// Sizes decide which blocks are merged.
+#[test]
+fn sealed_blocks_have_the_sizes_that_earlier_versions_gave_them() {
+    let bytes_of = |divisor: f64| {
+        let mut store = SeriesStore::new();
+        let id = store.intern(at(1), name("load", "web1")).unwrap();
+        for i in 0..SEAL_SAMPLES {
+            let value = f64::from(i.pow(3) % 101) / divisor;
+            store.push(at(2), id, NOW - 10_000_000 + i64::from(i) * 10_000, value).unwrap();
+        }
+        let [Job::Seal(job)] = &store.take_jobs(10)[..] else { panic!("it is not sealed") };
+        encode(job).unwrap().bytes.len()
+    };
+    assert_eq!([1.0, 100.0, 3.0, 7919.0].map(bytes_of), [738, 738, 847, 801]);
+}
+
 #[test]
 fn a_head_is_sealed_with_its_last_sample() {
     let mut store = SeriesStore::new();

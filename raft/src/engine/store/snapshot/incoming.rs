@@ -302,7 +302,7 @@ impl Inner {
             return Err(Error::Refused(format!("block {key:?} was not asked for")));
         };
         let is_as_listed = bytes.len() == info.bytes as usize && crc32fast::hash(&bytes) == info.crc;
-        // Versions encode the same samples differently, and the giver may have got its list or its block from another peer.
+        // The giver may have got its list or its block from another peer, which need not have the same bytes for these samples.
         let has_same_samples = || info.meta().is_ok_and(|meta| series::is_block(&meta, &bytes));
         if !(1..=NewBlock::BYTES_MAX).contains(&bytes.len()) || !(is_as_listed || has_same_samples()) {
             return Err(Error::Refused(format!("block {key:?} came damaged")));
