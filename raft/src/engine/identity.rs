@@ -173,12 +173,15 @@ impl DataDir {
         &self.path
     }
 
-    /// The subdirectories that have files of a log or a state.
+    /// The content of the subdirectories for the log and the state. These may be links to other disks, or mount points.
     pub fn stored(&self) -> Vec<PathBuf> {
-        let dirs = OWN_DIRS.iter().filter(|dir| **dir != "tls").map(|dir| self.path.join(dir));
-        // One of them may be the mount point of another disk.
-        let is_own = |entry: fs::DirEntry| entry.file_name() != "lost+found";
-        dirs.filter(|dir| dir.read_dir().is_ok_and(|entries| entries.flatten().any(is_own))).collect()
+        let dirs =
+            OWN_DIRS.iter().filter(|dir| **dir != "tls").flat_map(|dir| self.path.join(dir).read_dir());
+        dirs.flatten()
+            .flatten()
+            .map(|entry| entry.path())
+            .filter(|path| !path.ends_with("lost+found"))
+            .collect()
     }
 
     /// Which peer it belongs to. `None` if it does not belong to a peer yet.

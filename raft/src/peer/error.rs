@@ -61,7 +61,9 @@ pub enum Error {
     #[error("could not open the log and state in the data directory")]
     Store(#[from] store::Error),
     /// The peer has lost its state, and no other peer sent a snapshot.
-    #[error("this peer needs a snapshot to start ({reason}), and no other peer sent one: {last}")]
+    #[error(
+        "this peer needs a snapshot to start ({reason}), and no other peer sent one: {last}. If there is no other peer, restore a backup"
+    )]
     NoSnapshot {
         /// Why it needs a snapshot.
         reason: String,

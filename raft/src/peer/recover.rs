@@ -1,6 +1,6 @@
 //! Recovers a control plane from one surviving peer after a majority of the voters is permanently lost.
 //!
-//! No stored data is rewritten. Entries are appended to the survivor's own log and synced together: a membership with
+//! The data is opened and repaired as at a start. Then entries are appended to the survivor's own log and synced together: a membership with
 //! this peer only, a request for a new key that no other peer has, and the removal of all others. The peer applies them
 //! like any other entries when it starts. So after an interruption the peer is either as before or recovered. The other
 //! peers are refused like any removed peer.

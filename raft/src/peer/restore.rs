@@ -41,16 +41,16 @@ pub async fn restore(
 ) -> Result<Identity, Error> {
     let setup = PeerSetup::new(config)?;
     setup.refuse_identity()?;
-    if let Some(dir) = setup.data.stored().first() {
+    if let Some(path) = setup.data.stored().first() {
         return Err(Error::Founding(format!(
-            "{} has files of another peer, or of a restore that was interrupted: use an empty data directory",
-            dir.display()
+            "{} is left from another peer, or from a restore that was interrupted: use an empty data directory",
+            path.display()
         )));
     }
     let restored = restore_into(&setup, old, source).await;
-    for dir in setup.data.stored().iter().filter(|_| restored.is_err()) {
+    for path in setup.data.stored().iter().filter(|_| restored.is_err()) {
         // If this fails, the next attempt says that files are left.
-        let _ = std::fs::remove_dir_all(dir);
+        let _ = std::fs::remove_file(path).or_else(|_| std::fs::remove_dir_all(path));
     }
     restored
 }

@@ -564,6 +564,9 @@ async fn a_restore_is_refused_with_another_keyring_can_be_repeated_and_never_sta
     let snapshot = backups.snapshot().await.unwrap();
     let pieces: Result<Vec<Vec<u8>>, _> = backups.pieces(&snapshot).unwrap().collect();
     let backup = pieces.unwrap().concat();
+    let (dir, other_disk) = (fleet.dir(8), tempfile::tempdir().unwrap());
+    std::fs::create_dir_all(&dir).unwrap();
+    std::os::unix::fs::symlink(other_disk.path(), dir.join("layers")).unwrap();
     let other = Keyring::generate().unwrap();
     let refused = restore(fleet.config(8), &other, std::io::Cursor::new(backup.clone())).await.unwrap_err();
     assert!(refused.to_string().contains("belongs to another control plane"), "{refused}");
@@ -573,7 +576,7 @@ async fn a_restore_is_refused_with_another_keyring_can_be_repeated_and_never_sta
     assert!(matches!(again(&backup[..backup.len() - 9]).await, Err(Error::Backup(_))));
     again(&backup).await.unwrap();
 
-    let dir = fleet.config(8).data_dir;
+    assert!(dir.join("layers").is_symlink());
     std::fs::remove_dir_all(dir.join("state")).unwrap();
     let Err(refused) = Peer::open(fleet.config(8)).await else { panic!("it runs without its data") };
     assert!(refused.to_string().contains("restore the backup again"), "{refused}");
@@ -647,6 +650,24 @@ async fn a_survivor_goes_on_alone_after_the_others_are_gone() {
     fleet.join(4, 3, PeerRole::Voter).await;
     fleet.wait_voters(&[3, 4]).await;
     assert!(fleet.has(4, "after").await);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_survivor_that_has_lost_its_state_is_recovered_from_its_own_snapshot() {
+    let mut fleet = Fleet::start(1, |config| config.log_entries_kept = 0).await;
+    fleet.put(1, "before").await.unwrap();
+    drop(fleet.peer(1).backups().snapshot().await.unwrap());
+    wait_for("a purged log", || async {
+        if fleet.peer(1).log_begins() > 0 { Ok(()) } else { Err("it begins at 0".to_string()) }
+    })
+    .await;
+    fleet.put(1, "later").await.unwrap();
+    fleet.shutdown(1).await;
+    std::fs::remove_dir_all(fleet.dir(1).join("state")).unwrap();
+    wait_for("a recovery", || async { recover(&fleet.dir(1)).await.map_err(|error| format!("{error:?}")) })
+        .await;
+    fleet.open(1).await;
+    assert!(fleet.has(1, "before").await && fleet.has(1, "later").await);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
