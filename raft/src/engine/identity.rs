@@ -173,7 +173,7 @@ impl DataDir {
         &self.path
     }
 
-    /// The content of the subdirectories for the log and the state. These may be links to other disks, or mount points.
+    /// The content of the subdirectories for the log and the state. `log` may be a link to another disk, or a mount point.
     pub fn stored(&self) -> Vec<PathBuf> {
         let dirs =
             OWN_DIRS.iter().filter(|dir| **dir != "tls").flat_map(|dir| self.path.join(dir).read_dir());

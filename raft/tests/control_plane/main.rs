@@ -566,7 +566,7 @@ async fn a_restore_is_refused_with_another_keyring_can_be_repeated_and_never_sta
     let backup = pieces.unwrap().concat();
     let (dir, other_disk) = (fleet.dir(8), tempfile::tempdir().unwrap());
     std::fs::create_dir_all(&dir).unwrap();
-    std::os::unix::fs::symlink(other_disk.path(), dir.join("layers")).unwrap();
+    std::os::unix::fs::symlink(other_disk.path(), dir.join("log")).unwrap();
     let other = Keyring::generate().unwrap();
     let refused = restore(fleet.config(8), &other, std::io::Cursor::new(backup.clone())).await.unwrap_err();
     assert!(refused.to_string().contains("belongs to another control plane"), "{refused}");
@@ -576,7 +576,7 @@ async fn a_restore_is_refused_with_another_keyring_can_be_repeated_and_never_sta
     assert!(matches!(again(&backup[..backup.len() - 9]).await, Err(Error::Backup(_))));
     again(&backup).await.unwrap();
 
-    assert!(dir.join("layers").is_symlink());
+    assert!(dir.join("log").is_symlink());
     std::fs::remove_dir_all(dir.join("state")).unwrap();
     let Err(refused) = Peer::open(fleet.config(8)).await else { panic!("it runs without its data") };
     assert!(refused.to_string().contains("restore the backup again"), "{refused}");

@@ -377,7 +377,10 @@ async fn blocks_that_a_new_snapshot_does_not_name_are_gone_even_after_a_crash() 
     taker.blocks().put(vec![block(0, 99, 100), block(800_000, 4, 10)]).await.unwrap();
     fill(&taker, 5, 1, 0).await;
     drop(snapshot_of(&taker).await);
-    taker.install(snapshot_of(&giver).await, |_, _, _| Ok(())).await.unwrap();
+    let snapshot = snapshot_of(&giver).await;
+    let incoming = taker.receive(Manifest::clone(snapshot.manifest())).await.unwrap();
+    assert!(hand_in(&incoming, &snapshot, 10, usize::MAX).await);
+    taker.install(incoming.finish().await.unwrap(), |_, _, _| Ok(())).await.unwrap();
     assert_eq!(content(&taker).await.1, [key(0), key(1)]);
     drop(taker);
     assert_eq!(content(&ready(&dir.path().join("taker"))).await.1, [key(0), key(1)]);

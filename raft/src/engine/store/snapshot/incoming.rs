@@ -66,7 +66,8 @@ pub(in crate::engine::store) struct Received {
     path: PathBuf,
     file: Arc<dyn File>,
     blocks: Blocks,
-    _pin: (Pin, OwnedMutexGuard<()>),
+    pin: Mutex<Option<Pin>>,
+    _only: OwnedMutexGuard<()>,
 }
 
 impl Received {
@@ -81,6 +82,10 @@ impl Received {
     }
     pub(super) fn blocks(&self) -> &Blocks {
         &self.blocks
+    }
+    /// Stops keeping the blocks that were stored when the transfer began.
+    pub(super) fn unpin(&self) {
+        self.pin.lock().take();
     }
 }
 
@@ -329,14 +334,15 @@ impl Inner {
         }
         self.file.sync().map_err(failed)?;
         self.database.run_blocking(|worker| worker.sync_blocks())?;
-        let pin =
+        let (pin, _only) =
             self.pin.take().ok_or_else(|| Error::Refused("the snapshot was already finished".to_string()))?;
         Ok(Received {
             manifest: Arc::clone(&self.manifest),
             path: self.path.clone(),
             file: Arc::clone(&self.file),
             blocks: Blocks::new(Arc::clone(&self.database)),
-            _pin: pin,
+            pin: Mutex::new(Some(pin)),
+            _only,
         })
     }
 }

@@ -103,7 +103,7 @@ fn listed(handle: &SnapshotHandle) -> impl Iterator<Item = Result<BlockInfo, Err
 }
 
 /// Third step: makes the new generation the current one, with one small batch. Blocks that are not in the snapshot are
-/// deleted later.
+/// marked for deletion.
 pub(in crate::engine::store) fn switch(
     worker: &mut Worker,
     handle: &SnapshotHandle,
@@ -143,7 +143,11 @@ pub(in crate::engine::store) fn adopt(
     let path = snapshots.new_path(manifest.id());
     let pin = worker.pins.pin();
     match &handle.source {
-        Source::Received(received) => worker.volume.rename(received.path(), &path)?,
+        Source::Received(received) => {
+            // The new pin keeps the snapshot's blocks, but not those that `switch` has given up.
+            received.unpin();
+            worker.volume.rename(received.path(), &path)?;
+        }
         Source::Stored { .. } => {
             let aside = path.with_extension("tmp");
             let failed = |error| Error::io(format!("writing {}", aside.display()), error);
