@@ -20,9 +20,16 @@ pub(crate) const CLOCK: &str = "clock";
 
 /// They end when this is dropped.
 pub(crate) struct LightHosts {
-    _listener: JoinSet<()>,
+    listener: JoinSet<()>,
     /// The host on which [`CLOCK`] was read last, and its value.
     pub(crate) last_clock: watch::Receiver<(usize, i64)>,
+}
+
+impl LightHosts {
+    /// Returns when their port is free again.
+    pub(crate) async fn stop(mut self) {
+        self.listener.shutdown().await;
+    }
 }
 
 pub(crate) fn address(host: usize) -> Ipv4Addr {
@@ -52,7 +59,7 @@ pub(crate) async fn start(count: usize) -> LightHosts {
             tokio::spawn(async move { server::run_stream(config, socket, shell).await?.await });
         }
     });
-    LightHosts { _listener: task, last_clock }
+    LightHosts { listener: task, last_clock }
 }
 
 struct Shell {

@@ -80,6 +80,7 @@ async fn with(count: usize, time: Duration, table: &mut Table) {
         50.0,
     );
     println!("   load average {}", load_average());
+    hosts.stop().await;
 }
 
 async fn define(plane: &Plane, count: usize) {
