@@ -413,41 +413,6 @@ async fn what_comes_damaged_is_refused_and_asked_for_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_block_with_other_bytes_than_its_snapshot_lists_is_taken_if_it_has_the_same_samples() {
-    use crate::series::{At, Job, KeyRef, SEAL_SAMPLES, SeriesStore, encode};
-    // The index of the entry is part of a block's bytes.
-    let sealed = |index, value| {
-        let (mut series, at) = (SeriesStore::new(), At { index, now_ms: 1000 });
-        let id =
-            series.intern(at, KeyRef { counter: "load", node: "web01", jvm: None, instance: None }).unwrap();
-        (0..SEAL_SAMPLES).for_each(|time| series.push(at, id, time.into(), value).unwrap());
-        let Some(Job::Seal(job)) = series.take_jobs(1).pop() else { panic!("it is not sealed") };
-        NewBlock::from(encode(&job).unwrap())
-    };
-    let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
-    let (giver, receiver) = (ready(dirs[0].path()), ready(dirs[1].path()));
-    giver.blocks().put(vec![sealed(1, 0.5)]).await.unwrap();
-    fill(&giver, 10, 4, 0).await;
-    let snapshot = snapshot_of(&giver).await;
-    let incoming = receiver.receive(Manifest::clone(snapshot.manifest())).await.unwrap();
-    for part in snapshot.export() {
-        match part.unwrap() {
-            ExportedPart::Section { offset, bytes } => incoming.accept_rows(offset, bytes).await.unwrap(),
-            ExportedPart::Block { key, bytes } => {
-                assert_eq!(incoming.wanted(1).await.unwrap().len(), 1);
-                assert_ne!(bytes, sealed(2, 0.5).bytes);
-                incoming.accept_block(key, sealed(1, 0.6).bytes).await.unwrap_err();
-                incoming.accept_block(key, sealed(2, 0.5).bytes).await.unwrap();
-            }
-        }
-    }
-    assert_eq!(incoming.wanted(1).await.unwrap(), []);
-    receiver.install(incoming.finish().await.unwrap(), |_, _, _| Ok(())).await.unwrap();
-    let taken = sealed(2, 0.5);
-    assert_eq!(receiver.blocks().get(&taken.info.key).unwrap(), Some(taken.bytes));
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn a_snapshot_keeps_its_blocks_while_it_is_held() {
     let dir = tempfile::tempdir().unwrap();
     let store = ready(dir.path());

@@ -7,7 +7,6 @@ use tokio::sync::OwnedMutexGuard;
 
 use super::SnapshotHandle;
 use super::manifest::{Manifest, Section, SectionKind, read_infos};
-use crate::series;
 use crate::store::block_format::{BlockInfo, NewBlock};
 use crate::store::blocks::{self, Blocks};
 use crate::store::database::Database;
@@ -306,10 +305,10 @@ impl Inner {
         let Some(info) = self.asked.get(&key).copied() else {
             return Err(Error::Refused(format!("block {key:?} was not asked for")));
         };
-        let is_as_listed = bytes.len() == info.bytes as usize && crc32fast::hash(&bytes) == info.crc;
-        // The giver may have got its list or its block from another peer, which need not have the same bytes for these samples.
-        let has_same_samples = || info.meta().is_ok_and(|meta| series::is_block(&meta, &bytes));
-        if !(1..=NewBlock::BYTES_MAX).contains(&bytes.len()) || !(is_as_listed || has_same_samples()) {
+        if bytes.len() != info.bytes as usize
+            || !(1..=NewBlock::BYTES_MAX).contains(&bytes.len())
+            || crc32fast::hash(&bytes) != info.crc
+        {
             return Err(Error::Refused(format!("block {key:?} came damaged")));
         }
         self.asked.remove(&key);
