@@ -54,6 +54,13 @@ impl Resolution {
         }
     }
 
+    /// Where data of this resolution that ends at `end` gives way to a block that overlaps it: at the start of its last rollup,
+    /// which that block may have more completely. Samples are the same on all peers, but when blocks expire, peers may group them
+    /// differently, and a transfer that breaks off leaves blocks of two peers.
+    pub(super) const fn cut(self, end: i64) -> i64 {
+        end - end.rem_euclid(self.width_ms())
+    }
+
     pub(super) const fn index(self) -> usize {
         self as usize
     }
@@ -69,8 +76,8 @@ impl fmt::Display for Resolution {
     }
 }
 
-/// Identifies a block. Two blocks of the same series and resolution overlap only if one was merged into the other. The
-/// merged block then has a higher tier.
+/// Identifies a block. Two blocks of the same series and resolution overlap if one was merged into the other, which then has a
+/// higher tier, or if different peers have made them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct BlockId {
     /// The resolution of its data.

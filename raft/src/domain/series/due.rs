@@ -120,7 +120,17 @@ impl SeriesStore {
                     !merge.inputs.iter().any(|input| input.id == block.id(id, merge.resolution))
                 });
             }
+            let overlaps = blocks.iter().any(|block| {
+                block.id.resolution > merge.resolution
+                    && block.id.start <= series.rolled_to(block.id.resolution)
+            });
             series.insert_blocks(blocks);
+            if overlaps {
+                let covered = series.take_covered(id);
+                self.deletions.extend(covered);
+                // The new rollups may have the id of those that they replace.
+                self.deletions.retain(|old| blocks.iter().all(|block| block.id != *old));
+            }
             if merge.tier.is_some() {
                 self.deletions.extend(merge.inputs());
             }

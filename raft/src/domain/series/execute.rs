@@ -137,7 +137,7 @@ impl Run<'_> {
                 let points: Vec<_> =
                     values.map(|(at, value)| (plan.from + at as i64 * step, value)).collect();
                 if !points.is_empty() {
-                    self.result.rows.push(Row { key: Some(series.key.clone()), points });
+                    self.result.rows.push(Row { key: series.key.clone(), points });
                 }
             }
         }
@@ -170,7 +170,7 @@ impl Run<'_> {
             }
             points += row.points.len();
             if !row.points.is_empty() {
-                self.result.rows.push(Row { key: Some(series.key.clone()), points: row.points });
+                self.result.rows.push(Row { key: series.key.clone(), points: row.points });
             }
         }
         Ok(())

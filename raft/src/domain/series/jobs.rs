@@ -7,8 +7,8 @@
 //!                                        \--roll up--> 1h tier 0 --merge--> ...
 //! ```
 //! Blocks are merged and rolled up in the same job. If they expire before a merge is due, they are only rolled up. A job is
-//! a pure function of immutable inputs, and readers see the same data before and after it. Blocks are rolled up in order and
-//! only once, so everything up to the end of the last coarser block is rolled up.
+//! a pure function of immutable inputs, and readers see the same data before and after it. Blocks are rolled up in
+//! order, so everything up to the end of the last coarser block is rolled up.
 
 use std::sync::Arc;
 
@@ -115,8 +115,9 @@ fn read_samples(inputs: &[BlockMeta], source: &dyn BlockSource) -> Result<Sample
         let mut part = Samples::default();
         decode_samples(&opened, &mut scratch, &mut part).map_err(|bad| Error::corrupt(input.id, bad.0))?;
         check(input, &opened.meta, part.hash())?;
-        samples.times.append(&mut part.times);
-        samples.values.append(&mut part.values);
+        let from = samples.times.last().map_or(0, |last| part.times.partition_point(|time| time <= last));
+        samples.times.extend_from_slice(&part.times[from..]);
+        samples.values.extend_from_slice(&part.values[from..]);
     }
     if samples.times.windows(2).all(|pair| pair[0] < pair[1]) {
         return Ok(samples);
@@ -125,13 +126,20 @@ fn read_samples(inputs: &[BlockMeta], source: &dyn BlockSource) -> Result<Sample
 }
 
 fn read_rollups(inputs: &[BlockMeta], source: &dyn BlockSource) -> Result<Vec<Rollup>, Error> {
-    let mut rollups = Vec::new();
+    let (mut rollups, mut end) = (Vec::<Rollup>::new(), i64::MIN);
     for input in inputs {
         let bytes = source.get(&input.id)?.ok_or(Error::Gone(input.id))?;
         let opened = open(input.id, &bytes)?;
-        let from = rollups.len();
-        decode_rollups(&opened, &mut rollups).map_err(|bad| Error::corrupt(input.id, bad.0))?;
-        check(input, &opened.meta, hash_of(&rollups[from..]))?;
+        let mut part = Vec::new();
+        decode_rollups(&opened, &mut part).map_err(|bad| Error::corrupt(input.id, bad.0))?;
+        check(input, &opened.meta, hash_of(&part))?;
+        if input.id.start <= end {
+            let cut = input.id.resolution.cut(end);
+            rollups.retain(|rollup| rollup.start < cut);
+            part.retain(|rollup| rollup.start >= cut);
+        }
+        rollups.append(&mut part);
+        end = input.end;
     }
     Ok(rollups)
 }

@@ -145,26 +145,9 @@ impl SeriesStore {
             }
         }
         for id in self.dictionary.ids().collect::<Vec<_>>() {
-            let Some(series) = self.series_mut(id) else { continue };
-            let mut superseded = Vec::new();
-            for resolution in Resolution::ALL {
-                let list = &mut series.blocks[resolution.index()];
-                list.sort_by_key(|block| {
-                    (block.start, std::cmp::Reverse(block.end), std::cmp::Reverse(block.tier))
-                });
-                let mut covered = i64::MIN;
-                list.retain(|block| {
-                    // A block that ends before the previous one does was merged into that one, but not deleted yet.
-                    let keep = block.end > covered;
-                    if keep {
-                        covered = block.end;
-                    } else {
-                        superseded.push(block.id(id, resolution));
-                    }
-                    keep
-                });
-            }
-            self.deletions.extend(superseded);
+            // Most of them were merged, but not deleted yet.
+            let covered = self.series_mut(id).map(|series| series.take_covered(id));
+            self.deletions.extend(covered.into_iter().flatten());
         }
     }
 

@@ -393,6 +393,70 @@ proptest! {
     }
 }
 
+proptest! {
+    #![proptest_config(ProptestConfig { cases: ProptestConfig::default().cases / 16, ..ProptestConfig::default() })]
+
+    /// A transfer that breaks off leaves some of the sender's blocks. A crash while a snapshot is installed leaves those of both.
+    #[test]
+    fn the_blocks_of_two_peers_together_show_no_sample_twice(
+        turns in prop::collection::vec((1i64..40, any::<[bool; 2]>()), 4..24),
+        arrived in prop_oneof![Just(u64::MAX), any::<u64>()],
+        only_overlap: bool,
+    ) {
+        let (mut peers, mut model) = ([Peer::new(), Peer::new(), Peer::new()], Model { now: START, ..Model::default() });
+        for (hours, work) in turns {
+            let times = (1..=hours * 15).map(|n| model.now + n * 240_000);
+            let samples: Vec<_> = times.map(|t| (0, t, (t / 60_000 % 97) as f64)).collect();
+            model.now += hours * HOUR;
+            model.taken.entry(0).or_default().extend(samples.iter().map(|&(_, t, value)| (t, value)));
+            for command in [Command::Append { now: model.now, samples }, Command::Expire { now: model.now }] {
+                peers.iter_mut().for_each(|peer| drop(peer.apply(&command)));
+            }
+            for (peer, _) in peers.iter_mut().zip(work).filter(|(_, works)| *works) {
+                peer.work_off();
+                peer.checkpoint();
+                peer.work_off();
+            }
+        }
+        let [mut peer, other, reference] = peers;
+        peer.work_off();
+        peer.checkpoint();
+        let metas = |peer: &Peer| -> Vec<_> {
+            peer.disk.blocks.iter().map(|(id, bytes)| BlockMeta::parse(*id, bytes).unwrap()).collect()
+        };
+        let own = metas(&peer);
+        let is_overlap = |block: &BlockMeta| {
+            let same = || own.iter().filter(|own| own.id.resolution == block.id.resolution);
+            same().any(|own| own.end >= block.id.start) && same().all(|own| own.id != block.id)
+        };
+        for (bit, block) in (0..64).cycle().zip(metas(&other)) {
+            if arrived >> bit & 1 == 1 && (!only_overlap || is_overlap(&block)) {
+                peer.disk.blocks.insert(block.id, Arc::clone(&other.disk.blocks[&block.id]));
+            }
+        }
+        let check = |peer: &Peer| {
+            if only_overlap {
+                return check(peer, &model, &reference);
+            }
+            // A rollup hides all finer data before it. So there is a gap if the one before it is missing, or was replaced by a shorter one.
+            for (kept, step) in [(5 * DAY, 300_000), (15 * DAY, HOUR)] {
+                let (from, to) = (up(model.now - kept, HOUR), up(model.now + 1, HOUR));
+                let steps = model.steps(0, from, to, step);
+                for (at, count) in peer.query(0, from, to, Some(step), Agg::Count) {
+                    assert!(count as usize <= steps[&at].len(), "{count} samples at {at}, by {step}");
+                }
+            }
+        };
+        for _ in 0..3 {
+            peer.load();
+            check(&peer);
+            peer.work_off();
+            check(&peer);
+            peer.checkpoint();
+        }
+    }
+}
+
 #[test]
 fn a_block_that_outlives_a_crash_is_deleted_with_its_series() {
     let times = (0..=37).map(|half_hours| START + half_hours * HOUR / 2);

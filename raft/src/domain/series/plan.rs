@@ -40,7 +40,8 @@ impl What {
 
 #[derive(Debug)]
 pub(super) struct SeriesPlan {
-    pub(super) key: Arc<SeriesKey>,
+    /// `None` if all series are combined.
+    pub(super) key: Option<Arc<SeriesKey>>,
     /// Ordered by time.
     pub(super) sources: Vec<Source>,
 }
@@ -117,9 +118,10 @@ impl SeriesStore {
             samples: 0,
         };
         for id in ids {
-            if let (Some(series), Some(key)) = (self.series(id), self.key(id)) {
+            if let Some(series) = self.series(id) {
                 let sources = self.sources(id, series, &mut plan);
-                plan.series.push(SeriesPlan { key: key.clone(), sources });
+                let key = if query.across.is_none() { self.key(id).cloned() } else { None };
+                plan.series.push(SeriesPlan { key, sources });
                 limit(
                     "the number of samples that a query reads",
                     limits.samples,
@@ -134,9 +136,11 @@ impl SeriesStore {
     /// The ids of the series that match, ascending.
     fn select(&self, query: &Query, limits: &Limits) -> Result<Vec<SeriesId>, Error> {
         let selector = &query.selector;
-        let mut ids = Vec::new();
+        let (mut ids, takes_all) = (Vec::new(), selector.jvm.is_none() && selector.instance.is_none());
         let mut take = |found: &mut dyn Iterator<Item = SeriesId>| {
-            ids.extend(found.filter(|&id| self.key(id).is_some_and(|key| selector.matches(key))));
+            ids.extend(
+                found.filter(|&id| takes_all || self.key(id).is_some_and(|key| selector.matches(key))),
+            );
             limit(
                 "the number of series in a query",
                 limits.series as u64,
@@ -172,7 +176,7 @@ impl SeriesStore {
 
     /// Finds what to read for one series, ordered by time. Each sample is in exactly one source, at one resolution.
     fn sources(&self, id: SeriesId, series: &Series, plan: &mut QueryPlan) -> Vec<Source> {
-        let mut sources = Vec::new();
+        let mut sources = Vec::<Source>::new();
         let rolled =
             [Resolution::FiveMinutes, Resolution::Hour].map(|resolution| series.rolled_to(resolution));
         // Determines from where on each resolution is read. Coarser data is read if it is sufficient for the query, or for
@@ -188,15 +192,17 @@ impl SeriesStore {
         };
         let hour_to_minutes = begin(Resolution::FiveMinutes, Resolution::Hour, rolled[1]);
         let minutes_to_raw = begin(Resolution::Raw, Resolution::FiveMinutes, rolled[0]);
-        let (from, to) = (plan.from.max(self.floors.of(Resolution::Hour)), plan.to);
+        let (mut from, to) = (plan.from.max(self.floors.of(Resolution::Hour)), plan.to);
         let cut = |after: &After| match after {
             After::Time(time) => *time,
             After::Blocks => i64::MAX,
         };
+        // The resolution and the end of the last block so far.
+        let mut last = (Resolution::Raw, i64::MIN);
         let mut add = |resolution: Resolution, after: Option<(&After, i64)>, until: i64| {
-            let (mut from, mut newer_than) = (from, i64::MIN);
+            let mut newer_than = i64::MIN;
             match after {
-                Some((After::Time(time), _)) => from = from.max(*time),
+                Some((After::Time(time), _)) => (from, last.1) = (from.max(*time), i64::MIN),
                 Some((After::Blocks, rolled_to)) => newer_than = rolled_to,
                 None => {}
             }
@@ -204,7 +210,14 @@ impl SeriesStore {
             // A rollup belongs to its start time, which may be before its first sample.
             let slack = resolution.width_ms() - 1;
             for block in &series.blocks[resolution.index()] {
-                if block.start > newer_than && block.start - slack < to && block.end >= from {
+                if block.end > newer_than.max(last.1) && block.start - slack < to && block.end >= from {
+                    let mut from = from;
+                    if block.start <= last.1 {
+                        let cut = last.0.cut(last.1);
+                        sources.iter_mut().for_each(|earlier| earlier.to = earlier.to.min(cut));
+                        from = from.max(cut);
+                    }
+                    last = (resolution, block.end);
                     plan.samples += u64::from(block.count);
                     sources.push(Source { what: What::Block(block.id(id, resolution)), from, to });
                 }

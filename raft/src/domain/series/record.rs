@@ -1,5 +1,6 @@
 //! What the store keeps in memory of each series, and of the groups in which series are persisted.
 
+use std::cmp::Reverse;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -81,7 +82,7 @@ pub(super) struct Series {
     pub(super) stored_to: i64,
     /// Copies of the newest sealed samples, at most [`super::TAIL_SAMPLES`].
     pub(super) tail: Packed,
-    /// Stored blocks by resolution. They are ordered by time and do not overlap.
+    /// Stored blocks by resolution. Their starts and their ends ascend. They seldom overlap: see [`Resolution::cut`].
     pub(super) blocks: [Vec<Stored>; 3],
     pub(super) refused: Option<Box<Refused>>,
     /// How many bytes of the head's stream are already in persisted rows. `None` if those rows have to be replaced.
@@ -103,6 +104,23 @@ impl Series {
             persisted: None,
             changed: true,
         }
+    }
+
+    /// Takes out the blocks that lie within another one, and returns them.
+    pub(super) fn take_covered(&mut self, id: SeriesId) -> Vec<BlockId> {
+        let mut covered = Vec::new();
+        for resolution in Resolution::ALL {
+            let list = &mut self.blocks[resolution.index()];
+            list.sort_by_key(|block| (block.start, Reverse(block.end), Reverse(block.tier)));
+            let mut end = i64::MIN;
+            let within = list.extract_if(.., |block| {
+                let is_within = block.end <= end;
+                end = end.max(block.end);
+                is_within
+            });
+            covered.extend(within.map(|block| block.id(id, resolution)));
+        }
+        covered
     }
 
     /// Time of the newest sample in the rollups of `resolution`; `i64::MIN` if there are none.
