@@ -58,6 +58,8 @@ pub(super) struct Core {
     progress: Mutex<Progress>,
     /// Allows one checkpoint, snapshot or installation at a time.
     gate: Arc<tokio::sync::Mutex<()>>,
+    /// Locked while blocks are made, or a snapshot is installed. Blocks of the old state could replace those of the snapshot.
+    pub(super) sealing: Arc<tokio::sync::Mutex<()>>,
     /// Wakes the upkeep loop, because something may be due.
     pub(super) wake: Notify,
     /// Signals that changes were taken for a checkpoint.
@@ -116,6 +118,7 @@ impl Applier {
                 config,
                 progress: Mutex::new(progress),
                 gate: Arc::default(),
+                sealing: Arc::default(),
                 wake: Notify::new(),
                 taken: Notify::new(),
                 is_kept_up: AtomicBool::new(false),
@@ -388,7 +391,7 @@ impl Core {
     }
 
     async fn install(&self, handle: SnapshotHandle) -> Result<(), Error> {
-        let _gate = self.gate.lock().await;
+        let (_gate, _sealing) = (self.gate.lock().await, self.sealing.lock().await);
         let applied = handle.manifest().applied.clone();
         let state = self.store.install(handle, read_state).await?;
         let mut progress = self.progress.lock();

@@ -513,7 +513,12 @@ async fn sealed_samples_are_stored_kept_and_travel() {
         }
     }
     let received = incoming.finish().await.unwrap();
-    taker.machine.install(received).await.unwrap();
+    let sealing = Arc::clone(&taker.machine.core().sealing).lock_owned().await;
+    let mut installing = Box::pin(taker.machine.install(received));
+    let early = tokio::time::timeout(Duration::from_millis(300), &mut installing).await;
+    assert!(early.is_err(), "blocks of the old state are still being made");
+    drop(sealing);
+    installing.await.unwrap();
     assert_eq!(all_samples(&taker.machine), known);
     assert_eq!(digest(&taker.machine), digest(&giver.machine));
 

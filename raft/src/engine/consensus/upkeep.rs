@@ -109,7 +109,9 @@ impl Upkeep {
     /// Every error is fatal and reported.
     pub async fn seal(&self) -> Result<bool, Error> {
         let (replica, blocks) = (Arc::clone(&self.core.replica), self.core.store.blocks().clone());
+        let sealing = Arc::clone(&self.core.sealing).lock_owned().await;
         let work = self.core.store.blocking(move || {
+            let _sealing = sealing;
             for _ in 0..ROUNDS_MAX {
                 if !seal_some(&replica, &blocks)? {
                     return Ok(false);
