@@ -18,7 +18,7 @@ use rscaler_raft::durable;
 use rscaler_raft::handle::Handle;
 use rscaler_raft::identity::create_private_dir;
 use rscaler_raft::peer::{Backups, Peer};
-use rscaler_raft::store::Space;
+use rscaler_raft::store::{Blocks, Space};
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
@@ -26,7 +26,7 @@ use tracing::{info, warn};
 
 use super::{Api, open_files};
 use crate::config::{Config, TlsFiles};
-use crate::metrics::{MetricKind, Metrics};
+use crate::metrics::{Metric, MetricKind, Metrics};
 
 /// How many pieces of a backup are read before the client has received the previous ones.
 const PIECES_AHEAD: usize = 2;
@@ -80,6 +80,7 @@ impl Bound {
 
     /// Creates the API of a running peer.
     pub(super) fn serving(self, peer: &Peer, handle: Handle, metrics: Arc<Metrics>) -> Serving {
+        let metrics = OwnMetrics { metrics, blocks: peer.blocks().clone() };
         Serving { bound: self, backups: peer.backups(), space: peer.space(), handle, metrics }
     }
 }
@@ -181,7 +182,7 @@ pub(super) struct Serving {
     backups: Backups,
     space: watch::Receiver<Space>,
     handle: Handle,
-    metrics: Arc<Metrics>,
+    metrics: OwnMetrics,
 }
 
 #[async_trait]
@@ -198,7 +199,7 @@ impl Api for Serving {
             nodes,
         };
         let context = context::Context::new(handle, hooks, bound.limits);
-        context.metrics().register(|registry| registry.register_collector(Box::new(OwnMetrics(metrics))));
+        context.metrics().register(|registry| registry.register_collector(Box::new(metrics)));
         Server::on(bound.listener, bound.tls, context).run(stop).await;
         Ok(())
     }
@@ -263,13 +264,36 @@ impl Readiness for Keys {
     }
 }
 
-/// The metrics of this package, in the format of `/metrics`.
-#[derive(Debug)]
-struct OwnMetrics(Arc<Metrics>);
+/// The metrics of this package and of the peer's blocks, in the format of `/metrics`.
+struct OwnMetrics {
+    metrics: Arc<Metrics>,
+    blocks: Blocks,
+}
+
+impl std::fmt::Debug for OwnMetrics {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.metrics.fmt(f)
+    }
+}
 
 impl Collector for OwnMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), std::fmt::Error> {
-        for metric in self.0.read() {
+        let damage = self.blocks.damage_found();
+        let of_blocks = [
+            (
+                "storage_damaged_reads",
+                "Reads of samples that failed because this peer's block is damaged.",
+                damage.reads,
+            ),
+            (
+                "storage_blocks_replaced",
+                "Damaged blocks that were replaced by copies from other peers.",
+                damage.replaced,
+            ),
+        ];
+        let of_blocks =
+            of_blocks.map(|(name, help, value)| Metric { name, help, kind: MetricKind::Counter, value });
+        for metric in self.metrics.read().into_iter().chain(of_blocks) {
             // The registry adds `rscaler_`, and the encoder adds `_total` to counters.
             let name = metric.name.trim_start_matches("rscaler_").trim_end_matches("_total");
             match metric.kind {

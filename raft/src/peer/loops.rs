@@ -447,6 +447,8 @@ mod tests {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
         assert_eq!(second.blocks().get(&key).unwrap().as_ref(), Some(&listed[0].1));
+        until("the repairs to be counted", || second.blocks().damage_found().replaced > 1).await;
+        assert_eq!([&first, &second].map(|peer| peer.blocks().damage_found().reads > 0), [false, true]);
         // Held until here, so that none of its blocks was deleted.
         drop(snapshot);
         second.shutdown(Duration::from_secs(1)).await;

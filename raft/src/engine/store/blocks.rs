@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
@@ -27,6 +28,17 @@ const DAMAGED_MAX: usize = 1024;
 struct Damaged {
     keys: Mutex<BTreeSet<BlockKey>>,
     found: Notify,
+    reads: AtomicU64,
+    replaced: AtomicU64,
+}
+
+/// How much damage this peer has found in its blocks since it started.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Damage {
+    /// Reads that failed because their block is damaged.
+    pub reads: u64,
+    /// Damaged blocks that were replaced by copies from other peers.
+    pub replaced: u64,
 }
 
 impl Blocks {
@@ -61,6 +73,7 @@ impl Blocks {
         let cached = self.database.cached();
         let read = cached.get(key, || self.database.catalog().get(key));
         if let Err(Error::Corrupt { .. }) = &read {
+            self.damaged.reads.fetch_add(1, Ordering::Relaxed);
             let mut damaged = self.damaged.keys.lock();
             if damaged.len() < DAMAGED_MAX && damaged.insert(*key) {
                 self.damaged.found.notify_one();
@@ -110,10 +123,16 @@ impl Blocks {
         });
         let checked =
             checked.await.unwrap_or_else(|error| Err(Error::io("checking a block", io::Error::other(error))));
-        match checked? {
-            Some(block) => self.put(vec![block]).await.map(|()| true),
-            None => Ok(false),
-        }
+        let Some(block) = checked? else { return Ok(false) };
+        self.put(vec![block]).await?;
+        self.damaged.replaced.fetch_add(1, Ordering::Relaxed);
+        Ok(true)
+    }
+
+    /// The damage so far.
+    pub fn damage_found(&self) -> Damage {
+        let Damaged { reads, replaced, .. } = &*self.damaged;
+        Damage { reads: reads.load(Ordering::Relaxed), replaced: replaced.load(Ordering::Relaxed) }
     }
 
     /// Damages a stored block.

@@ -36,7 +36,7 @@ pub mod volume;
 pub mod wal;
 
 pub use block_format::{BlockInfo, BlockKey, NewBlock};
-pub use blocks::Blocks;
+pub use blocks::{Blocks, Damage};
 pub use config::StoreConfig;
 pub use disk::{BlockInfos, Changes, Opened, PendingSnapshot, RowSource, Store};
 pub use error::Error;
