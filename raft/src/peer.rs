@@ -14,7 +14,7 @@ mod recover;
 mod restore;
 mod start;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
@@ -43,8 +43,8 @@ use crate::payload::Payload;
 use crate::secrets::{self, Keyring, SharedKeyring};
 use crate::series::BlockSource;
 use crate::shared_state::SharedState;
-use crate::store::wal::{Expected, Wal};
-use crate::store::{self, Blocks, Space, Store};
+use crate::store::wal::{Expected, Wal, WalConfig};
+use crate::store::{self, Blocks, Fatal, Space, Store};
 
 /// How long a join is retried while the control plane is unavailable.
 const JOIN_PATIENCE: Duration = Duration::from_secs(60);
@@ -96,6 +96,20 @@ impl PeerSetup {
         Ok(PeerSetup { config, data, listener, addr })
     }
 
+    /// Refuses a directory with the data of a peer or a restore, before any of its keys are overwritten. What an interrupted
+    /// bootstrap or join has left is fine.
+    async fn refuse_used(&self) -> Result<(), Error> {
+        self.refuse_identity()?;
+        let log = WalConfig::new(self.data.path().join("log"));
+        let opened =
+            tokio::task::spawn_blocking(move || Wal::open(&log, Expected::Nothing, Fatal::new()).map(drop));
+        opened.await.map_err(|error| Error::Founding(error.to_string()))??;
+        let is_of_snapshot = |path: &&PathBuf| {
+            path.parent().is_some_and(|dir| dir.ends_with("incoming") || dir.ends_with("snapshots"))
+        };
+        self.data.stored().iter().find(is_of_snapshot).map_or(Ok(()), |path| Err(Error::left_over(path)))
+    }
+
     fn refuse_identity(&self) -> Result<(), Error> {
         match self.data.identity()? {
             None => Ok(()),
@@ -115,7 +129,7 @@ impl Peer {
     /// [`Error`]. If this was interrupted after the identity was saved, continue with [`Peer::open`].
     pub async fn bootstrap(config: PeerConfig) -> Result<Peer, Error> {
         let setup = PeerSetup::new(config)?;
-        setup.refuse_identity()?;
+        setup.refuse_used().await?;
         let (control_plane, peer) = (ControlPlaneId::generate()?, PeerId(1));
         let data = &setup.data;
         data.save_keyring(&Keyring::generate()?)?;
@@ -140,7 +154,7 @@ impl Peer {
     /// [`Error`]. The join may be repeated with the same data directory and token; it then gives the same peer.
     pub async fn join(config: PeerConfig, token: &JoinToken, addr: &str) -> Result<Peer, Error> {
         let setup = PeerSetup::new(config)?;
-        setup.refuse_identity()?;
+        setup.refuse_used().await?;
         let data = &setup.data;
         let key = match data.private_key_of_join()? {
             Some(key) => key,

@@ -96,3 +96,13 @@ pub enum Stopped {
     /// Its disk is full. It can continue in a new process when there is space again.
     DiskFull(String),
 }
+
+impl Error {
+    /// The data directory has this file, which is in the way.
+    pub(super) fn left_over(path: &std::path::Path) -> Error {
+        Error::Founding(format!(
+            "{} is left from another peer, or from a restore that was interrupted: use an empty data directory",
+            path.display()
+        ))
+    }
+}

@@ -42,10 +42,7 @@ pub async fn restore(
     let setup = PeerSetup::new(config)?;
     setup.refuse_identity()?;
     if let Some(path) = setup.data.stored().first() {
-        return Err(Error::Founding(format!(
-            "{} is left from another peer, or from a restore that was interrupted: use an empty data directory",
-            path.display()
-        )));
+        return Err(Error::left_over(path));
     }
     let restored = restore_into(&setup, old, source).await;
     for path in setup.data.stored().iter().filter(|_| restored.is_err()) {

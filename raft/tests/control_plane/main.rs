@@ -585,6 +585,23 @@ async fn a_restore_is_refused_with_another_keyring_can_be_repeated_and_never_sta
     let refused = again(&backup).await.unwrap_err();
     assert!(refused.to_string().contains("use an empty data directory"), "{refused}");
     assert!(dir.join("log").exists(), "it deletes only what it has made");
+
+    restore(fleet.config(9), &fleet.peer(1).keyring(), std::io::Cursor::new(backup)).await.unwrap();
+    std::fs::remove_file(fleet.dir(9).join("identity")).unwrap();
+    let Err(refused) = Peer::bootstrap(fleet.config(9)).await else { panic!("it runs on a restore's files") };
+    assert!(refused.to_string().contains("use an empty data directory"), "{refused}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_peer_that_has_lost_its_identity_keeps_its_keys_if_somebody_bootstraps_there() {
+    let fleet = Fleet::start(1, |_| {}).await;
+    Peer::bootstrap(fleet.config(8)).await.unwrap().shutdown(Duration::ZERO).await;
+    let keys = || ["keyring", "tls/peer.key"].map(|file| std::fs::read(fleet.dir(8).join(file)).unwrap());
+    let before = keys();
+    std::fs::remove_file(fleet.dir(8).join("identity")).unwrap();
+    let Err(refused) = Peer::bootstrap(fleet.config(8)).await else { panic!("it runs on another's log") };
+    assert!(format!("{refused:?}").contains("restore the identity file"), "{refused:?}");
+    assert!(keys() == before);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
