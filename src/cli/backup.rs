@@ -11,6 +11,7 @@ use rscaler_api::client::Client;
 use rscaler_raft::durable;
 use rscaler_raft::peer::{self, PeerConfig};
 use rscaler_raft::secrets::Keyring;
+use tokio::signal::unix::{SignalKind, signal};
 
 use super::failure::{Done, Failure};
 
@@ -55,13 +56,18 @@ pub(crate) async fn backup(client: &Client, args: BackupArgs) -> Done {
     let mut partial = args.file.clone().into_os_string();
     partial.push(format!(".{}.partial", std::process::id()));
     let partial = PathBuf::from(partial);
+    let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
     let mut out = OpenOptions::new()
         .write(true)
         .create_new(true)
         .mode(0o600)
         .open(&partial)
         .map_err(|error| cannot(&partial, error))?;
-    let written = write_backup(client, &mut out).await;
+    let written = tokio::select! {
+        written = write_backup(client, &mut out) => written,
+        _ = interrupt.recv() => Err(Failure::Status(130)),
+        _ = terminate.recv() => Err(Failure::Status(143)),
+    };
     let kept = match written {
         Ok(bytes) => {
             durable::rename(&partial, &args.file).map(|()| bytes).map_err(|error| cannot(&args.file, error))

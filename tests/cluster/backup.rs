@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use rscaler_raft::secrets::sha256;
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 
 use crate::plane::Plane;
@@ -49,6 +50,24 @@ async fn a_restored_control_plane_knows_what_was_backed_up() {
         }
     })
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_interrupted_backup_leaves_no_file() {
+    let plane = Plane::start(1).await;
+    let dir = tempfile::tempdir().unwrap();
+    let files = || std::fs::read_dir(dir.path()).unwrap().count();
+    plane.peers[0].signal(Signal::STOP);
+    for (signal, status) in [(Signal::INT, 130), (Signal::TERM, 143)] {
+        let mut backup =
+            plane.cli_command(&["backup", dir.path().join("all").to_str().unwrap()]).spawn().unwrap();
+        until("the partial file", Duration::from_secs(30), || async {
+            if files() == 1 { Ok(()) } else { Err(files()) }
+        })
+        .await;
+        kill_process(Pid::from_child(&backup), signal).unwrap();
+        assert_eq!((backup.wait().unwrap().code(), files()), (Some(status), 0));
+    }
 }
 
 /// The content of all files below a directory, except those with keys.
