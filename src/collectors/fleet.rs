@@ -32,8 +32,11 @@ use crate::metrics::Metrics;
 
 /// The longest sleep. It bounds the time until a change of the wall clock is noticed.
 const SLEEP_MAX: Duration = Duration::from_millis(500);
-/// The shortest sleep. Readings that begin together share their wake-ups, here and in the kernel.
-const SLEEP_MIN: Duration = Duration::from_millis(80);
+/// Readings begin at most once in each such period of the clock. Those that begin together share their wake-ups, here and in the
+/// kernel. Usual intervals are multiples of it, so a node's readings are delayed by the same time in each round.
+const BATCH_MS: i64 = 200;
+/// While readings follow each other closely, their results are collected after this long. They need not wake the loop one by one.
+const COLLECT_AFTER: Duration = Duration::from_millis(50);
 /// A reading that is late by more than this, and by more than half its interval, is skipped.
 const LATE_MAX: Duration = Duration::from_secs(2);
 /// How often the logs of all counters are checked for reports that are not urgent.
@@ -60,6 +63,8 @@ pub(super) struct Fleet {
     next_id: u64,
     began: Instant,
     reviewed: Instant,
+    /// No readings begin before this time: see [`BATCH_MS`].
+    next_batch_ms: i64,
     clock: Clock,
 }
 
@@ -138,6 +143,7 @@ impl Fleet {
             next_id: 0,
             began: now,
             reviewed: now,
+            next_batch_ms: 0,
         }
     }
 
@@ -155,15 +161,17 @@ impl Fleet {
                     error!(%error, "a reading panicked");
                 }
             }
-            if session.is_some_and(|session| self.lease.holds(session)) && self.clock.is_shared() {
-                self.begin_due();
-            }
+            let may_read = session.is_some_and(|session| self.lease.holds(session)) && self.clock.is_shared();
+            let has_begun = may_read && self.begin_due();
             self.review();
             let now = self.clock.now();
-            let until_next = self.agenda.next_at().map_or(SLEEP_MAX, |at| Timestamp(at).since(now));
-            let pause = until_next.clamp(SLEEP_MIN, SLEEP_MAX);
-            // If the next turn is near, it collects the readings that have ended. They need not wake this loop one by one.
-            let is_busy = until_next <= SLEEP_MIN;
+            // If the clock was set back, the next batch is not as far away as it seems.
+            let until_batch = Timestamp(self.next_batch_ms.min(now.0 + BATCH_MS)).since(now);
+            let shortest = if may_read { until_batch } else { COLLECT_AFTER };
+            let until_next =
+                self.agenda.next_at().map_or(SLEEP_MAX, |at| Timestamp(at).since(now).max(shortest));
+            let is_busy = has_begun && self.agenda.next_at().is_some_and(|at| at < self.next_batch_ms);
+            let pause = until_next.min(if is_busy { COLLECT_AFTER } else { SLEEP_MAX });
             tokio::select! {
                 biased;
                 () = stop.cancelled() => break,
@@ -308,8 +316,14 @@ impl Fleet {
         }
     }
 
-    fn begin_due(&mut self) {
+    /// Returns whether anything was due.
+    fn begin_due(&mut self) -> bool {
         let now = self.clock.now().as_millis();
+        let next_batch_ms = (now.div_euclid(BATCH_MS) + 1) * BATCH_MS;
+        if next_batch_ms == self.next_batch_ms || self.agenda.next_at().is_none_or(|at| at > now) {
+            return false;
+        }
+        self.next_batch_ms = next_batch_ms;
         while let Some(name) = self.agenda.pop_due(now) {
             let Some(node) = self.nodes.get_mut(&name) else { continue };
             let mut readings = Vec::new();
@@ -342,6 +356,7 @@ impl Fleet {
                 left.run_until_cancelled(round.run(&reader, &metrics, &results)).await;
             });
         }
+        true
     }
 
     fn take_results(&mut self, name: Name, ended: Vec<Ended>) {
