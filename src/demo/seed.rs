@@ -50,7 +50,7 @@ pub(super) fn documents(documents: &[Value]) -> anyhow::Result<String> {
     Ok(documents.iter().map(yaml).collect::<anyhow::Result<Vec<_>>>()?.join("---\n"))
 }
 
-/// The fields of a node that differ after each start of its host.
+/// The fields of a node that may differ after each start of its host.
 pub(super) fn moved(host: &SimulatedHost) -> Value {
     json!({"hostname": host.addr.ip().to_string(), "port": host.addr.port()})
 }

@@ -34,7 +34,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 pub(crate) struct SimulatedHost {
     /// Its name, and the name of its directory.
     pub name: String,
-    /// The loopback address of its SSH server. The port differs after each start.
+    /// The loopback address of its SSH server. If the directory is used again, the port stays the same unless it is taken.
     pub addr: SocketAddr,
     /// Its ed25519 host key. It stays the same if the directory is used again.
     #[cfg_attr(not(test), allow(dead_code, reason = "peers record the key at the first login"))]
@@ -190,8 +190,11 @@ impl Fleet {
         let host_key = keys::load_or_make(&self.dir.join("host-keys").join(name))?;
         let public_key = host_key.public_key().clone();
         let listen = |source| Error::Listen { name: name.to_owned(), source };
-        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(listen)?;
+        // Peers go on with the ports that they know. If another host had one of them now, they would report a wrong host key.
+        let either = [sandbox.port(), 0].map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
+        let listener = TcpListener::bind(either.as_slice()).await.map_err(listen)?;
         let addr = listener.local_addr().map_err(listen)?;
+        sandbox.set_port(addr.port())?;
         let home = sandbox.home().to_owned();
         let shared = Shared::new(name, &home, &self.authorized_key, cancel, self.futures.clone());
         self.futures.spawn(listener::serve(Arc::new(shared), listener, host_key));

@@ -47,11 +47,15 @@ async fn names_that_are_no_names_are_refused() {
 async fn a_host_is_known_again_after_a_restart() {
     let World { dir, key, fleet } = World::start(&["web01"]).await;
     fleet.set_load("web01", 0.65).unwrap();
-    let before = fleet.hosts()[0].host_key.clone();
+    let (before, addr) = (fleet.hosts()[0].host_key.clone(), fleet.hosts()[0].addr);
     fleet.stop().await;
     let fleet = start_fleet(&dir, &["web01"], key.public_key()).await;
     assert_eq!(fleet.hosts()[0].host_key.key_data(), before.key_data());
     assert!((load1(&fleet.hosts()[0]) - 4.0 * 0.65).abs() < 0.4, "it starts where its load is");
+    assert_eq!(fleet.hosts()[0].addr, addr);
+    fleet.stop().await;
+    let _taken = tokio::net::TcpListener::bind(addr).await.unwrap();
+    assert_ne!(start_fleet(&dir, &["web01"], key.public_key()).await.hosts()[0].addr, addr);
 }
 
 #[tokio::test]

@@ -12,6 +12,7 @@ use super::figures::Figures;
 const LOAD_DEFAULT: f64 = 0.15;
 
 const LOAD_TARGET: &str = "load.target";
+const PORT: &str = ".port";
 
 /// The programs in `bin/`. They only need `/bin/sh`.
 const PROGRAMS: [(&str, &str); 5] = [
@@ -70,6 +71,15 @@ impl Sandbox {
     /// Changes the value of [`Self::load_target`].
     pub(super) fn set_load_target(&self, load: f64) -> Result<(), Error> {
         self.replace(LOAD_TARGET, &format!("{load}\n")).map(drop)
+    }
+
+    /// The port on which the host listened last; 0 if it is not known.
+    pub(super) fn port(&self) -> u16 {
+        fs::read_to_string(self.home.join(PORT)).ok().and_then(|text| text.parse().ok()).unwrap_or(0)
+    }
+
+    pub(super) fn set_port(&self, port: u16) -> Result<(), Error> {
+        self.replace(PORT, &port.to_string()).map(drop)
     }
 
     /// Writes new values to the files for scripts.
