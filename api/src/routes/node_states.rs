@@ -27,6 +27,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .describe("For all details of a node, see `GET /api/v1/nodes/{name}/checks`.")
         .pages()
         .query("cluster", "Only nodes of this cluster.")
+        .query("node", "Only this node.")
         .answers::<List<NodeState>>(200, "Sorted by name."),
     ]
 }
@@ -36,6 +37,7 @@ async fn states(request: Request) -> Answer {
     let limit = query.limit()?;
     let after = cursor::<Name>(&mut query)?;
     let cluster = query.value::<Name>("cluster")?;
+    let node = query.value::<Name>("node")?;
     query.finish()?;
     let caller = request.caller()?;
     let names: Vec<Name> = request.ctx.handle().read(|state| {
@@ -43,6 +45,7 @@ async fn states(request: Request) -> Answer {
         let nodes = nodes.filter(|name| after.as_ref().is_none_or(|after| *name > after));
         let is_of = |name: &Name, cluster: &Name| state.node(name).is_some_and(|one| one.cluster == *cluster);
         nodes
+            .filter(|name| node.as_ref().is_none_or(|node| *name == node))
             .filter(|name| cluster.as_ref().is_none_or(|cluster| is_of(name, cluster)))
             .filter(|name| caller.sees_node(state, name))
             .take(limit + 1)

@@ -41,6 +41,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .query("search", "Only readings whose output or failure message contains this text.")
             .query("failing", "`true`: only readings that failed.")
             .query("cluster", "Only on nodes of this cluster.")
+            .query("node", "Only on this node.")
             .query("counter", "Only of this counter.")
             .answers::<List<Check>>(200, "Sorted by node and counter. A page may have fewer than `limit` items although `next` is not `null`."),
     ]
@@ -154,6 +155,7 @@ async fn search(request: Request) -> Answer {
     let text = query.text("search").filter(|text| !text.is_empty());
     let failing = query.flag("failing")?;
     let cluster = query.value::<Name>("cluster")?;
+    let only = query.value::<Name>("node")?;
     let counter = query.value::<Name>("counter")?;
     query.finish()?;
     let (has_cluster, has_counter) = request.ctx.handle().read(|state| {
@@ -176,7 +178,8 @@ async fn search(request: Request) -> Answer {
     };
     let caller = request.caller()?;
     let is_wanted = |state: &State, node: &Name, of: &Name, status: &CheckStatus| {
-        counter.as_ref().is_none_or(|wanted| of == wanted)
+        only.as_ref().is_none_or(|wanted| node == wanted)
+            && counter.as_ref().is_none_or(|wanted| of == wanted)
             && (!failing || has_failed(status, state.clock().wall))
             && state.is_measured(node, of)
             && cluster

@@ -63,4 +63,11 @@ async fn one_request_says_how_all_nodes_stand() {
     let rest = fixture.get(&format!("/api/v1/node-states?cursor={}", page["next"].as_str().unwrap())).await;
     assert_eq!(rest.json()["items"], json!([unread]));
     assert_eq!(fixture.get("/api/v1/node-states?cluster=db").await.json()["items"], json!([]));
+    assert_eq!(fixture.get("/api/v1/node-states?node=web02").await.json()["items"], json!([unread]));
+    let named = async |name| fixture.get(&format!("/api/v1/nodes?name={name}")).await.json()["items"].clone();
+    assert_eq!((&named("web02").await[0]["name"], named("web0").await), (&json!("web02"), json!([])));
+    for (node, count) in [("web01", 1), ("web02", 0)] {
+        let checks = fixture.get(&format!("/api/v1/checks?node={node}")).await.json();
+        assert_eq!(checks["items"].as_array().unwrap().len(), count, "{node}");
+    }
 }

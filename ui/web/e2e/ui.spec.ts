@@ -54,6 +54,20 @@ test("the first token opens the page where there are no users", async ({ page })
   await expect(page.getByRole("heading", { name: "Home" })).toBeVisible();
 });
 
+test("the page of a host asks only about that host", async ({ page }) => {
+  const lists: string[] = [];
+  page.on(
+    "request",
+    (request) => /\/v1\/(nodes|node-states|checks)\?/.test(request.url()) && lists.push(request.url()),
+  );
+  await logIn(page, "otto", 0, "/hosts/web00");
+  await expect(page.getByText(/counters? (is|are) read|cannot be read/).first()).toBeVisible();
+  await page.getByRole("tab", { name: "Last outputs" }).click();
+  await expect(page.getByRole("status", { name: "Loading" })).toHaveCount(0);
+  expect(lists.length).toBeGreaterThan(2);
+  expect(lists.filter((url) => !url.includes("=web00"))).toEqual([]);
+});
+
 test("something is run on all hosts: live output side by side, colours, nothing interpreted", async ({ page }) => {
   await logIn(page, "otto", 0, "/run?cluster=web");
   const command = [

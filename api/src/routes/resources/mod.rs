@@ -57,7 +57,8 @@ fn endpoints_of<T: Document>() -> Vec<Endpoint> {
     let writes = right_to_change(kind);
     let mut list = Endpoint::get(&many, reads, &format!("Lists {}, by name", kind.plural()), list::<T>)
         .pages()
-        .query("selector", "Only objects with these labels, such as `app=web,tier!=db,owner,!old`.");
+        .query("selector", "Only objects with these labels, such as `app=web,tier!=db,owner,!old`.")
+        .query("name", "Only the object of this name. If there is none, the list is empty.");
     for (filter, description, _) in T::FILTERS {
         list = list.query(filter, description);
     }
@@ -101,6 +102,7 @@ async fn list<T: Document>(request: Request) -> Answer {
     let limit = query.limit()?;
     let cursor = cursor::<Name>(&mut query)?;
     let selector = query.value::<LabelSelector>("selector")?.unwrap_or_default();
+    let only = query.text("name");
     let mut filters = Vec::new();
     for (parameter, _, passes) in T::FILTERS {
         filters.extend(query.text(parameter).map(|wanted| (passes, wanted)));
@@ -111,6 +113,7 @@ async fn list<T: Document>(request: Request) -> Answer {
         state
             .objects_of(T::KIND)
             .filter(|(name, _)| cursor.as_ref().is_none_or(|cursor| *name > cursor))
+            .filter(|(name, _)| only.as_ref().is_none_or(|only| name.as_str() == only))
             .filter(|(name, object)| !auth::is_login(object) || auth::caller(state, name).is_some())
             .filter(|(_, object)| selector.matches(&object.meta.labels))
             .filter(|(_, object)| {

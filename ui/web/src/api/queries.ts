@@ -38,6 +38,15 @@ export function object(kind: Kind, name: string) {
   });
 }
 
+/** One node, or `null` if there is none of this name. A page about one host must not read ten thousand. */
+export function oneNode(name: string) {
+  return queryOptions({
+    queryKey: ["node", "one", name, "listed"],
+    // Not by its path, which would be refused and recorded if the person may not see it.
+    queryFn: async () => (await all<Objects["node"]>("/api/v1/nodes", { name }))[0] ?? null,
+  });
+}
+
 export const peers = queryOptions({
   queryKey: ["peer", "list"],
   queryFn: () => all<Schemas["Peer"]>("/api/v1/peers"),
@@ -147,7 +156,9 @@ export function firings(name: string, from: number) {
   });
 }
 
-export function checks(filter: { cluster?: string; counter?: string; search?: string; failing?: string } = {}) {
+export function checks(
+  filter: { cluster?: string; node?: string; counter?: string; search?: string; failing?: string } = {},
+) {
   return queryOptions({
     queryKey: ["check", "list", filter],
     queryFn: () => all<Schemas["Check"]>("/api/v1/checks", filter),
@@ -161,6 +172,15 @@ export const nodeStates = queryOptions({
   queryFn: () => all<Schemas["NodeState"]>("/api/v1/node-states"),
   refetchInterval: 15_000,
 });
+
+/** The same of one node; `null` if there is none of this name. */
+export function nodeState(node: string) {
+  return queryOptions({
+    queryKey: ["check", "node", node],
+    queryFn: async () => (await all<Schemas["NodeState"]>("/api/v1/node-states", { node }))[0] ?? null,
+    refetchInterval: 15_000,
+  });
+}
 
 export function runs(filter: Record<string, string | undefined> = {}, limit = 50) {
   return queryOptions({

@@ -9,9 +9,9 @@ const SHOWN_MAX = 4;
 
 /** Names each host of which no counter can be read, with the reason. */
 export function HostCauses({ cluster, node = null }: { cluster: string | null; node?: string | null }) {
-  const failing =
-    useQuery({ ...checks({ ...(cluster ? { cluster } : {}), failing: "true" }), enabled: cluster !== "" }).data ?? [];
-  const causes = byCause(failing).causes.filter((cause) => !node || cause.node === node);
+  const place = node ? { node } : cluster ? { cluster } : {};
+  const failing = useQuery({ ...checks({ ...place, failing: "true" }), enabled: cluster !== "" }).data ?? [];
+  const { causes } = byCause(failing);
   if (causes.length === 0) {
     return null;
   }

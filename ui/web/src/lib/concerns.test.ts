@@ -53,6 +53,16 @@ it("tells of a host that cannot be reached once, not again for each trigger with
   ]);
 });
 
+it("tells of many hosts that are unreachable for one reason in one row", () => {
+  const away = (node: string, code: string) => ({ node, state: "unreachable", failure: { code } }) as never;
+  const hosts = [..."abcde"].map((node) => away(node, "authentication"));
+  const rows = concernsOf({ ...NOTHING, hosts: [...hosts, away("f", "host-key")] });
+  expect(rows.map(({ what, to }) => [what, to])).toEqual([
+    ["a, b, c and 2 more", "/hosts?state=unreachable"],
+    ["f", "/hosts/f"],
+  ]);
+});
+
 it("says what is missing where a trigger fires for want of data", () => {
   const missing = { node: "api01", state: "firing", counter: null, value: null, no_data: true };
   const state = { ...trigger("queue-full", "firing", "api01"), subjects: [missing] } as never;

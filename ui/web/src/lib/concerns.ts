@@ -78,7 +78,7 @@ export function concernsOf(known: Known): Concern[] {
     ...inState(known, "firing"),
     ...ofQuestions(known.asking),
     ...known.held.map(ofHeld),
-    ...away.map(ofHost),
+    ...ofHosts(away),
     ...peers.flatMap(ofPeer),
     ...ofChecks(failing),
     ...known.scalings.flatMap(ofLack),
@@ -150,6 +150,26 @@ function seenText(subjects: TriggerState["subjects"], watched: string, units: Re
       return [one.counter, measured, `on ${placeOf(one)}`].filter(Boolean).join(" ");
     }),
   );
+}
+
+/** More hosts than this that are unreachable for the same reason share a row, so that they do not hide all else. */
+const SINGLE_HOSTS_MAX = 3;
+
+function ofHosts(away: readonly NodeState[]): Concern[] {
+  return [...new Set(away.map(standText))].flatMap((cause) => {
+    const hosts = away.filter((host) => standText(host) === cause);
+    return hosts.length <= SINGLE_HOSTS_MAX
+      ? hosts.map(ofHost)
+      : {
+          id: JSON.stringify(["hosts", cause]),
+          what: listText(hosts.map(({ node }) => node)),
+          to: "/hosts?state=unreachable",
+          state: "unreachable",
+          cause,
+          since: null,
+          act: "See hosts",
+        };
+  });
 }
 
 function ofHost(host: NodeState): Concern {

@@ -1,6 +1,6 @@
 import { useQuery } from "@tanstack/react-query";
 import type { Schemas } from "../../api/client";
-import { checks, objects } from "../../api/queries";
+import { checks, objects, oneNode } from "../../api/queries";
 import { failureText } from "../../lib/triggers";
 import { whyNot } from "../../lib/whyNot";
 import { Words } from "../parts";
@@ -17,14 +17,15 @@ export function WhyNot({
   counter: Schemas["Counter"];
   context: Pick<Context, "cluster" | "node">;
 }) {
-  const query = useQuery(checks({ counter: counter.name, cluster: context.cluster }));
-  const nodes = useQuery(objects("node")).data;
-  if (!query.data || !nodes) {
+  const { cluster, node } = context;
+  const found = useQuery(checks({ counter: counter.name, ...(node ? { node } : { cluster }) })).data;
+  const one = useQuery({ ...oneNode(node ?? ""), enabled: Boolean(node) }).data;
+  const all = useQuery({ ...objects("node"), enabled: !node }).data;
+  const nodes = node ? one && [one] : all?.filter((each) => each.cluster === cluster);
+  if (!found || nodes === undefined) {
     return null;
   }
-  const own = nodes.filter((node) => (context.node ? node.name === context.node : node.cluster === context.cluster));
-  const of = query.data.filter((check) => !context.node || check.node === context.node);
-  const why = whyNot(counter, own, of);
+  const why = whyNot(counter, nodes ?? [], found);
   if ("text" in why) {
     return <p className="quiet small">{why.text}</p>;
   }

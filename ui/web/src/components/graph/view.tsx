@@ -63,10 +63,12 @@ export function useGraphContext(view: ReturnType<typeof useView>, place: Place):
   const { params, range, change, zoom, unzoom } = view;
   const { cluster } = place;
   const triggers = useQuery(objects("trigger")).data ?? [];
-  const nodes = useQuery(objects("node")).data ?? [];
+  const nodes = useQuery({ ...objects("node"), enabled: !place.node }).data ?? [];
   const { from } = resolve(range, useNow(30_000));
   const recent = useQuery({ ...runsSince({ cluster }, from), enabled: cluster !== "" }).data ?? [];
-  const own = new Set(nodes.filter((one) => one.cluster === cluster).map((one) => one.name));
+  const own = new Set(
+    place.node ? [place.node] : nodes.filter((one) => one.cluster === cluster).map((one) => one.name),
+  );
   const runs = recent.filter((run) => Date.parse(run.created) >= from && (!run.node || own.has(run.node)));
   const node = place.node ?? "";
   const isMarked = node !== "" && runs.some((run) => isAbout(run, node));

@@ -2,7 +2,7 @@ import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
 import type { Schemas } from "../../api/client";
-import { nodeStates, objects, triggerStates } from "../../api/queries";
+import { nodeState, oneNode, triggerStates } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { ActiveWindows } from "../../components/ActiveWindows";
 import { HistoryButton } from "../../components/HistoryButton";
@@ -27,10 +27,9 @@ const CRUMBS = [{ to: "/hosts", text: "Hosts" }];
 /** One host: its health, graphs, runs, JVMs, outputs and configuration. */
 export function HostPage() {
   const { name = "" } = useParams();
-  const query = useQuery(objects("node"));
-  const node = query.data?.find((one) => one.name === name);
-  if (node) {
-    return <One key={name} node={node} />;
+  const query = useQuery(oneNode(name));
+  if (query.data) {
+    return <One key={name} node={query.data} />;
   }
   return (
     <>
@@ -59,7 +58,7 @@ function One({ node }: { node: Schemas["Node"] }) {
   const { filter, set } = useFilter(["view"], true);
   const asked = filter["view"] ?? "";
   const shown = asked in VIEWS ? (asked as keyof typeof VIEWS) : "graphs";
-  const stand = useQuery(nodeStates).data?.find((one) => one.node === node.name);
+  const stand = useQuery(nodeState(node.name)).data ?? undefined;
   const states = useQuery(triggerStates).data;
   const [worst] = states ? healthOf(stand, troublesOn(states, node.name)).states : [];
   const windows = covering(useWindows(), node.cluster, [node]);

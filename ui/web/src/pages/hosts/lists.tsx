@@ -29,8 +29,8 @@ export function SessionsHere({ node }: { node: Node }) {
 
 /** The last output of each script on a host. */
 export function LastOutputs({ node }: { node: Node }) {
-  const query = useQuery(checks({ cluster: node.cluster }));
-  return <Loaded query={query}>{(all) => <CheckList items={all.filter((one) => one.node === node.name)} />}</Loaded>;
+  const query = useQuery(checks({ node: node.name }));
+  return <Loaded query={query}>{(all) => <CheckList items={all} />}</Loaded>;
 }
 
 /** Links to the JVMs of a host. */
