@@ -158,13 +158,13 @@ async fn a_peer_says_what_it_cannot_confine_and_runs_nothing_unconfined_unless_a
         if left.is_empty() { Ok(()) } else { Err(left) }
     })
     .await;
-    assert_eq!(plane.peers[0].log().matches("scripts get no namespaces").count(), 1);
+    assert_eq!(plane.peers[0].whole_log().matches("scripts get no namespaces").count(), 1);
 
     remove_capability_from_bounding_set(CapabilitySet::SETUID).unwrap();
     assert_eq!(confined(&["--level=Landlock"], "true").status.code(), Some(126));
     plane = Plane::start(1).await;
     plane.apply(&nodes(&hosts));
-    assert!(plane.peers[0].log().contains("unless you set `allow_unconfined`"));
+    assert!(plane.peers[0].whole_log().contains("unless you set `allow_unconfined`"));
     let fabfile = "from fabric.api import run\ndef work(): run('true')";
     let action =
         json!({"kind": "action", "name": "work", "type": "fabric", "fabfile": fabfile, "tasks": ["work"]});
@@ -177,7 +177,7 @@ async fn a_peer_says_what_it_cannot_confine_and_runs_nothing_unconfined_unless_a
     .await;
     plane.environment.push(("RSCALER_SERVER_ALLOW_UNCONFINED".into(), "true".into()));
     let allowed = plane.join().await;
-    assert!(plane.peers[allowed].log().contains("scripts run unconfined"));
+    assert!(plane.peers[allowed].whole_log().contains("scripts run unconfined"));
     let task = ended(&plane, &run).await;
     assert_eq!(task["state"], "succeeded", "{task}");
     assert_eq!(task["peer"], plane.id(allowed).await);
