@@ -59,9 +59,10 @@ fn put_if_lacking(worker: &mut Worker, handle: &SnapshotHandle, info: &BlockInfo
     }
     let lacking = || Error::corrupt("a snapshot", format!("block {:?} is missing", info.key));
     let bytes = handle.read_block(&info.key)?.ok_or_else(lacking)?;
-    if matches!(handle.source, Source::Stored { .. }) && crc32fast::hash(&bytes) != info.crc {
-        // A transfer that broke off has replaced it by another peer's. That one keeps its own description.
-        tracing::warn!(block = ?info.key, "a block of this peer's own snapshot was replaced: some of its samples may be missing");
+    if crc32fast::hash(&bytes) != info.crc {
+        // A transfer that broke off has replaced it by another peer's, or a merge during the transfer by this peer's. That one keeps
+        // its own description.
+        tracing::warn!(block = ?info.key, "a block of the snapshot was replaced: some of its samples may be missing");
         worker.deletions.cancel(&info.key);
         return Ok(());
     }
