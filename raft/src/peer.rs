@@ -14,7 +14,7 @@ mod recover;
 mod restore;
 mod start;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
@@ -100,14 +100,15 @@ impl PeerSetup {
     /// bootstrap or join has left is fine.
     async fn refuse_used(&self) -> Result<(), Error> {
         self.refuse_identity()?;
-        let log = WalConfig::new(self.data.path().join("log"));
-        let opened =
-            tokio::task::spawn_blocking(move || Wal::open(&log, Expected::Nothing, Fatal::new()).map(drop));
-        opened.await.map_err(|error| Error::Founding(error.to_string()))??;
-        let is_of_snapshot = |path: &&PathBuf| {
-            path.parent().is_some_and(|dir| dir.ends_with("incoming") || dir.ends_with("snapshots"))
-        };
-        self.data.stored().iter().find(is_of_snapshot).map_or(Ok(()), |path| Err(Error::left_over(path)))
+        let stored = self.data.stored();
+        let first_in = |dir| stored.iter().find(|path| path.parent().is_some_and(|it| it.ends_with(dir)));
+        // Opening a log creates it, which would be in the way of a restore if the join fails.
+        if first_in("log").is_some() {
+            let log = WalConfig::new(self.data.path().join("log"));
+            let open = move || Wal::open(&log, Expected::Nothing, Fatal::new()).map(drop);
+            tokio::task::spawn_blocking(open).await.map_err(|error| Error::Founding(error.to_string()))??;
+        }
+        first_in("incoming").or(first_in("snapshots")).map_or(Ok(()), |path| Err(Error::left_over(path)))
     }
 
     fn refuse_identity(&self) -> Result<(), Error> {

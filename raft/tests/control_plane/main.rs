@@ -586,6 +586,8 @@ async fn a_restore_is_refused_with_another_keyring_can_be_repeated_and_never_sta
     assert!(refused.to_string().contains("use an empty data directory"), "{refused}");
     assert!(dir.join("log").exists(), "it deletes only what it has made");
 
+    let unknown = rscaler_raft::network::join::JoinToken::generate().unwrap();
+    assert!(Peer::join(fleet.config(9), &unknown, fleet.peer(1).addr()).await.is_err());
     restore(fleet.config(9), &fleet.peer(1).keyring(), std::io::Cursor::new(backup)).await.unwrap();
     std::fs::remove_file(fleet.dir(9).join("identity")).unwrap();
     let Err(refused) = Peer::bootstrap(fleet.config(9)).await else { panic!("it runs on a restore's files") };
