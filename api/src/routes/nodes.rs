@@ -178,8 +178,7 @@ async fn search(request: Request) -> Answer {
     };
     let caller = request.caller()?;
     let is_wanted = |state: &State, node: &Name, of: &Name, status: &CheckStatus| {
-        only.as_ref().is_none_or(|wanted| node == wanted)
-            && counter.as_ref().is_none_or(|wanted| of == wanted)
+        counter.as_ref().is_none_or(|wanted| of == wanted)
             && (!failing || has_failed(status, state.clock().wall))
             && state.is_measured(node, of)
             && cluster
@@ -195,7 +194,7 @@ async fn search(request: Request) -> Answer {
     loop {
         from = request.ctx.handle().read(|state| {
             let (mut looked_at, mut last) = (0, None::<&(Name, Name)>);
-            for (key, status) in state.checks_after(from.as_ref()) {
+            for (key, status) in state.checks_after(only.as_ref(), from.as_ref()) {
                 if looked_at == LOOKED_AT_ONCE || rows.len() > SEARCHED_MAX {
                     return last.cloned();
                 }

@@ -155,7 +155,7 @@ mod tests {
     }
 
     fn checks_seen(driver: &Driver) -> usize {
-        let checks = driver.state.checks_after(None);
+        let checks = driver.state.checks_after(None, None);
         checks.filter(|((node, counter), _)| driver.state.is_measured(node, counter)).count()
     }
 

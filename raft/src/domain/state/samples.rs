@@ -274,19 +274,23 @@ impl State {
         &self,
         node: &Name,
     ) -> impl Iterator<Item = (&(Name, Name), &Arc<CheckStatus>)> + use<'_> {
-        let node = node.clone();
-        self.checks.range((node.clone(), Name::first())..).take_while(move |((n, _), _)| *n == node)
+        self.checks_after(Some(node), None)
     }
 
-    /// The results of the last checks on all nodes, in (node, counter) order; after `after`, if it is given. They include
+    /// The results of the last checks on the node `only` or on all, in (node, counter) order; after `after`, if it is given. They include
     /// results that deleted and changed objects have left behind: callers have to leave these out with
     /// [`State::is_measured`].
     pub fn checks_after(
         &self,
+        only: Option<&Name>,
         after: Option<&(Name, Name)>,
     ) -> impl Iterator<Item = (&(Name, Name), &Arc<CheckStatus>)> + use<'_> {
-        let from = after.map_or(Bound::Unbounded, |after| Bound::Excluded(after.clone()));
-        self.checks.range((from, Bound::Unbounded))
+        let only = only.cloned();
+        let first = (only.clone().unwrap_or_else(Name::first), Name::first());
+        let from =
+            after.filter(|after| **after >= first).cloned().map_or(Bound::Included(first), Bound::Excluded);
+        let checks = self.checks.range((from, Bound::Unbounded));
+        checks.take_while(move |((node, _), _)| only.as_ref().is_none_or(|only| node == only))
     }
 }
 
