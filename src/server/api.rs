@@ -297,6 +297,11 @@ impl Collector for OwnMetrics {
             // The registry adds `rscaler_`, and the encoder adds `_total` to counters.
             let name = metric.name.trim_start_matches("rscaler_").trim_end_matches("_total");
             match metric.kind {
+            (
+                "storage_blocks_lost",
+                "Damaged blocks that were given up, because there is no other peer.",
+                damage.lost,
+            ),
                 MetricKind::Counter => {
                     let value = ConstCounter::new(metric.value);
                     let encoder = encoder.encode_descriptor(name, metric.help, None, value.metric_type())?;

@@ -406,6 +406,7 @@ mod tests {
     #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
     use super::*;
     use crate::peer::{Peer, PeerConfig};
+    use crate::store::{self, BlockKey, ExportedPart, SnapshotHandle};
 
     async fn until(what: &str, mut look: impl FnMut() -> bool) {
         let deadline = Instant::now() + Duration::from_secs(30);
@@ -415,12 +416,48 @@ mod tests {
         }
     }
 
+    fn config(dir: &tempfile::TempDir, name: &str) -> PeerConfig {
+        PeerConfig::new(dir.path(), name, "127.0.0.1:0", "http://127.0.0.1:1")
+    }
+
+    fn blocks(peer: &Peer) -> usize {
+        peer.replica().read(|state| state.series().status().blocks)
+    }
+
+    fn blocks_in(snapshot: &SnapshotHandle) -> Result<Vec<(BlockKey, Arc<[u8]>)>, store::Error> {
+        let listed = snapshot.export().filter_map(|part| match part {
+            Ok(ExportedPart::Block { key, bytes }) => Some(Ok((key, bytes))),
+            Ok(ExportedPart::Section { .. }) => None,
+            Err(error) => Some(Err(error)),
+        });
+        listed.collect()
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_lone_peer_gives_up_a_damaged_block_and_can_be_backed_up_again() {
+        let dir = tempfile::tempdir().unwrap();
+        let peer = Peer::bootstrap(config(&dir, "p1")).await.unwrap();
+        for command in crate::consensus::blocks_worth_of_samples() {
+            submit(&peer.consensus, None, command, Instant::now() + PATIENCE).await.unwrap().unwrap();
+        }
+        until("blocks", || blocks(&peer) > 2).await;
+        let before = peer.backups().snapshot().await.unwrap();
+        let (key, _) = blocks_in(&before).unwrap().remove(0);
+        peer.blocks().damage(&key);
+        assert!(blocks_in(&before).is_err());
+        until("the block to be given up", || peer.blocks().damage_found().lost == 1).await;
+        drop(before);
+        // Without a new entry, the same snapshot would serve again.
+        let again = crate::consensus::blocks_worth_of_samples().pop().unwrap();
+        submit(&peer.consensus, None, again, Instant::now() + PATIENCE).await.unwrap().unwrap();
+        let left = blocks_in(&peer.backups().snapshot().await.unwrap()).unwrap();
+        assert!(left.len() > 1 && left.iter().all(|(other, _)| *other != key));
+        peer.shutdown(Duration::from_secs(1)).await;
+    }
+
     #[tokio::test(flavor = "multi_thread")]
     async fn a_damaged_block_and_those_beside_it_are_fetched_again_from_another_peer() {
         let (first_dir, second_dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let config = |dir: &tempfile::TempDir, name: &str| {
-            PeerConfig::new(dir.path(), name, "127.0.0.1:0", "http://127.0.0.1:1")
-        };
         let first = Peer::bootstrap(config(&first_dir, "p1")).await.unwrap();
         let token =
             first.create_join_token(Duration::from_secs(600), crate::model::PeerRole::Voter).await.unwrap();
@@ -428,14 +465,9 @@ mod tests {
         for command in crate::consensus::blocks_worth_of_samples() {
             submit(&first.consensus, None, command, Instant::now() + PATIENCE).await.unwrap().unwrap();
         }
-        let blocks = |peer: &Peer| peer.replica().read(|state| state.series().status().blocks);
         until("blocks on both", || blocks(&first) > 2 && blocks(&first) == blocks(&second)).await;
         let snapshot = second.backups().snapshot().await.unwrap();
-        let listed = snapshot.export().filter_map(|part| match part.unwrap() {
-            crate::store::ExportedPart::Block { key, bytes } => Some((key, bytes)),
-            crate::store::ExportedPart::Section { .. } => None,
-        });
-        let listed: Vec<_> = listed.collect();
+        let listed = blocks_in(&snapshot).unwrap();
         let (key, segment) = (listed[0].0, second.blocks().segment_of(&listed[0].0).unwrap());
         listed.iter().for_each(|(key, _)| second.blocks().damage(key));
         assert!(second.blocks().damaged_in(segment).await.len() > 1);

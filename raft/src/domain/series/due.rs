@@ -138,6 +138,15 @@ impl SeriesStore {
         self.candidates.insert(id);
     }
 
+    /// Forgets a block that the storage has lost. Its samples are missing from now on. The newest rollups of a series are made again, as far
+    /// as the finer samples are still there.
+    pub fn forget(&mut self, id: &BlockId) {
+        if let Some(series) = self.series_mut(id.series) {
+            series.blocks[id.resolution.index()].retain(|block| block.id(id.series, id.resolution) != *id);
+            self.candidates.insert(id.series);
+        }
+    }
+
     fn is_in_use(&self, id: &BlockId) -> bool {
         self.series(id.series).is_some_and(|series| {
             series.blocks[id.resolution.index()].iter().any(|block| block.id(id.series, id.resolution) == *id)

@@ -1,11 +1,11 @@
-//! Replaces damaged blocks of samples on this peer by copies from other peers.
+//! Replaces damaged blocks of samples on this peer by copies from other peers. A peer that is alone gives them up.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::Instant;
-use tracing::{info, warn};
+use tracing::{error, info, warn};
 
 use super::engine::RaftEngine;
 use crate::model::PeerId;
@@ -28,6 +28,10 @@ pub(super) async fn run(consensus: Arc<RaftEngine>) {
             checked.insert(segment, Instant::now());
             damaged.extend(blocks.damaged_in(segment).await);
         }
+        if consensus.member_ids() == BTreeSet::from([consensus.local]) {
+            give_up(&consensus, damaged).await;
+            continue;
+        }
         for key in damaged {
             match mend(&consensus, key).await {
                 Ok(from) => info!(block = ?key, %from, "replaced a damaged block of samples"),
@@ -36,6 +40,23 @@ pub(super) async fn run(consensus: Arc<RaftEngine>) {
                 }
             }
         }
+    }
+}
+
+/// Nothing can bring these blocks back. If they stayed, they would fail every backup and every query that touches them, and no peer
+/// could join, until their retention ends.
+async fn give_up(consensus: &RaftEngine, damaged: BTreeSet<BlockKey>) {
+    let mut has_lost = false;
+    for key in damaged {
+        // The storage comes first: once the state has forgotten a block, another one with its id may be made.
+        let Ok(Some(id)) = consensus.snapshots.blocks().give_up(key).await else { continue };
+        consensus.replica.with_state_mut(|state| state.series_mut().forget(&id));
+        error!(block = %id, "a block of samples is damaged, and this peer is alone: its samples are lost");
+        has_lost = true;
+    }
+    if has_lost {
+        // The current snapshot still lists them.
+        consensus.trigger_snapshot().await;
     }
 }
 

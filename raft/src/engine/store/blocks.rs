@@ -30,6 +30,7 @@ struct Damaged {
     found: Notify,
     reads: AtomicU64,
     replaced: AtomicU64,
+    lost: AtomicU64,
 }
 
 /// How much damage this peer has found in its blocks since it started.
@@ -39,6 +40,8 @@ pub struct Damage {
     pub reads: u64,
     /// Damaged blocks that were replaced by copies from other peers.
     pub replaced: u64,
+    /// Damaged blocks that were given up, because there is no other peer.
+    pub lost: u64,
 }
 
 impl Blocks {
@@ -129,10 +132,27 @@ impl Blocks {
         Ok(true)
     }
 
+    /// Deletes a damaged block of which there is no copy. Returns its id, or `None` if it is no longer damaged or was given up already.
+    ///
+    /// # Errors
+    /// [`Error::Closed`].
+    pub async fn give_up(&self, key: BlockKey) -> Result<Option<BlockId>, Error> {
+        let deleted = self.database.run(move |worker| {
+            let is_damaged = matches!(worker.blocks.catalog().get(&key), Err(Error::Corrupt { .. }));
+            let is_lost = is_damaged && !worker.deletions.contains(&key);
+            worker.deletions.add(is_lost.then_some(key), &worker.pins);
+            Ok(is_lost)
+        });
+        let is_lost = deleted.await?;
+        self.damaged.lost.fetch_add(is_lost.into(), Ordering::Relaxed);
+        Ok(BlockId::from_key(&key.0).ok().filter(|_| is_lost))
+    }
+
     /// The damage so far.
     pub fn damage_found(&self) -> Damage {
-        let Damaged { reads, replaced, .. } = &*self.damaged;
-        Damage { reads: reads.load(Ordering::Relaxed), replaced: replaced.load(Ordering::Relaxed) }
+        let Damaged { reads, replaced, lost, .. } = &*self.damaged;
+        let [reads, replaced, lost] = [reads, replaced, lost].map(|count| count.load(Ordering::Relaxed));
+        Damage { reads, replaced, lost }
     }
 
     /// Damages a stored block.
