@@ -51,6 +51,7 @@ struct Inner {
     registry: Mutex<Registry>,
     requests: Family<RequestLabels, Counter>,
     seconds: Family<RouteLabels, Histogram, fn() -> Histogram>,
+    left_out: Counter,
     connections: Level,
     streams: Level,
     is_leader: Level,
@@ -88,6 +89,12 @@ impl Metrics {
         registry.register("api_requests", "Requests answered, by route and status", requests.clone());
         let seconds = Family::<_, _, fn() -> _>::new_with_constructor(buckets);
         registry.register("api_request_seconds", "Time until an answer began", seconds.clone());
+        let left_out = Counter::default();
+        registry.register(
+            "remote_write_left_out",
+            "Samples of push counters that were sent to this peer, but not stored",
+            left_out.clone(),
+        );
         let objects = Family::default();
         registry.register("objects", "Configuration objects, by kind", objects.clone());
         let (kept_bytes, kept_bytes_max) = (Family::default(), Family::default());
@@ -105,6 +112,7 @@ impl Metrics {
         let inner = Inner {
             requests,
             seconds,
+            left_out,
             objects,
             kept_bytes,
             kept_bytes_max,
@@ -155,6 +163,10 @@ impl Metrics {
             .seconds
             .get_or_create(&RouteLabels { route: route.to_string() })
             .observe(took.as_secs_f64());
+    }
+
+    pub(crate) fn left_out(&self, samples: u32) {
+        self.inner.left_out.inc_by(samples.into());
     }
 
     pub(crate) fn connections(&self, change: i64) {

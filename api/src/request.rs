@@ -262,6 +262,15 @@ impl Request {
         self.propose(part, command).await?.map_err(Into::into)
     }
 
+    /// Counts `bytes` in all, for the body or for what is made of it, towards the client's share of memory, until the request ends.
+    pub(crate) fn reserve(&mut self, bytes: usize) -> Result<(), Problem> {
+        let client = || Client::new(self.caller.as_ref().map(|caller| &caller.actor), self.address);
+        if self.room.get_or_insert_with(|| self.ctx.bodies().begin(client())).widen(bytes) {
+            return Ok(());
+        }
+        Err(Problem::unavailable("too many large requests at the same time: try again in a moment"))
+    }
+
     /// Reads the whole body, at most `bytes_max`.
     pub(crate) async fn bytes(&mut self, bytes_max: usize) -> Result<Bytes, Problem> {
         // Without a token, only small bodies are accepted.
@@ -282,8 +291,7 @@ impl Request {
             )));
         }
         let Some(mut body) = self.body.take() else { return Ok(Bytes::new()) };
-        let client = Client::new(self.caller.as_ref().map(|caller| &caller.actor), self.address);
-        let mut room = self.room.take().unwrap_or_else(|| self.ctx.bodies().begin(client));
+        let patience = self.ctx.limits().body_timeout;
         let read = async {
             let mut whole = BytesMut::new();
             while let Some(chunk) = body.next().await {
@@ -292,23 +300,18 @@ impl Request {
                 if whole.len() + chunk.len() > bytes_max {
                     return Err(too_large());
                 }
-                if !room.widen(whole.len() + chunk.len()) {
-                    return Err(Problem::unavailable(
-                        "too many large requests at the same time: try again in a moment",
-                    ));
-                }
+                self.reserve(whole.len() + chunk.len())?;
                 whole.extend_from_slice(&chunk);
             }
             Ok(whole.freeze())
         };
-        let read = tokio::time::timeout(self.ctx.limits().body_timeout, read).await.map_err(|_| {
+        let read = tokio::time::timeout(patience, read).await.map_err(|_| {
             Problem::new(
                 warp::http::StatusCode::REQUEST_TIMEOUT,
                 "body_timeout",
                 "the body took too long to arrive",
             )
         })?;
-        self.room = Some(room);
         if let Ok(whole) = &read
             && self.headers.contains_key("idempotency-key")
         {

@@ -62,6 +62,17 @@ struct Written {
     samples: Vec<Sample>,
 }
 
+impl Written {
+    /// About how much memory the request takes until its samples are stored.
+    fn bytes(&self) -> usize {
+        let names = self.metrics.iter().chain(&self.hosts).map(|name| size_of::<String>() + name.len());
+        let series =
+            self.series.iter().map(|it| size_of::<Series>() + it.instance.as_ref().map_or(0, String::len));
+        names.chain(series).sum::<usize>()
+            + self.samples.len() * (size_of::<Sample>() + size_of::<Measured<'_>>())
+    }
+}
+
 /// Its numbers are indexes into the lists of [`Written`].
 #[derive(Debug)]
 struct Series {
@@ -98,6 +109,8 @@ async fn write(mut request: Request) -> Answer {
     let turn = request.ctx.parsing().acquire(&request.caller()?.actor).await?;
     let written = tokio::task::spawn_blocking(move || (decode(&body), turn).0);
     let written = written.await.map_err(|error| Problem::internal(&error))??;
+    // Snappy makes a body of equal samples a hundred times smaller than they are here.
+    request.reserve(written.bytes())?;
     let (caller, handle) = (request.caller()?, request.ctx.handle());
     let counters = look_up(handle, &written.metrics, push_counter);
     let nodes = look_up(handle, &written.hosts, |state, host| {
@@ -106,7 +119,8 @@ async fn write(mut request: Request) -> Answer {
     });
     let mut total =
         SamplesPushed { accepted: 0, dropped: 0, too_far_ahead: None, not_kept: None, no_new_series: None };
-    let (mut samples, mut unwanted) = (Vec::with_capacity(written.samples.len()), None);
+    let (mut samples, mut unwanted, mut unwanted_samples) =
+        (Vec::with_capacity(written.samples.len()), None, 0);
     for series in &written.series {
         match place(series, &counters[series.metric], &nodes[series.host]) {
             // Prometheus marks the end of a series with a NaN.
@@ -125,8 +139,9 @@ async fn write(mut request: Request) -> Answer {
                 total.dropped += series.samples.len() as u32;
                 let (metric, host) = (&written.metrics[series.metric], &written.hosts[series.host]);
                 // Most metrics of an agent have no counter. That is no mistake, and must not hide one.
-                let reason =
-                    if counters[series.metric].is_ok() { &mut total.not_kept } else { &mut unwanted };
+                let is_wanted = counters[series.metric].is_ok();
+                unwanted_samples += if is_wanted { 0 } else { series.samples.len() as u32 };
+                let reason = if is_wanted { &mut total.not_kept } else { &mut unwanted };
                 reason.get_or_insert_with(|| format!("`{metric:.80}` of `{host:.80}`: {why}"));
             }
         }
@@ -145,6 +160,7 @@ async fn write(mut request: Request) -> Answer {
             no_new_series: total.no_new_series.or(stored.no_new_series),
         };
     }
+    request.ctx.metrics().left_out(total.dropped - unwanted_samples);
     if let Some(why) =
         total.not_kept.as_ref().or(total.too_far_ahead.as_ref()).or(total.no_new_series.as_ref())
         && request.ctx.may_warn_of_agent(caller.actor.to_string())
@@ -286,7 +302,14 @@ fn named<'a>(labels: &mut Vec<Label<'a>>) -> (&'a [u8], &'a [u8], Option<String>
     let mut instance = String::new();
     for (name, value) in labels {
         let before = if instance.is_empty() { '{' } else { ',' };
-        let _ = write!(instance, "{before}{}={:?}", shortened(name), shortened(value));
+        let is_plain = name.iter().all(|byte| byte.is_ascii_alphanumeric() || *byte == b'_');
+        let (name, value) = (shortened(name), shortened(value));
+        // Other names are quoted, as Prometheus does it, so that none can pass for several labels.
+        let _ = if is_plain {
+            write!(instance, "{before}{name}={value:?}")
+        } else {
+            write!(instance, "{before}{name:?}={value:?}")
+        };
         if instance.len() > INSTANCE_BYTES_MAX {
             // It is refused anyway.
             instance = "?".repeat(INSTANCE_BYTES_MAX);
@@ -396,6 +419,7 @@ mod tests {
                 r#"cpu ::1 {cpu="0",mode="idle",port="9100"}"#,
             ),
             ("__name__=up port=80 instance=a:1", r#"up a {instance_port="1",port="80"}"#),
+            ("__name__=up node=a x,\ny=1", r#"up a {"x,\ny"="1"}"#),
             ("__name__=up instance=::1", "up ::1 -"),
             ("__name__=up node=db01 instance=a:1", r#"up db01 {instance="a:1"}"#),
         ] {

@@ -1,10 +1,11 @@
 use std::time::Duration;
 
 use rscaler_api::client::{EventFilter, ITEMS_MAX};
+use rscaler_api::context::Limits;
 use rscaler_api::types::{Agg, Pushed, Sample, SampleQuery, Span, Standing, TestTrigger};
 use rscaler_raft::in_memory::InMemoryEngine;
 
-use crate::support::{ADMIN, Answer, Fixture, OPERATOR, VIEWER, start};
+use crate::support::{ADMIN, Answer, Fixture, OPERATOR, VIEWER, start, start_with};
 
 fn sample(node: &str, t: i64, v: f64) -> Sample {
     Sample { counter: "queue".into(), node: node.into(), jvm: None, instance: None, t: Some(t), v }
@@ -305,11 +306,23 @@ async fn remote_write_reaches_only_the_nodes_of_the_caller() {
     let counts =
         fixture.handle.read(|state| ["web01", "web02"].map(|node| state.series().count_of_node(node)));
     assert_eq!(counts, [0, 1]);
+    assert!(fixture.get("/metrics").await.text().contains("rscaler_remote_write_left_out_total 2\n"));
     assert_eq!(
         remote_write(&fixture, &token, &["WEB02"], &times).await.json()["accepted"],
         1,
         "also in capitals"
     );
+}
+
+#[tokio::test]
+async fn remote_write_counts_its_samples_towards_the_memory_for_bodies() {
+    let fixture = start_with(Limits { bodies_bytes_max: 200 << 10, ..Limits::default() }).await;
+    fixture.seed().await;
+    // Both take only a few kB on the wire.
+    for (samples, status) in [(5000, 503), (100, 200)] {
+        let answer = remote_write(&fixture, OPERATOR, &["web01"], &vec![now(&fixture); samples]).await;
+        assert_eq!(answer.status, status, "{samples} samples");
+    }
 }
 
 #[tokio::test]
