@@ -79,8 +79,14 @@ impl Bound {
     }
 
     /// Creates the API of a running peer.
-    pub(super) fn serving(self, peer: &Peer, handle: Handle, metrics: Arc<Metrics>) -> Serving {
-        let metrics = OwnMetrics { metrics, blocks: peer.blocks().clone() };
+    pub(super) fn serving(
+        self,
+        peer: &Peer,
+        handle: Handle,
+        metrics: Arc<Metrics>,
+        damaged_states: usize,
+    ) -> Serving {
+        let metrics = OwnMetrics { metrics, blocks: peer.blocks().clone(), damaged_states };
         Serving { bound: self, backups: peer.backups(), space: peer.space(), handle, metrics }
     }
 }
@@ -264,10 +270,11 @@ impl Readiness for Keys {
     }
 }
 
-/// The metrics of this package and of the peer's blocks, in the format of `/metrics`.
+/// The metrics of this package and of the peer's storage, in the format of `/metrics`.
 struct OwnMetrics {
     metrics: Arc<Metrics>,
     blocks: Blocks,
+    damaged_states: usize,
 }
 
 impl std::fmt::Debug for OwnMetrics {
@@ -290,18 +297,24 @@ impl Collector for OwnMetrics {
                 "Damaged blocks that were replaced by copies from other peers.",
                 damage.replaced,
             ),
-        ];
-        let of_blocks =
-            of_blocks.map(|(name, help, value)| Metric { name, help, kind: MetricKind::Counter, value });
-        for metric in self.metrics.read().into_iter().chain(of_blocks) {
-            // The registry adds `rscaler_`, and the encoder adds `_total` to counters.
-            let name = metric.name.trim_start_matches("rscaler_").trim_end_matches("_total");
-            match metric.kind {
             (
                 "storage_blocks_lost",
                 "Damaged blocks that were given up, because there is no other peer.",
                 damage.lost,
             ),
+        ];
+        let of_blocks =
+            of_blocks.map(|(name, help, value)| Metric { name, help, kind: MetricKind::Counter, value });
+        let set_aside = Metric {
+            name: "storage_damaged_states",
+            help: "Directories `state.damaged-N` that this peer had when it started.",
+            kind: MetricKind::Gauge,
+            value: self.damaged_states as u64,
+        };
+        for metric in self.metrics.read().into_iter().chain(of_blocks).chain([set_aside]) {
+            // The registry adds `rscaler_`, and the encoder adds `_total` to counters.
+            let name = metric.name.trim_start_matches("rscaler_").trim_end_matches("_total");
+            match metric.kind {
                 MetricKind::Counter => {
                     let value = ConstCounter::new(metric.value);
                     let encoder = encoder.encode_descriptor(name, metric.help, None, value.metric_type())?;

@@ -15,12 +15,12 @@ use rscaler_raft::model::{Actor, Kind, Name, Role, Spec, Token};
 use rscaler_raft::network::join::JoinToken;
 use rscaler_raft::peer::{Peer, PeerConfig, Stopped};
 use rscaler_raft::secrets;
+use rscaler_raft::store::damaged_states;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
-use super::api::Bound;
 use super::room::{self, Room};
 use super::{ControlPlane, Parts};
 use crate::config::{Config, Start};
@@ -54,7 +54,7 @@ pub(crate) async fn run(config: Config, resumes: bool) -> anyhow::Result<()> {
 struct DiskFull(String);
 
 async fn run_once(config: Config, resumes: bool) -> anyhow::Result<()> {
-    let api = Bound::bind(&config).await?;
+    let api = room::bind(&config).await?;
     if config.start == Start::Open && room::wait(&config.data_dir, &api, resumes).await? == Room::Stopped {
         return Ok(());
     }
@@ -72,7 +72,7 @@ async fn run_once(config: Config, resumes: bool) -> anyhow::Result<()> {
     let stopped = peer.stopped();
     let metrics = Arc::new(Metrics::default());
     let options = config.server_options(api.url());
-    let api = api.serving(&peer, handle.clone(), Arc::clone(&metrics));
+    let api = api.serving(&peer, handle.clone(), Arc::clone(&metrics), damaged_states(&config.data_dir)?);
     let control_plane_id = peer.identity().control_plane.to_string();
     let parts =
         Parts { handle, control_plane: Box::new(peer), control_plane_id, api: Box::new(api), metrics };

@@ -26,6 +26,7 @@ use tracing::{info, warn};
 
 use super::api::Bound;
 use super::shutdown::Signals;
+use crate::config::{Config, Start};
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 const RESUME: &str = "--resume";
@@ -37,6 +38,21 @@ pub(super) enum Room {
     Enough,
     /// The peer was asked to stop while it waited.
     Stopped,
+}
+
+/// Opens the API's port. If that needs a new certificate and the disk is full, waits until it can be stored. The port can't answer before.
+pub(super) async fn bind(config: &Config) -> anyhow::Result<Bound> {
+    let lacks_room =
+        |bound: &anyhow::Result<Bound>| config.start == Start::Open && bound.as_ref().is_err_and(is_full);
+    let mut bound = Bound::bind(config).await;
+    if lacks_room(&bound) {
+        warn!(dir = %config.data_dir.display(), "the disk is full: waiting for space for the API's certificate");
+    }
+    while lacks_room(&bound) {
+        sleep(LOOK_EVERY).await;
+        bound = Bound::bind(config).await;
+    }
+    bound
 }
 
 /// If the disk has too little space to open the data in `data_dir`, waits until there is enough. Meanwhile the API's port

@@ -141,6 +141,40 @@ async fn a_peer_with_a_full_disk_loses_nothing_and_comes_back() {
     drop(disk);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_peer_without_room_for_its_certificate_waits_instead_of_restarting() {
+    let mut plane = Plane::start(1).await;
+    let peer = &mut plane.peers[0];
+    peer.stop();
+    let Some(disk) = SmallDisk::in_place_of(&peer.data) else { return };
+    disk.fill_to(0);
+    // Away from loopback, the API needs a certificate.
+    peer.api = peer.api.replace("127.0.0.1", "0.0.0.0");
+    peer.restart();
+    let says = async |text: &str| {
+        until(text, STARTING, || async {
+            if peer.whole_log().contains(text) { Ok(()) } else { Err(peer.log()) }
+        })
+        .await;
+    };
+    says("waiting for space for the API's certificate").await;
+    disk.empty();
+    says("the API has a self-signed certificate").await;
+    assert!(!peer.whole_log().contains("restarting to wait"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_state_that_was_set_aside_shows_in_the_metrics() {
+    let mut plane = Plane::start(1).await;
+    plane.peers[0].stop();
+    std::fs::write(plane.peers[0].data.join("blocks/list"), "damaged").unwrap();
+    plane.peers[0].restart();
+    plane.ready(0).await;
+    let request = reqwest::Client::new().get(format!("http://{}/metrics", plane.peers[0].api));
+    let metrics = request.bearer_auth(&plane.token).send().await.unwrap().text().await.unwrap();
+    assert!(metrics.contains("\nrscaler_storage_damaged_states 1\n"), "{metrics}");
+}
+
 /// Waits until a peer is alive and reports that its disk is full.
 async fn waits_for_space(plane: &Plane, place: usize) {
     let api = &plane.peers[place].api;

@@ -45,4 +45,4 @@ pub(crate) use files::free_bytes;
 pub use log::Log;
 pub use membership::{Applied, MembershipRecord, StoredMembership};
 pub use snapshot::{ExportedPart, Incoming, Manifest, Section, SectionKind, SnapshotHandle, Wanted};
-pub use space::{Space, SpaceWatch, enough_bytes, make_room};
+pub use space::{Space, SpaceWatch, damaged_states, enough_bytes, make_room};

@@ -125,6 +125,14 @@ pub fn enough_bytes(dir: &Path) -> Result<u64, Error> {
     Ok(SpaceWatch::THRESHOLD_BYTES + SpaceWatch::THRESHOLD_BYTES / 8 + reserve_bytes(dir)? + to_convert)
 }
 
+/// How many damaged states lie aside in the data directory `dir`.
+///
+/// # Errors
+/// [`Error::Io`].
+pub fn damaged_states(dir: &Path) -> Result<usize, Error> {
+    Ok(files::list(dir)?.iter().filter(|name| name.starts_with("state.damaged-")).count())
+}
+
 /// Returns the free space in bytes. If it is less than `wanted`, this first removes files that a peer would delete,
 /// rebuild or fetch again anyway when it starts: partial copies of databases and layers, and snapshots. No peer may be using the
 /// data directory `dir`.
@@ -142,7 +150,7 @@ pub fn make_room(dir: &Path, wanted: u64) -> Result<u64, Error> {
     files::remove_file(&config.layers_dir().join(UNFINISHED))?;
     files::remove_dir(&dir.join("incoming"))?;
     // After damage, the snapshot may be the only copy of the state.
-    if !files::list(dir)?.iter().any(|name| name.starts_with("state.damaged-")) {
+    if damaged_states(dir)? == 0 {
         files::remove_dir(&config.snapshots_dir())?;
     }
     files::free_bytes(dir)
