@@ -112,6 +112,14 @@ test("a run is cancelled, and its task says which peer held it", async ({ page }
   await shot(page, "task");
 });
 
+test("a graph shows how fast values grow, also in a range that needs no steps", async ({ page }) => {
+  await logIn(page, "vera", 0, "/monitor?cluster=web&counter=load&from=-5m");
+  await page.getByText("Rate", { exact: true }).click();
+  await expect(page.getByText(/3 series · rate over/)).toBeVisible();
+  await expect(page.locator(".legend")).toContainText("/s");
+  await shot(page, "rate");
+});
+
 test("a graph is zoomed, panned, reset and isolated, and all of that is in the address", async ({ page }) => {
   await logIn(page, "vera", 0, "/monitor?cluster=web&counter=load&from=-5m");
   const plot = page.locator(".plot .u-over");

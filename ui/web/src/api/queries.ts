@@ -363,7 +363,7 @@ export async function readSamples(wanted: SamplesWanted, signal?: AbortSignal): 
 
 async function readOnce(wanted: SamplesWanted, from: number, to: number, points: number, signal?: AbortSignal) {
   let step = stepFor(to - from, points, wanted.interval);
-  if ((wanted.across || wanted.stepped) && step === null) {
+  if ((wanted.across || wanted.stepped || wanted.agg === "rate") && step === null) {
     step = Math.max(wanted.interval, 1000);
   }
   const place = wanted.node

@@ -1,12 +1,12 @@
 import { Link } from "react-router";
 import type { Schemas } from "../api/client";
-import { eventTone } from "../lib/events";
+import { eventTone, type News } from "../lib/events";
 import { personOf } from "../lib/rights";
 import { Empty, When, Words } from "./parts";
 import "./Feed.css";
 
 /** Events, the newest first. */
-export function Feed({ items }: { items: (Schemas["Event"] & { times?: number })[] }) {
+export function Feed({ items }: { items: (Schemas["Event"] & Partial<News>)[] }) {
   if (items.length === 0) {
     return <Empty title="Nothing has happened yet." />;
   }
@@ -25,6 +25,7 @@ export function Feed({ items }: { items: (Schemas["Event"] & { times?: number })
               <Words text={event.message} />
             )}
             {(event.times ?? 1) > 1 && <span className="quiet"> · {event.times} changes lately</span>}
+            {event.others && <span className="quiet"> · and {event.others} other hosts</span>}
             {/^(user|token|oidc)\//.test(event.actor) && <span className="quiet"> · {personOf(event.actor)}</span>}
           </p>
         </li>

@@ -16,6 +16,7 @@ export function HostSquares({ cluster, hosts }: { cluster: string; hosts: Host[]
   const ordered = hosts.length > SQUARES_MAX ? worstFirst(hosts) : hosts;
   const squares = squaresOf(cluster, ordered, useQuery({ ...scaling(cluster), enabled }).data?.machines ?? []);
   const trouble = troubleText(hosts);
+  const isAllOk = hosts.every(({ health }) => health.states[0] === "ok");
   return (
     <div className="strip" role="list" aria-label={`Hosts of ${cluster}`}>
       {squares.slice(0, SQUARES_MAX).map(({ name, to, tone, text, look }) => (
@@ -25,7 +26,7 @@ export function HostSquares({ cluster, hosts }: { cluster: string; hosts: Host[]
       ))}
       {squares.length > SQUARES_MAX && (
         <Link className="quiet small" to={`/hosts?cluster=${encodeURIComponent(cluster)}`}>
-          and {squares.length - SQUARES_MAX} more{trouble && `; in all ${trouble}`}
+          and {squares.length - SQUARES_MAX} more{trouble ? `; in all ${trouble}` : isAllOk && ", all ok"}
         </Link>
       )}
     </div>

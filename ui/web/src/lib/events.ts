@@ -68,8 +68,11 @@ export function isNews({ type }: Event): boolean {
   return !/^(peer|clock|keys|join|backup|terminal)-|^log(ged|in)-|^refused$/.test(type);
 }
 
-/** An event, and how often the same has happened within the list. */
-export type News = Event & { times: number };
+/** An event, how often the same has happened within the list, and to how many other hosts right before it. */
+export type News = Event & { times: number; others?: number };
+
+/** If more hosts than this in a row become reachable, or unreachable, they share a row. */
+const SINGLE_HOSTS_MAX = 3;
 
 /** Lists a host that becomes reachable and unreachable again and again only once, with its last event. The newest come first. */
 export function withoutRepeats(events: readonly Event[]): News[] {
@@ -88,7 +91,23 @@ export function withoutRepeats(events: readonly Event[]): News[] {
       known.set(host, one);
     }
   }
-  return news;
+  return withoutBursts(news);
+}
+
+function withoutBursts(news: readonly News[]): News[] {
+  const bursts: [News, ...News[]][] = [];
+  for (const one of news) {
+    const burst = bursts.at(-1);
+    const isOfHosts = burst?.[0].type === "node-reachability" && one.type === "node-reachability";
+    if (isOfHosts && eventTone(burst[0]) === eventTone(one)) {
+      burst.push(one);
+    } else {
+      bursts.push([one]);
+    }
+  }
+  return bursts.flatMap((all) =>
+    all.length > SINGLE_HOSTS_MAX ? { ...all[0], times: 1, others: all.length - 1 } : all,
+  );
 }
 
 export function eventTone(event: Event): string {

@@ -26,6 +26,11 @@ it("lists hosts that need somebody first, and finds them by any of their words a
   expect(like("10.0.0.1 rack=b")).toEqual([]);
 });
 
+it("lists hosts in the same state by name, with numbers as numbers", () => {
+  const nodes = ["web100", "web11", "web9"].map((name) => ({ name, cluster: "web", hostname: name }));
+  expect(worstFirst(hostsOf(nodes, [], [])).map(({ node }) => node.name)).toEqual(["web9", "web11", "web100"]);
+});
+
 it("puts a host that a trigger fires on before those that are not read, and not among those that are ok", () => {
   const nodes = ["idle", "ok", "hot"].map((name) => ({ name, cluster: "web", hostname: name }));
   const stands = [stand("not-read", { node: "idle" }), stand("ok", { node: "ok" }), stand("not-read", { node: "hot" })];

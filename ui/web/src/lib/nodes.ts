@@ -1,4 +1,5 @@
 import type { Schemas } from "../api/client";
+import { sorted } from "./sort";
 import { failureText, type Objection, troublesByNode } from "./triggers";
 import { plural } from "./value";
 
@@ -71,7 +72,7 @@ export function hostsOf(
 /** Sorts hosts, the most urgent first. */
 export function worstFirst(hosts: readonly Host[]): Host[] {
   const rank = ({ health }: Host) => severity(health) ?? STATES.length;
-  return [...hosts].sort((a, b) => rank(a) - rank(b));
+  return sorted(hosts, ({ node }) => node.name, false).sort((a, b) => rank(a) - rank(b));
 }
 
 /** `220 firing, 3 no data`: how many hosts are in each state that is not ok. */

@@ -17,6 +17,7 @@ it("scales what has a unit", () => {
   expect(valueText(3 * 1024 ** 2, "bytes")).toBe("3 MiB");
   expect(valueText(0.012, "s")).toBe("12 ms");
   expect(valueText(14.6, "%")).toBe("14.6 %");
+  expect([valueText(3 * 1024 ** 2, "bytes/s"), valueText(5, "/s")]).toEqual(["3 MiB/s", "5 /s"]);
   expect(valueText(512, "MiB")).toBe("512 MiB");
   expect(valueText(0.5, "load")).toBe("0.5");
   expect(bytesText(100)).toBe("100 B");

@@ -19,6 +19,10 @@ export function axisSteps(unit: string): number[] | null {
 
 /** A value as the number that is shown, and the unit behind it. */
 function scaled(value: number, unit: string): [number, string] {
+  if (unit.endsWith("/s")) {
+    const [number, rest] = scaled(value, unit.slice(0, -2));
+    return [number, `${rest || " "}/s`];
+  }
   const size = Math.abs(value);
   if (isBytes(unit)) {
     const power = size < 1024 ? 0 : Math.min(BINARY.length - 1, Math.floor(Math.log2(size) / 10));

@@ -27,6 +27,8 @@ function Card({ counter, context, big = false, seen }: Props & { seen: boolean }
   const { query, data, shown } = useGraph(counter, context, seen);
   const { from, to } = data ?? resolve(context.range, Date.now());
   const { isWatched, thresholds, bands } = useTriggersOn(counter, context, from, seen);
+  const isRate = context.agg === "rate";
+  const unit = isRate ? `${counter.unit ?? ""}/s` : (counter.unit ?? "");
   const isEmpty = shown.labels.length === 0;
   const details = [
     shown.lines.length > 1 && `${shown.lines.length} series`,
@@ -36,7 +38,7 @@ function Card({ counter, context, big = false, seen }: Props & { seen: boolean }
     <div className="card graph">
       <header>
         <h2 className="cut">{big ? counter.name : <CounterLink counter={counter} context={context} />}</h2>
-        <span className="quiet small cut">{counter.unit || counter.description}</span>
+        <span className="quiet small cut">{unit || counter.description}</span>
         <span className="quiet small push num">{details.filter(Boolean).join(" · ")}</span>
       </header>
       {query.isError && !data ? (
@@ -48,12 +50,13 @@ function Card({ counter, context, big = false, seen }: Props & { seen: boolean }
           title={counter.name}
           data={shown.aligned}
           labels={shown.labels}
-          unit={counter.unit ?? ""}
+          unit={unit}
           from={from}
           to={to}
           {...(big ? { height: 340, legend: "tall" } : {})}
           group="monitor"
-          thresholds={thresholds}
+          // Triggers compare the values themselves.
+          thresholds={isRate ? [] : thresholds}
           bands={bands}
           marks={isWatched || big ? marksOf(context.runs, context.node, context.tasks) : []}
           {...(isEmpty ? { nothing: NO_SAMPLES } : {})}

@@ -9,7 +9,7 @@ import { type Context, watchersOf } from "./view";
 
 /** The values over the whole cluster that triggers compare: each is a line of its own beside those of the hosts. */
 function acrossIn(counter: string, context: Context): string[] {
-  return context.node || context.jvm
+  return context.node || context.jvm || context.agg === "rate"
     ? []
     : [...new Set(watchersOf(counter, context).map(acrossOf))].filter((one) => one !== null);
 }

@@ -25,6 +25,10 @@ export function Summary({
   if (shown.lines.length === 0) {
     return data && <WhyNot counter={counter} context={context} />;
   }
+  // Its figures are of the values, and would not match the graph.
+  if (context.agg === "rate") {
+    return null;
+  }
   const to = isRelative(context.range) ? Number.POSITIVE_INFINITY : (data?.to ?? 0);
   const rows = shown.lines.map(({ key, label, points }) => {
     const sum = sums?.get(key);
