@@ -114,7 +114,7 @@ impl Query {
         let (from, to) = (self.from.clamp(0, TIME_MAX), self.to.clamp(0, TIME_MAX));
         let Some(step) = self.step else {
             return if self.across.is_some() || self.agg == Agg::Rate {
-                Err(Error::Invalid("this aggregation needs a step"))
+                Err(Error::Invalid("this aggregation needs a step: set `step`, such as `1m`"))
             } else {
                 Ok((from, to))
             };
