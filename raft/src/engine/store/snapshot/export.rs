@@ -47,6 +47,13 @@ impl SnapshotHandle {
                 let bytes = blocks.read_block(&info.key)?.ok_or_else(|| {
                     Error::corrupt("a snapshot", format!("block {:?} is missing", info.key))
                 })?;
+                // A restore would refuse the whole backup for it.
+                if crc32fast::hash(&bytes) != info.crc {
+                    return Err(Error::Refused(format!(
+                        "block {:?} was replaced after the snapshot was made",
+                        info.key
+                    )));
+                }
                 Ok(ExportedPart::Block { key: info.key, bytes })
             });
             parts.chain(failed)
