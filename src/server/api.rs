@@ -299,7 +299,7 @@ impl Collector for OwnMetrics {
             ),
             (
                 "storage_blocks_lost",
-                "Damaged blocks that were given up, because there is no other peer.",
+                "Damaged blocks that were given up, because no other peer has them.",
                 damage.lost,
             ),
         ];

@@ -405,7 +405,9 @@ pub(super) async fn peers_change(committed: &mut broadcast::Receiver<Committed>)
 mod tests {
     #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
     use super::*;
+    use crate::model::PeerRole;
     use crate::peer::{Peer, PeerConfig};
+    use crate::series::{self, Agg, Limits, Query, Selector};
     use crate::store::{self, BlockKey, ExportedPart, SnapshotHandle};
 
     async fn until(what: &str, mut look: impl FnMut() -> bool) {
@@ -433,43 +435,53 @@ mod tests {
         listed.collect()
     }
 
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_lone_peer_gives_up_a_damaged_block_and_can_be_backed_up_again() {
-        let dir = tempfile::tempdir().unwrap();
-        let peer = Peer::bootstrap(config(&dir, "p1")).await.unwrap();
-        for command in crate::consensus::blocks_worth_of_samples() {
-            submit(&peer.consensus, None, command, Instant::now() + PATIENCE).await.unwrap().unwrap();
-        }
-        until("blocks", || blocks(&peer) > 2).await;
-        let before = peer.backups().snapshot().await.unwrap();
-        let (key, _) = blocks_in(&before).unwrap().remove(0);
-        peer.blocks().damage(&key);
-        assert!(blocks_in(&before).is_err());
-        until("the block to be given up", || peer.blocks().damage_found().lost == 1).await;
-        drop(before);
-        // Without a new entry, the same snapshot would serve again.
-        let again = crate::consensus::blocks_worth_of_samples().pop().unwrap();
-        submit(&peer.consensus, None, again, Instant::now() + PATIENCE).await.unwrap().unwrap();
-        let left = blocks_in(&peer.backups().snapshot().await.unwrap()).unwrap();
-        assert!(left.len() > 1 && left.iter().all(|(other, _)| *other != key));
-        peer.shutdown(Duration::from_secs(1)).await;
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_damaged_block_and_those_beside_it_are_fetched_again_from_another_peer() {
-        let (first_dir, second_dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let first = Peer::bootstrap(config(&first_dir, "p1")).await.unwrap();
-        let token =
-            first.create_join_token(Duration::from_secs(600), crate::model::PeerRole::Voter).await.unwrap();
-        let second = Peer::join(config(&second_dir, "p2"), &token, first.addr()).await.unwrap();
+    /// A control plane of two peers, both with the same blocks.
+    async fn with_blocks(dirs: &[tempfile::TempDir; 2], role: PeerRole) -> (Peer, Peer) {
+        let first = Peer::bootstrap(config(&dirs[0], "p1")).await.unwrap();
+        let token = first.create_join_token(Duration::from_secs(600), role).await.unwrap();
+        let second = Peer::join(config(&dirs[1], "p2"), &token, first.addr()).await.unwrap();
         for command in crate::consensus::blocks_worth_of_samples() {
             submit(&first.consensus, None, command, Instant::now() + PATIENCE).await.unwrap().unwrap();
         }
         until("blocks on both", || blocks(&first) > 2 && blocks(&first) == blocks(&second)).await;
+        (first, second)
+    }
+
+    fn samples(peer: &Peer) -> Result<usize, series::Error> {
+        let selector = Selector { counter: "load".to_string(), ..Selector::default() };
+        let query = Query { selector, from: 0, to: 1 << 46, step: None, agg: Agg::Last, across: None };
+        let plan = peer.replica().read(|state| state.series().plan(&query, &Limits::default()))?;
+        Ok(series::execute(&plan, peer.blocks())?.rows.iter().map(|row| row.points.len()).sum())
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn the_only_voter_gives_up_damaged_blocks_that_no_learner_has() {
+        let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let (voter, learner) = with_blocks(&dirs, PeerRole::Learner).await;
+        voter.backups().snapshot().await.unwrap();
+        for peer in [&learner, &voter] {
+            peer.blocks().damage_all();
+        }
+        let current = || blocks_in(&voter.store.current_snapshot().unwrap());
+        assert!(current().is_err());
+        // Peers renew their sessions all the time. Without a new entry, there is no new snapshot.
+        let again = crate::consensus::blocks_worth_of_samples().pop().unwrap();
+        submit(&voter.consensus, None, again, Instant::now() + PATIENCE).await.unwrap().unwrap();
+        until("a snapshot that can be sent", || current().is_ok()).await;
+        until("the samples that are left", || samples(&voter).is_ok_and(|count| count > 0)).await;
+        assert_eq!([&voter, &learner].map(|peer| peer.blocks().damage_found().lost > 0), [true, false]);
+        learner.shutdown(Duration::from_secs(1)).await;
+        voter.shutdown(Duration::from_secs(1)).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_damaged_block_and_those_beside_it_are_fetched_again_from_another_peer() {
+        let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let (first, second) = with_blocks(&dirs, PeerRole::Voter).await;
         let snapshot = second.backups().snapshot().await.unwrap();
         let listed = blocks_in(&snapshot).unwrap();
-        let (key, segment) = (listed[0].0, second.blocks().segment_of(&listed[0].0).unwrap());
-        listed.iter().for_each(|(key, _)| second.blocks().damage(key));
+        let (key, segment) = (listed[0].0, second.blocks().segment_of(&listed[0].0));
+        second.blocks().damage_all();
         assert!(second.blocks().damaged_in(segment).await.len() > 1);
         assert!(second.blocks().get(&key).is_err());
         // The others are not read here, which would report them.

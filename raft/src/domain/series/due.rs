@@ -147,7 +147,8 @@ impl SeriesStore {
         }
     }
 
-    fn is_in_use(&self, id: &BlockId) -> bool {
+    /// Whether queries read this block.
+    pub fn is_in_use(&self, id: &BlockId) -> bool {
         self.series(id.series).is_some_and(|series| {
             series.blocks[id.resolution.index()].iter().any(|block| block.id(id.series, id.resolution) == *id)
         })

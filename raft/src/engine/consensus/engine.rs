@@ -99,6 +99,11 @@ impl RaftEngine {
         metrics.membership_config.membership().nodes().map(|(id, _)| PeerId(*id)).collect()
     }
 
+    /// Whether no other peer votes.
+    pub(super) fn is_only_voter(&self) -> bool {
+        self.raft.metrics().borrow_watched().membership_config.membership().voter_ids().eq([self.local.0])
+    }
+
     /// Asks Raft to create a snapshot. Raft may postpone it.
     pub async fn trigger_snapshot(&self) {
         if let Err(error) = self.raft.trigger().snapshot().await {

@@ -1,85 +1,113 @@
-//! Replaces damaged blocks of samples on this peer by copies from other peers. A peer that is alone gives them up.
+//! Replaces damaged blocks of samples on this peer by copies from other peers. The only voter gives up those that nobody has.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
 
 use super::engine::RaftEngine;
 use crate::model::PeerId;
-use crate::network::client::Lane;
+use crate::network::client::{CallError, Lane};
+use crate::series::BlockId;
 use crate::store::BlockKey;
 
 /// How often a segment is read completely, at most. Its damage stays if no other peer has the blocks.
 const CHECK_EVERY: Duration = Duration::from_secs(600);
+/// How often, and how many times, Raft is asked for a snapshot. It ignores that while a checkpoint is written.
+const ASK_EVERY: Duration = Duration::from_secs(1);
+const ASKED_MAX: u32 = 60;
+
+/// Why a block was not replaced.
+struct Unmended {
+    reason: String,
+    /// Whether a peer that may have the block did not answer.
+    is_undecided: bool,
+}
 
 /// Replaces each damaged block that is found, and the others in its segment, since damage seldom ends at a block. Runs until it
 /// is dropped.
 pub(super) async fn run(consensus: Arc<RaftEngine>) {
     let blocks = consensus.snapshots.blocks();
-    let mut checked: BTreeMap<u32, Instant> = BTreeMap::new();
+    let mut checked: BTreeMap<Option<u32>, Instant> = BTreeMap::new();
     loop {
         let found = blocks.damaged().await;
         let mut damaged = BTreeSet::from([found]);
         checked.retain(|_, at| at.elapsed() < CHECK_EVERY);
-        if let Some(segment) = blocks.segment_of(&found).filter(|segment| !checked.contains_key(segment)) {
+        // Nobody else can make a backup then, and each damaged segment would fail one. So all segments are read.
+        let is_alone = consensus.is_only_voter();
+        let segment = blocks.segment_of(&found).filter(|_| !is_alone);
+        if (is_alone || segment.is_some()) && !checked.contains_key(&segment) {
             checked.insert(segment, Instant::now());
             damaged.extend(blocks.damaged_in(segment).await);
         }
-        if consensus.member_ids() == BTreeSet::from([consensus.local]) {
-            give_up(&consensus, damaged).await;
-            continue;
-        }
+        let mut has_given_up = false;
         for key in damaged {
             match mend(&consensus, key).await {
                 Ok(from) => info!(block = ?key, %from, "replaced a damaged block of samples"),
-                Err(reason) => {
+                Err(Unmended { is_undecided: false, .. }) if consensus.is_only_voter() => {
+                    give_up(&consensus, key).await;
+                    has_given_up = true;
+                }
+                Err(Unmended { reason, .. }) => {
                     warn!(block = ?key, reason, "a block of samples is damaged, and no other peer could replace it")
                 }
             }
         }
-    }
-}
-
-/// Nothing can bring these blocks back. If they stayed, they would fail every backup and every query that touches them, and no peer
-/// could join, until their retention ends.
-async fn give_up(consensus: &RaftEngine, damaged: BTreeSet<BlockKey>) {
-    let mut has_lost = false;
-    for key in damaged {
-        // The storage comes first: once the state has forgotten a block, another one with its id may be made.
-        let Ok(Some(id)) = consensus.snapshots.blocks().give_up(key).await else { continue };
-        consensus.replica.with_state_mut(|state| state.series_mut().forget(&id));
-        error!(block = %id, "a block of samples is damaged, and this peer is alone: its samples are lost");
-        has_lost = true;
-    }
-    if has_lost {
-        // The current snapshot still lists them.
-        consensus.trigger_snapshot().await;
+        if has_given_up {
+            replace_snapshot(&consensus).await;
+        }
     }
 }
 
 /// Asks one peer after the other. Peers seal and merge blocks at different times, so some of them may not have this
 /// block.
-async fn mend(consensus: &RaftEngine, key: BlockKey) -> Result<PeerId, String> {
+async fn mend(consensus: &RaftEngine, key: BlockKey) -> Result<PeerId, Unmended> {
     let mut others = consensus.member_ids();
     others.remove(&consensus.local);
-    let mut reason = "there are no other peers".to_string();
-    for other in others {
+    let (mut reason, mut answers) = ("there are no other peers".to_string(), 0);
+    for &other in &others {
         let Some(link) = consensus.link(other, Lane::Bulk) else { continue };
         let bytes = match consensus.snapshots.fetch_block(&link, key).await {
             Ok(bytes) => bytes,
             Err(error) => {
+                answers += usize::from(matches!(error, CallError::Failed(_)));
                 reason = format!("peer {other}: {error}");
                 continue;
             }
         };
+        answers += 1;
         match consensus.snapshots.blocks().mend(key, bytes).await {
             Ok(true) => return Ok(other),
             Ok(false) => reason = format!("peer {other} has a different block with this id"),
-            Err(error) => return Err(error.chain()),
+            Err(error) => return Err(Unmended { reason: error.chain(), is_undecided: true }),
         }
     }
-    Err(reason)
+    Err(Unmended { reason, is_undecided: answers < others.len() })
+}
+
+/// Nothing can bring this block back. If it stayed, it would fail every backup and every query that touches it, and no peer
+/// could join, until its retention ends.
+async fn give_up(consensus: &RaftEngine, key: BlockKey) {
+    // One that was merged or has expired is deleted anyway, and nothing is lost with it.
+    let is_in_use = |id: &BlockId| consensus.replica.read(|state| state.series().is_in_use(id));
+    let Some(id) = BlockId::from_key(&key.0).ok().filter(is_in_use) else { return };
+    // The storage comes first: once the state has forgotten a block, another one with its id may be made.
+    if matches!(consensus.snapshots.blocks().give_up(key).await, Ok(true)) {
+        consensus.replica.with_state_mut(|state| state.series_mut().forget(&id));
+        error!(block = %id, "a block of samples is damaged, and no other peer has it: its samples are lost");
+    }
+}
+
+/// The current snapshot, which a joining peer gets, still lists the blocks that were given up.
+async fn replace_snapshot(consensus: &RaftEngine) {
+    let old = consensus.snapshots.current_id();
+    for _ in 0..ASKED_MAX {
+        if old.is_none() || consensus.snapshots.current_id() != old {
+            return;
+        }
+        consensus.trigger_snapshot().await;
+        sleep(ASK_EVERY).await;
+    }
 }

@@ -158,6 +158,10 @@ impl Snapshots {
         Ok(fetch(link, OF_NONE, Wanted::Block(key)).await.1?.0)
     }
 
+    pub(super) fn current_id(&self) -> Option<u64> {
+        Some(self.store.current_snapshot()?.manifest().id())
+    }
+
     /// The manifest of the current snapshot, if it contains the entry at `index`.
     pub(super) fn manifest_with(&self, index: u64) -> Option<Result<Blob, codec::Error>> {
         let snapshot = self.store.current_snapshot()?;

@@ -40,7 +40,7 @@ pub struct Damage {
     pub reads: u64,
     /// Damaged blocks that were replaced by copies from other peers.
     pub replaced: u64,
-    /// Damaged blocks that were given up, because there is no other peer.
+    /// Damaged blocks that were given up, because no other peer has them.
     pub lost: u64,
 }
 
@@ -100,13 +100,15 @@ impl Blocks {
         self.database.catalog().segment_of(key)
     }
 
-    /// Reads all blocks of a segment, and returns those that are damaged.
-    pub async fn damaged_in(&self, segment: u32) -> Vec<BlockKey> {
+    /// Reads the blocks of a segment, or all blocks, and returns those that are damaged.
+    pub async fn damaged_in(&self, segment: Option<u32>) -> Vec<BlockKey> {
         let database = Arc::clone(&self.database);
         let found = self.database.blocking(move || {
             let catalog = database.catalog();
-            let keys =
-                catalog.infos().map(|info| info.key).filter(|key| catalog.segment_of(key) == Some(segment));
+            let keys = catalog
+                .infos()
+                .map(|info| info.key)
+                .filter(|key| segment.is_none() || catalog.segment_of(key) == segment);
             keys.filter(|key| matches!(catalog.get(key), Err(Error::Corrupt { .. }))).collect()
         });
         found.await.unwrap_or_default()
@@ -132,11 +134,11 @@ impl Blocks {
         Ok(true)
     }
 
-    /// Deletes a damaged block of which there is no copy. Returns its id, or `None` if it is no longer damaged or was given up already.
+    /// Deletes a damaged block of which there is no copy. Returns false if it is no longer damaged or was given up already.
     ///
     /// # Errors
     /// [`Error::Closed`].
-    pub async fn give_up(&self, key: BlockKey) -> Result<Option<BlockId>, Error> {
+    pub async fn give_up(&self, key: BlockKey) -> Result<bool, Error> {
         let deleted = self.database.run(move |worker| {
             let is_damaged = matches!(worker.blocks.catalog().get(&key), Err(Error::Corrupt { .. }));
             let is_lost = is_damaged && !worker.deletions.contains(&key);
@@ -145,7 +147,7 @@ impl Blocks {
         });
         let is_lost = deleted.await?;
         self.damaged.lost.fetch_add(is_lost.into(), Ordering::Relaxed);
-        Ok(BlockId::from_key(&key.0).ok().filter(|_| is_lost))
+        Ok(is_lost)
     }
 
     /// The damage so far.
@@ -155,11 +157,13 @@ impl Blocks {
         Damage { reads, replaced, lost }
     }
 
-    /// Damages a stored block.
+    /// Damages all stored blocks.
     #[cfg(test)]
-    pub(crate) fn damage(&self, key: &BlockKey) {
-        self.database.catalog().damage(key);
-        self.database.cached().remove(key);
+    pub(crate) fn damage_all(&self) {
+        for info in self.database.catalog().infos() {
+            self.database.catalog().damage(&info.key);
+            self.database.cached().remove(&info.key);
+        }
     }
 
     /// Returns the description of a block.
