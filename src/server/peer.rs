@@ -21,6 +21,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
+use super::api::Bound;
 use super::room::{self, Room};
 use super::{ControlPlane, Parts};
 use crate::config::{Config, Start};
@@ -54,8 +55,19 @@ pub(crate) async fn run(config: Config, resumes: bool) -> anyhow::Result<()> {
 struct DiskFull(String);
 
 async fn run_once(config: Config, resumes: bool) -> anyhow::Result<()> {
-    let api = room::bind(&config).await?;
-    if config.start == Start::Open && room::wait(&config.data_dir, &api, resumes).await? == Room::Stopped {
+    let api = match Bound::bind(&config).await {
+        // There is no room for a new certificate.
+        Err(error) if config.start == Start::Open && room::is_full(&error) => {
+            if room::wait(&config.data_dir, None, true).await? == Room::Stopped {
+                return Ok(());
+            }
+            Bound::bind(&config).await?
+        }
+        bound => bound?,
+    };
+    if config.start == Start::Open
+        && room::wait(&config.data_dir, Some(&api), resumes).await? == Room::Stopped
+    {
         return Ok(());
     }
     let peer_config = PeerConfig {

@@ -26,7 +26,6 @@ use tracing::{info, warn};
 
 use super::api::Bound;
 use super::shutdown::Signals;
-use crate::config::{Config, Start};
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 const RESUME: &str = "--resume";
@@ -40,24 +39,9 @@ pub(super) enum Room {
     Stopped,
 }
 
-/// Opens the API's port. If that needs a new certificate and the disk is full, waits until it can be stored. The port can't answer before.
-pub(super) async fn bind(config: &Config) -> anyhow::Result<Bound> {
-    let lacks_room =
-        |bound: &anyhow::Result<Bound>| config.start == Start::Open && bound.as_ref().is_err_and(is_full);
-    let mut bound = Bound::bind(config).await;
-    if lacks_room(&bound) {
-        warn!(dir = %config.data_dir.display(), "the disk is full: waiting for space for the API's certificate");
-    }
-    while lacks_room(&bound) {
-        sleep(LOOK_EVERY).await;
-        bound = Bound::bind(config).await;
-    }
-    bound
-}
-
 /// If the disk has too little space to open the data in `data_dir`, waits until there is enough. Meanwhile the API's port
-/// answers. `had_none` is true if the peer was restarted because its disk was full.
-pub(super) async fn wait(data_dir: &Path, api: &Bound, had_none: bool) -> anyhow::Result<Room> {
+/// answers, if it is open. `had_none` is true if a write has found the disk full.
+pub(super) async fn wait(data_dir: &Path, api: Option<&Bound>, had_none: bool) -> anyhow::Result<Room> {
     if had_none {
         restore_name();
     }
@@ -83,6 +67,10 @@ pub(super) async fn wait(data_dir: &Path, api: &Bound, had_none: bool) -> anyhow
             }
         }
     };
+    let answering = async {
+        let Some(api) = api else { return std::future::pending().await };
+        answer_not_ready(api.listener(), api.tls(), "disk", told).await
+    };
     tokio::select! {
         biased;
         signal = signals.next() => {
@@ -93,7 +81,7 @@ pub(super) async fn wait(data_dir: &Path, api: &Bound, had_none: bool) -> anyhow
             info!("there is room on the disk again");
             Ok(Room::Enough)
         }
-        never = answer_not_ready(api.listener(), api.tls(), "disk", told) => match never {},
+        never = answering => match never {},
     }
 }
 

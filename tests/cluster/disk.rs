@@ -157,7 +157,7 @@ async fn a_peer_without_room_for_its_certificate_waits_instead_of_restarting() {
         })
         .await;
     };
-    says("waiting for space for the API's certificate").await;
+    says("the disk is full: waiting for space").await;
     disk.empty();
     says("the API has a self-signed certificate").await;
     assert!(!peer.whole_log().contains("restarting to wait"));
