@@ -302,9 +302,9 @@ fn named<'a>(labels: &mut Vec<Label<'a>>) -> (&'a [u8], &'a [u8], Option<String>
     let mut instance = String::new();
     for (name, value) in labels {
         let before = if instance.is_empty() { '{' } else { ',' };
-        let is_plain = name.iter().all(|byte| byte.is_ascii_alphanumeric() || *byte == b'_');
+        let is_plain = name.iter().all(|byte| byte.is_ascii_graphic() && !br#",="{}\"#.contains(byte));
         let (name, value) = (shortened(name), shortened(value));
-        // Other names are quoted, as Prometheus does it, so that none can pass for several labels.
+        // Other names are quoted, so that none can pass for several labels.
         let _ = if is_plain {
             write!(instance, "{before}{name}={value:?}")
         } else {
@@ -419,7 +419,7 @@ mod tests {
                 r#"cpu ::1 {cpu="0",mode="idle",port="9100"}"#,
             ),
             ("__name__=up port=80 instance=a:1", r#"up a {instance_port="1",port="80"}"#),
-            ("__name__=up node=a x,\ny=1", r#"up a {"x,\ny"="1"}"#),
+            ("__name__=up node=a a.b=1 x,\ny=1", r#"up a {a.b="1","x,\ny"="1"}"#),
             ("__name__=up instance=::1", "up ::1 -"),
             ("__name__=up node=db01 instance=a:1", r#"up db01 {instance="a:1"}"#),
         ] {
