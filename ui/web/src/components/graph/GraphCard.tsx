@@ -24,11 +24,9 @@ export function GraphCard(props: Props) {
 }
 
 function Card({ counter, context, big = false, seen }: Props & { seen: boolean }) {
-  const { query, data, shown } = useGraph(counter, context, seen);
+  const { query, data, shown, unit } = useGraph(counter, context, seen);
   const { from, to } = data ?? resolve(context.range, Date.now());
   const { isWatched, thresholds, bands } = useTriggersOn(counter, context, from, seen);
-  const isRate = context.agg === "rate";
-  const unit = isRate ? `${counter.unit ?? ""}/s` : (counter.unit ?? "");
   const isEmpty = shown.labels.length === 0;
   const details = [
     shown.lines.length > 1 && `${shown.lines.length} series`,
@@ -56,7 +54,7 @@ function Card({ counter, context, big = false, seen }: Props & { seen: boolean }
           {...(big ? { height: 340, legend: "tall" } : {})}
           group="monitor"
           // Triggers compare the values themselves.
-          thresholds={isRate ? [] : thresholds}
+          thresholds={context.agg === "rate" ? [] : thresholds}
           bands={bands}
           marks={isWatched || big ? marksOf(context.runs, context.node, context.tasks) : []}
           {...(isEmpty ? { nothing: NO_SAMPLES } : {})}

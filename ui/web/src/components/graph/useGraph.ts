@@ -62,5 +62,6 @@ export function useGraph(counter: Schemas["Counter"], context: Context, enabled:
       aligned: align(all, { interval, step: data?.step ?? null, rolledUp: data?.rolledUp ?? [] }),
     };
   }, [data, totals, totalNames, interval, context.jvm, context.cluster]);
-  return { query, data, shown, wanted };
+  const unit = `${counter.unit ?? ""}${context.agg === "rate" ? "/s" : ""}`;
+  return { query, data, shown, wanted, unit };
 }

@@ -48,7 +48,7 @@ export function Focus({ counter, context }: { counter: Schemas["Counter"]; conte
         </Button>
       </div>
       {tab === "summary" && <Summary counter={counter} context={context} graph={graph} />}
-      {tab === "samples" && <SampleTable counter={counter} labels={labels} aligned={aligned} />}
+      {tab === "samples" && <SampleTable counter={counter} unit={graph.unit} labels={labels} aligned={aligned} />}
       {tab === "outputs" && <CounterOutputs counter={counter.name} context={context} />}
     </>
   );

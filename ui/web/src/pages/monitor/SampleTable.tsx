@@ -10,10 +10,12 @@ const ROWS_MAX = 200;
 /** The points of a graph as a table, the newest first. */
 export function SampleTable({
   counter,
+  unit,
   labels,
   aligned: { times, values },
 }: {
   counter: Schemas["Counter"];
+  unit: string;
   labels: string[];
   aligned: Aligned;
 }) {
@@ -42,7 +44,7 @@ export function SampleTable({
                   const value = values[row]?.[index];
                   return (
                     <td key={label} className="n">
-                      {value === undefined ? "" : valueText(value, counter.unit)}
+                      {value === undefined ? "" : valueText(value, unit)}
                     </td>
                   );
                 })}

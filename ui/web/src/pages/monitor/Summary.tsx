@@ -25,9 +25,8 @@ export function Summary({
   if (shown.lines.length === 0) {
     return data && <WhyNot counter={counter} context={context} />;
   }
-  // Its figures are of the values, and would not match the graph.
   if (context.agg === "rate") {
-    return null;
+    return <p className="quiet">Rates have no summary. Choose Average for that of the values.</p>;
   }
   const to = isRelative(context.range) ? Number.POSITIVE_INFINITY : (data?.to ?? 0);
   const rows = shown.lines.map(({ key, label, points }) => {
