@@ -118,6 +118,9 @@ test("a graph shows how fast values grow, also in a range that needs no steps", 
   await expect(page.getByText(/3 series · rate over/)).toBeVisible();
   await expect(page.locator(".legend")).toContainText("/s");
   await shot(page, "rate");
+  await page.getByRole("button", { name: "All counters" }).click();
+  await page.getByRole("link", { name: "load", exact: true }).click();
+  await expect(page.getByRole("radio", { name: "Average" }), "the rate is left behind").toBeChecked();
 });
 
 test("a graph is zoomed, panned, reset and isolated, and all of that is in the address", async ({ page }) => {

@@ -5,6 +5,7 @@ import { byCause, failureText } from "../lib/triggers";
 import { plural } from "../lib/value";
 import { Words } from "./parts";
 
+/** Of more hosts than this only one is shown, since they mostly share the reason. */
 const SHOWN_MAX = 4;
 
 /** Names each host of which no counter can be read, with the reason. */
@@ -15,9 +16,10 @@ export function HostCauses({ cluster, node = null }: { cluster: string | null; n
   if (causes.length === 0) {
     return null;
   }
+  const shown = causes.length > SHOWN_MAX ? 1 : causes.length;
   return (
     <div className="problem" role="alert">
-      {causes.slice(0, SHOWN_MAX).map((cause) => (
+      {causes.slice(0, shown).map((cause) => (
         <p key={cause.node + cause.detail}>
           <Link to={`/hosts/${encodeURIComponent(cause.node)}`}>{cause.node}</Link>: {failureText(cause.code)}, so{" "}
           {plural(cause.counters, "counter")} {cause.counters === 1 ? "has" : "have"} no data.{" "}
@@ -26,10 +28,10 @@ export function HostCauses({ cluster, node = null }: { cluster: string | null; n
           </span>
         </p>
       ))}
-      {causes.length > SHOWN_MAX && (
+      {causes.length > shown && (
         <p>
           <Link to={`/hosts?state=unreachable${cluster ? `&cluster=${encodeURIComponent(cluster)}` : ""}`}>
-            and {plural(causes.length - SHOWN_MAX, "more host")}
+            and {plural(causes.length - shown, "more host")}
           </Link>
         </p>
       )}

@@ -58,7 +58,7 @@ it("tells of many hosts that are unreachable for one reason in one row", () => {
   const hosts = [..."abcde"].map((node) => away(node, "authentication"));
   const rows = concernsOf({ ...NOTHING, hosts: [...hosts, away("f", "host-key")] });
   expect(rows.map(({ what, to }) => [what, to])).toEqual([
-    ["a, b, c and 2 more", "/hosts?state=unreachable"],
+    ["5 hosts", "/hosts?state=unreachable"],
     ["f", "/hosts/f"],
   ]);
 });

@@ -162,10 +162,10 @@ function ofHosts(away: readonly NodeState[]): Concern[] {
       ? hosts.map(ofHost)
       : {
           id: JSON.stringify(["hosts", cause]),
-          what: listText(hosts.map(({ node }) => node)),
+          what: plural(hosts.length, "host"),
           to: "/hosts?state=unreachable",
           state: "unreachable",
-          cause,
+          cause: `${listText(hosts.map(({ node }) => node))}: ${cause}`,
           since: null,
           act: "See hosts",
         };

@@ -54,6 +54,7 @@ it("steps through bytes in numbers that their labels show whole", () => {
     "2 KiB",
     "256 MiB",
   ]);
+  expect(axisSteps("bytes/s")).toEqual(axisSteps("bytes"));
   expect(axisSteps("load")).toBeNull();
 });
 

@@ -14,7 +14,7 @@ export function isBytes(unit: string): boolean {
 
 /** Steps between the labels of an axis that give round numbers: for bytes 256 MiB, not 250 MB. `null` if any step does. */
 export function axisSteps(unit: string): number[] | null {
-  return isBytes(unit) ? Array.from({ length: 64 }, (_, power) => 2 ** power) : null;
+  return isBytes(unit.replace(/\/s$/, "")) ? Array.from({ length: 64 }, (_, power) => 2 ** power) : null;
 }
 
 /** A value as the number that is shown, and the unit behind it. */

@@ -70,13 +70,15 @@ export function useGraphContext(view: ReturnType<typeof useView>, place: Place):
     place.node ? [place.node] : nodes.filter((one) => one.cluster === cluster).map((one) => one.name),
   );
   const runs = recent.filter((run) => Date.parse(run.created) >= from && (!run.node || own.has(run.node)));
+  // A rate makes sense only for the total for which it was chosen.
+  const isRateLeft = params.get("agg") === "rate" && !params.get("counter");
   const node = place.node ?? "";
   const isMarked = node !== "" && runs.some((run) => isAbout(run, node));
   const tasks = useQuery({ ...tasksSince({ node }, from), enabled: isMarked }).data;
   return {
     ...place,
     range,
-    agg: params.get("agg") ?? "avg",
+    agg: isRateLeft ? "avg" : (params.get("agg") ?? "avg"),
     refresh: refreshOf(view),
     triggers,
     runs,
@@ -84,6 +86,7 @@ export function useGraphContext(view: ReturnType<typeof useView>, place: Place):
     toCounter: (name) => {
       const search = new URLSearchParams(params);
       search.delete("view");
+      search.delete("agg", "rate");
       for (const [key, value] of Object.entries({ ...place, counter: name })) {
         if (value) {
           search.set(key, value);

@@ -31,7 +31,11 @@ export function Focus({ counter, context }: { counter: Schemas["Counter"]; conte
       new Date(time * 1000).toISOString(),
       ...aligned.values.map((row) => row[index] ?? null),
     ]);
-    download(`${counter.name}.csv`, csv(["time", ...labels], rows), "text/csv");
+    download(
+      `${counter.name}${context.agg === "rate" ? "-per-second" : ""}.csv`,
+      csv(["time", ...labels], rows),
+      "text/csv",
+    );
   };
   return (
     <>

@@ -66,7 +66,7 @@ export function Pickers({ context, isFocused }: { context: Context; isFocused: b
           { value: "avg", label: "Average" },
           { value: "min", label: "Min" },
           { value: "max", label: "Max" },
-          { value: "rate", label: "Rate" },
+          ...(isFocused ? [{ value: "rate", label: "Rate" }] : []),
         ]}
         value={agg}
         onChange={(value) => change({ agg: value === "avg" ? null : value })}
