@@ -435,16 +435,16 @@ mod tests {
         listed.collect()
     }
 
-    /// A control plane of two peers, both with the same blocks.
-    async fn with_blocks(dirs: &[tempfile::TempDir; 2], role: PeerRole) -> (Peer, Peer) {
-        let first = Peer::bootstrap(config(&dirs[0], "p1")).await.unwrap();
-        let token = first.create_join_token(Duration::from_secs(600), role).await.unwrap();
-        let second = Peer::join(config(&dirs[1], "p2"), &token, first.addr()).await.unwrap();
+    async fn fill(peer: &Peer) {
         for command in crate::consensus::blocks_worth_of_samples() {
-            submit(&first.consensus, None, command, Instant::now() + PATIENCE).await.unwrap().unwrap();
+            submit(&peer.consensus, None, command, Instant::now() + PATIENCE).await.unwrap().unwrap();
         }
-        until("blocks on both", || blocks(&first) > 2 && blocks(&first) == blocks(&second)).await;
-        (first, second)
+        until("blocks", || blocks(peer) > 2).await;
+    }
+
+    async fn join(first: &Peer, dir: &tempfile::TempDir) -> Peer {
+        let token = first.create_join_token(Duration::from_secs(600), PeerRole::Voter).await.unwrap();
+        Peer::join(config(dir, "p2"), &token, first.addr()).await.unwrap()
     }
 
     fn samples(peer: &Peer) -> Result<usize, series::Error> {
@@ -455,29 +455,34 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn the_only_voter_gives_up_damaged_blocks_that_no_learner_has() {
+    async fn a_lone_peer_gives_up_damaged_blocks_so_that_another_can_join() {
         let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
-        let (voter, learner) = with_blocks(&dirs, PeerRole::Learner).await;
-        voter.backups().snapshot().await.unwrap();
-        for peer in [&learner, &voter] {
-            peer.blocks().damage_all();
+        let first = Peer::bootstrap(config(&dirs[0], "p1")).await.unwrap();
+        fill(&first).await;
+        let all = samples(&first).unwrap();
+        let id = first.backups().snapshot().await.unwrap().manifest().id();
+        // Without the log, the other peer needs the blocks.
+        first.consensus.purge_log(id - 1).await;
+        first.blocks().damage_all();
+        let second = join(&first, &dirs[1]).await;
+        for peer in [&second, &first] {
+            until("the samples that are left", || samples(peer).is_ok_and(|left| (1..all).contains(&left)))
+                .await;
         }
-        let current = || blocks_in(&voter.store.current_snapshot().unwrap());
-        assert!(current().is_err());
-        // Peers renew their sessions all the time. Without a new entry, there is no new snapshot.
-        let again = crate::consensus::blocks_worth_of_samples().pop().unwrap();
-        submit(&voter.consensus, None, again, Instant::now() + PATIENCE).await.unwrap().unwrap();
-        until("a snapshot that can be sent", || current().is_ok()).await;
-        until("the samples that are left", || samples(&voter).is_ok_and(|count| count > 0)).await;
-        assert_eq!([&voter, &learner].map(|peer| peer.blocks().damage_found().lost > 0), [true, false]);
-        learner.shutdown(Duration::from_secs(1)).await;
-        voter.shutdown(Duration::from_secs(1)).await;
+        assert!(first.blocks().damage_found().lost > 0);
+        assert!(blocks_in(&first.backups().snapshot().await.unwrap()).is_ok());
+        until("the other peer to count", || !first.consensus.is_alone()).await;
+        second.shutdown(Duration::from_secs(1)).await;
+        first.shutdown(Duration::from_secs(1)).await;
     }
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_damaged_block_and_those_beside_it_are_fetched_again_from_another_peer() {
         let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
-        let (first, second) = with_blocks(&dirs, PeerRole::Voter).await;
+        let first = Peer::bootstrap(config(&dirs[0], "p1")).await.unwrap();
+        let second = join(&first, &dirs[1]).await;
+        fill(&first).await;
+        until("blocks on both", || blocks(&first) > 2 && blocks(&first) == blocks(&second)).await;
         let snapshot = second.backups().snapshot().await.unwrap();
         let listed = blocks_in(&snapshot).unwrap();
         let (key, segment) = (listed[0].0, second.blocks().segment_of(&listed[0].0));

@@ -99,9 +99,11 @@ impl RaftEngine {
         metrics.membership_config.membership().nodes().map(|(id, _)| PeerId(*id)).collect()
     }
 
-    /// Whether no other peer votes.
-    pub(super) fn is_only_voter(&self) -> bool {
-        self.raft.metrics().borrow_watched().membership_config.membership().voter_ids().eq([self.local.0])
+    /// Whether no other peer can have any data: there is none, or each says that it has applied nothing yet.
+    pub(crate) fn is_alone(&self) -> bool {
+        let (mut others, statuses) = (self.member_ids(), self.statuses());
+        let is_empty = |peer| statuses.get(peer).is_some_and(|it| it.is_alive() && it.pong.applied == 0);
+        others.remove(&self.local) && others.iter().all(is_empty)
     }
 
     /// Asks Raft to create a snapshot. Raft may postpone it.

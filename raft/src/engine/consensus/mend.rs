@@ -1,4 +1,4 @@
-//! Replaces damaged blocks of samples on this peer by copies from other peers. The only voter gives up those that nobody has.
+//! Replaces damaged blocks of samples on this peer by copies from other peers. A peer that is alone gives them up.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use tracing::{error, info, warn};
 
 use super::engine::RaftEngine;
 use crate::model::PeerId;
-use crate::network::client::{CallError, Lane};
+use crate::network::client::Lane;
 use crate::series::BlockId;
 use crate::store::BlockKey;
 
@@ -18,13 +18,6 @@ const CHECK_EVERY: Duration = Duration::from_secs(600);
 /// How often, and how many times, Raft is asked for a snapshot. It ignores that while a checkpoint is written.
 const ASK_EVERY: Duration = Duration::from_secs(1);
 const ASKED_MAX: u32 = 60;
-
-/// Why a block was not replaced.
-struct Unmended {
-    reason: String,
-    /// Whether a peer that may have the block did not answer.
-    is_undecided: bool,
-}
 
 /// Replaces each damaged block that is found, and the others in its segment, since damage seldom ends at a block. Runs until it
 /// is dropped.
@@ -36,7 +29,7 @@ pub(super) async fn run(consensus: Arc<RaftEngine>) {
         let mut damaged = BTreeSet::from([found]);
         checked.retain(|_, at| at.elapsed() < CHECK_EVERY);
         // Nobody else can make a backup then, and each damaged segment would fail one. So all segments are read.
-        let is_alone = consensus.is_only_voter();
+        let is_alone = consensus.is_alone();
         let segment = blocks.segment_of(&found).filter(|_| !is_alone);
         if (is_alone || segment.is_some()) && !checked.contains_key(&segment) {
             checked.insert(segment, Instant::now());
@@ -44,13 +37,14 @@ pub(super) async fn run(consensus: Arc<RaftEngine>) {
         }
         let mut has_given_up = false;
         for key in damaged {
+            if consensus.is_alone() {
+                give_up(&consensus, key).await;
+                has_given_up = true;
+                continue;
+            }
             match mend(&consensus, key).await {
                 Ok(from) => info!(block = ?key, %from, "replaced a damaged block of samples"),
-                Err(Unmended { is_undecided: false, .. }) if consensus.is_only_voter() => {
-                    give_up(&consensus, key).await;
-                    has_given_up = true;
-                }
-                Err(Unmended { reason, .. }) => {
+                Err(reason) => {
                     warn!(block = ?key, reason, "a block of samples is damaged, and no other peer could replace it")
                 }
             }
@@ -63,28 +57,26 @@ pub(super) async fn run(consensus: Arc<RaftEngine>) {
 
 /// Asks one peer after the other. Peers seal and merge blocks at different times, so some of them may not have this
 /// block.
-async fn mend(consensus: &RaftEngine, key: BlockKey) -> Result<PeerId, Unmended> {
+async fn mend(consensus: &RaftEngine, key: BlockKey) -> Result<PeerId, String> {
     let mut others = consensus.member_ids();
     others.remove(&consensus.local);
-    let (mut reason, mut answers) = ("there are no other peers".to_string(), 0);
-    for &other in &others {
+    let mut reason = "there are no other peers".to_string();
+    for other in others {
         let Some(link) = consensus.link(other, Lane::Bulk) else { continue };
         let bytes = match consensus.snapshots.fetch_block(&link, key).await {
             Ok(bytes) => bytes,
             Err(error) => {
-                answers += usize::from(matches!(error, CallError::Failed(_)));
                 reason = format!("peer {other}: {error}");
                 continue;
             }
         };
-        answers += 1;
         match consensus.snapshots.blocks().mend(key, bytes).await {
             Ok(true) => return Ok(other),
             Ok(false) => reason = format!("peer {other} has a different block with this id"),
-            Err(error) => return Err(Unmended { reason: error.chain(), is_undecided: true }),
+            Err(error) => return Err(error.chain()),
         }
     }
-    Err(Unmended { reason, is_undecided: answers < others.len() })
+    Err(reason)
 }
 
 /// Nothing can bring this block back. If it stayed, it would fail every backup and every query that touches it, and no peer
