@@ -61,6 +61,7 @@ it("tells of many hosts that are unreachable for one reason in one row", () => {
     ["5 hosts", "/hosts?state=unreachable"],
     ["f", "/hosts/f"],
   ]);
+  expect(rows[0]?.cause).toBe("a, b, c and 2 more: the host refuses the log-in");
 });
 
 it("says what is missing where a trigger fires for want of data", () => {
