@@ -60,9 +60,16 @@ prebuilt() {
         ln -sf "$home/bin/$1" "${CARGO_HOME:-$HOME/.cargo}/bin/$1"
 }
 
-# cargo_tool NAME [VERSION]: installs a cargo subcommand if it is missing.
+# is_at_least VERSION COMMAND...: whether the command prints this version or a later one. Any will do if VERSION is empty.
+is_at_least() {
+    local said
+    said=$("${@:2}" 2>/dev/null) || return 1
+    printf '%s\n' "$1" "$(grep -oE '[0-9]+(\.[0-9]+)+' <<<"$said" | head -n 1)" | sort --version-sort --check=quiet
+}
+
+# cargo_tool NAME [VERSION]: installs a cargo subcommand if it is missing or older.
 cargo_tool() {
-    cargo "$1" --version >/dev/null 2>&1 && return 0
+    is_at_least "${2:-}" cargo "$1" --version && return 0
     prebuilt "cargo-$1" "${2:-}" && return 0
     echo "installing cargo-$1 (a few minutes, once)"
     # An optimized build would take much longer than it saves.
@@ -99,10 +106,45 @@ moto() {
         mv "$home.new" "$home"
 }
 
+need_venv() {
+    /usr/bin/python3 -c 'import ensurepip' 2>/dev/null || need /nonexistent python3-venv
+}
+
+# The directory of ruff and mypy, which is another one for other versions.
+linters_home() {
+    echo "${XDG_CACHE_HOME:-$HOME/.cache}/rscaler/linters-$(sha256sum <.config/lint-requirements.txt | cut -c 1-12)"
+}
+
+python_linters() {
+    local home
+    home=$(linters_home)
+    [ -d "$home" ] && return 0
+    echo "installing ruff and mypy (20 s, once)"
+    rm -rf "$home.new"
+    need_venv && /usr/bin/python3 -m venv "$home.new" &&
+        "$home.new/bin/python" -m pip install --quiet --disable-pip-version-check --requirement .config/lint-requirements.txt &&
+        mv "$home.new" "$home"
+}
+
+# Puts conda-forge's shellcheck first on the path. A machine without micromamba gets Debian's, whose version can't be chosen.
+pinned_shellcheck() {
+    local version=0.11.0 bin=${XDG_CACHE_HOME:-$HOME/.cache}/rscaler/shellcheck/bin
+    PATH=$bin:$PATH
+    is_at_least $version shellcheck --version || prebuilt shellcheck $version || need shellcheck shellcheck
+    local status=$?
+    hash -r
+    return $status
+}
+
+install_lint_tools() {
+    python_linters && pinned_shellcheck && cargo_tool machete 0.9.1
+}
+
 install_test_tools() {
     command -v cargo >/dev/null || { echo "a Rust toolchain is needed: https://rustup.rs" >&2; return 1; }
     need cc gcc && need sshd openssh-server && need ssh openssh-client && need sudo sudo && need rsync rsync &&
         need openssl openssl && need ps procps && need ip iproute2 && need bash bash && need dash dash &&
+        need curl curl && need mount mount && need unshare util-linux &&
         need javac openjdk-17-jdk-headless &&
         need_file /usr/share/tomcat10/bin/bootstrap.jar tomcat10-common &&
         need_file /usr/share/java/tomcat10-catalina.jar libtomcat10-java &&
@@ -111,8 +153,46 @@ install_test_tools() {
         need_file /usr/lib/python3/dist-packages/aiosmtpd/smtp.py python3-aiosmtpd &&
         need_file /usr/bin/prometheus prometheus &&
         need node nodejs && need npm npm && need chromium chromium && need puppet puppet-agent &&
-        { /usr/bin/python3 -c 'import ensurepip' 2>/dev/null || need /nonexistent python3-venv; } && moto &&
-        cargo_tool nextest && cargo_tool deny
+        need_venv && moto && cargo_tool nextest 0.9.132 && cargo_tool deny 0.19.0
+}
+
+# Selected beside another package, it gives the dependencies the features of the whole test build.
+features_package=rscaler-test-features
+
+# The packages of the workspace that have tests.
+packages() {
+    cargo tree --workspace --locked --quiet --edges normal --depth 0 | cut -d ' ' -f 1 | grep -vxF -e '' -e "$features_package"
+}
+
+# The names of the test programs in the packages' directories `tests`.
+integration_tests() {
+    cargo metadata --no-deps --format-version 1 | /usr/bin/python3 -c 'import json, sys
+for package in json.load(sys.stdin)["packages"]:
+    for target in package["targets"]:
+        if target["kind"] == ["test"]:
+            print(target["name"])'
+}
+
+# nextest ARGUMENTS...: the step that runs tests. The summary names those that failed, were flaky or were skipped.
+nextest() {
+    local profile=${NEXTEST_PROFILE:-default} report found verdict test
+    report=target/nextest/$profile/junit.xml
+    rm -f "$report"
+    step "tests" cargo nextest run --locked "$@"
+    if ! found=$([ -f "$report" ] && scripts/test-report "$report"); then
+        note "report of tests" "FAILED  $report can't be read"
+        failures=$((failures + 1))
+        return
+    fi
+    while IFS=$'\t' read -r verdict test; do
+        if [ "$verdict" = skipped ] && [ "$profile" = ci ]; then
+            note "  skipped" "FAILED  $test"
+            failures=$((failures + 1))
+        elif [ -n "$verdict" ]; then
+            note "  $verdict" "$test"
+        fi
+    done <<<"$found"
+    note "  times" "$report"
 }
 
 deny() {
