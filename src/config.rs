@@ -16,44 +16,47 @@ use std::time::Duration;
 use crate::ssh::Secret;
 use crate::telemetry::LogFormat;
 
-pub(crate) use read::{Layers, Mistakes};
+pub(crate) use read::{Layers, Mistakes, join_token_in};
 
 /// The prefix of settings in the environment.
 pub(crate) const ENV_PREFIX: &str = "RSCALER_SERVER_";
 
 /// Every setting with its description.
-pub(crate) const SETTINGS: &[(&str, &str)] = &[
+pub const SETTINGS: &[(&str, &str)] = &[
     ("data_dir", "directory for this peer's data"),
     ("name", "name of this peer in the control plane [default: the machine's name]"),
-    ("api", "host:port on which the API listens"),
+    ("api", "host:port on which the API listens [default: 127.0.0.1:7700]"),
     ("api_url", "URL of the API for clients, if it differs from api"),
-    ("api_cert", "PEM file with the API's certificate chain [default: self-signed, none on loopback]"),
+    (
+        "api_cert",
+        "PEM file with the API's certificate chain [default: signed by the control plane's authority, none on loopback]",
+    ),
     ("api_key", "PEM file with the private key of api_cert"),
-    ("peer", "host:port on which this peer listens for other peers"),
+    ("peer", "host:port on which this peer listens for other peers [default: 127.0.0.1:7701]"),
     ("peer_advertise", "host:port where other peers reach this one, if it differs from peer"),
     ("bootstrap", "create a new control plane (only at the first start)"),
     ("join", "host:port of a peer of the control plane to join (only at the first start)"),
     ("join_token", "join token from `rscaler peers token`"),
     ("join_token_file", "file with the join token; `-`: standard input"),
-    ("log_format", "text or json"),
-    ("log", "filter for log lines, such as `info,rscaler::ssh=debug`"),
+    ("log_format", "text or json [default: text]"),
+    ("log", "filter for log lines, such as `info,rscaler::ssh=debug` [default: info]"),
     ("heartbeat", "time between two heartbeats of the leader [default: 50ms]"),
     ("election_timeout", "after this time without a heartbeat another leader is elected [default: 200ms]"),
-    ("renew_every", "how often this peer renews its session"),
-    ("tasks_max", "how many tasks this peer runs at once"),
+    ("renew_every", "how often this peer renews its session [default: 400ms]"),
+    ("tasks_max", "how many tasks this peer runs at once [default: 64]"),
     ("labels", "labels of this peer, such as `zone=eu-1,net=dmz`, which nodes can require"),
-    ("grace", "how long an orderly stop may take"),
+    ("grace", "how long an orderly stop may take [default: 30s]"),
     (
         "requests_per_second",
-        "average number of requests per second for one token; bursts may be twice as large",
+        "average number of requests per second for one token; bursts may be twice as large [default: 500]",
     ),
     ("python", "Python interpreter for Fabric and Ansible, or `none` [default: the system's]"),
     ("allow_unconfined", "run Fabric and Ansible even if this machine can't confine them [default: false]"),
     ("java_home", "directory of the Java runtime for JMX, or `none` [default: the first that is found]"),
-    ("ssh_connect_timeout", "time limit for a TCP connection to a node"),
-    ("ssh_login_timeout", "time limit for the SSH handshake, and again for the login"),
-    ("ssh_keepalive", "after this time without data a node is sent a keepalive request"),
-    ("ssh_idle_close", "after this time an unused connection is closed"),
+    ("ssh_connect_timeout", "time limit for a TCP connection to a node [default: 5s]"),
+    ("ssh_login_timeout", "time limit for the SSH handshake, and again for the login [default: 15s]"),
+    ("ssh_keepalive", "after this time without data a node is sent a keepalive request [default: 6s]"),
+    ("ssh_idle_close", "after this time an unused connection is closed [default: 15m]"),
 ];
 
 /// The settings of a peer.
@@ -142,6 +145,17 @@ impl Config {
         layers.read()
     }
 
+    /// Reads only a file, without the settings of the first start.
+    ///
+    /// # Errors
+    /// [`Mistakes`] with all errors.
+    pub(crate) fn of_file(path: &std::path::Path) -> Result<Config, Mistakes> {
+        let mut layers = Layers::default();
+        layers.add_file(path);
+        layers.forget_start();
+        layers.read()
+    }
+
     /// The options for [`crate::server::run`]. `api_url` is where the API is reached.
     pub(crate) fn server_options(&self, api_url: impl Into<String>) -> crate::server::Options {
         crate::server::Options {
@@ -155,6 +169,7 @@ impl Config {
             python: crate::python::find(&self.python)
                 .filter(|_| crate::confine::may_run_scripts(&self.data_dir, self.allow_unconfined)),
             demo: std::env::var_os(crate::demo::SOCKET_VARIABLE).map(PathBuf::from),
+            machine: Some(crate::diagnosis::Machine::new(self)),
             ..crate::server::Options::new(api_url)
         }
     }
@@ -179,7 +194,7 @@ pub(crate) struct Flags {
     /// URL of the API for clients, if it differs from --api
     #[arg(long, value_name = "URL")]
     pub api_url: Option<String>,
-    /// PEM file with the API's certificate chain [default: self-signed, none on loopback]
+    /// PEM file with the API's certificate chain [default: signed by the control plane's authority, none on loopback]
     #[arg(long, value_name = "FILE")]
     pub api_cert: Option<String>,
     /// PEM file with the private key of --api-cert

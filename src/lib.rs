@@ -16,6 +16,7 @@
 //! - `gateway`: gives programs and people SSH access to nodes, without keys.
 //! - `recordings`: recordings of what people do in terminals.
 //! - `demo`: three peers and simulated hosts in one terminal.
+//! - `diagnosis`: examines the machine of a peer, for `rscaler doctor`.
 //! - `mask`: removes secrets from the output of nodes, JVMs and tasks.
 //! - `leftovers`: ends processes that a program has left behind.
 //! - `lease`: whether this peer may act.
@@ -38,6 +39,7 @@ mod collectors;
 mod config;
 mod confine;
 mod demo;
+mod diagnosis;
 mod executors;
 #[cfg(any(test, feature = "fuzz"))]
 #[doc(hidden)]
@@ -64,9 +66,21 @@ mod testing;
 
 pub use cli::main;
 
+/// The version and the commit, such as `0.1.0 (59171026)`. `build.rs` finds the commit.
+const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("RSCALER_BUILT_FROM"), ")");
+
 /// What the programs in `tests/` use of this package.
 #[doc(hidden)]
 pub mod for_tests {
+    pub mod cli {
+        /// The tree of all commands and their options.
+        pub fn command() -> clap::Command {
+            <crate::cli::Cli as clap::CommandFactory>::command()
+        }
+    }
+    pub mod config {
+        pub use crate::config::SETTINGS;
+    }
     pub mod confine {
         pub use crate::confine::{COMMAND, is_supported};
     }

@@ -157,7 +157,8 @@ impl Where {
         given(&self.api, "RSCALER_API")
     }
 
-    fn ca(&self) -> Option<String> {
+    /// The certificates that flag or environment name.
+    pub(crate) fn ca(&self) -> Option<String> {
         given(&self.ca, "RSCALER_CA")
     }
 

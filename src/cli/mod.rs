@@ -1,5 +1,5 @@
 //! The command line. One program is the peer, the client and the demo. All commands but `server`, `restore`, `recover`
-//! and `demo` use the public API through `rscaler_api::client`.
+//! and `demo` use the public API through `rscaler_api::client`. `init`, `join` and `doctor` also work on this machine.
 //!
 //! Exit status: 0 done, 1 failed, 2 wrong usage, 3 no peer answered. `run` exits with the status of its worst task.
 
@@ -11,6 +11,7 @@ mod complete;
 mod connection;
 mod context;
 mod credentials;
+mod doctor;
 mod drain;
 mod ec2;
 mod edit;
@@ -22,6 +23,7 @@ mod import;
 mod jmx;
 mod kind;
 mod login;
+mod man;
 mod nodes;
 mod notifications;
 mod objects;
@@ -37,6 +39,7 @@ mod schedules;
 mod server;
 mod sessions;
 mod settings;
+mod setup;
 mod sort;
 mod sources;
 mod ssh;
@@ -61,7 +64,7 @@ use crate::executors::messages::template;
 
 /// The control plane for your fleet: monitor, decide, act
 #[derive(Parser, Debug)]
-#[command(name = "rscaler", version, propagate_version = true, arg_required_else_help = true)]
+#[command(name = "rscaler", version = crate::VERSION, propagate_version = true, arg_required_else_help = true)]
 pub(crate) struct Cli {
     #[command(flatten)]
     at: Where,
@@ -83,6 +86,10 @@ pub(crate) struct Cli {
 
 #[derive(Subcommand, Debug)]
 enum Command {
+    /// Make this machine the first peer of a new control plane, as a service
+    Init(setup::InitArgs),
+    /// Make this machine another peer of a control plane, as a service
+    Join(setup::JoinArgs),
     /// Run a peer
     Server(Box<server::ServerArgs>),
     /// Start a demo in this terminal: three peers and simulated hosts
@@ -155,6 +162,8 @@ enum Command {
     Events(events::EventsArgs),
     /// Show the health of the control plane
     Status,
+    /// Look for problems of the peers and their work, and say what to do about them
+    Doctor(doctor::DoctorArgs),
     /// Write a backup to a file
     Backup(backup::BackupArgs),
     /// Start a new control plane from a backup
@@ -221,6 +230,12 @@ enum Command {
     Completions {
         /// The shell
         shell: Shell,
+    },
+    /// Write the manual pages. Started by `scripts/package`
+    #[command(hide = true)]
+    ManPages {
+        /// Where they go
+        directory: PathBuf,
     },
 }
 
@@ -340,6 +355,10 @@ async fn dispatch(cli: Cli) -> Done {
         Command::Confined { .. } | Command::FillIn | Command::JvmWorker { .. } | Command::JvmShop { .. } => {
             Ok(())
         }
+        Command::Init(args) => setup::init(&at, format, args).await,
+        Command::Join(args) => setup::join(&at, format, args).await,
+        Command::Doctor(args) => doctor::run(&at, format, args).await,
+        Command::ManPages { directory } => man::write(&directory),
         Command::Server(args) => server::run(*args).await,
         Command::Demo(args) => run_demo(args, format).await,
         Command::Restore(args) => backup::restore(args).await,

@@ -3,8 +3,8 @@
 use clap::Args;
 
 use super::failure::{Done, Failure};
-use crate::config::{Config, Flags};
-use crate::server::peer;
+use crate::config::{Config, Flags, Start};
+use crate::server::{peer, systemd};
 use crate::telemetry;
 
 #[derive(Args, Debug)]
@@ -27,5 +27,10 @@ pub(crate) async fn run(args: ServerArgs) -> Done {
     if args.exit_on_stdin_eof {
         peer::stop_when_stdin_ends();
     }
+    systemd::status(match config.start {
+        Start::Open => "opening its data",
+        Start::Bootstrap => "creating a control plane",
+        Start::Join { .. } => "joining the control plane",
+    });
     peer::run(config, args.flags.resume).await.map_err(|error| Failure::Failed(format!("{error:#}")))
 }

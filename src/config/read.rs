@@ -269,7 +269,7 @@ impl Layers {
         let join = self.parse("join", host_port);
         let token = match (self.take("join_token"), self.take("join_token_file")) {
             (Some((text, _)), None) => Some(Secret::new(text.trim())),
-            (None, Some((file, source))) => match token_in(&file) {
+            (None, Some((file, source))) => match join_token_in(&file) {
                 Ok(token) => Some(token),
                 Err(why) => return self.invalid_start(&format!("{source}: {why}")),
             },
@@ -300,7 +300,7 @@ impl Layers {
 }
 
 /// Reads the join token from a file or from standard input.
-fn token_in(file: &str) -> Result<Secret, String> {
+pub(crate) fn join_token_in(file: &str) -> Result<Secret, String> {
     let text = match file {
         "-" => prompt::secret_line("join token").map_err(|error| format!("standard input: {error}"))?,
         _ => read_file(Path::new(file)).map_err(|error| format!("`{file}` can't be read: {error}"))?,

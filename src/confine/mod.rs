@@ -46,7 +46,7 @@ use rustix::thread::{
 use tokio::process::Command;
 use tracing::warn;
 
-pub(crate) use self::script::{Level, Process, Script, User, may_run_scripts};
+pub(crate) use self::script::{Level, Process, Script, User, best_level, is_exposed, may_run_scripts};
 
 /// The hidden command of rscaler that confines a program.
 pub const COMMAND: &str = "confined";

@@ -65,8 +65,7 @@ impl Level {
 
 /// Whether this peer takes tasks with scripts. Logs what their confinement lacks on this machine, so call it once.
 pub(crate) fn may_run_scripts(data_dir: &Path, allow_unconfined: bool) -> bool {
-    // Scripts have the peer's own user then, so the permissions of the directory don't protect it.
-    if !geteuid().is_root() && is_visible(data_dir) {
+    if is_exposed(data_dir) {
         warn!(data_dir = %data_dir.display(), "scripts could read the data directory among the system's files: move it, for example to /var/lib/rscaler. \
             Until then this peer takes Fabric and Ansible tasks only with `allow_unconfined`");
         return allow_unconfined;
@@ -86,6 +85,16 @@ pub(crate) fn may_run_scripts(data_dir: &Path, allow_unconfined: bool) -> bool {
         }
     }
     true
+}
+
+/// The best level that works on this machine, and why the next better one does not.
+pub(crate) fn best_level() -> (Level, &'static str) {
+    (BEST.0, &BEST.1)
+}
+
+/// Whether scripts could read the data directory. Unless the peer is root they have its user, so permissions don't protect it.
+pub(crate) fn is_exposed(data_dir: &Path) -> bool {
+    !geteuid().is_root() && is_visible(data_dir)
 }
 
 /// Whether a directory, which may not exist yet, is below one that every script can read.

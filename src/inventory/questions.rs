@@ -14,6 +14,7 @@ use serde::Deserialize;
 use tokio::runtime::Handle as Runtime;
 
 use super::{JvmTargets, ReplicatedHostKeys, Targets, connection_test};
+use crate::diagnosis::Machine;
 use crate::executors::{Answer, Prompts, fabric};
 use crate::jvm::{Fault, FaultKind, Jvms, MbeanList};
 use crate::providers::Providers;
@@ -35,6 +36,8 @@ struct Inner {
     jvm_targets: Arc<JvmTargets>,
     jvms: Arc<Jvms>,
     providers: Arc<Providers>,
+    /// Absent in tests without a data directory.
+    machine: Option<Machine>,
     places: tokio::sync::Semaphore,
     /// Allows only one script to be parsed at a time.
     parser: tokio::sync::Semaphore,
@@ -59,9 +62,9 @@ impl PeerAnswerer {
         prompts: Prompts,
         python: Option<Python>,
         targets: Arc<Targets>,
-        jvm_targets: Arc<JvmTargets>,
-        jvms: Arc<Jvms>,
+        (jvm_targets, jvms): (Arc<JvmTargets>, Arc<Jvms>),
         providers: Arc<Providers>,
+        machine: Option<Machine>,
     ) -> Arc<PeerAnswerer> {
         let places = tokio::sync::Semaphore::new(ANSWERS_MAX);
         let inner = Inner {
@@ -72,6 +75,7 @@ impl PeerAnswerer {
             jvm_targets,
             jvms,
             providers,
+            machine,
             places,
             parser: tokio::sync::Semaphore::new(1),
             runtime: Runtime::current(),
@@ -151,6 +155,9 @@ impl Inner {
             }
             Subject::Input(_) => return Err("it was passed on".to_string()),
             Subject::Connection(question) => serde_json::to_vec(&self.connection(&question).await?),
+            Subject::Diagnosis => serde_json::to_vec(
+                &self.machine.as_ref().ok_or("this peer has no settings")?.diagnose().await,
+            ),
             Subject::Ec2Check(profile) => serde_json::to_vec(&self.providers.check(&profile).await),
             Subject::Ec2Instances { profile, key, value } => {
                 serde_json::to_vec(&self.providers.instances(&profile, &key, &value).await)

@@ -254,19 +254,7 @@ impl Supervisor {
         let Some(libjvm) = &self.options.libjvm else {
             return Err(Fault::new(FaultKind::NoJava, "this peer has no Java runtime"));
         };
-        // The child writes no files and reads none of this peer's. It gets everything it needs through its pipe.
-        let confinement = Confinement { read: runtime_of(libjvm), ..Confinement::default() };
-        let spawned = confinement
-            .command(&self.options.program, confine::SELF.as_ref())
-            .arg(super::WORKER_COMMAND)
-            .arg(libjvm)
-            // By default glibc creates an arena for each core, which takes more memory than Java's heap.
-            .env("MALLOC_ARENA_MAX", "2")
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .kill_on_drop(true)
-            .spawn();
+        let spawned = child_command(&self.options.program, libjvm).stdin(Stdio::piped()).spawn();
         match spawned {
             Ok(process) => self.watch(process),
             Err(error) => {
@@ -410,6 +398,31 @@ impl Supervisor {
         tokio::spawn(async move {
             let _ = child.process.wait().await;
         });
+    }
+}
+
+/// The command that starts a child, without its input.
+fn child_command(program: &Path, libjvm: &Path) -> tokio::process::Command {
+    // The child writes no files and reads none of this peer's. It gets everything it needs through its pipe.
+    let confinement = Confinement { read: runtime_of(libjvm), ..Confinement::default() };
+    let mut command = confinement.command(program, confine::SELF.as_ref());
+    command.arg(super::WORKER_COMMAND).arg(libjvm);
+    // By default glibc creates an arena for each core, which takes more memory than Java's heap.
+    command.env("MALLOC_ARENA_MAX", "2").stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
+    command
+}
+
+/// Starts a child that has nothing to do, and returns the version of its Java.
+///
+/// # Errors
+/// What the child said instead.
+pub(crate) async fn probe(program: &Path, libjvm: &Path) -> Result<String, String> {
+    let ended = child_command(program, libjvm).stdin(Stdio::null()).output().await;
+    let ended = ended.map_err(|error| error.to_string())?;
+    match Frame::read(&mut ended.stdout.as_slice()) {
+        Ok(Some(Frame::Ready { version })) => Ok(version),
+        _ if ended.stderr.is_empty() => Err(ended.status.to_string()),
+        _ => Err(String::from_utf8_lossy(&ended.stderr).trim().chars().take(LAST_WORDS_BYTES_MAX).collect()),
     }
 }
 

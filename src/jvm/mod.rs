@@ -32,6 +32,7 @@ pub use address::{Address, Agent, Route};
 pub(crate) use error::{Fault, FaultKind};
 pub use find::JavaChoice;
 pub(crate) use find::libjvm;
+pub(crate) use java::probe;
 pub use java::{Options, java};
 pub use jvms::Jvms;
 pub(crate) use jvms::Readings;

@@ -132,6 +132,22 @@ impl Python {
         ))
     }
 
+    /// The major and the minor version.
+    ///
+    /// # Errors
+    /// The interpreter does not work.
+    pub(crate) async fn version(&self) -> Result<(u8, u8), String> {
+        Ok(self.facts().await?.version)
+    }
+
+    /// Whether it has what it needs to provide Fabric or Ansible: one of them, or the modules that install them.
+    pub(crate) async fn can_prepare_environments(&self) -> bool {
+        let is_tool =
+            |package: &String| ["fabric", "fab_classic", "ansible_core"].contains(&package.as_str());
+        self.is_named && self.facts().await.is_ok_and(|facts| facts.packages.iter().any(is_tool))
+            || run(Command::new(&self.program).args(["-Ic", "import ensurepip, venv"])).await.is_ok()
+    }
+
     async fn facts(&self) -> Result<&Facts, String> {
         let facts = self.facts.get_or_try_init(|| async {
             let said = run(Command::new(&self.program).args(["-Ic", DESCRIBE])).await?;

@@ -12,6 +12,7 @@ mod room;
 mod services;
 pub(crate) mod session;
 pub(crate) mod shutdown;
+pub(crate) mod systemd;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -28,6 +29,8 @@ use self::services::Services;
 use self::session::Session;
 use self::shutdown::Stops;
 use crate::collectors::{self, Collectors};
+use crate::config::Config;
+use crate::diagnosis::Machine;
 use crate::executors::{self, Dispatcher, Executors, Prompts, Terminals};
 use crate::inventory::{JvmTargets, PeerAnswerer, ReplicatedHostKeys, Targets};
 use crate::jvm::{self, Jvms};
@@ -99,6 +102,8 @@ pub(crate) struct Options {
     pub python: Option<python::Python>,
     /// The socket of the demo that this peer belongs to. The demo starts simulated hosts for it.
     pub demo: Option<PathBuf>,
+    /// What it examines for `rscaler doctor`.
+    pub machine: Option<Machine>,
 }
 
 impl Options {
@@ -115,8 +120,15 @@ impl Options {
             java: jvm::Options::new(&jvm::JavaChoice::Any),
             python: python::find(&python::PythonChoice::Any),
             demo: None,
+            machine: None,
         }
     }
+}
+
+/// The URL at which clients will reach the API of a peer with these settings.
+pub(crate) fn api_url(config: &Config) -> String {
+    let secure = config.api_tls.is_some() || !config.api.ip().is_loopback();
+    config.api_url.clone().unwrap_or_else(|| api::url_of(config, config.api, secure))
 }
 
 /// Why a peer stopped although nobody asked it to. The process then exits with code 1.
@@ -133,7 +145,16 @@ pub(crate) async fn run(parts: Parts, options: Options) -> Result<(), Failure> {
     let first = signals.next();
     executors::delete_abandoned();
     let peer = Running::start(parts, options);
-    let (peer, ended) = peer.until(first).await;
+    let reporting = systemd::report_role(peer.handle.clone());
+    let (peer, ended) = tokio::select! {
+        biased;
+        never = reporting => never,
+        ended = peer.until(first) => ended,
+    };
+    match &ended {
+        Ok(()) => systemd::stopping(peer.grace),
+        Err(failure) => systemd::status(&failure.0.replace('\n', " ")),
+    }
     tokio::select! {
         biased;
         () = peer.end(ended.is_err()) => ended,
@@ -175,9 +196,9 @@ impl Running {
             prompts.clone(),
             options.python.clone(),
             Arc::clone(&targets),
-            Arc::clone(&jvm_targets),
-            Arc::clone(&jvms),
+            (Arc::clone(&jvm_targets), Arc::clone(&jvms)),
             Arc::clone(&providers),
+            options.machine,
         ));
         let kept = Arc::clone(&jvms);
         services.start_plain("jvms", async move { kept.run().await });

@@ -26,6 +26,7 @@ use tracing::{info, warn};
 
 use super::api::Bound;
 use super::shutdown::Signals;
+use super::systemd;
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 const RESUME: &str = "--resume";
@@ -57,6 +58,8 @@ pub(super) async fn wait(data_dir: &Path, api: Option<&Bound>, had_none: bool) -
     }
     let (why, told) = watch::channel(in_words(free, enough));
     let mut signals = Signals::new()?;
+    // Only a person can end this wait, so whoever starts or upgrades the service must not wait as well.
+    systemd::ready(&in_words(free, enough));
     let has_room = async {
         loop {
             sleep(LOOK_EVERY).await;

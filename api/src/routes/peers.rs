@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 use utoipa::openapi::Required;
 use warp::http::{HeaderValue, StatusCode, header};
 
-use super::ask::peer_name;
+use super::ask::{ask, peer_name};
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
 use super::resources::derive_secret;
@@ -20,7 +20,7 @@ use super::stream::{Form, StreamError, place};
 use crate::access::Access;
 use crate::error::Problem;
 use crate::request::Request;
-use crate::types::{IssuedToken, JoinToken, List, NewLeader, Peer, PeerRole, Span, Time};
+use crate::types::{Diagnosis, IssuedToken, JoinToken, List, NewLeader, Peer, PeerRole, Span, Subject, Time};
 
 /// The longest time for which a join token can be valid.
 const TOKEN_LIFE_MAX: Duration = Duration::from_secs(3600);
@@ -36,12 +36,19 @@ const BACKUP_MAX: Duration = Duration::from_secs(120);
 /// How long a backup waits for its event.
 const RECORDING_MAX: Duration = Duration::from_secs(2);
 
+/// How long a peer may take to examine its machine. It gives Java and Python 30 s to start.
+const DIAGNOSIS_TIMEOUT: Duration = Duration::from_secs(35);
+
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::get("/api/v1/peers", Access::VIEWER.somewhere(), "Lists the peers of the control plane", list)
             .describe("The log positions come from the leader, if it answers within half a second.")
             .pages()
             .answers::<List<Peer>>(200, "Sorted by number."),
+        Endpoint::get("/api/v1/peers/{id}/diagnosis", Access::OPERATOR, "Lets a peer examine its machine", diagnose)
+            .within(DIAGNOSIS_TIMEOUT.saturating_add(Duration::from_secs(7)))
+            .describe("For `rscaler doctor`. The peer looks at its disk and its certificate, and tries Java, Python and its sandbox.")
+            .answers::<Diagnosis>(200, "What it has found."),
         Endpoint::post("/api/v1/peers/{id}/promote", Access::ADMIN, "Makes a learner a voter", promote)
             .describe("It becomes a voter once it has caught up.")
             .answers_nothing(204, "The role will change soon."),
@@ -166,6 +173,15 @@ async fn list(request: Request) -> Answer {
         state.peers().map(show).collect()
     });
     reply::paged(query, items)
+}
+
+async fn diagnose(request: Request) -> Answer {
+    let peer: PeerId = request.id(0, "peer")?;
+    request.query()?.finish()?;
+    if request.ctx.handle().read(|state| state.peer(peer).is_none()) {
+        return Err(Problem::not_found("peer", peer));
+    }
+    reply::ok(&ask::<Diagnosis>(&request, Some(peer), Subject::Diagnosis, DIAGNOSIS_TIMEOUT).await?)
 }
 
 async fn set_role(request: Request, role: model::PeerRole) -> Answer {

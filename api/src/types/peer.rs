@@ -77,6 +77,88 @@ pub enum PeerRole {
     Learner,
 }
 
+/// What a peer has found out about its own machine.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Diagnosis {
+    /// The version of rscaler that it runs, with its commit, as `rscaler --version` prints it.
+    pub build: String,
+    /// What the clock of its machine showed when it answered.
+    pub time: Time,
+    /// Whether it takes Fabric and Ansible tasks.
+    pub runs_scripts: bool,
+    /// The results of its checks.
+    pub findings: Vec<DiagnosisFinding>,
+}
+
+/// One result of a check.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct DiagnosisFinding {
+    /// What was checked, such as `disks`, `certificates`, `java`, `python` or `confinement`.
+    pub check: String,
+    /// Whether something has to be done.
+    pub status: DiagnosisStatus,
+    /// The name of the peer that it is about, in a report about several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub peer: Option<String>,
+    /// What was found, for people.
+    pub message: String,
+    /// What to do about it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub advice: Option<String>,
+}
+
+/// The result of a check, from the best to the worst:
+///
+/// - `ok`: nothing has to be done.
+/// - `skipped`: it could not be checked.
+/// - `warning`: it works only in part, or will stop working.
+/// - `failed`: it does not work.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum DiagnosisStatus {
+    /// Nothing has to be done.
+    Ok,
+    /// It could not be checked.
+    Skipped,
+    /// It works only in part, or will stop working.
+    Warning,
+    /// It does not work.
+    Failed,
+}
+
+impl DiagnosisFinding {
+    /// Something is in order.
+    pub fn ok(check: &str, message: impl Into<String>) -> Self {
+        let (check, message) = (check.to_string(), message.into());
+        DiagnosisFinding { check, status: DiagnosisStatus::Ok, peer: None, message, advice: None }
+    }
+
+    /// Something could not be checked.
+    pub fn skipped(check: &str, message: impl Into<String>) -> Self {
+        DiagnosisFinding { status: DiagnosisStatus::Skipped, ..Self::ok(check, message) }
+    }
+
+    /// Something works only in part, or will stop working.
+    pub fn warning(check: &str, message: impl Into<String>, advice: impl Into<String>) -> Self {
+        DiagnosisFinding { status: DiagnosisStatus::Warning, ..Self::ok(check, message).advise(advice) }
+    }
+
+    /// Something does not work.
+    pub fn failed(check: &str, message: impl Into<String>, advice: impl Into<String>) -> Self {
+        DiagnosisFinding { status: DiagnosisStatus::Failed, ..Self::ok(check, message).advise(advice) }
+    }
+
+    /// Adds what to do.
+    pub fn advise(self, advice: impl Into<String>) -> Self {
+        DiagnosisFinding { advice: Some(advice.into()), ..self }
+    }
+
+    /// Adds the name of the peer that it is about.
+    pub fn of(self, peer: &str) -> Self {
+        DiagnosisFinding { peer: Some(peer.to_string()), ..self }
+    }
+}
+
 /// A request to transfer leadership.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

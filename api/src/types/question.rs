@@ -60,4 +60,6 @@ pub enum Subject {
         /// The value of the tag.
         value: String,
     },
+    /// Is your machine in order? Answered with a [`super::Diagnosis`].
+    Diagnosis,
 }

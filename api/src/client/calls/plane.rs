@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 
 use crate::client::{ByteStream, Call, Client, Error, ITEMS_MAX};
 use crate::types::{
-    Counts, Event, Identity, IssuedToken, JoinToken, Login, LoginAnswer, NewLeader, Peer, Settings, Usage,
+    Counts, Diagnosis, Event, Identity, IssuedToken, JoinToken, Login, LoginAnswer, NewLeader, Peer,
+    Settings, Usage,
 };
 
 /// Which events are listed.
@@ -69,6 +70,11 @@ impl Client {
     /// The members of the control plane.
     pub async fn peers(&self) -> Result<Vec<Peer>, Error> {
         self.read_list(Call::get("/api/v1/peers"), ITEMS_MAX).await
+    }
+
+    /// Lets a peer examine its own machine.
+    pub async fn diagnose_peer(&self, id: u64) -> Result<Diagnosis, Error> {
+        self.fetch(Call::get(format!("/api/v1/peers/{id}/diagnosis"))).await
     }
 
     /// Makes a learner a voter.

@@ -1,0 +1,77 @@
+//! The build script: tells the compiler which commit is built, for `rscaler --version`.
+//!
+//! Whenever it runs, cargo compiles the whole package again. So only release builds watch git. Other builds watch the sources,
+//! whose change has that effect anyway, and name the commit at which they were last compiled.
+
+use std::path::Path;
+use std::process::Command;
+use std::{env, fs};
+
+/// Names the commit of sources that are not in a repository.
+const VARIABLE: &str = "RSCALER_COMMIT";
+const DIGITS: usize = 8;
+
+fn main() {
+    println!("cargo::rerun-if-env-changed={VARIABLE}");
+    for sources in ["src", "api/src", "raft/src"] {
+        watch_sources(Path::new(sources));
+    }
+    // Without this check, git would answer for any repository that the sources were unpacked in.
+    let is_repository = Path::new(".git").exists();
+    if is_repository && env::var("PROFILE").is_ok_and(|profile| profile == "release") {
+        watch_git();
+    }
+    let given = env::var(VARIABLE).ok().filter(|commit| !commit.is_empty());
+    let commit = given.or_else(|| is_repository.then(|| ask_git().or_else(read_head)).flatten());
+    println!("cargo::rustc-env=RSCALER_BUILT_FROM={}", commit.as_deref().unwrap_or("unknown commit"));
+}
+
+/// Watches the Rust files that are not tests. A new one is noticed because another one has to name it.
+fn watch_sources(directory: &Path) {
+    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+        let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
+        if path.is_dir() {
+            watch_sources(&path);
+        } else if name.ends_with(".rs") && !name.ends_with("_test.rs") && name != "tests.rs" {
+            watch(&path);
+        }
+    }
+}
+
+fn watch_git() {
+    let branch = git(&["symbolic-ref", "HEAD"]);
+    for name in ["HEAD", "logs/HEAD"].into_iter().chain(branch.as_deref()) {
+        if let Some(path) = git(&["rev-parse", "--git-path", name]) {
+            watch(Path::new(&path));
+        }
+    }
+}
+
+fn watch(path: &Path) {
+    // For cargo, a missing file has always changed.
+    if path.exists() {
+        println!("cargo::rerun-if-changed={}", path.display());
+    }
+}
+
+/// The commit, with `-dirty` if tracked files differ from it.
+fn ask_git() -> Option<String> {
+    let commit = git(&["rev-parse", "HEAD"])?;
+    let changes = git(&["status", "--porcelain", "--untracked-files=no"])?;
+    Some(format!("{}{}", commit.get(..DIGITS)?, if changes.is_empty() { "" } else { "-dirty" }))
+}
+
+/// `cargo install --git` also works on machines without the program git.
+fn read_head() -> Option<String> {
+    let head = fs::read_to_string(".git/HEAD").ok()?;
+    let commit = match head.trim().strip_prefix("ref: ") {
+        Some(branch) => fs::read_to_string(Path::new(".git").join(branch)).ok()?,
+        None => head,
+    };
+    commit.get(..DIGITS).map(str::to_string)
+}
+
+fn git(arguments: &[&str]) -> Option<String> {
+    let output = Command::new("git").arg("--no-optional-locks").args(arguments).output().ok()?;
+    output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_string())
+}

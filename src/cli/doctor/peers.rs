@@ -1,0 +1,252 @@
+//! The peers: whether they work together, how clients reach each of them, and what each finds on its own machine.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use base64::Engine as _;
+use futures::future::join_all;
+use jiff::{SignedDuration, Timestamp};
+use rscaler_api::client::{Client, Error, Trust};
+use rscaler_api::server::Certificate;
+use rscaler_api::types::{Diagnosis, DiagnosisFinding as Finding, Peer, PeerRole};
+use tokio::time::timeout;
+
+use super::unanswered;
+use crate::cli::context::{Context, Where};
+use crate::cli::output::age;
+use crate::cli::{connection, peers, status};
+use crate::diagnosis::check_expiry;
+
+/// How long a peer may take to say whether it is ready.
+const READY_TIMEOUT: Duration = Duration::from_secs(10);
+/// A clock that differs by more than this from that of this machine is reported.
+const CLOCK_TOLERANCE: SignedDuration = SignedDuration::from_secs(2);
+const SET_CLOCK: &str = "synchronise its clock: `sudo timedatectl set-ntp true`";
+
+/// What at least one live peer can do. `None` if that is not known.
+#[derive(Clone, Copy)]
+pub(super) struct Abilities {
+    pub java: bool,
+    pub scripts: Option<bool>,
+}
+
+/// What one peer has said, and between which times of this machine.
+struct Answer {
+    diagnosis: Diagnosis,
+    sent: Timestamp,
+    received: Timestamp,
+}
+
+pub(super) async fn check(at: &Where, client: &Client, all: &[Peer]) -> (Vec<Finding>, Abilities) {
+    let alive: Vec<&Peer> = all.iter().filter(|peer| peer.alive).collect();
+    let (of_apis, answers) = tokio::join!(
+        join_all(all.iter().map(|peer| check_api(at, peer))),
+        join_all(alive.iter().map(|peer| ask(client, peer)))
+    );
+    let mut findings = check_members(all);
+    for (peer, found) in all.iter().zip(of_apis) {
+        findings.extend(found.into_iter().map(|finding| finding.of(&peer.name)));
+    }
+    let mut builds: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (peer, answer) in alive.iter().zip(&answers) {
+        let build = answer.as_ref().map_or(&peer.version, |answer| &answer.diagnosis.build);
+        builds.entry(build).or_default().push(&peer.name);
+        let mut found = vec![check_clock(peer, answer.as_ref().ok())];
+        match answer {
+            Ok(answer) => found.extend(answer.diagnosis.findings.clone()),
+            Err(error) => {
+                found
+                    .extend(["disks", "java", "python", "confinement"].map(|check| unanswered(check, error)));
+            }
+        }
+        findings.extend(found.into_iter().map(|finding| finding.of(&peer.name)));
+    }
+    let is_complete = answers.iter().all(Result::is_ok);
+    findings.extend(check_versions(all, &builds, is_complete));
+    let scripts = is_complete.then(|| answers.iter().flatten().any(|answer| answer.diagnosis.runs_scripts));
+    (findings, Abilities { java: alive.iter().any(|peer| peer.jmx), scripts })
+}
+
+async fn ask(client: &Client, peer: &Peer) -> Result<Answer, Error> {
+    let sent = Timestamp::now();
+    let diagnosis = client.diagnose_peer(peer.id).await?;
+    Ok(Answer { diagnosis, sent, received: Timestamp::now() })
+}
+
+fn check_members(all: &[Peer]) -> Vec<Finding> {
+    const CHECK: &str = "peers";
+    let voters = all.iter().filter(|peer| peer.role != PeerRole::Learner).count();
+    let alive = all.iter().filter(|peer| peer.alive).count();
+    let mut findings = vec![match status::check_leader(all) {
+        Err(failure) => Finding::failed(
+            CHECK,
+            failure.message().unwrap_or_default(),
+            "start the other peers, and let them reach each other. If most are lost for good, see `rscaler recover --help`",
+        ),
+        Ok(()) if voters < 3 => Finding::warning(
+            CHECK,
+            format!("with {voters} of at least 3 voters, the control plane stops if one fails"),
+            "add peers: `rscaler peers token`",
+        ),
+        Ok(()) => Finding::ok(CHECK, format!("{alive} of {} are alive, and there is a leader", all.len())),
+    }];
+    let without_keys = peers::without_keys(all);
+    for peer in all {
+        let name = &peer.name;
+        let mut add = |finding: Finding| findings.push(finding.of(name));
+        if !peer.alive {
+            let advice = format!(
+                "run `sudo rscaler doctor` on its machine. If it is gone for good: `rscaler peers remove {name}`"
+            );
+            add(Finding::failed(
+                CHECK,
+                format!("is down, or other peers can't reach it at {}", peer.peer),
+                advice,
+            ));
+        } else if peer.draining {
+            add(Finding::warning(
+                CHECK,
+                "is drained and gets no work",
+                format!("`rscaler peers resume {name}`"),
+            ));
+        }
+        if without_keys.contains(name) {
+            add(Finding::warning(CHECK, "has not received the new keys yet", "if that lasts, read its log"));
+        }
+        if let Some(why) = &peer.refuses {
+            add(Finding::failed("disks", format!("takes no writes: {why}"), "free space on its disk"));
+        }
+    }
+    findings
+}
+
+/// Connects to a peer as a client would, but without the token.
+async fn check_api(at: &Where, peer: &Peer) -> Vec<Finding> {
+    let place = at.resolve().map(|place| Context { api: peer.api.clone(), token: None, ..place });
+    let Ok(client) = place.and_then(connection::connect_hurried) else {
+        let message = format!("its address `{}` is not a URL", peer.api);
+        return vec![Finding::failed("peers", message, "correct its setting `api_url`")];
+    };
+    let (ready, served) = tokio::join!(timeout(READY_TIMEOUT, client.ready()), served_certificate(&peer.api));
+    let out_of_reach = |why: String| {
+        let advice = "open its port in the firewall, or set `api_url` to the address that clients use";
+        peer.alive
+            .then(|| Finding::warning("peers", format!("its API can't be reached from here: {why}"), advice))
+    };
+    let problem = match ready {
+        Ok(Ok(())) => None,
+        Ok(Err(Error::Problem(problem))) => {
+            Some(Finding::failed("peers", problem.detail, "read its log: `journalctl -u rscaler`"))
+        }
+        Ok(Err(error @ Error::Untrusted(_))) => Some(Finding::failed(
+            "certificates",
+            error.to_string(),
+            "give --ca the authority's certificate: `ca.crt` in a peer's data directory, unless you have set `api_cert`",
+        )),
+        Ok(Err(error)) => out_of_reach(error.to_string()),
+        Err(_) => out_of_reach(format!("{} does not answer in time", peer.api)),
+    };
+    let certificate = match served {
+        Some(certificate) => check_expiry("the API's certificate", &certificate),
+        None if peer.api.starts_with("http://") => Finding::ok("certificates", "none: its API is plain HTTP"),
+        None => Finding::skipped("certificates", "not checked: its API does not answer"),
+    };
+    problem.into_iter().chain([certificate]).collect()
+}
+
+/// The certificate that an API shows, trusted or not. Nothing secret is sent.
+async fn served_certificate(api: &str) -> Option<Certificate> {
+    let http = reqwest::Client::builder().tls_backend_preconfigured(Trust::Insecure.client_config().ok()?);
+    let http = http.tls_info(true).no_proxy().redirect(reqwest::redirect::Policy::none());
+    let answer = http.timeout(READY_TIMEOUT).build().ok()?.get(format!("{api}/healthz")).send().await.ok()?;
+    let der = answer.extensions().get::<reqwest::tls::TlsInfo>()?.peer_certificate()?;
+    let text = base64::engine::general_purpose::STANDARD.encode(der);
+    let certificate_pem = format!("-----BEGIN CERTIFICATE-----\n{text}\n-----END CERTIFICATE-----\n");
+    Some(Certificate { certificate_pem, key_pem: String::new() })
+}
+
+fn check_clock(peer: &Peer, answer: Option<&Answer>) -> Finding {
+    const CHECK: &str = "clocks";
+    let differs = |by: SignedDuration, from: &str| {
+        let side = if by.is_negative() { "behind" } else { "ahead of" };
+        format!("its clock is {} {side} {from}", age(by.as_secs().abs()))
+    };
+    if let Some(ahead) = peer.clock_ahead_ms {
+        return Finding::failed(
+            CHECK,
+            differs(SignedDuration::from_millis(ahead), "the control plane's"),
+            SET_CLOCK,
+        );
+    }
+    let Some(Answer { diagnosis, sent, received }) = answer else {
+        return Finding::ok(CHECK, "agrees with the control plane's");
+    };
+    // A right clock shows a time between the question and the answer, however long these took.
+    let time = diagnosis.time.to_jiff();
+    let ahead = time.duration_since(time.clamp(*sent, *received.max(sent)));
+    if ahead.abs() > CLOCK_TOLERANCE {
+        let advice = "synchronise the clocks of both machines: `sudo timedatectl set-ntp true`";
+        return Finding::warning(CHECK, differs(ahead, "this machine's"), advice);
+    }
+    Finding::ok(CHECK, "agrees with the control plane's and with this machine's")
+}
+
+/// `builds` has the names of the live peers by version. If it is not `complete`, some versions lack their commit.
+fn check_versions(all: &[Peer], builds: &BTreeMap<&str, Vec<&str>>, is_complete: bool) -> Vec<Finding> {
+    const CHECK: &str = "versions";
+    let upgrade = "install the same package everywhere, one peer after the other";
+    let listed: Vec<String> =
+        builds.iter().map(|(build, names)| format!("{build} on {}", names.join(", "))).collect();
+    let numbers: BTreeSet<_> = builds.keys().map(|build| build.split(' ').next()).collect();
+    let mut findings = vec![match peers::upgrade_notice(all) {
+        Some(notice) => Finding::warning(CHECK, notice, upgrade),
+        None if numbers.len() > 1 || is_complete && builds.len() > 1 => {
+            Finding::warning(CHECK, format!("the peers differ: {}", listed.join("; ")), upgrade)
+        }
+        None => Finding::ok(CHECK, listed.join("; ")),
+    }];
+    if is_complete && !builds.is_empty() && !builds.contains_key(crate::VERSION) {
+        let message = format!("this command line is {}, unlike the peers", crate::VERSION);
+        findings.push(Finding::warning(
+            CHECK,
+            message,
+            "upgrade the older one. A peer needs a restart after that",
+        ));
+    }
+    findings
+}
+
+#[cfg(test)]
+mod tests {
+    use rscaler_api::types::{DiagnosisStatus, Time};
+
+    use super::*;
+    use crate::cli::peers::tests::peer;
+
+    #[test]
+    fn a_slow_answer_is_not_taken_for_a_wrong_clock() {
+        let checked = |second: i64| {
+            let time = Time(rscaler_raft::model::Timestamp(second * 1000));
+            let diagnosis =
+                Diagnosis { build: String::new(), time, runs_scripts: false, findings: Vec::new() };
+            let (sent, received) = (Timestamp::constant(100, 0), Timestamp::constant(120, 0));
+            check_clock(&peer(1), Some(&Answer { diagnosis, sent, received }))
+        };
+        assert_eq!([98, 110, 122].map(|second| checked(second).status), [DiagnosisStatus::Ok; 3]);
+        assert_eq!(checked(90).message, "its clock is 10s behind this machine's");
+        assert_eq!(checked(125).message, "its clock is 5s ahead of this machine's");
+        let outvoted = check_clock(&Peer { clock_ahead_ms: Some(-60_000), ..peer(1) }, None);
+        assert_eq!(
+            (outvoted.status, &*outvoted.message),
+            (DiagnosisStatus::Failed, "its clock is 60s behind the control plane's")
+        );
+    }
+
+    #[test]
+    fn peers_of_different_commits_are_named() {
+        let builds = BTreeMap::from([(crate::VERSION, vec!["p1"]), ("0.0.9 (0123abcd)", vec!["p2"])]);
+        let findings = check_versions(&[peer(1), peer(2)], &builds, true);
+        assert_eq!((findings.len(), findings[0].status), (1, DiagnosisStatus::Warning));
+        assert!(findings[0].message.contains("0.0.9 (0123abcd) on p2"), "{findings:?}");
+    }
+}

@@ -1,0 +1,46 @@
+//! The unit `rscaler.service`, through systemd's own programs.
+
+use std::process::Stdio;
+use std::time::Duration;
+
+use tokio::process::Command;
+use tokio::time::timeout;
+
+pub(super) const UNIT: &str = "rscaler.service";
+/// How long a program may take. A start does not wait for the peer.
+const TIMEOUT: Duration = Duration::from_secs(120);
+
+/// Runs a program, and returns what it has printed.
+///
+/// # Errors
+/// What it said when it failed.
+pub(crate) async fn run(program: &str, arguments: &[&str]) -> Result<String, String> {
+    let mut command = Command::new(program);
+    output(command.args(arguments)).await.map_err(|why| format!("{program}: {why}"))
+}
+
+/// Like [`run`], for a prepared command.
+pub(super) async fn output(command: &mut Command) -> Result<String, String> {
+    let ended = timeout(TIMEOUT, command.stdin(Stdio::null()).kill_on_drop(true).output()).await;
+    let output = ended.map_err(|_| "it takes too long".to_string())?.map_err(|error| error.to_string())?;
+    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim().to_string();
+    if output.status.success() { Ok(text(&output.stdout)) } else { Err(text(&output.stderr)) }
+}
+
+/// Runs a command of `systemctl` on the unit.
+pub(super) async fn systemctl(arguments: &[&str]) -> Result<String, String> {
+    run("systemctl", &[arguments, &[UNIT]].concat()).await
+}
+
+/// A property of the unit, such as `ActiveState`.
+pub(crate) async fn property(name: &str) -> Result<String, String> {
+    systemctl(&["show", "--value", "--property", name]).await
+}
+
+/// The end of the peer's log, without the lines of systemd. Empty if this user may not read it.
+pub(crate) async fn last_log_lines() -> String {
+    // The journal may not have read the last words of the peer yet. Only root may ask for that.
+    let _ = run("journalctl", &["--sync"]).await;
+    let arguments = ["--quiet", "--no-pager", "--output=cat", "--lines=3", "--identifier=rscaler"];
+    run("journalctl", &arguments).await.unwrap_or_default()
+}

@@ -1,0 +1,106 @@
+//! Examines the machine of a peer for `rscaler doctor`: its disk, its certificate, Java, Python and the confinement of scripts.
+//!
+//! A peer that runs does this itself, because only it has its own user and its own sandbox. If none answers, the command line
+//! does it. Nothing is changed, and no other machine is contacted.
+
+mod programs;
+mod storage;
+
+use std::path::PathBuf;
+
+use rscaler_api::server::{Certificate, server_config};
+use rscaler_api::types::{Diagnosis, DiagnosisFinding as Finding, Time};
+use rscaler_raft::model::Timestamp;
+
+use crate::config::{Config, TlsFiles};
+use crate::jvm::{self, JavaChoice};
+use crate::python::{self, PythonChoice};
+
+/// A certificate that expires within this number of days is reported.
+const EXPIRY_DAYS_NEAR: i64 = 30;
+
+/// What is to be examined.
+#[derive(Clone, Debug)]
+pub(crate) struct Machine {
+    data_dir: PathBuf,
+    api_tls: Option<TlsFiles>,
+    java: JavaChoice,
+    python: PythonChoice,
+    allow_unconfined: bool,
+    /// A peer looks for Java and Python only when it starts.
+    had_java: bool,
+    had_python: bool,
+}
+
+impl Machine {
+    pub(crate) fn new(config: &Config) -> Machine {
+        Machine {
+            data_dir: config.data_dir.clone(),
+            api_tls: config.api_tls.clone(),
+            java: config.java.clone(),
+            python: config.python.clone(),
+            allow_unconfined: config.allow_unconfined,
+            had_java: jvm::libjvm(&config.java).is_some(),
+            had_python: python::find(&config.python).is_some(),
+        }
+    }
+
+    /// Takes about as long as Java needs to start.
+    pub(crate) async fn diagnose(&self) -> Diagnosis {
+        let machine = self.clone();
+        let of_files = tokio::task::spawn_blocking(move || {
+            let mut findings = storage::check(&machine.data_dir);
+            findings.extend(machine.api_tls.as_ref().map(check_certificate_files));
+            (findings, programs::check_confinement(&machine))
+        });
+        let (java, python, of_files) =
+            tokio::join!(programs::check_java(self), programs::check_python(self), of_files);
+        let (mut findings, (confinement, may_run_scripts)) = of_files.unwrap_or_else(|error| {
+            (Vec::new(), (Finding::skipped("confinement", format!("the check broke off: {error}")), false))
+        });
+        findings.extend([java, python, confinement]);
+        Diagnosis {
+            build: crate::VERSION.to_string(),
+            time: Time(Timestamp(jiff::Timestamp::now().as_millisecond())),
+            runs_scripts: self.had_python && may_run_scripts,
+            findings,
+        }
+    }
+}
+
+/// Whether the next start would succeed with the files as they are now.
+fn check_certificate_files(files: &TlsFiles) -> Finding {
+    let usable = || -> anyhow::Result<Certificate> {
+        let read = |path: &PathBuf| {
+            std::fs::read_to_string(path).map_err(|error| anyhow::anyhow!("{}: {error}", path.display()))
+        };
+        let certificate = Certificate { certificate_pem: read(&files.cert)?, key_pem: read(&files.key)? };
+        server_config(&certificate)?;
+        Ok(certificate)
+    };
+    match usable() {
+        Ok(certificate) => check_expiry(&files.cert.display().to_string(), &certificate),
+        Err(error) => Finding::failed(
+            "certificates",
+            format!("the peer can't start with `api_cert` and `api_key`: {error}"),
+            "give it a certificate with its key, both as PEM, and readable by the peer's user",
+        ),
+    }
+}
+
+/// Judges how long a certificate is still valid. `what` names it.
+pub(crate) fn check_expiry(what: &str, certificate: &Certificate) -> Finding {
+    let renew = "renew it if it is your own, and restart the peer";
+    let ends = match certificate.ends() {
+        Ok(ends) => ends,
+        Err(error) => return Finding::failed("certificates", format!("{what}: {error}"), renew),
+    };
+    let (left, day) = (ends.duration_since(jiff::Timestamp::now()), ends.strftime("%Y-%m-%d"));
+    if left.is_negative() {
+        Finding::failed("certificates", format!("{what} expired on {day}"), renew)
+    } else if left.as_hours() / 24 < EXPIRY_DAYS_NEAR {
+        Finding::warning("certificates", format!("{what} expires on {day}"), renew)
+    } else {
+        Finding::ok("certificates", format!("{what} is valid until {day}"))
+    }
+}
