@@ -11,8 +11,8 @@ use super::failure::Failure;
 const READY_MAX: Duration = Duration::from_secs(3);
 
 /// What to do about a certificate that is not trusted.
-const TRUST: &str = "say with --ca (or RSCALER_CA, or a context) which certificates are right: that of an authority, \
-or the peers' own, which each keeps as `api.crt` in its data directory";
+const TRUST: &str = "say with --ca (or RSCALER_CA, or a context) which certificates are right: `ca.crt` in the data \
+directory of any peer, or that of your own authority. A peer of an earlier release has only its own `api.crt` there";
 
 /// A client for the peers that `at` names. It sends nothing yet.
 pub(crate) fn open(at: &Where) -> Result<Client, Failure> {
@@ -21,12 +21,17 @@ pub(crate) fn open(at: &Where) -> Result<Client, Failure> {
 
 /// The same, but every peer is asked only once.
 pub(crate) fn open_hurried(at: &Where) -> Result<Client, Failure> {
-    Ok(builder(at.resolve()?)?.patience(Duration::ZERO).build()?)
+    connect_hurried(at.resolve()?)
 }
 
 /// A client for the peers of a context. It sends nothing yet.
 pub(crate) fn connect(context: Context) -> Result<Client, Failure> {
     Ok(builder(context)?.build()?)
+}
+
+/// The same, but every peer is asked only once.
+pub(crate) fn connect_hurried(context: Context) -> Result<Client, Failure> {
+    Ok(builder(context)?.patience(Duration::ZERO).build()?)
 }
 
 fn builder(context: Context) -> Result<Builder, Failure> {

@@ -175,6 +175,8 @@ pub(crate) async fn run(client: &Client, format: Format, command: PeersCommand) 
                 moment(&token.expires)
             );
             // The token is not part of the command, because everybody on that machine can see the arguments of processes.
+            eprintln!("sudo rscaler join {through}");
+            eprintln!("or, without the package:");
             eprintln!(
                 "rscaler server --data-dir DIR --api ADDR --peer ADDR --join {through} --join-token-file -"
             );

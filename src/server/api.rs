@@ -1,7 +1,8 @@
 //! Serves the HTTP API of this peer: its address, its certificate, and the functions that only the peer can provide.
 
+mod certificates;
+
 use std::net::{IpAddr, SocketAddr};
-use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context as _;
@@ -13,17 +14,17 @@ use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 use rscaler_api::context::{self, Backup, CopyStream, Hooks, Limits, Readiness};
 use rscaler_api::node_access::NodeAccess;
-use rscaler_api::server::{Certificate, Server, server_config};
-use rscaler_raft::durable;
+use rscaler_api::server::{Server, server_config};
 use rscaler_raft::handle::Handle;
-use rscaler_raft::identity::create_private_dir;
 use rscaler_raft::peer::{Backups, Peer};
+use rscaler_raft::secrets::Keyring;
 use rscaler_raft::store::{Blocks, Space};
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
-use tracing::{info, warn};
+use tracing::warn;
 
+use self::certificates::Names;
 use super::{Api, open_files};
 use crate::config::{Config, TlsFiles};
 use crate::metrics::{Metric, MetricKind, Metrics};
@@ -38,6 +39,8 @@ const EXPIRY_DAYS_NEAR: i64 = 30;
 pub(super) struct Bound {
     listener: TcpListener,
     tls: Option<Arc<rustls::ServerConfig>>,
+    /// What its certificate is for, if the control plane's authority is to sign one.
+    names: Option<Names>,
     url: String,
     limits: Limits,
 }
@@ -51,17 +54,27 @@ impl Bound {
         let address = listener.local_addr()?;
         let secure = config.api_tls.is_some() || !address.ip().is_loopback();
         let url = config.api_url.clone().unwrap_or_else(|| url_of(config, address, secure));
-        let tls = match &config.api_tls {
-            Some(files) => Some(configured(files)?),
-            None if secure => Some(server_config(&own_certificate(config, address, &url)?)?),
-            None => None,
+        let names = (secure && config.api_tls.is_none()).then(|| names_of(config, address, &url));
+        let tls = match (&config.api_tls, &names) {
+            (Some(files), _) => Some(configured(files)?),
+            (None, Some(names)) => Some(server_config(&certificates::provisional(&config.data_dir, names)?)?),
+            (None, None) => None,
         };
         let limits = Limits {
             requests_per_second: config.requests_per_second,
             requests_burst: config.requests_per_second * 2,
             ..limits()
         };
-        Ok(Bound { listener, tls, url, limits })
+        Ok(Bound { listener, tls, names, url, limits })
+    }
+
+    /// Has the control plane's authority sign this peer's certificate, unless one is configured or none is needed. A new peer has
+    /// the keyring only once it has started.
+    pub(super) fn certify(&mut self, config: &Config, keyring: &Keyring) -> anyhow::Result<()> {
+        if let Some(names) = &self.names {
+            self.tls = Some(server_config(&certificates::install(&config.data_dir, names, keyring)?)?);
+        }
+        Ok(())
     }
 
     /// The URL for clients.
@@ -98,16 +111,9 @@ fn limits() -> Limits {
     Limits { connections_max: usual.connections_max.min(half).max(16), ..usual }
 }
 
-fn read_certificate(cert: &Path, key: &Path) -> anyhow::Result<Certificate> {
-    let read = |path: &Path| {
-        std::fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))
-    };
-    Ok(Certificate { certificate_pem: read(cert)?, key_pem: read(key)? })
-}
-
 /// Reads the configured certificate. Logs a warning if it expires soon.
 fn configured(files: &TlsFiles) -> anyhow::Result<Arc<rustls::ServerConfig>> {
-    let certificate = read_certificate(&files.cert, &files.key)?;
+    let certificate = certificates::read(&files.cert, &files.key)?;
     let which = || format!("the API's certificate {} with key {}", files.cert.display(), files.key.display());
     let tls = server_config(&certificate).with_context(which)?;
     let ends = certificate.ends().with_context(which)?;
@@ -119,49 +125,21 @@ fn configured(files: &TlsFiles) -> anyhow::Result<Arc<rustls::ServerConfig>> {
     Ok(tls)
 }
 
-/// Returns this peer's self-signed certificate. It is kept across restarts, so that clients who trust it still do. If it is
-/// missing or damaged, a new one is created.
-fn own_certificate(config: &Config, address: SocketAddr, url: &str) -> anyhow::Result<Certificate> {
-    let mut names = vec!["localhost".to_string(), "127.0.0.1".to_string(), config.name.clone()];
-    if !address.ip().is_unspecified() {
-        names.push(address.ip().to_string());
-    }
+/// The names by which clients may reach this peer.
+fn names_of(config: &Config, address: SocketAddr, url: &str) -> Names {
     let host = host_of(url.split_once("://").map_or(url, |(_, rest)| rest));
-    if !names.contains(&host) {
-        names.push(host.clone());
+    let mut all = vec!["localhost".to_string(), "127.0.0.1".to_string(), config.name.clone(), host.clone()];
+    if !address.ip().is_unspecified() {
+        all.push(address.ip().to_string());
     }
-    let (cert, key) = (config.data_dir.join("api.crt"), config.data_dir.join("api.key"));
-    if cert.exists() && key.exists() {
-        let own = read_certificate(&cert, &key);
-        match own.and_then(|own| server_config(&own).map(|_| own).map_err(Into::into)) {
-            Ok(own) => {
-                // Only check the host name that clients use; the other names in the certificate are optional.
-                if !own.is_for(&host) {
-                    // Clients may trust this certificate, so it is kept until the user deletes it.
-                    warn!(
-                        missing = host,
-                        certificate = %cert.display(),
-                        "the API's own certificate was made for other addresses: to have another one made, delete it and start again"
-                    );
-                }
-                return Ok(own);
-            }
-            Err(error) => {
-                warn!(%error, certificate = %cert.display(), "the API's own certificate is damaged")
-            }
-        }
-    }
-    let certificate = Certificate::self_signed(&names)?;
-    create_private_dir(&config.data_dir)?;
-    durable::write(&key, certificate.key_pem.as_bytes())?;
-    durable::write(&cert, certificate.certificate_pem.as_bytes())?;
-    info!("the API has a self-signed certificate: clients trust it with --ca {}", cert.display());
-    Ok(certificate)
+    all.sort();
+    all.dedup();
+    Names { host, all }
 }
 
 /// The URL for clients: the address on which the API listens. If it listens on all addresses, the host of the peer
 /// address is used.
-fn url_of(config: &Config, address: SocketAddr, secure: bool) -> String {
+pub(super) fn url_of(config: &Config, address: SocketAddr, secure: bool) -> String {
     let scheme = if secure { "https" } else { "http" };
     let peer = host_of(config.peer_advertise.as_deref().unwrap_or(&config.peer));
     let everywhere = |host: &str| host.parse::<IpAddr>().is_ok_and(|host| host.is_unspecified());
@@ -333,37 +311,7 @@ impl Collector for OwnMetrics {
 
 #[cfg(test)]
 mod tests {
-    #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::config::Flags;
-
-    #[test]
-    fn a_certificate_of_its_own_is_kept_and_made_again_where_a_crash_left_it_in_pieces() {
-        let dir = tempfile::tempdir().unwrap();
-        let flags = Flags {
-            data_dir: Some(dir.path().display().to_string()),
-            name: Some("p1".to_string()),
-            ..Flags::default()
-        };
-        let config = Config::read(&flags).unwrap();
-        let make = || {
-            own_certificate(&config, "10.0.0.1:7700".parse().unwrap(), "https://10.0.0.1:7700")
-                .unwrap()
-                .certificate_pem
-        };
-        let first = make();
-        assert_eq!(make(), first);
-        for file in ["api.crt", "api.key"] {
-            for left in [0, 100] {
-                let before = make();
-                let whole = std::fs::read(dir.path().join(file)).unwrap();
-                std::fs::write(dir.path().join(file), &whole[..left]).unwrap();
-                let again = make();
-                assert_ne!(again, before, "{file} of {left} bytes");
-                assert_eq!(make(), again);
-            }
-        }
-    }
 
     #[test]
     fn hosts_are_found_in_addresses_and_urls() {

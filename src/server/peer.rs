@@ -55,16 +55,7 @@ pub(crate) async fn run(config: Config, resumes: bool) -> anyhow::Result<()> {
 struct DiskFull(String);
 
 async fn run_once(config: Config, resumes: bool) -> anyhow::Result<()> {
-    let api = match Bound::bind(&config).await {
-        // There is no room for a new certificate.
-        Err(error) if config.start == Start::Open && room::is_full(&error) => {
-            if room::wait(&config.data_dir, None, true).await? == Room::Stopped {
-                return Ok(());
-            }
-            Bound::bind(&config).await?
-        }
-        bound => bound?,
-    };
+    let mut api = Bound::bind(&config).await?;
     if config.start == Start::Open
         && room::wait(&config.data_dir, Some(&api), resumes).await? == Room::Stopped
     {
@@ -77,6 +68,7 @@ async fn run_once(config: Config, resumes: bool) -> anyhow::Result<()> {
     };
     let peer = visibly(api.listener(), api.tls(), begin(&config.start, peer_config)).await?;
     let handle = peer.handle(Arc::new(peer.blocks().clone()));
+    api.certify(&config, &handle.keyring())?;
     if peer.identity().origin == Origin::Bootstrap {
         give_admin_token(&handle, &config.data_dir).await?;
     }

@@ -261,7 +261,7 @@ async fn away_from_loopback_the_api_has_a_certificate_of_its_own() {
     let data = dir.path().join("p1");
     let port = free_address().rsplit(':').next().unwrap().to_string();
     let _peer = alone(&data, &format!("0.0.0.0:{port}"), &[]);
-    let certificate = data.join("api.crt");
+    let certificate = data.join("ca.crt");
     let status = |ca: Option<&Path>, scheme: &str| {
         let mut command = Command::new(binary());
         command
@@ -284,7 +284,7 @@ async fn away_from_loopback_the_api_has_a_certificate_of_its_own() {
     let untrusted = status(None, "https");
     assert_eq!(untrusted.status.code(), Some(3));
     let said = stderr(&untrusted);
-    assert!(said.contains("certificate") && said.contains("--ca") && said.contains("api.crt"), "{said}");
+    assert!(said.contains("certificate") && said.contains("--ca") && said.contains("ca.crt"), "{said}");
     assert!(begun.elapsed() < Duration::from_secs(10), "it is told at once");
     let plain = status(None, "http");
     assert!(stderr(&plain).contains("use https://"), "{}", stderr(&plain));

@@ -22,7 +22,7 @@ use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 
-pub use tls::{Certificate, Error as TlsError, server_config};
+pub use tls::{Authority, Certificate, Error as TlsError, Issuer, server_config};
 pub(crate) use upgrade::{Upgrade, UpgradedStream};
 pub use waiting::answer_not_ready;
 

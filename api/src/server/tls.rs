@@ -1,4 +1,6 @@
-//! Certificates of the API: one that was configured, or a self-signed one.
+//! Certificates of the API: one that was configured, or one that the control plane's [`Authority`] signed.
+
+mod authority;
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -11,6 +13,14 @@ use rustls::client::verify_server_name;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::server::ParsedCertificate;
+use x509_parser::certificate::X509Certificate;
+
+pub use authority::Authority;
+
+/// The common name of a self-signed certificate.
+const SELF_SIGNED_NAME: &str = "rscaler API";
+/// How the common name of an [`Authority`] begins.
+const AUTHORITY_NAME: &str = "rscaler API authority";
 
 /// Why TLS cannot be set up.
 #[derive(Debug, thiserror::Error)]
@@ -29,7 +39,7 @@ pub enum Error {
     /// The certificate cannot be used.
     #[error("the certificate cannot be used: {0}")]
     Unusable(rustls::Error),
-    /// The self-signed certificate could not be created.
+    /// A certificate could not be created.
     #[error("a certificate could not be made")]
     Making(#[from] rcgen::Error),
     /// A name is neither a valid host name nor an IP address.
@@ -44,6 +54,17 @@ impl From<rustls::Error> for Error {
             other => Error::Unusable(other),
         }
     }
+}
+
+/// Who signed a certificate.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Issuer {
+    /// Its own key: see [`Certificate::self_signed`].
+    Itself,
+    /// The [`Authority`] of a control plane.
+    Authority,
+    /// Not rscaler.
+    Other,
 }
 
 /// A certificate chain with its private key, both as PEM.
@@ -67,20 +88,8 @@ impl Certificate {
     /// # Errors
     /// [`Error::Name`], [`Error::Making`].
     pub fn self_signed(names: &[String]) -> Result<Certificate, Error> {
-        let mut params = CertificateParams::default();
-        for name in names {
-            params.subject_alt_names.push(match name.parse::<IpAddr>() {
-                Ok(address) => SanType::IpAddress(address),
-                Err(_) => SanType::DnsName(name.as_str().try_into().map_err(|_| Error::Name(name.clone()))?),
-            });
-        }
-        let mut subject = DistinguishedName::new();
-        subject.push(DnType::CommonName, "rscaler API");
-        params.distinguished_name = subject;
-        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
         let key = KeyPair::generate()?;
-        let certificate = params.self_signed(&key)?;
+        let certificate = server_params(SELF_SIGNED_NAME, names)?.self_signed(&key)?;
         Ok(Certificate { certificate_pem: certificate.pem(), key_pem: key.serialize_pem() })
     }
 
@@ -97,21 +106,55 @@ impl Certificate {
     /// # Errors
     /// [`Error::Pem`].
     pub fn ends(&self) -> Result<jiff::Timestamp, Error> {
-        let unreadable = |why: String| Error::Pem { what: "certificate", why };
+        let seconds = self.inspect(|own| own.validity().not_after.timestamp())?;
+        jiff::Timestamp::from_second(seconds).map_err(unreadable)
+    }
+
+    /// Who signed the certificate, by the name that it gives. The signature is not verified.
+    ///
+    /// # Errors
+    /// [`Error::Pem`].
+    pub fn issuer(&self) -> Result<Issuer, Error> {
+        self.inspect(|own| match own.issuer().iter_common_name().find_map(|name| name.as_str().ok()) {
+            Some(SELF_SIGNED_NAME) => Issuer::Itself,
+            Some(name) if name.starts_with(AUTHORITY_NAME) => Issuer::Authority,
+            _ => Issuer::Other,
+        })
+    }
+
+    /// Reads something from the first certificate of the chain.
+    fn inspect<T>(&self, read: impl FnOnce(&X509Certificate<'_>) -> T) -> Result<T, Error> {
         let chain = read_chain(&self.certificate_pem)?;
-        let (_, own) =
-            x509_parser::parse_x509_certificate(&chain[0]).map_err(|error| unreadable(error.to_string()))?;
-        jiff::Timestamp::from_second(own.validity().not_after.timestamp())
-            .map_err(|error| unreadable(error.to_string()))
+        let (_, own) = x509_parser::parse_x509_certificate(&chain[0]).map_err(unreadable)?;
+        Ok(read(&own))
     }
 }
 
+/// A certificate that is only for TLS servers with these host names and IP addresses. It is valid from 1975 to 4096, so that no
+/// clock and no renewal can lock clients out.
+fn server_params(common_name: &str, names: &[String]) -> Result<CertificateParams, Error> {
+    let mut params = CertificateParams::default();
+    for name in names {
+        params.subject_alt_names.push(match name.parse::<IpAddr>() {
+            Ok(address) => SanType::IpAddress(address),
+            Err(_) => SanType::DnsName(name.as_str().try_into().map_err(|_| Error::Name(name.clone()))?),
+        });
+    }
+    params.distinguished_name = DistinguishedName::new();
+    params.distinguished_name.push(DnType::CommonName, common_name);
+    params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
+    params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
+    Ok(params)
+}
+
+fn unreadable(why: impl std::fmt::Display) -> Error {
+    Error::Pem { what: "certificate", why: why.to_string() }
+}
+
 fn read_chain(pem: &str) -> Result<Vec<CertificateDer<'static>>, Error> {
-    let unreadable = |why: String| Error::Pem { what: "certificate", why };
-    let chain: Vec<_> = CertificateDer::pem_slice_iter(pem.as_bytes())
-        .collect::<Result<_, _>>()
-        .map_err(|error| unreadable(error.to_string()))?;
-    if chain.is_empty() { Err(unreadable("there is none in the file".to_string())) } else { Ok(chain) }
+    let chain: Vec<_> =
+        CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<_, _>>().map_err(unreadable)?;
+    if chain.is_empty() { Err(unreadable("there is none in the file")) } else { Ok(chain) }
 }
 
 /// The TLS configuration of the server: TLS 1.2 and 1.3, HTTP/2 and HTTP/1.1. It always uses ring, even if another

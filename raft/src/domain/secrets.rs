@@ -174,6 +174,16 @@ impl Keyring {
         self.keys.get(&key_id).map(|key| sha256(&[b"rscaler key digest", key]))
     }
 
+    /// The secret from which the authority of the API's certificates is made. It comes from the oldest key, which every keyring
+    /// of a control plane keeps, so it is the same at every peer and at all times. Removed peers know it, too.
+    pub fn authority_seed(&self) -> [u8; 32] {
+        let (_, oldest) = self.keys.first_key_value().expect("a keyring is made and read with a key");
+        let mut seed = [0; 32];
+        let key = hmac::Key::new(hmac::HMAC_SHA256, oldest);
+        seed.copy_from_slice(hmac::sign(&key, b"rscaler API authority").as_ref());
+        seed
+    }
+
     /// Replaces all keys by `key`, so that golden bytes are the same in each run.
     #[cfg(test)]
     pub(crate) fn fix_keys(&mut self, key: &[u8; KEY_BYTES]) {
