@@ -1,0 +1,29 @@
+//! Tests the manual: its length, its links and its examples, and that the generated reference is up to date.
+
+mod commands;
+mod documents;
+mod links;
+mod page;
+mod reference;
+
+use page::Page;
+
+const README_WORDS_MAX: usize = 900;
+const PAGE_WORDS_MAX: usize = 2500;
+
+#[test]
+fn pages_stay_short() {
+    let too_long = Page::written().into_iter().filter_map(|page| {
+        let max = if page.path == "README.md" { README_WORDS_MAX } else { PAGE_WORDS_MAX };
+        let words = page.text.split_whitespace().count();
+        (words > max).then(|| format!("{}: {words} words; at most {max}", page.path))
+    });
+    assert_none(too_long);
+}
+
+/// Fails with all mistakes, one below the other.
+#[track_caller]
+fn assert_none(mistakes: impl IntoIterator<Item = String>) {
+    let mistakes: Vec<String> = mistakes.into_iter().collect();
+    assert!(mistakes.is_empty(), "\n{}\n", mistakes.join("\n"));
+}

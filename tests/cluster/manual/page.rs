@@ -1,0 +1,114 @@
+//! The pages of the manual, and what the tests need of their Markdown.
+
+use std::path::{Path, PathBuf};
+
+use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
+
+/// The folder of the generated pages.
+pub(super) const REFERENCE: &str = "docs/reference";
+
+/// The path of a file of the repository.
+pub(super) fn in_repository(path: impl AsRef<Path>) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join(path)
+}
+
+#[derive(Default)]
+pub(super) struct Page {
+    /// Relative to the repository.
+    pub(super) path: String,
+    pub(super) text: String,
+    /// The targets of links and pictures.
+    pub(super) links: Vec<Piece>,
+    /// The anchors of the headings.
+    pub(super) anchors: Vec<String>,
+    /// Code within running text.
+    pub(super) spans: Vec<Piece>,
+    /// Blocks of code, each with its language.
+    pub(super) blocks: Vec<(String, Piece)>,
+}
+
+/// A part of a page.
+pub(super) struct Piece {
+    /// `FILE:LINE`.
+    pub(super) place: String,
+    pub(super) text: String,
+}
+
+impl Page {
+    /// All pages but the generated ones.
+    pub(super) fn written() -> Vec<Page> {
+        let mut pages = vec![Page::read("README.md"), Page::read("CONTRIBUTING.md")];
+        pages.extend(Page::in_folder("docs"));
+        pages
+    }
+
+    pub(super) fn in_folder(folder: &str) -> Vec<Page> {
+        let entries = std::fs::read_dir(in_repository(folder)).unwrap();
+        let mut names: Vec<String> =
+            entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+        names.retain(|name| name.ends_with(".md"));
+        names.sort();
+        names.iter().map(|name| Page::read(&format!("{folder}/{name}"))).collect()
+    }
+
+    pub(super) fn read(path: &str) -> Page {
+        Page::parse(path, &std::fs::read_to_string(in_repository(path)).unwrap())
+    }
+
+    pub(super) fn parse(path: &str, text: &str) -> Page {
+        let mut page = Page { path: path.to_string(), text: text.to_string(), ..Page::default() };
+        let piece = |offset: usize, content: &str| {
+            let line = text[..offset].matches('\n').count() + 1;
+            Piece { place: format!("{path}:{line}"), text: content.to_string() }
+        };
+        // The text since the start of the last heading or block.
+        let mut content = String::new();
+        let mut language = String::new();
+        for (event, range) in Parser::new_ext(text, Options::ENABLE_TABLES).into_offset_iter() {
+            match event {
+                Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => {
+                    page.links.push(piece(range.start, &dest_url));
+                }
+                Event::Start(Tag::Heading { .. }) => content.clear(),
+                Event::Start(Tag::CodeBlock(kind)) => {
+                    content.clear();
+                    language = match kind {
+                        CodeBlockKind::Fenced(language) => language.to_string(),
+                        CodeBlockKind::Indented => String::new(),
+                    };
+                }
+                Event::Text(part) => content.push_str(&part),
+                Event::Code(code) => {
+                    content.push_str(&code);
+                    page.spans.push(piece(range.start, &code));
+                }
+                Event::End(TagEnd::Heading(_)) => page.anchors.push(anchor(&content)),
+                Event::End(TagEnd::CodeBlock) => {
+                    page.blocks.push((language.clone(), piece(range.start, &content)))
+                }
+                _ => {}
+            }
+        }
+        page
+    }
+
+    pub(super) fn blocks_in<'a>(&'a self, language: &'a str) -> impl Iterator<Item = &'a Piece> {
+        self.blocks.iter().filter(move |(its, _)| its == language).map(|(_, block)| block)
+    }
+}
+
+/// The anchor that GitHub gives a heading.
+pub(super) fn anchor(heading: &str) -> String {
+    let kept = heading.chars().filter(|c| c.is_alphanumeric() || [' ', '-', '_'].contains(c));
+    kept.collect::<String>().to_lowercase().replace(' ', "-")
+}
+
+#[test]
+fn each_block_names_a_language_so_that_none_escapes_its_check() {
+    const LANGUAGES: [&str; 5] = ["sh", "yaml", "json", "ini", "text"];
+    let blocks = Page::written().into_iter().flat_map(|page| page.blocks);
+    let unknown = blocks.filter(|(language, _)| !LANGUAGES.contains(&language.as_str()));
+    super::assert_none(
+        unknown.map(|(language, block)| format!("{}: `{language}` is none of {LANGUAGES:?}", block.place)),
+    );
+}
