@@ -9,6 +9,7 @@ mod backups;
 mod config;
 mod error;
 mod keys;
+mod legacy;
 mod loops;
 mod recover;
 mod restore;
@@ -28,7 +29,7 @@ pub use backups::Backups;
 pub use config::PeerConfig;
 pub use error::{Error, Stopped};
 pub use recover::{Survivor, recover, survey};
-pub use restore::restore;
+pub use restore::{read_keyring, restore};
 
 use self::start::start;
 use crate::command::{Command, Outcome, Proposal};
@@ -112,7 +113,8 @@ impl PeerSetup {
     }
 
     fn refuse_identity(&self) -> Result<(), Error> {
-        match self.data.identity()? {
+        let earlier = legacy::identity(&self.data)?;
+        match if earlier.is_some() { earlier } else { self.data.identity()? } {
             None => Ok(()),
             Some(identity) => Err(Error::AlreadyPeer {
                 dir: self.data.path().display().to_string(),
@@ -196,12 +198,14 @@ impl Peer {
         start(setup, identity, Expected::Nothing).await
     }
 
-    /// Starts the peer that the data directory belongs to.
+    /// Starts the peer that the data directory belongs to. A directory of the first release is converted, for which most
+    /// voters have to be started with this version.
     ///
     /// # Errors
     /// [`Error`].
     pub async fn open(config: PeerConfig) -> Result<Peer, Error> {
         let setup = PeerSetup::new(config)?;
+        legacy::convert(&setup).await?;
         let identity = setup
             .data
             .identity()?

@@ -10,7 +10,6 @@ use futures::StreamExt;
 use rscaler_api::client::Client;
 use rscaler_raft::durable;
 use rscaler_raft::peer::{self, PeerConfig};
-use rscaler_raft::secrets::Keyring;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::failure::{Done, Failure};
@@ -111,7 +110,7 @@ pub(crate) async fn restore(args: RestoreArgs) -> Done {
         Failure::Failed(format!("cannot read {}: {error}", what.display()))
     };
     let keyring = std::fs::read(&args.keyring).map_err(|error| cannot(&args.keyring, error))?;
-    let keyring = Keyring::decode(&keyring)
+    let keyring = peer::read_keyring(&keyring)
         .map_err(|error| Failure::Failed(format!("{} is no keyring: {error}", args.keyring.display())))?;
     let file = File::open(&args.file).map_err(|error| cannot(&args.file, error))?;
     let api_url = format!("http://{}", args.api);

@@ -15,7 +15,7 @@ use crate::codec::{self, FormatKind};
 use crate::identity::ControlPlaneId;
 use crate::store::{BlockKey, Error as StoreError, ExportedPart, Manifest, SnapshotHandle};
 
-/// The only schema that this version reads and writes.
+/// The schema that this version writes.
 const SCHEMA: u16 = 6;
 
 /// One piece of a backup. The order of the variants is part of the format: only append.
@@ -108,6 +108,7 @@ pub fn pieces(
 /// Reads a backup. Keeps one piece in memory at a time.
 pub struct Reader<R> {
     source: R,
+    schema: u16,
     read: u64,
 }
 
@@ -117,16 +118,22 @@ impl<R: Read> Reader<R> {
     /// # Errors
     /// [`Error`].
     pub fn begin(source: R) -> Result<(Reader<R>, ControlPlaneId, Manifest), Error> {
-        let mut reader = Reader { source, read: 0 };
+        let (reader, control_plane, manifest) = Reader::begin_with_schema(source, SCHEMA)?;
+        Ok((reader, control_plane, Manifest::decode(&manifest)?))
+    }
+
+    /// Like [`Reader::begin`], for pieces in envelopes of any schema. The manifest is not decoded.
+    pub(crate) fn begin_with_schema(
+        source: R,
+        schema: u16,
+    ) -> Result<(Reader<R>, ControlPlaneId, Vec<u8>), Error> {
+        let mut reader = Reader { source, schema, read: 0 };
         let first = reader.next_piece().map_err(|error| match error {
             Error::Broken(_) | Error::Format(codec::Error::Corrupt { .. }) => Error::Other,
             other => other,
         });
         match first? {
-            Piece::Header { control_plane, manifest } => {
-                let manifest = Manifest::decode(&manifest)?;
-                Ok((reader, control_plane, manifest))
-            }
+            Piece::Header { control_plane, manifest } => Ok((reader, control_plane, manifest)),
             _ => Err(Error::Other),
         }
     }
@@ -159,7 +166,7 @@ impl<R: Read> Reader<R> {
         let mut bytes = vec![0; length];
         self.source.read_exact(&mut bytes).map_err(cut)?;
         self.read += 1;
-        Ok(codec::decode(FormatKind::Backup, SCHEMA, &bytes)?)
+        Ok(codec::decode(FormatKind::Backup, self.schema, &bytes)?)
     }
 }
 

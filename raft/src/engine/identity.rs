@@ -24,8 +24,8 @@ use crate::durable;
 use crate::model::{Neighbour, PeerId};
 use crate::secrets::{self, Keyring, SecretBytes};
 
-/// The format of the identity file. This file is read before any other, so raising it refuses all older data directories. Formats
-/// that a start converts have the version of the checkpoint instead.
+/// The format of the identity file. This file is read before any other, so it is raised only with a conversion of the whole
+/// directory. Formats that the store converts by itself have the version of the checkpoint instead.
 pub(crate) const IDENTITY_SCHEMA: u16 = 7;
 const NEIGHBOURS_SCHEMA: u16 = 1;
 const IDENTITY_FILE: &str = "identity";

@@ -79,6 +79,9 @@ pub enum Error {
     /// The control plane can't be recovered or restored from this data.
     #[error("could not recover the control plane: {0}")]
     Recovery(String),
+    /// The data of an earlier release can't be converted.
+    #[error("could not convert the data of the earlier release: {0}")]
+    Conversion(String),
     /// The control plane could not be created.
     #[error("could not create the control plane: {0}")]
     Founding(String),

@@ -12,8 +12,8 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 use tracing::info;
 
-use super::Error;
 use super::start::open_store;
+use super::{Error, legacy};
 use crate::codec::{self, FormatKind};
 use crate::command::{Command, Proposal};
 use crate::consensus::read_state;
@@ -41,12 +41,24 @@ pub struct Survivor {
     pub peers: Vec<(PeerId, Peer)>,
 }
 
+impl Survivor {
+    fn new(identity: Identity, last: LogPosition, state: &State) -> Survivor {
+        let peers = state.peers().map(|(id, peer)| (id, Peer::clone(peer))).collect();
+        Survivor { identity, last, at: state.clock().wall, peers }
+    }
+}
+
 /// Reads what a stopped peer has.
 ///
 /// # Errors
 /// [`Error`], for example if the directory does not belong to a peer, the peer is running, or its data can't be opened.
 pub async fn survey(dir: &Path) -> Result<Survivor, Error> {
-    let stopped = StoppedPeer::open(dir).await?;
+    let data = lock(dir)?;
+    if let Some(identity) = legacy::identity(&data)? {
+        let (state, last) = legacy::survey(&data, &identity).await?;
+        return Ok(Survivor::new(identity, last, &state));
+    }
+    let stopped = StoppedPeer::open(data).await?;
     let survivor = stopped.survivor();
     stopped.close().await;
     Ok(survivor)
@@ -57,13 +69,34 @@ pub async fn survey(dir: &Path) -> Result<Survivor, Error> {
 /// # Errors
 /// Like [`survey`], and if the peer was removed from the control plane.
 pub async fn recover(dir: &Path) -> Result<Survivor, Error> {
-    let stopped = StoppedPeer::open(dir).await?;
+    let stopped = StoppedPeer::open(lock(dir)?).await?;
     let survivor = stopped.survivor();
     let recovered = stopped.go_on_alone(&survivor).await;
     stopped.close().await;
     recovered?;
     info!(peer = %survivor.identity.peer, last = ?survivor.last, "this peer is now the only one of its control plane");
     Ok(survivor)
+}
+
+fn nobody(dir: &Path) -> Error {
+    Error::NoPeer { dir: dir.display().to_string() }
+}
+
+/// Locks the data directory of a stopped peer.
+fn lock(dir: &Path) -> Result<DataDir, Error> {
+    if !dir.is_dir() {
+        // [`DataDir::open`] would create the directory.
+        return Err(nobody(dir));
+    }
+    // If root wrote files here, the peer itself could not read them.
+    let owner = std::fs::metadata(dir).map_or(0, |dir| dir.uid());
+    if owner != rustix::process::geteuid().as_raw() {
+        return Err(Error::Recovery(format!(
+            "{} belongs to user {owner}: run this as that user, with `sudo -u '#{owner}' rscaler recover …`",
+            dir.display()
+        )));
+    }
+    Ok(DataDir::open(dir)?)
 }
 
 /// The data of a peer that is not running, with the whole log applied to the state.
@@ -79,22 +112,9 @@ struct StoppedPeer {
 }
 
 impl StoppedPeer {
-    async fn open(dir: &Path) -> Result<StoppedPeer, Error> {
-        let nobody = || Error::NoPeer { dir: dir.display().to_string() };
-        if !dir.is_dir() {
-            // [`DataDir::open`] would create the directory.
-            return Err(nobody());
-        }
-        // If root wrote files here, the peer itself could not read them.
-        let owner = std::fs::metadata(dir).map_or(0, |dir| dir.uid());
-        if owner != rustix::process::geteuid().as_raw() {
-            return Err(Error::Recovery(format!(
-                "{} belongs to user {owner}: run this as that user, with `sudo -u '#{owner}' rscaler recover …`",
-                dir.display()
-            )));
-        }
-        let data = DataDir::open(dir)?;
-        let identity = data.identity()?.ok_or_else(nobody)?;
+    async fn open(data: DataDir) -> Result<StoppedPeer, Error> {
+        legacy::convert_alone(&data).await?;
+        let identity = data.identity()?.ok_or_else(|| nobody(data.path()))?;
         let (wal, opened) = open_store(&data, Expected::Log, Fatal::new()).await?;
         let store = match opened {
             Opened::Ready(store) => store,
@@ -129,12 +149,7 @@ impl StoppedPeer {
     }
 
     fn survivor(&self) -> Survivor {
-        Survivor {
-            identity: self.identity.clone(),
-            last: self.last,
-            at: self.state.clock().wall,
-            peers: self.state.peers().map(|(id, peer)| (id, Peer::clone(peer))).collect(),
-        }
+        Survivor::new(self.identity.clone(), self.last, &self.state)
     }
 
     async fn go_on_alone(&self, survivor: &Survivor) -> Result<(), Error> {
@@ -159,6 +174,10 @@ impl StoppedPeer {
         let term = self.last.term.max(self.vote.term) + 1;
         let entries = (self.last.index + 1..).zip(records);
         let entries = entries.map(|(index, record)| (LogPosition { term, index }, record));
+        if self.wal.state().next_index() <= self.last.index {
+            // The checkpoint is ahead of the log, as after a conversion or a power failure. The log must not have a hole.
+            self.wal.purge(self.last).map_err(|error| store::Error::io("writing to the log", error))?;
+        }
         self.synced(|done| self.wal.save_vote(Vote { term, committed: false, peer: own.0 }, done)).await?;
         self.synced(|done| self.wal.append(entries, done)).await?;
         self.data.save_neighbours(&[])?;

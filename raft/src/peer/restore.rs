@@ -4,15 +4,16 @@
 //! id of its own and one peer, with a new key and a number that no peer of the old one had. The keyring of the old
 //! control plane is needed, because secrets in the backup are sealed with it.
 
-use std::io::Read;
+use std::io::{Cursor, Read};
 use std::sync::Arc;
 
 use tokio::sync::mpsc;
 use tracing::info;
 
 use super::start::open_store;
-use super::{Error, PeerConfig, PeerSetup};
+use super::{Error, PeerConfig, PeerSetup, legacy};
 use crate::backup::{self, Piece};
+use crate::codec;
 use crate::consensus::read_state;
 use crate::identity::{ControlPlaneId, Identity, Origin};
 use crate::model::{self, Fingerprint, Kind, LogPosition, PeerId, PeerRole};
@@ -29,6 +30,14 @@ const BLOCKS_LISTED_MAX: usize = 256;
 /// How many pieces may be read before they are stored.
 const PIECES_AHEAD: usize = 4;
 
+/// Reads the file `keyring` of any release.
+///
+/// # Errors
+/// Those of [`Keyring::decode`].
+pub fn read_keyring(bytes: &[u8]) -> Result<Keyring, codec::Error> {
+    Keyring::decode(bytes).or_else(|error| legacy::read_keyring(bytes).ok_or(error))
+}
+
 /// Restores a backup into the data directory of `config`, which must not belong to a peer yet. The result is the first
 /// peer of a new control plane with the data of `source`. Then start it like any peer.
 ///
@@ -44,7 +53,7 @@ pub async fn restore(
     if let Some(path) = setup.data.stored().first() {
         return Err(Error::left_over(path));
     }
-    let restored = restore_into(&setup, old, source).await;
+    let restored = restore_into(&setup, old, Box::new(source)).await;
     for path in setup.data.stored().iter().filter(|_| restored.is_err()) {
         // If this fails, the next attempt says that files are left.
         let _ = std::fs::remove_file(path).or_else(|_| std::fs::remove_dir_all(path));
@@ -55,13 +64,18 @@ pub async fn restore(
 async fn restore_into(
     setup: &PeerSetup,
     old: &Keyring,
-    source: impl Read + Send + 'static,
+    source: Box<dyn Read + Send>,
 ) -> Result<Identity, Error> {
     let (wal, opened) = open_store(&setup.data, Expected::Nothing, Fatal::new()).await?;
     let Opened::Ready(store) = opened else {
         return Err(Error::Founding("the data directory is not empty".to_string()));
     };
-    let state = receive(&store, source).await?;
+    let (beginning, source) = peek(source).await?;
+    let state = if legacy::is_backup(&beginning) {
+        legacy::receive(&store, old, source).await?
+    } else {
+        receive(&store, source).await?
+    };
     let key = certificate::generate_key()?;
     let keys = *state.keys();
     let held =
@@ -72,7 +86,7 @@ async fn restore_into(
             keys.current
         ))
     })?;
-    opens_secrets(&keyring, &state)?;
+    opens_secrets(&keyring, &state, &Kind::ALL)?;
     let peer =
         save_first_state(setup, &store, state, certificate::fingerprint(&key)?, keyring.newest()).await?;
 
@@ -89,10 +103,20 @@ async fn restore_into(
     Ok(identity)
 }
 
-/// Refuses a keyring of another control plane, which can't open any sealed value of the backup. This check is needed
+/// Returns the first bytes of a backup, which say what format it has, and the whole backup.
+async fn peek(mut source: Box<dyn Read + Send>) -> Result<(Vec<u8>, Box<dyn Read + Send>), Error> {
+    let peeked = tokio::task::spawn_blocking(move || {
+        let mut beginning = Vec::new();
+        source.by_ref().take(codec::HEADER_BYTES as u64).read_to_end(&mut beginning)?;
+        Ok((beginning.clone(), Box::new(Cursor::new(beginning).chain(source)) as Box<dyn Read + Send>))
+    });
+    peeked.await.map_err(|error| Error::Founding(error.to_string()))?.map_err(Error::Backup)
+}
+
+/// Refuses a keyring of another control plane, which can't open any sealed value of these `kinds`. This check is needed
 /// because the state has no digest of the key until keys are replaced for the first time.
-fn opens_secrets(keyring: &Keyring, state: &State) -> Result<(), Error> {
-    let all = Kind::ALL.into_iter().flat_map(|kind| state.objects_of(kind));
+pub(super) fn opens_secrets(keyring: &Keyring, state: &State, kinds: &[Kind]) -> Result<(), Error> {
+    let all = kinds.iter().flat_map(|kind| state.objects_of(*kind));
     let mut sealed = all.flat_map(|(name, object)| object.spec.sealed(name)).peekable();
     if sealed.peek().is_none() || sealed.any(|(path, value)| keyring.open(&path, value).is_ok()) {
         return Ok(());

@@ -2,6 +2,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -32,7 +33,17 @@ const SNAPSHOT_PAUSE: Duration = Duration::from_secs(1);
 const LOG_PAUSE: Duration = Duration::from_secs(1);
 
 /// Creates and starts all parts of a peer, in the order of their dependencies.
-pub(super) async fn start(setup: PeerSetup, identity: Identity, expected: Expected) -> Result<Peer, Error> {
+///
+/// The future is boxed so that its code, and with it that of openraft, is generated here, and not again in each package that awaits it.
+pub(super) fn start(
+    setup: PeerSetup,
+    identity: Identity,
+    expected: Expected,
+) -> BoxFuture<'static, Result<Peer, Error>> {
+    Box::pin(start_parts(setup, identity, expected))
+}
+
+async fn start_parts(setup: PeerSetup, identity: Identity, expected: Expected) -> Result<Peer, Error> {
     let runtime = RaftRuntime::start().map_err(Error::Threads)?;
     let raft_runtime = runtime.handle();
     let PeerSetup { config, data, listener, addr } = setup;

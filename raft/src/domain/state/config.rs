@@ -158,7 +158,7 @@ impl State {
         self.record_revision(origin, event, format!("{kind} `{name}` was {did}"), revision);
     }
 
-    fn put_drafted(&mut self, preview: Preview, keys: Vec<(Kind, Name)>) -> Reply {
+    pub(super) fn put_drafted(&mut self, preview: Preview, keys: Vec<(Kind, Name)>) -> Reply {
         let moves_work = keys.iter().any(|(kind, _)| matches!(kind, Kind::Node | Kind::JvmProfile));
         let mut left_host_keys = Vec::new();
         for ((key, changed), (before, after)) in keys.into_iter().zip(&preview.changed).zip(&preview.objects)
@@ -193,6 +193,21 @@ impl State {
     }
 
     fn draft(&self, index: u64, changes: &[Change]) -> Result<(Preview, Vec<(Kind, Name)>), Rejection> {
+        let (draft, preview, keys) = self.draft_unchecked(index, changes)?;
+        self.check_draft(&draft, &keys, |_, _| false)?;
+        self.check_config_size(&preview.objects)?;
+        let created =
+            keys.iter().zip(&preview.changed).filter(|(_, changed)| changed.effect == Effect::Created);
+        self.check_pending_deletions(created.map(|(key, _)| key))?;
+        Ok((preview, keys))
+    }
+
+    /// The objects after the changes. Checks only what each change expects to find.
+    pub(super) fn draft_unchecked(
+        &self,
+        index: u64,
+        changes: &[Change],
+    ) -> Result<(Draft<'_>, Preview, Vec<(Kind, Name)>), Rejection> {
         if changes.len() > CHANGES_MAX {
             return Err(State::too_many(format!("at most {CHANGES_MAX} objects can be changed at once")));
         }
@@ -231,12 +246,7 @@ impl State {
             draft.changed.insert(key.clone(), after);
             keys.push(key);
         }
-        self.check_draft(&draft, &keys)?;
-        self.check_config_size(&preview.objects)?;
-        let created =
-            keys.iter().zip(&preview.changed).filter(|(_, changed)| changed.effect == Effect::Created);
-        self.check_pending_deletions(created.map(|(key, _)| key))?;
-        Ok((preview, keys))
+        Ok((draft, preview, keys))
     }
 
     fn draft_put(
@@ -273,12 +283,19 @@ impl State {
     }
 
     /// Checks the fields and references of changed objects, and that no object refers to a deleted one.
-    fn check_draft(&self, draft: &Draft<'_>, keys: &[(Kind, Name)]) -> Result<(), Rejection> {
+    pub(super) fn check_draft(
+        &self,
+        draft: &Draft<'_>,
+        keys: &[(Kind, Name)],
+        excused: fn(&Spec, &FieldError) -> bool,
+    ) -> Result<(), Rejection> {
         let mut errors: Vec<FieldError> = Vec::new();
         for (position, key) in keys.iter().enumerate() {
             if let Some(object) = draft.get(key.0, &key.1) {
                 let document = u32::try_from(position).unwrap_or(u32::MAX);
-                validate::object(draft, &key.1, object, document, &mut errors);
+                let mut found = Vec::new();
+                validate::object(draft, &key.1, object, document, &mut found);
+                errors.extend(found.into_iter().filter(|error| !excused(&object.spec, error)));
             }
         }
         if !errors.is_empty() {

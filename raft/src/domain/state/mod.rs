@@ -21,7 +21,8 @@
 //!   (keys), `levels`;
 //! - time: `clock` (what happens as time passes);
 //! - what users can look up later: `events`, `history`, `kept`; answers to repeated requests: `requests`;
-//! - storage and comparison: `table`, `keys`, `trigger_keys`, `sizes`, `views`, `digest`; what has changed: `notice`.
+//! - storage and comparison: `table`, `keys`, `trigger_keys`, `sizes`, `views`, `digest`; what has changed: `notice`;
+//! - the data of an earlier release: `import`.
 
 mod alerts;
 mod approvals;
@@ -45,6 +46,7 @@ pub(crate) mod golden;
 mod healing;
 mod history;
 mod host_keys;
+mod import;
 mod kept;
 mod keys;
 mod levels;
@@ -134,6 +136,7 @@ use serde::{Deserialize, Serialize};
 pub use config::{After, Before, Preview};
 pub use digest::{StateDigest, Undigested, digests_differ};
 pub use history::Usage;
+pub(crate) use import::{ImportedGlobals, plan_row};
 pub use machines::ClusterSize;
 pub use notice::Notice;
 use pending_deletions::PendingDeletion;

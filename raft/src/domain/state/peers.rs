@@ -233,7 +233,7 @@ impl State {
     }
 
     /// Deletes all join tokens. A removed peer knows them, so it could pretend to new peers that it is the control plane.
-    fn forget_join_tokens(&mut self) {
+    pub(super) fn forget_join_tokens(&mut self) {
         for hash in self.join_tokens.iter().map(|(hash, _)| *hash).collect::<Vec<_>>() {
             self.join_tokens.remove(&hash);
         }

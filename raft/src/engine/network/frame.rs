@@ -67,6 +67,8 @@ pub enum Kind {
     Keys = 55,
     /// A payload for the leader to commit with its next write.
     ProposeUnhurried = 56,
+    /// Asks a peer that converts the data of an earlier release how far its log reaches, and whom it supports.
+    Conversion = 57,
     /// Asks to join the control plane. A client that is not a peer can send only this, and [`Kind::Challenge`] before
     /// it.
     Join = 64,
@@ -75,7 +77,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    const ALL: [Kind; 21] = [
+    const ALL: [Kind; 22] = [
         Kind::Hello,
         Kind::Failure,
         Kind::Ping,
@@ -97,6 +99,7 @@ impl Kind {
         Kind::Join,
         Kind::Challenge,
         Kind::ProposeUnhurried,
+        Kind::Conversion,
     ];
 
     /// Whether a peer that is missing in the state here may send it, because Raft needs it. All other kinds would give
@@ -123,6 +126,7 @@ impl Kind {
             | Kind::Peers
             | Kind::Keys
             | Kind::Join
+            | Kind::Conversion
             | Kind::Challenge => false,
         }
     }

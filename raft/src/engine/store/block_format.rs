@@ -81,7 +81,7 @@ impl BlockInfo {
         out
     }
 
-    pub(super) fn decode(from: &[u8; BlockInfo::ENCODED_BYTES]) -> BlockInfo {
+    pub(crate) fn decode(from: &[u8; BlockInfo::ENCODED_BYTES]) -> BlockInfo {
         fn take<const N: usize>(from: &[u8], at: usize) -> [u8; N] {
             let mut out = [0; N];
             out.copy_from_slice(&from[at..at + N]);

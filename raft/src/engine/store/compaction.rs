@@ -190,7 +190,7 @@ fn begin_fresh(volume: &dyn Volume, dir: &Path) -> Result<Arc<dyn Database>, Err
 
 /// Cleans up after a crash during [`Compacted::replace`]. Before the second rename the old directory counts, after it
 /// the new one.
-pub(super) fn recover_dir(volume: &dyn Volume, dir: &Path) -> Result<(), Error> {
+pub(crate) fn recover_dir(volume: &dyn Volume, dir: &Path) -> Result<(), Error> {
     let old = dir.with_extension("old");
     if volume.is_dir(&old) && !volume.is_dir(dir) {
         volume.rename(&old, dir)?;

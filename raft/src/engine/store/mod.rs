@@ -37,6 +37,7 @@ pub mod wal;
 
 pub use block_format::{BlockInfo, BlockKey, NewBlock};
 pub use blocks::{Blocks, Damage};
+pub(crate) use compaction::recover_dir;
 pub use config::StoreConfig;
 pub use disk::{BlockInfos, Changes, Opened, PendingSnapshot, RowSource, Store};
 pub use error::Error;
@@ -44,5 +45,7 @@ pub use fatal::{Failure, Fatal, is_disk_full};
 pub(crate) use files::free_bytes;
 pub use log::Log;
 pub use membership::{Applied, MembershipRecord, StoredMembership};
+pub(crate) use parts::{Joiner, Part, Row};
 pub use snapshot::{ExportedPart, Incoming, Manifest, Section, SectionKind, SnapshotHandle, Wanted};
+pub(crate) use snapshot::{read_infos, read_parts};
 pub use space::{Space, SpaceWatch, damaged_states, enough_bytes, make_room};

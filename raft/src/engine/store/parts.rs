@@ -15,11 +15,11 @@ use crate::codec;
 pub(super) const PART_BYTES_MAX: usize = 6 << 10;
 
 /// A key with its whole value.
-pub(super) type Row = (Vec<u8>, Vec<u8>);
+pub(crate) type Row = (Vec<u8>, Vec<u8>);
 
 /// A part of a row.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Part<'a> {
+pub(crate) struct Part<'a> {
     pub(super) key: &'a [u8],
     pub(super) part: u16,
     pub(super) parts: u16,
@@ -50,7 +50,7 @@ impl<'a> Part<'a> {
     }
 
     /// Decodes and checks what [`Part::stored_key`] and [`Part::stored_value`] returned.
-    pub(super) fn read(key: &'a [u8], value: &'a [u8]) -> Result<Part<'a>, Error> {
+    pub(crate) fn read(key: &'a [u8], value: &'a [u8]) -> Result<Part<'a>, Error> {
         let read = || {
             let (len, rest) = key.get(4..)?.split_first_chunk::<2>()?;
             let (key, part) = rest.split_at_checked(usize::from(u16::from_be_bytes(*len)))?;
@@ -92,11 +92,11 @@ pub(super) fn split<'a>(key: &'a [u8], value: &'a [u8]) -> Result<impl Iterator<
 
 /// Joins parts to rows. It has the row that is not complete yet, with the numbers of its next part and of all its parts.
 #[derive(Default)]
-pub(super) struct Joiner(Option<(Row, u16, u16)>);
+pub(crate) struct Joiner(Option<(Row, u16, u16)>);
 
 impl Joiner {
     /// Returns the row if this was its last part.
-    pub(super) fn add(&mut self, part: Part<'_>) -> Result<Option<Row>, Error> {
+    pub(crate) fn add(&mut self, part: Part<'_>) -> Result<Option<Row>, Error> {
         let ((key, mut value), next, parts) =
             self.0.take().unwrap_or_else(|| ((part.key.to_vec(), Vec::new()), 0, part.parts));
         if (part.key, part.part, part.parts) != (&key, next, parts) {
@@ -112,7 +112,7 @@ impl Joiner {
     }
 
     /// Fails if the last row is not complete.
-    pub(super) fn finish(&mut self) -> Result<(), Error> {
+    pub(crate) fn finish(&mut self) -> Result<(), Error> {
         self.0.take().map_or(Ok(()), |((key, _), next, _)| Err(damaged(&key, &format!("lacks part {next}"))))
     }
 }

@@ -41,6 +41,7 @@ variants!(frame_kinds: Kind {
     Kind::Join => Kind::Join,
     Kind::Challenge => Kind::Challenge,
     Kind::ProposeUnhurried => Kind::ProposeUnhurried,
+    Kind::Conversion => Kind::Conversion,
 });
 
 fn block_on<T>(future: impl Future<Output = T>) -> T {

@@ -122,7 +122,7 @@ pub(super) fn put_part(section: &mut Vec<u8>, part: Part<'_>) -> Result<(), Erro
 ///
 /// # Errors
 /// [`Error::Corrupt`].
-pub(super) fn read_parts(section: &[u8]) -> Result<Vec<Part<'_>>, Error> {
+pub(crate) fn read_parts(section: &[u8]) -> Result<Vec<Part<'_>>, Error> {
     let damaged = || Error::corrupt("a snapshot's section", "its rows do not decode");
     let mut out = Vec::new();
     let mut rest = section;
@@ -146,7 +146,7 @@ pub(super) fn read_parts(section: &[u8]) -> Result<Vec<Part<'_>>, Error> {
 ///
 /// # Errors
 /// [`Error::Corrupt`].
-pub(super) fn read_infos(section: &[u8]) -> Result<Vec<BlockInfo>, Error> {
+pub(crate) fn read_infos(section: &[u8]) -> Result<Vec<BlockInfo>, Error> {
     let (whole, rest) = section.as_chunks::<{ BlockInfo::ENCODED_BYTES }>();
     if !rest.is_empty() {
         return Err(Error::corrupt("a snapshot's section", "its list of blocks does not decode"));

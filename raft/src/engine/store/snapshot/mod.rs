@@ -30,6 +30,7 @@ pub(crate) use manifest::fuzz_sections;
 #[cfg(test)]
 pub(super) use manifest::golden;
 pub use manifest::{Manifest, Section, SectionKind};
+pub(crate) use manifest::{read_infos, read_parts};
 
 use super::blocks::Blocks;
 use super::deletions::{Pin, Pins};

@@ -1,0 +1,68 @@
+//! The keyring of the first release, and the keys of its peers from now on.
+//!
+//! Its peers had certificates of an authority whose key was in the keyring. Today the state records each peer's own key, which
+//! the old state does not have. So each peer's new key is derived from that of the authority: all peers can compute all
+//! fingerprints without asking anybody. The authority's key is not kept. An old copy of it can still be used to pose as a
+//! converted peer, as it could before, until that peer is replaced.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use ring::hmac;
+
+use crate::codec::{self, FormatKind};
+use crate::identity;
+use crate::model::{Fingerprint, PeerId};
+use crate::network::certificate;
+use crate::peer::Error;
+use crate::secrets::{Keyring, SecretBytes};
+
+/// The keyring has kept its schema, although it has lost its last field.
+const KEYRING_SCHEMA: u16 = 1;
+/// What stands before the 32 bytes of an Ed25519 key in PKCS #8 (RFC 8410, section 10.3).
+const ED25519_PKCS8: [u8; 16] = [0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20];
+
+#[derive(Clone)]
+pub(super) struct Keys {
+    keyring: Keyring,
+    authority: SecretBytes,
+}
+
+/// Reads a keyring of the first release. `None` if `bytes` are something else.
+pub(in crate::peer) fn read_keyring(bytes: &[u8]) -> Option<Keyring> {
+    Keys::decode(bytes).ok().map(|keys| keys.keyring)
+}
+
+impl Keys {
+    pub(super) fn read(dir: &Path) -> Result<Keys, Error> {
+        let path = dir.join("keyring");
+        let bytes = match std::fs::read(&path) {
+            Ok(bytes) => bytes,
+            Err(source) => return Err(identity::Error::Io { action: "read", path, source }.into()),
+        };
+        Ok(Keys::decode(&bytes).map_err(|source| identity::Error::Format { path, source })?)
+    }
+
+    fn decode(bytes: &[u8]) -> Result<Keys, codec::Error> {
+        let (current, keys, authority): (u32, BTreeMap<u32, SecretBytes>, SecretBytes) =
+            codec::decode(FormatKind::Identity, KEYRING_SCHEMA, bytes)?;
+        let keyring =
+            Keyring::decode(&codec::encode(FormatKind::Identity, KEYRING_SCHEMA, &(current, keys))?)?;
+        Ok(Keys { keyring, authority })
+    }
+
+    pub(super) fn keyring(&self) -> &Keyring {
+        &self.keyring
+    }
+
+    /// A peer's private key, PKCS #8. It is for Ed25519, of which any 32 bytes are a key.
+    pub(super) fn of_peer(&self, peer: PeerId) -> SecretBytes {
+        let authority = hmac::Key::new(hmac::HMAC_SHA256, &self.authority);
+        let seed = hmac::sign(&authority, format!("rscaler key of peer {peer}").as_bytes());
+        SecretBytes::new([&ED25519_PKCS8[..], seed.as_ref()].concat())
+    }
+
+    pub(super) fn fingerprint(&self, peer: PeerId) -> Result<Fingerprint, Error> {
+        Ok(certificate::fingerprint(&self.of_peer(peer))?)
+    }
+}
