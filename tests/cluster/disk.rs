@@ -148,8 +148,8 @@ async fn a_peer_without_room_for_its_certificate_waits_instead_of_restarting() {
     peer.stop();
     let Some(disk) = SmallDisk::in_place_of(&peer.data) else { return };
     disk.fill_to(0);
-    // Away from loopback, the API needs a certificate.
-    peer.api = peer.api.replace("127.0.0.1", "0.0.0.0");
+    // Written like this, the loopback address counts as any other, so the API needs a certificate.
+    peer.api = peer.api.replace("127.0.0.1", "[::ffff:127.0.0.1]");
     peer.restart();
     let says = async |text: &str| {
         until(text, STARTING, || async {
@@ -159,7 +159,7 @@ async fn a_peer_without_room_for_its_certificate_waits_instead_of_restarting() {
     };
     says("the disk is full: waiting for space").await;
     disk.empty();
-    says("the API has a self-signed certificate").await;
+    says("clients trust the API with").await;
     assert!(!peer.whole_log().contains("restarting to wait"));
 }
 
