@@ -37,3 +37,5 @@ mod untaken;
 
 pub use context::Context;
 pub use error::Problem;
+#[allow(deprecated)]
+pub use routes::hash_password;

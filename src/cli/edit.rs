@@ -67,7 +67,10 @@ pub(crate) async fn edit(client: &Client, args: EditArgs) -> Done {
                 eprintln!("nothing was changed");
                 return Ok(());
             }
-            Ok(body) => client.put(kind, name, &body, version).await.map_err(Failure::from),
+            Ok(body) => {
+                let put = client.put_with_warnings(kind, name, &body, version).await;
+                put.map(|(_, warnings)| super::objects::warn(&warnings)).map_err(Failure::from)
+            }
             Err(failure) => Err(failure),
         };
         let Err(failure) = put else {

@@ -59,7 +59,9 @@ pub(crate) async fn nodes(client: &Client, format: Format, command: NodesCommand
         if !clusters.iter().any(|known| known["name"] == cluster.as_str()) {
             documents.insert(0, json!({"kind": Kind::Cluster.as_str(), "name": cluster}));
         }
-        client.apply(json!(documents).to_string(), &ApplyOptions { dry_run, prune: false }).await?;
+        client
+            .apply(json!(documents).to_string(), &ApplyOptions { dry_run, ..ApplyOptions::default() })
+            .await?;
     }
     output::items(format, &documents, COLUMNS)?;
     eprintln!("{new} {}, {old} known already", if dry_run { "would be imported" } else { "imported" });

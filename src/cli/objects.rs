@@ -79,13 +79,14 @@ pub(crate) async fn apply(client: &Client, format: Format, args: ApplyArgs) -> D
         client.apply(documents.clone(), &options).await.map_err(|error| sources.explain(error.into()))
     };
     if args.prune && !args.dry_run {
-        let plan = apply(ApplyOptions { dry_run: true, prune: true }).await?;
+        let plan = apply(ApplyOptions { dry_run: true, prune: true, selector: None }).await?;
         let gone = plan.changes.iter().filter(|change| change.effect == "deleted").count();
         if gone > 0 {
             confirm(args.yes, &format!("delete {gone} objects that the documents do not have"))?;
         }
     }
-    let answer = apply(ApplyOptions { dry_run: args.dry_run, prune: args.prune }).await?;
+    let answer = apply(ApplyOptions { dry_run: args.dry_run, prune: args.prune, selector: None }).await?;
+    warn(answer.changes.iter().flat_map(|change| &change.warnings));
     if format != Format::Table {
         return output::object(format, &answer);
     }
@@ -110,6 +111,13 @@ pub(crate) async fn apply(client: &Client, format: Format, args: ApplyArgs) -> D
         eprintln!("nothing was changed: this was a dry run");
     }
     Ok(())
+}
+
+/// Prints what a peer has warned of.
+pub(super) fn warn<'a>(warnings: impl IntoIterator<Item = &'a String>) {
+    for warning in warnings {
+        eprintln!("warning: {}", output::printable(warning));
+    }
 }
 
 /// `hostname: "10.0.0.11" -> "10.0.0.12"`

@@ -6,14 +6,14 @@ use std::pin::pin;
 use clap::Args;
 use rscaler_api::client::{Client, ITEMS_MAX, TaskFilter};
 use rscaler_api::types::{
-    Action, ActionKind, Kind, Labels, Name, Parameter, Percent, Resource, Run, RunRequest, RunStarted,
-    RunState, Selector, Span, TaskState, Text,
+    Action, ActionKind, Kind, Labels, Name, Parameter, Resource, Run, RunRequest, RunStarted, RunState,
+    Selector, Span, TaskState, Text,
 };
 
 use super::failure::{Done, Failure};
 use super::follow;
 use super::output::{self, Format, cell, coloured};
-use super::values;
+use super::values::{self, Percentage};
 use super::{arguments, complete};
 
 /// With more nodes than this, the person is asked first.
@@ -45,14 +45,14 @@ pub(crate) struct RunArgs {
     #[arg(long, conflicts_with = "action", value_name = "DURATION", value_parser = values::duration)]
     timeout: Option<Span>,
     /// The most nodes that run it at the same time
-    #[arg(long, conflicts_with = "action", value_name = "NODES", value_parser = values::count)]
+    #[arg(long, conflicts_with = "action", value_name = "NODES", value_parser = values::limit)]
     parallelism: Option<u32>,
     /// Run in groups of this many nodes, one group after the other
-    #[arg(long, conflicts_with = "action", value_name = "NODES", value_parser = values::count)]
+    #[arg(long, conflicts_with = "action", value_name = "NODES", value_parser = values::limit)]
     batch: Option<u32>,
     /// Start on no more nodes once more than this share has failed, such as 25%
     #[arg(long, conflicts_with = "action", value_name = "PERCENTAGE", value_parser = values::percentage)]
-    max_failures: Option<Percent>,
+    max_failures: Option<Percentage>,
     /// Run on this many nodes first, and on no other if it fails there
     #[arg(long, conflicts_with = "action", value_name = "NODES", value_parser = values::count)]
     canary: Option<u32>,
@@ -98,7 +98,10 @@ impl RunArgs {
         if let Some(node) = self.single_node() {
             return Ok(client.run_on_node(node.as_str(), &self.request(client).await?).await?);
         }
-        let (selector, yes) = (self.selector(), self.yes);
+        // A script that names a whole cluster means all its nodes, however many they have become.
+        let is_whole_cluster = self.node.is_empty() && self.labels.is_none();
+        let yes = self.yes || (is_whole_cluster && !std::io::stdin().is_terminal());
+        let selector = self.selector();
         let request = self.request(client).await?;
         if !yes {
             confirm_many(client, &selector).await?;
@@ -123,6 +126,9 @@ impl RunArgs {
             // Several words are a program and its arguments. The shell must not split them again.
             words => ("exec \"$@\"", words.iter().map(|word| Text::from(word.as_str())).collect()),
         };
+        if let Some(Percentage { share, has_sign: false }) = self.max_failures {
+            eprintln!("--max-failures {0} means {0}% of the nodes", share.0);
+        }
         let mut stdin = None;
         if self.stdin {
             let mut text = String::new();
@@ -137,7 +143,7 @@ impl RunArgs {
             timeout: self.timeout,
             parallelism: self.parallelism,
             batch: self.batch,
-            max_failures: self.max_failures,
+            max_failures: self.max_failures.map(|given| given.share),
             canary: self.canary,
             batch_pause: self.batch_pause,
             order: self.order,

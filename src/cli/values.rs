@@ -41,6 +41,11 @@ pub(crate) fn count(text: &str) -> Result<u32, String> {
     })
 }
 
+/// A number of nodes, where 0 stands for all.
+pub(crate) fn limit(text: &str) -> Result<u32, String> {
+    read(text, "a number of nodes, or 0 for no limit")
+}
+
 /// The number of a run or of a task.
 pub(crate) fn number(text: &str) -> Result<u64, String> {
     read(text, "its number, as `rscaler runs list` and `rscaler tasks list` show it")
@@ -52,10 +57,20 @@ pub(crate) fn stream(text: &str) -> Result<Stream, String> {
     stream.map_err(|_| "it takes stdout, stderr, note or results".to_string())
 }
 
-/// A percentage. It needs its sign, because `1` could be taken for a number of nodes.
-pub(crate) fn percentage(text: &str) -> Result<Percent, String> {
-    let share: u8 = read(text.strip_suffix('%').unwrap_or_default().trim_end(), "a percentage such as 25%")?;
-    if share > 100 { Err("it takes a percentage, at most 100%".to_string()) } else { Ok(Percent(share)) }
+/// A percentage as it was written.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Percentage {
+    pub(crate) share: Percent,
+    pub(crate) has_sign: bool,
+}
+
+/// A percentage, with or without its sign.
+pub(crate) fn percentage(text: &str) -> Result<Percentage, String> {
+    let number = text.strip_suffix('%');
+    match read(number.unwrap_or(text).trim_end(), "a percentage such as 25%")? {
+        share @ 0..=100 => Ok(Percentage { share: Percent(share), has_sign: number.is_some() }),
+        _ => Err("it takes a percentage, at most 100%".to_string()),
+    }
 }
 
 #[cfg(test)]
@@ -73,7 +88,7 @@ mod tests {
             (count("many").err(), "from 1 on"),
             (number("last").err(), "runs list"),
             (percentage("150%").err(), "at most 100%"),
-            (percentage("1").err(), "such as 25%"),
+            (percentage("some").err(), "such as 25%"),
         ] {
             assert!(refused.as_ref().is_some_and(|refused| refused.contains(says)), "{says}: {refused:?}");
         }

@@ -35,6 +35,7 @@ async fn run(plane: &Plane, action: &str, answers: &[(&str, &str)]) -> (Value, S
         })
         .await;
         assert!(task["question"]["text"].as_str().unwrap_or_default().starts_with(question), "{task}");
+        assert_eq!(task["awaiting_input"], true, "{task}");
         last = task["question"]["number"].clone();
         plane.cli_ok(&["tasks", "answer", &task["id"].to_string(), answer]);
     }

@@ -98,6 +98,9 @@ fn of_certificate(error: &CertificateError) -> String {
             let names: Vec<&str> = presented.iter().map(|name| bare(name)).collect();
             format!("its certificate is for {}, not for {}", listed(&names), expected.to_str())
         }
+        CertificateError::ApplicationVerificationFailure => {
+            "its certificate is not the one with the given fingerprint".to_string()
+        }
         other => format!("its certificate is of no use: {other}"),
     }
 }

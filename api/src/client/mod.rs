@@ -7,9 +7,14 @@
 //!
 //! A peer may run another version than the client, as during an upgrade. So a field that is added to the type of an answer must be
 //! `#[serde(default)]`, or newer clients can't read the answers of older peers.
+//!
+//! A name that a release has exported stays, with `#[deprecated]` if another one replaces it.
+
+pub mod json;
 
 mod calls;
 mod failure;
+mod fingerprint;
 mod stream;
 mod trust;
 
@@ -27,6 +32,9 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 pub use calls::{CheckFilter, EventFilter, RunFilter, TaskFilter};
+#[allow(deprecated)]
+pub use calls::{Listing, Written};
+pub use fingerprint::{fingerprint_text, parse_fingerprint};
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use stream::fuzz_events;
 pub use stream::{ByteStream, FollowedOutput, WatchEvent, WatchStream};
@@ -294,6 +302,14 @@ impl Call {
         self
     }
 
+    /// With a `version`, the request is carried out only if the object still has it.
+    pub(crate) fn if_version(self, version: Option<u64>) -> Call {
+        match version {
+            Some(version) => self.header(reqwest::header::IF_MATCH, &format!("\"{version}\"")),
+            None => self,
+        }
+    }
+
     pub(crate) fn body(self, content_type: &str, body: Bytes) -> Call {
         let mut call = self.header(reqwest::header::CONTENT_TYPE, content_type);
         call.body = Some(body);
@@ -331,6 +347,8 @@ pub(crate) struct Answer {
 /// An answer whose body has been read.
 pub(crate) struct Whole {
     endpoint: String,
+    pub(crate) status: StatusCode,
+    pub(crate) warnings: Vec<String>,
     pub(crate) body: Vec<u8>,
 }
 
@@ -480,8 +498,9 @@ impl Client {
         loop {
             let Answer { response, from } = self.send(call.clone()).await?;
             let endpoint = self.endpoints[from].clone();
+            let (status, warnings) = (response.status(), warnings(&response));
             match read_bytes(response).await {
-                Ok(body) => return Ok(Whole { endpoint, body }),
+                Ok(body) => return Ok(Whole { endpoint, status, warnings, body }),
                 // Every peer would give the same answer.
                 Err(Unread::TooLarge) => {
                     let why = format!("its answer has more than {} MiB", ANSWER_BYTES_MAX >> 20);
@@ -539,6 +558,12 @@ impl Client {
 /// The log index that a peer had applied when it answered.
 fn applied(response: &Response) -> Option<u64> {
     response.headers().get(APPLIED)?.to_str().ok()?.parse().ok()
+}
+
+/// The texts of the headers `Warning: 299 - "TEXT"`.
+fn warnings(response: &Response) -> Vec<String> {
+    let headers = response.headers().get_all(reqwest::header::WARNING).iter();
+    headers.filter_map(|header| Some(header.to_str().ok()?.split('"').nth(1)?.to_string())).collect()
 }
 
 fn retry_after(response: &Response) -> Option<Duration> {

@@ -11,7 +11,7 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
 
-use super::Error;
+use super::{Error, fingerprint};
 
 /// Which certificates of peers are trusted.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -23,6 +23,8 @@ pub enum Trust {
     Authority(Vec<u8>),
     /// The same, but every certificate must be for the host that is connected to, also one that is listed itself.
     Named(Vec<u8>),
+    /// Only the certificate with this SHA-256 fingerprint, whatever its names and dates are.
+    Fingerprint([u8; 32]),
     /// Every certificate. Anybody on the way to the peer can read and change everything.
     Insecure,
 }
@@ -41,6 +43,7 @@ impl Trust {
             Trust::System => Judge::System(OnceLock::new()),
             Trust::Authority(pem) => authority(pem, Names::Any, &provider)?,
             Trust::Named(pem) => authority(pem, Names::Right, &provider)?,
+            Trust::Fingerprint(wanted) => Judge::Fingerprint(*wanted),
             Trust::Insecure => Judge::Nobody,
         };
         let verifier = Arc::new(Verifier { provider, judge });
@@ -87,6 +90,7 @@ enum Judge {
         listed: Vec<CertificateDer<'static>>,
         names: Names,
     },
+    Fingerprint([u8; 32]),
     Nobody,
 }
 
@@ -128,10 +132,19 @@ impl ServerCertVerifier for Verifier {
                         }
                         Ok(ServerCertVerified::assertion())
                     }
-                    judged => judged,
+                    // A peer that keeps its self-signed certificate sends the authority's certificate for the same key behind it.
+                    Err(error) => intermediates
+                        .iter()
+                        .filter(|other| has_same_key(end_entity, other))
+                        .find_map(|other| inner.verify_server_cert(other, &[], name, ocsp, now).ok())
+                        .ok_or(error),
+                    verified => verified,
                 }
             }
-            Judge::Nobody => Ok(ServerCertVerified::assertion()),
+            Judge::Fingerprint(wanted) if fingerprint::of(end_entity) != *wanted => {
+                Err(CertificateError::ApplicationVerificationFailure.into())
+            }
+            Judge::Fingerprint(_) | Judge::Nobody => Ok(ServerCertVerified::assertion()),
         }
     }
 
@@ -158,6 +171,14 @@ impl ServerCertVerifier for Verifier {
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         self.provider.signature_verification_algorithms.supported_schemes()
     }
+}
+
+/// Whether two certificates are for one key. The handshake proves that the peer has the key of the first.
+fn has_same_key(first: &CertificateDer<'_>, second: &CertificateDer<'_>) -> bool {
+    let key = |der: &CertificateDer<'_>| {
+        ParsedCertificate::try_from(der).ok().map(|parsed| parsed.subject_public_key_info())
+    };
+    key(first).is_some_and(|first| Some(first) == key(second))
 }
 
 fn is_out_of_date(why: &CertificateError) -> bool {

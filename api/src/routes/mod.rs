@@ -24,7 +24,7 @@
 //! | `scaling` | `GET /api/v1/clusters/{name}/scaling`, `POST /api/v1/clusters/{name}/scale`, `/clusters/{name}/renew` |
 //! | `triggers` | `GET /api/v1/trigger-states`, `/triggers/{name}/state`, `POST .../execute`, `.../test` |
 //! | `events` | `GET /api/v1/events`, `/events/export` |
-//! | `peers` | `GET /api/v1/peers`, `POST /peers/{id}/promote`, `/demote`, `/drain`, `/resume`, `DELETE /peers/{id}`, `POST /peers/leader`, `/peers/join-tokens`, `GET /backup` |
+//! | `peers` | `GET /api/v1/peers`, `/peers/{id}/diagnosis`, `POST /peers/{id}/promote`, `/demote`, `/drain`, `/resume`, `DELETE /peers/{id}`, `POST /peers/leader`, `/peers/join-tokens`, `GET /backup` |
 //! | `settings` | `GET PATCH /api/v1/settings` |
 //! | `usage` | `GET /api/v1/usage`, `/counts` |
 //! | `watch` | `GET /api/v1/watch` |
@@ -80,6 +80,8 @@ mod watch;
 
 use endpoint::Endpoint;
 pub(crate) use resources::describe_kinds;
+#[allow(deprecated)]
+pub use resources::hash_password;
 pub(crate) use router::filter;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use {push::fuzz_pushed, puts::fuzz_puts, resources::fuzz_documents, samples::fuzz_queries};

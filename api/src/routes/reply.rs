@@ -62,6 +62,14 @@ pub(crate) fn located(mut response: Response, location: &str) -> Response {
     response
 }
 
+/// Adds a header `Warning` for each text, in the form that Kubernetes uses.
+pub(crate) fn warning(mut response: Response, texts: &[String]) -> Response {
+    for value in texts.iter().filter_map(|text| HeaderValue::from_str(&format!("299 - {text:?}")).ok()) {
+        response.headers_mut().append(header::WARNING, value);
+    }
+    response
+}
+
 pub(crate) fn no_content() -> Answer {
     let mut response = warp::reply().into_response();
     *response.status_mut() = StatusCode::NO_CONTENT;

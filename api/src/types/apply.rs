@@ -11,6 +11,8 @@ pub struct ApplyOptions {
     /// Delete objects that no document names. Users and tokens are never deleted; secrets only if the documents contain
     /// at least one secret.
     pub prune: bool,
+    /// With `prune`: delete only objects with these labels, such as `app=web`.
+    pub selector: Option<String>,
 }
 
 /// The result of applying documents, or of a dry run.
@@ -40,6 +42,9 @@ pub struct Applied {
     /// The secret text of a token that was created. It is returned only once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<String>,
+    /// What is unwise about the document, although it is accepted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 impl std::fmt::Debug for Applied {

@@ -5,6 +5,7 @@
 //! ([`Span`]), timestamps are RFC 3339 ([`Time`]). Some texts may refer to a secret or a file instead:
 //! `{secret: NAME}`, `{file: NAME}` ([`Text`]).
 
+mod deprecated;
 mod read;
 mod resource;
 mod scalar;
@@ -64,6 +65,8 @@ pub use check::{Check, CheckFailure, CheckOutput, HostKeys};
 pub use cluster::Cluster;
 pub use connection_test::{ConnectionQuestion, ConnectionStage, ConnectionStep, ConnectionTest};
 pub use counter::{Counter, CounterOptions, CounterSource, JmxCounter, Parse, PushCounter, SshCounter};
+#[allow(deprecated)]
+pub use deprecated::{ActionType, CounterType};
 pub use ec2_check::{Ec2Check, Ec2Checked, Ec2Finding, Ec2Instance, Ec2Instances, Ec2Running};
 pub use ec2_profile::{Ec2Address, Ec2Disk, Ec2Profile, OneOrMore};
 pub use event::{AuditLink, Event, EventType, Evidence};
@@ -83,7 +86,7 @@ pub use node::Node;
 pub use node_state::NodeState;
 pub(crate) use parameter::show_arguments;
 pub use parameter::{Argument, Arguments, Parameter};
-pub use peer::{IssuedToken, JoinToken, NewLeader, Peer, PeerRole};
+pub use peer::*;
 pub use question::{GivenAnswer, ListedTasks, PeerQuestion, Subject, TaskInput};
 pub(crate) use read::read;
 pub use resource::{Document, Draft, FieldError, Fields, Filter, List, Resource, Seal, read_document};

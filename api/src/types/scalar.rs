@@ -307,21 +307,23 @@ impl ToSchema for Text {}
 
 /// A password or key, given directly or as `{secret: NAME}`. Text that is given directly is encrypted and never
 /// returned: responses contain `{set: true}` instead, and a request that contains `{set: true}` keeps the stored value.
-/// References to files are not allowed, because every viewer can read files.
+/// With `{file: NAME}`, the content of the file is treated like such a text, and the caller is warned that viewers can read it.
 #[derive(Clone, PartialEq, Eq)]
 pub enum Credential {
     /// The text itself. Only in requests.
     Text(String),
     /// The value of a secret.
     Secret(Name),
+    /// The present content of a file. Only in requests.
+    File(Name),
     /// `{set: true}`: a value is stored. In a request: keep it.
     Set,
 }
 
-impl Credential {
-    /// The error message for a credential that refers to a file.
-    const NOT_IN_A_FILE: &str = "everybody who may look can read a file: keep it as a secret \
-         (`rscaler secret set NAME < FILE`), and write {secret: NAME} here";
+impl From<&str> for Credential {
+    fn from(text: &str) -> Credential {
+        Credential::Text(text.to_string())
+    }
 }
 
 impl fmt::Debug for Credential {
@@ -329,6 +331,7 @@ impl fmt::Debug for Credential {
         match self {
             Credential::Text(_) => f.write_str("***"),
             Credential::Secret(name) => write!(f, "Secret({name})"),
+            Credential::File(name) => write!(f, "File({name})"),
             Credential::Set => f.write_str("Set"),
         }
     }
@@ -348,6 +351,7 @@ impl Serialize for Credential {
         match self {
             Credential::Text(text) => serializer.serialize_str(text),
             Credential::Secret(name) => serializer.collect_map([("secret", name)]),
+            Credential::File(name) => serializer.collect_map([("file", name)]),
             Credential::Set => serializer.collect_map([("set", true)]),
         }
     }
@@ -370,7 +374,7 @@ impl<'de> Deserialize<'de> for Credential {
                 while let Some(key) = map.next_key::<String>()? {
                     let one = match key.as_str() {
                         "secret" => Credential::Secret(map.next_value()?),
-                        "file" => return Err(de::Error::custom(Credential::NOT_IN_A_FILE)),
+                        "file" => Credential::File(map.next_value()?),
                         "set" if map.next_value()? => {
                             is_set = true;
                             continue;
@@ -380,14 +384,14 @@ impl<'de> Deserialize<'de> for Credential {
                                 "`set` is true or absent; `null` removes the field",
                             ));
                         }
-                        other => return Err(de::Error::unknown_field(other, &["secret", "set"])),
+                        other => return Err(de::Error::unknown_field(other, &["secret", "file", "set"])),
                     };
                     if found.replace(one).is_some() {
-                        return Err(de::Error::custom("give `secret` once"));
+                        return Err(de::Error::custom("give `secret` or `file`, and only once"));
                     }
                 }
                 // If a merge patch sets `{secret: NAME}`, the object still has the field `set: true` that was there
-                // before. `secret` wins.
+                // before. The patch wins.
                 found
                     .or(is_set.then_some(Credential::Set))
                     .ok_or_else(|| de::Error::custom("{} is empty: write {secret: NAME} or {set: true}"))
@@ -407,9 +411,15 @@ impl PartialSchema for Credential {
         let typed = text()
             .write_only(true)
             .description(Some("The text itself. It is stored encrypted and never returned."));
+        let file = object(
+            "file",
+            text(),
+            "The content that a file has now, of which a sealed copy is stored. Every viewer can read the file: prefer a secret.",
+        );
         OneOfBuilder::new()
             .item(typed)
             .item(object("secret", text(), "The value of a secret."))
+            .item(file.deprecated(Some(utoipa::openapi::Deprecated::True)))
             .item(object("set", set, "A value is stored, but not returned. In a request: keep it."))
             .description(Some("A password or a key."))
             .into()
@@ -493,9 +503,11 @@ mod tests {
         let read = |json: &str| serde_json::from_str::<Credential>(json);
         assert_eq!(format!("{:?}", read("\"hush\"").unwrap()), "***");
         let name = |text: &str| Name::new(text).unwrap();
-        for (json, credential) in
-            [("{\"secret\":\"a\"}", Credential::Secret(name("a"))), ("{\"set\":true}", Credential::Set)]
-        {
+        for (json, credential) in [
+            ("{\"secret\":\"a\"}", Credential::Secret(name("a"))),
+            ("{\"file\":\"a\"}", Credential::File(name("a"))),
+            ("{\"set\":true}", Credential::Set),
+        ] {
             assert_eq!(read(json).unwrap(), credential);
             assert_eq!(serde_json::to_string(&credential).unwrap(), json);
         }
@@ -505,7 +517,7 @@ mod tests {
             ("{}", "is empty"),
             ("{\"set\":false}", "`set` is true or absent"),
             ("{\"secret\":\"a\",\"secret\":\"b\"}", "once"),
-            ("{\"file\":\"id_ed25519\"}", "rscaler secret set NAME < FILE"),
+            ("{\"secret\":\"a\",\"file\":\"b\"}", "only once"),
         ] {
             let error = read(json).unwrap_err().to_string();
             assert!(error.contains(says), "{json}: {error}");

@@ -40,6 +40,10 @@ pub struct Task {
     pub reason: Option<String>,
     /// Whether somebody asked to cancel the task.
     pub cancel_requested: bool,
+    /// Whether it has a `question` that nobody has answered yet.
+    #[serde(default)]
+    #[schema(required = true)]
+    pub awaiting_input: bool,
     /// The question that it waits for a person to answer.
     pub question: Option<Question>,
     /// How far it has come, if it has several stages.
@@ -274,6 +278,7 @@ impl Task {
             exit_code: task.exit_code,
             reason: task.reason.clone(),
             cancel_requested: task.cancel_requested,
+            awaiting_input: task.question.is_some(),
             question: task.question.as_ref().map(Into::into),
             stage: task.stage.clone(),
             added_node: task.added_node.clone(),

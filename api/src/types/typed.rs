@@ -41,6 +41,7 @@ impl<Of: DeserializeOwned + ToSchema, Rest: DeserializeOwned + ToSchema> Typed<O
         let of = match fields.remove(TYPE) {
             None => Err(vec![FieldError::new("/type", "this field is needed")]),
             Some(Value::String(name)) => {
+                remove_empty::<Of>(&name, &mut fields);
                 let given: Vec<String> = fields.keys().cloned().collect();
                 // Serde expects an enum as an object with one field: the name of the variant.
                 let tagged = Map::from_iter([(name.clone(), Value::Object(fields))]);
@@ -57,6 +58,26 @@ impl<Of: DeserializeOwned + ToSchema, Rest: DeserializeOwned + ToSchema> Typed<O
             _ => Err(errors),
         }
     }
+}
+
+/// Removes known fields that say nothing: `null`, and in a field of another type also `false`, `[]` and `{}`. Documents that
+/// older releases printed have them, such as `sudo: false` in a pause.
+fn remove_empty<Of: ToSchema>(name: &str, fields: &mut Map<String, Value>) {
+    let is_empty = |value: &Value| match value {
+        Value::Null | Value::Bool(false) => true,
+        Value::Array(items) => items.is_empty(),
+        Value::Object(entries) => entries.is_empty(),
+        _ => false,
+    };
+    if !fields.values().any(is_empty) {
+        return;
+    }
+    let types = types::<Of>();
+    fields.retain(|field, value| {
+        let owners = || types.iter().filter(|(_, of)| of.properties.contains_key(field));
+        let is_own = owners().any(|(owner, _)| owner == name);
+        if is_own { !value.is_null() } else { owners().next().is_none() || !is_empty(value) }
+    });
 }
 
 /// An error without a pointer concerns the type itself.

@@ -141,7 +141,7 @@ async fn pruning_removes_what_is_absent_but_nobodys_access() {
     let narrowed = apply(&fixture, "?prune=true&selector=old&dry_run=true", keep).await;
     assert_eq!(narrowed.status, 409, "a window still names the node: {}", narrowed.text());
     let client = fixture.client(ADMIN);
-    let options = ApplyOptions { prune: true, dry_run: false };
+    let options = ApplyOptions { prune: true, ..ApplyOptions::default() };
     client.apply(keep, &options).await.unwrap();
     for (kind, count) in [
         (Kind::Node, 1),

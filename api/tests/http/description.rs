@@ -84,9 +84,10 @@ async fn answers_are_as_the_description_says() {
     let mut checked = 0;
     for (method, path, _, operation) in routes() {
         let schema = &operation["responses"]["200"]["content"]["application/json"]["schema"];
-        // The last ones need peers with Java and Python, and a cloud.
-        let needs_more =
-            ["/watch", "/mbeans", "/{name}/tasks", "/instances"].iter().any(|end| path.ends_with(end));
+        // The last ones need whole peers, with Java and Python, and a cloud.
+        let needs_more = ["/watch", "/diagnosis", "/mbeans", "/{name}/tasks", "/instances"]
+            .iter()
+            .any(|end| path.ends_with(end));
         if method != Method::GET || !schema.is_object() || needs_more {
             continue;
         }

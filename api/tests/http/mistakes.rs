@@ -51,7 +51,7 @@ async fn a_wrong_field_is_pointed_at() {
         ),
         ("ssh-profiles", json!({"name": "x", "user": "u", "key": "hello"}), "/key", "one begins with"),
         ("ssh-profiles", json!({"name": "x", "user": "u", "key": "ssh-ed25519 AAAA"}), "/key", "public key"),
-        ("ssh-profiles", json!({"name": "x", "user": "u", "password": ""}), "/password", "this is empty"),
+        ("ssh-profiles", json!({"name": "x", "user": "u", "key": ""}), "/key", "this is empty"),
         (
             "ssh-profiles",
             json!({"name": "x", "user": "u", "key": {"secret": "no"}}),
@@ -256,7 +256,6 @@ async fn a_wrong_field_is_pointed_at() {
         ("files", json!({"name": "x", "content_base64": "%"}), "/content_base64", "not base64"),
         ("files", json!({"name": "x", "content": "", "content_base64": ""}), "/content_base64", "not both"),
         ("secrets", json!({"name": "x"}), "/value", "needs its value"),
-        ("secrets", json!({"name": "x", "value": ""}), "/value", "this is empty"),
         ("users", json!({"name": "x", "role": "admin"}), "/password", "needs a password"),
         ("users", json!({"name": "x", "role": "admin", "password": "short"}), "/password", "8 to 1024"),
         ("users", json!({"name": "x", "role": "root", "password": "long enough"}), "/role", "`root`"),

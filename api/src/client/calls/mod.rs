@@ -1,5 +1,6 @@
 //! One method for each endpoint, by resource. All of them fail with [`Error`](super::Error).
 
+mod deprecated;
 mod nodes;
 mod objects;
 mod plane;
@@ -8,12 +9,14 @@ mod samples;
 mod scaling;
 mod triggers;
 
+#[allow(deprecated)]
+pub use deprecated::{Listing, Written};
 pub use nodes::CheckFilter;
 pub use plane::EventFilter;
 pub use runs::{RunFilter, TaskFilter};
 
 /// Escapes text that becomes one segment of a path, so that `../x` is looked up as a name and leads nowhere else.
-fn segment(text: &str) -> String {
+pub(super) fn segment(text: &str) -> String {
     let mut out = String::new();
     for byte in text.bytes() {
         if byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte) {

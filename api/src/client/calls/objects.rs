@@ -5,14 +5,13 @@
 
 use bytes::Bytes;
 use reqwest::Method;
-use reqwest::header::IF_MATCH;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::segment;
 use crate::client::{Call, Client, Error};
-use crate::types::{ApplyAnswer, ApplyOptions, FabricTasks, Kind};
+use crate::types::{ApplyAnswer, ApplyOptions, FabricTasks, FileVersion, Kind, List};
 
 impl Client {
     /// Objects of a kind in the order of their names, at most `most`. If there is a `selector`, only objects with
@@ -45,11 +44,20 @@ impl Client {
         object: &T,
         version: Option<u64>,
     ) -> Result<T, Error> {
-        let mut call = Call::new(Method::PUT, object_path(kind, name)).json(object)?;
-        if let Some(version) = version {
-            call = call.header(IF_MATCH, &format!("\"{version}\""));
-        }
-        self.fetch(call).await
+        Ok(self.put_with_warnings(kind, name, object, version).await?.0)
+    }
+
+    /// Like [`Client::put`], and also returns what the peer warns of.
+    pub async fn put_with_warnings<T: Serialize + DeserializeOwned>(
+        &self,
+        kind: Kind,
+        name: &str,
+        object: &T,
+        version: Option<u64>,
+    ) -> Result<(T, Vec<String>), Error> {
+        let call = Call::new(Method::PUT, object_path(kind, name)).json(object)?;
+        let answer = self.read(call.if_version(version)).await?;
+        Ok((answer.json()?, answer.warnings))
     }
 
     /// Changes the fields of an object that a JSON merge patch (RFC 7396) names.
@@ -72,13 +80,29 @@ impl Client {
             .await
     }
 
+    /// The OpenAPI description of the peer's API, with the fields of every kind.
+    pub async fn openapi(&self) -> Result<Value, Error> {
+        self.fetch(Call::get("/api/openapi.json")).await
+    }
+
+    /// The versions of a file that are kept, oldest first.
+    pub async fn file_versions(&self, name: &str) -> Result<List<FileVersion>, Error> {
+        self.fetch(Call::get(format!("{}/versions", object_path(Kind::File, name)))).await
+    }
+
+    /// The content of a file: the newest, or that of a `version`.
+    pub async fn file_content(&self, name: &str, version: Option<u64>) -> Result<Vec<u8>, Error> {
+        let call = Call::get(format!("{}/content", object_path(Kind::File, name)));
+        Ok(self.read(call.filter(&json!({"version": version}))?).await?.body)
+    }
+
     /// The tasks of a Fabric script.
     pub async fn fabric_tasks(&self, file: &str) -> Result<FabricTasks, Error> {
         self.fetch(Call::get(format!("{}/tasks", object_path(Kind::File, file)))).await
     }
 }
 
-fn kind_path(kind: Kind) -> String {
+pub(super) fn kind_path(kind: Kind) -> String {
     format!("/api/v1/{}", kind.plural())
 }
 

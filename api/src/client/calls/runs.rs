@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::objects::object_path;
 use super::segment;
-use crate::client::{Call, Client, Error, ITEMS_MAX};
+use crate::client::{ByteStream, Call, Client, Error, ITEMS_MAX};
 use crate::types::{
     Decision, Input, Kind, Name, Output, RetryRequest, Run, RunOutput, RunRequest, RunStarted, ScheduleState,
     Selected, Selector, Stream, Task, TaskFile, TerminalSession,
@@ -17,6 +17,8 @@ use crate::types::{
 pub struct RunFilter {
     /// Only runs in this state.
     pub state: Option<String>,
+    /// Only runs that were started for this cluster.
+    pub cluster: Option<String>,
     /// Only runs on this node.
     pub node: Option<Name>,
     /// Only runs that this trigger started.
@@ -183,6 +185,11 @@ impl Client {
     /// The output of a task as text, of one stream or of all. The text says where output is missing.
     pub async fn output_text(&self, task: u64, stream: Option<Stream>) -> Result<Vec<u8>, Error> {
         Ok(self.read(output_call(task).filter(&json!({"stream": stream}))?).await?.body)
+    }
+
+    /// Streams the same text while it is written, until the task has ended.
+    pub async fn follow_text(&self, task: u64, stream: Option<Stream>) -> Result<ByteStream, Error> {
+        self.bytes(output_call(task).filter(&json!({"stream": stream, "follow": true}))?.streams()).await
     }
 
     /// The output of a task from sequence number `from` on, in chunks.

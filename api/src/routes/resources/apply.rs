@@ -85,17 +85,29 @@ async fn apply(mut request: Request) -> Answer {
 }
 
 /// The changes to submit. Those of the documents come first, in their order.
+#[derive(Default)]
 struct Plan {
     changes: Vec<Change>,
     /// The secret texts of new tokens, by the index of their document.
     tokens: BTreeMap<usize, String>,
     /// For documents with an outdated `version`: that version, by the index of the document.
     outdated: BTreeMap<usize, u64>,
+    /// The warnings of each document.
+    warnings: Vec<Vec<String>>,
+}
+
+impl Plan {
+    fn answer(&self, dry_run: bool, mut changes: Vec<Applied>) -> Answer {
+        for (applied, warnings) in changes.iter_mut().zip(&self.warnings) {
+            applied.warnings.clone_from(warnings);
+        }
+        reply::ok(&ApplyAnswer { dry_run, changes })
+    }
 }
 
 async fn plan(request: &Request, wanted: &[Wanted], prune: Option<LabelSelector>) -> Result<Plan, Problem> {
     let seed = request.seed(0)?;
-    let mut plan = Plan { changes: Vec::new(), tokens: BTreeMap::new(), outdated: BTreeMap::new() };
+    let mut plan = Plan::default();
     let mut errors = Vec::new();
     for (position, document) in wanted.iter().enumerate() {
         let Wanted { kind, name, body } = document;
@@ -115,7 +127,9 @@ async fn plan(request: &Request, wanted: &[Wanted], prune: Option<LabelSelector>
             }
         };
         let prepared =
-            match convert::prepare(&request.ctx, *kind, name, draft.spec, existing.as_deref(), seed).await {
+            match convert::prepare(&request.ctx, *kind, name, draft.spec, existing.as_deref(), seed, wanted)
+                .await
+            {
                 Ok(prepared) => prepared,
                 Err(problem) if !problem.errors.is_empty() => {
                     errors.extend(at_document(position, problem.errors));
@@ -137,6 +151,7 @@ async fn plan(request: &Request, wanted: &[Wanted], prune: Option<LabelSelector>
         if let Some(text) = prepared.token {
             plan.tokens.insert(position, text);
         }
+        plan.warnings.push(prepared.warnings);
         plan.changes.push(Change::Put {
             name: name.clone(),
             spec: prepared.spec,
@@ -237,7 +252,7 @@ fn preview(request: &Request, plan: &Plan) -> Answer {
         }
         changes.push(applied);
     }
-    reply::ok(&ApplyAnswer { dry_run: true, changes })
+    plan.answer(true, changes)
 }
 
 async fn carry_out(request: &Request, plan: &Plan, tried: u32) -> Answer {
@@ -269,7 +284,7 @@ async fn carry_out(request: &Request, plan: &Plan, tried: u32) -> Answer {
             applied.token = Some(text.clone());
         }
     }
-    reply::ok(&ApplyAnswer { dry_run: false, changes })
+    plan.answer(false, changes)
 }
 
 fn is_text_of(request: &Request, name: &Name, text: &str) -> bool {
@@ -294,5 +309,6 @@ fn shown(changed: &Changed) -> Applied {
         version: changed.version,
         diff: Vec::new(),
         token: None,
+        warnings: Vec::new(),
     }
 }

@@ -1,10 +1,11 @@
 //! Converts documents to the replicated form and back. Secrets are encrypted and passwords are hashed here, before
 //! anything is submitted to the log.
 
-use rscaler_raft::model::{Kind, Name, Object, Spec};
+use rscaler_raft::model::{File, Kind, Name, Object, Spec};
 use serde_json::Value;
 
 use super::credentials::Sealer;
+use super::documents::Wanted;
 use super::kinds::DocumentType;
 use super::{secret, token, user};
 use crate::context::Context;
@@ -29,6 +30,8 @@ pub(crate) struct Prepared {
     pub(crate) keeps: bool,
     /// The secret text of a new token. If the request is repeated, it is the same text again.
     pub(crate) token: Option<String>,
+    /// What the caller should know about a document that is accepted.
+    pub(crate) warnings: Vec<String>,
 }
 
 /// Reads a document of a kind.
@@ -43,6 +46,7 @@ pub(super) fn render(name: &Name, object: &Object, detail: Detail) -> Result<Val
 
 /// Converts the fields to their replicated form, to replace `existing`. If there is a `seed`, the text of a new token
 /// is derived from it, so that a repeated request returns the same text ([`crate::request::Request::seed`]).
+/// `beside` are the documents that are applied together with this one.
 pub(super) async fn prepare(
     ctx: &Context,
     kind: Kind,
@@ -50,17 +54,28 @@ pub(super) async fn prepare(
     fields: Fields,
     existing: Option<&Object>,
     seed: Option<Seed>,
+    beside: &[Wanted],
 ) -> Result<Prepared, Problem> {
     match fields {
-        Fields::Ready(spec) => Ok(Prepared { spec, keeps: false, token: None }),
+        Fields::Ready(spec) => Ok(Prepared { spec, keeps: false, token: None, warnings: Vec::new() }),
         Fields::Credentials(convert) => {
             let keyring = ctx.handle().keyring();
-            let mut sealer = Sealer::new(&keyring, kind, name, existing);
+            let find_file = |file: &Name| future_file(ctx, beside, file);
+            let mut sealer = Sealer::new(&keyring, kind, name, existing, &find_file);
             let spec = convert(&mut |field, given| sealer.seal(field, given))?;
-            Ok(Prepared { spec, keeps: sealer.keeps, token: None })
+            Ok(Prepared { spec, keeps: sealer.keeps, token: None, warnings: sealer.warnings })
         }
         Fields::Secret(secret) => secret::prepare(ctx, name, secret, existing),
         Fields::User(user) => user::prepare(ctx, name, user, existing).await,
         Fields::Token(token) => token::prepare(ctx, name, &token, existing, seed),
+    }
+}
+
+/// A file as it will be once `documents` are applied.
+fn future_file(ctx: &Context, documents: &[Wanted], name: &Name) -> Option<File> {
+    let document = documents.iter().find(|document| document.kind == Kind::File && document.name == *name);
+    match document.map(|document| read(Kind::File, document.body.clone())) {
+        Some(Ok(Draft { spec: Fields::Ready(Spec::File(file)), .. })) => Some(file),
+        _ => ctx.handle().read(|state| state.spec(Kind::File, name)?.get::<File>().cloned()),
     }
 }

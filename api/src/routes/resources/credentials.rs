@@ -1,6 +1,6 @@
 //! Encrypts the passwords and keys of an object before it is submitted to the log.
 
-use rscaler_raft::model::{self, Kind, Name, Object, Spec};
+use rscaler_raft::model::{self, File, Kind, Name, Object, Spec};
 use rscaler_raft::secrets::Keyring;
 
 use crate::error::Problem;
@@ -12,8 +12,11 @@ pub(super) struct Sealer<'a> {
     kind: Kind,
     name: &'a Name,
     present: Vec<(&'static str, &'a model::Credential)>,
+    find_file: &'a dyn Fn(&Name) -> Option<File>,
     /// Whether a credential of the present object was kept.
     pub(super) keeps: bool,
+    /// About credentials that are empty, or were copied from a file.
+    pub(super) warnings: Vec<String>,
 }
 
 impl<'a> Sealer<'a> {
@@ -23,9 +26,10 @@ impl<'a> Sealer<'a> {
         kind: Kind,
         name: &'a Name,
         existing: Option<&'a Object>,
+        find_file: &'a dyn Fn(&Name) -> Option<File>,
     ) -> Sealer<'a> {
         let present = existing.map_or_else(Vec::new, |object| object.spec.credentials());
-        Sealer { keyring, kind, name, present, keeps: false }
+        Sealer { keyring, kind, name, present, find_file, keeps: false, warnings: Vec::new() }
     }
 
     /// The value to store in `field`.
@@ -47,9 +51,16 @@ impl<'a> Sealer<'a> {
                 });
             }
             Credential::Text(text) => text,
+            Credential::File(file) => self.copy(field, &file)?,
         };
         if let Some(detail) = unfit(self.kind, field, &text) {
             return Err(Problem::field(format!("/{field}"), detail));
+        }
+        if text.trim().is_empty() {
+            self.warnings.push(format!(
+                "{} `{}`: `{field}` is empty; leave it out if there is none",
+                self.kind, self.name
+            ));
         }
         let path = Spec::credential_path(self.kind, self.name, field);
         // If the text is unchanged, keep the stored ciphertext. Encrypting it again would look like a change.
@@ -62,14 +73,24 @@ impl<'a> Sealer<'a> {
         let sealed = self.keyring.seal(&path, text.as_bytes()).map_err(|error| Problem::internal(&error))?;
         Ok(Some(model::Credential::Sealed(sealed)))
     }
+
+    /// The text of a file. A reference is not stored instead, because credentials are always sealed.
+    fn copy(&mut self, field: &str, file: &Name) -> Result<String, Problem> {
+        let wrong = |detail: String| Problem::field(format!("/{field}"), detail);
+        let found = (self.find_file)(file).ok_or_else(|| wrong(format!("there is no file `{file}`")))?;
+        let text = str::from_utf8(&found.content).map_err(|_| wrong(format!("file `{file}` is not text")))?;
+        self.warnings.push(format!(
+            "{} `{}`: `{field}` is a sealed copy of a file, and does not follow its changes; every viewer can read \
+             file `{file}`, so delete it and keep the value as a secret (`rscaler secret set NAME < FILE`)",
+            self.kind, self.name
+        ));
+        Ok(text.to_string())
+    }
 }
 
 /// Why a text cannot be valid for its field. The message never quotes the text, except if it is the path of a file.
 fn unfit(kind: Kind, field: &str, text: &str) -> Option<String> {
     let text = text.trim();
-    if text.is_empty() {
-        return Some("this is empty: leave the field out if there is none".to_string());
-    }
     let is_begin = |line: &str| line.starts_with("-----BEGIN ") && line.ends_with(" PRIVATE KEY-----");
     if kind != Kind::SshProfile
         || field != "key"
@@ -79,7 +100,9 @@ fn unfit(kind: Kind, field: &str, text: &str) -> Option<String> {
         return None;
     }
     let is_path = text.starts_with(['/', '~', '.']) && !text.contains(char::is_whitespace);
-    Some(if is_path {
+    Some(if text.is_empty() {
+        "this is empty: leave the field out if there is none".to_string()
+    } else if is_path {
         format!(
             "this is the path of a file, and what the file holds is needed: put it into a secret (`rscaler secret set NAME < {text}`), and \
              write {{secret: NAME}} here"

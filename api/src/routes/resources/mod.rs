@@ -28,6 +28,8 @@ pub(crate) use difference::revised_fields;
 pub(crate) use fuzz::fuzz_documents;
 pub(crate) use kinds::describe_kinds;
 pub(crate) use token::{derive_secret, token_text};
+#[allow(deprecated)]
+pub use user::hash_password;
 pub(crate) use user::verify_password;
 pub(crate) use write::{TRIES_MAX, merge};
 

@@ -28,22 +28,32 @@ pub(super) fn prepare(
         }
         (None, None) => match present {
             Some(present) => {
-                return Ok(Prepared { spec: Spec::Secret(present.clone()), keeps: true, token: None });
+                return Ok(Prepared {
+                    spec: Spec::Secret(present.clone()),
+                    keeps: true,
+                    token: None,
+                    warnings: Vec::new(),
+                });
             }
             None => return Err(Problem::field("/value", "a new secret needs its value")),
         },
     };
-    if value.is_empty() {
-        return Err(Problem::field("/value", "this is empty: a secret needs a value"));
-    }
+    let warnings = Vec::from_iter(value.is_empty().then(|| format!("secret `{name}` is empty")));
     let path = model::Secret::path(name);
     let keyring = ctx.handle().keyring();
     // If the value is unchanged, keep the stored ciphertext. Encrypting it again would look like a change.
     if let Some(present) = present
         && keyring.open(&path, &present.sealed).is_ok_and(|open| *open == *value)
     {
-        return Ok(Prepared { spec: Spec::Secret(present.clone()), keeps: true, token: None });
+        return Ok(Prepared { spec: Spec::Secret(present.clone()), keeps: true, token: None, warnings });
+    }
+    // Most likely a variable was not set, and the value could not be got back.
+    if value.is_empty() && present.is_some() {
+        return Err(Problem::field(
+            "/value",
+            "this is empty, and would replace the present value: delete the secret instead",
+        ));
     }
     let sealed = keyring.seal(&path, &value).map_err(|error| Problem::internal(&error))?;
-    Ok(Prepared { spec: Spec::Secret(model::Secret { sealed }), keeps: false, token: None })
+    Ok(Prepared { spec: Spec::Secret(model::Secret { sealed }), keeps: false, token: None, warnings })
 }

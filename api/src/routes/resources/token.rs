@@ -39,12 +39,12 @@ pub(super) fn prepare(
     if let Some((present, _)) = present {
         let spec = Spec::Token(Box::new(model::Token { rights, expires, ..present.clone() }));
         let text = if seed.is_some() { Some(token_text(ctx, "token", name, seed)?) } else { None };
-        return Ok(Prepared { spec, keeps: true, token: text });
+        return Ok(Prepared { spec, keeps: true, token: text, warnings: Vec::new() });
     }
     let text = token_text(ctx, "token", name, seed)?;
     let hash = ctx.handle().keyring().token_hash(&text);
     let spec = Spec::Token(Box::new(model::Token::new(rights, hash, expires)));
-    Ok(Prepared { spec, keeps: false, token: Some(text) })
+    Ok(Prepared { spec, keeps: false, token: Some(text), warnings: Vec::new() })
 }
 
 /// A random secret, or with a `seed` one that every peer derives in the same way. A repeated request gets a different

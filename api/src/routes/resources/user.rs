@@ -29,6 +29,7 @@ pub(super) async fn prepare(
         })),
         keeps: true,
         token: None,
+        warnings: Vec::new(),
     };
     let Some(password) = user.password else {
         let missing = || Problem::field("/password", "a new user needs a password");
@@ -42,10 +43,25 @@ pub(super) async fn prepare(
     {
         return Ok(keep(present));
     }
-    let hash = hash_password(ctx, password).await?;
+    let hash = hash_on_thread(ctx, password).await?;
     let password =
         ctx.handle().keyring().seal_password(name, &hash).map_err(|error| Problem::internal(&error))?;
-    Ok(Prepared { spec: Spec::User(Box::new(model::User { rights, password })), keeps: false, token: None })
+    Ok(Prepared {
+        spec: Spec::User(Box::new(model::User { rights, password })),
+        keeps: false,
+        token: None,
+        warnings: Vec::new(),
+    })
+}
+
+/// Hashes a password with Argon2id, as peers do.
+///
+/// # Errors
+/// The system has no random bytes.
+#[deprecated(note = "give the password in the document of a user: the peer hashes and seals it")]
+pub fn hash_password(password: &str) -> Result<String, String> {
+    let hash = argon2().hash_password(password.as_bytes());
+    hash.map(|hash| hash.to_string()).map_err(|error| error.to_string())
 }
 
 fn argon2() -> Argon2<'static> {
@@ -70,7 +86,7 @@ async fn hashing<T: Send + 'static>(
     .map_err(|error| Problem::internal(&error))
 }
 
-async fn hash_password(ctx: &Context, password: String) -> Result<String, Problem> {
+async fn hash_on_thread(ctx: &Context, password: String) -> Result<String, Problem> {
     hashing(ctx, move || argon2().hash_password(password.as_bytes()).map(|hash| hash.to_string()))
         .await?
         .map_err(|error| Problem::internal(&error))

@@ -29,7 +29,7 @@ pub(super) async fn create(kind: Kind, mut request: Request) -> Answer {
     let draft = convert::read(kind, body).map_err(Problem::invalid)?;
     let name = draft.name.clone().ok_or_else(|| Problem::field("/name", "this field is needed"))?;
     let seed = request.seed(0)?;
-    let prepared = convert::prepare(&request.ctx, kind, &name, draft.spec, None, seed).await?;
+    let prepared = convert::prepare(&request.ctx, kind, &name, draft.spec, None, seed, &[]).await?;
     let labels = labels(draft.labels, None).map_err(|error| Problem::invalid(vec![error]))?;
     let meta = Carried { labels, description: draft.description };
     let changed = propose(&request, 0, &name, meta, &prepared, Expect::Absent).await?;
@@ -152,7 +152,8 @@ async fn replace(
     tried: u32,
 ) -> Answer {
     let seed = request.seed(tried)?;
-    let prepared = convert::prepare(&request.ctx, kind, name, draft.spec, existing.as_deref(), seed).await?;
+    let prepared =
+        convert::prepare(&request.ctx, kind, name, draft.spec, existing.as_deref(), seed, &[]).await?;
     let expect = match (guard, &existing) {
         (Guard::None, Some(existing)) if prepared.keeps => Expect::Version(existing.meta.version),
         // Somebody else may create the same token at the same time. Their token must not be replaced, because they have
@@ -228,11 +229,11 @@ async fn respond(
         let put = Object { meta, spec: prepared.spec.clone() };
         let mut body = convert::render(name, &put, Detail::Whole)?;
         show_token(request, &mut body, &put.spec, prepared.token.as_deref());
-        return reply::object(status, &body, version);
+        return Ok(reply::warning(reply::object(status, &body, version)?, &prepared.warnings));
     };
     let mut body = convert::render(name, &object, Detail::Whole)?;
     show_token(request, &mut body, &object.spec, prepared.token.as_deref());
-    reply::object(status, &body, object.meta.version)
+    Ok(reply::warning(reply::object(status, &body, object.meta.version)?, &prepared.warnings))
 }
 
 /// Adds the secret text of a new token to the response.

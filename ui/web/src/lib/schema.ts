@@ -23,6 +23,7 @@ export interface Schema {
   format?: string;
   readOnly?: boolean;
   writeOnly?: boolean;
+  deprecated?: boolean;
 }
 
 export type Schemas = Record<string, Schema>;
@@ -123,7 +124,7 @@ function example(schema: Schema): string | undefined {
 
 /** The field for a value that takes one of several forms. */
 function fieldOfForms(base: Base, schema: Schema, forms: Schema[], all: Schemas, depth: number): Field {
-  const variants = forms.map((one) => resolve(one, all));
+  const variants = forms.map((one) => resolve(one, all)).filter((one) => !one.deprecated);
   if (variants.every((one) => one.properties?.["type"]?.enum)) {
     return { ...base, type: "object", fields: fieldsOf(schema, all, depth + 1) };
   }
