@@ -1,0 +1,147 @@
+//! Lists what the program offers beside its HTTP API, one line for each thing, so that two releases can be compared as sets.
+
+use std::collections::BTreeSet;
+
+use clap::{Arg, Command};
+use regex::Regex;
+use serde_json::Value;
+
+use crate::plane::Plane;
+
+/// The lines of `old` that `new` lacks, and what `new` newly requires of a command that `old` has.
+pub(super) fn breaks(old: &BTreeSet<String>, new: &BTreeSet<String>) -> BTreeSet<String> {
+    let gone = old.difference(new).filter(|line| !line.starts_with("requires "));
+    let required = new.difference(old).filter(|line| {
+        let requirement = line.strip_prefix("requires ").and_then(|rest| rest.split_once(": "));
+        requirement.is_some_and(|(command, _)| old.contains(&format!("command {command}")))
+    });
+    gone.map(|line| format!("gone: {line}")).chain(required.map(|line| format!("new: {line}"))).collect()
+}
+
+/// Commands with their arguments, the variables that their help names, and the settings of a peer.
+pub(super) fn of_program(cli: &Command) -> BTreeSet<String> {
+    let mut lines = BTreeSet::new();
+    // A default of several words is an explanation, not a value.
+    let default = Regex::new(r"\[default: (\S+)\]").unwrap();
+    for (name, help) in rscaler::for_tests::config::SETTINGS {
+        lines.insert(format!("setting {name}"));
+        lines.extend(default.captures(help).map(|found| format!("default setting {name}: {}", &found[1])));
+    }
+    add_command(&mut lines, "rscaler", cli, &Regex::new("RSCALER_[A-Z_]*[A-Z]").unwrap());
+    lines
+}
+
+fn add_command(lines: &mut BTreeSet<String>, path: &str, command: &Command, variable: &Regex) {
+    lines.insert(format!("command {path}"));
+    for (number, argument) in (1..).zip(command.get_positionals()) {
+        add_argument(lines, path, &format!("<{number}>"), argument);
+    }
+    for option in command.get_arguments().filter(|argument| !argument.is_positional()) {
+        let longs = option.get_long().into_iter().chain(option.get_all_aliases().unwrap_or_default());
+        let shorts = option.get_short().into_iter().chain(option.get_all_short_aliases().unwrap_or_default());
+        for name in longs.map(|long| format!("--{long}")).chain(shorts.map(|short| format!("-{short}"))) {
+            add_argument(lines, path, &name, option);
+        }
+    }
+    for (number, _) in (1..).zip(command.get_groups().filter(|group| group.is_required_set())) {
+        lines.insert(format!("requires {path}: choice {number}"));
+    }
+    if command.is_subcommand_required_set() {
+        lines.insert(format!("requires {path}: a command"));
+    }
+    let help = command.clone().render_long_help().to_string();
+    lines.extend(variable.find_iter(&help).map(|name| format!("variable {}", name.as_str())));
+    // Hidden commands are called by rscaler itself.
+    for inner in command.get_subcommands().filter(|inner| !inner.is_hide_set()) {
+        for name in std::iter::once(inner.get_name()).chain(inner.get_all_aliases()) {
+            add_command(lines, &format!("{path} {name}"), inner, variable);
+        }
+    }
+}
+
+fn add_argument(lines: &mut BTreeSet<String>, path: &str, name: &str, argument: &Arg) {
+    if argument.is_required_set() {
+        lines.insert(format!("requires {path}: {name}"));
+    }
+    if !argument.get_action().takes_values() {
+        lines.insert(format!("flag {path}: {name}"));
+        return;
+    }
+    lines.insert(format!("argument {path}: {name}"));
+    for default in argument.get_default_values().iter().filter(|default| !default.is_empty()) {
+        lines.insert(format!("default {path}: {name} {}", default.display()));
+    }
+    for value in argument.get_possible_values() {
+        lines.extend(value.get_name_and_aliases().map(|value| format!("value {path}: {name} {value}")));
+    }
+}
+
+/// The names, types and labels in a peer's `/metrics`.
+pub(super) async fn of_metrics(plane: &Plane) -> BTreeSet<String> {
+    let request = reqwest::Client::new().get(format!("http://{}/metrics", plane.peers[0].api));
+    let response = request.bearer_auth(&plane.token).send().await.unwrap().error_for_status().unwrap();
+    let label = Regex::new(r#"(\w+)="(?:[^"\\]|\\.)*""#).unwrap();
+    let mut lines = BTreeSet::new();
+    for line in response.text().await.unwrap().lines() {
+        if let Some(name_and_type) = line.strip_prefix("# TYPE ") {
+            lines.insert(format!("metric {name_and_type}"));
+        } else if let Some((name, labels)) = line.split_once('{').filter(|_| !line.starts_with('#')) {
+            lines.extend(label.captures_iter(labels).map(|found| format!("label {name}: {}", &found[1])));
+        }
+    }
+    lines
+}
+
+/// The fields that commands print with `-o json`. Values inside them are the API's, which its document describes.
+pub(super) fn of_json_output(plane: &Plane) -> BTreeSet<String> {
+    let mut lines = BTreeSet::new();
+    for command in [
+        "status",
+        "whoami",
+        "get nodes",
+        "get node web00",
+        "checks",
+        "query load --cluster web",
+        "runs list",
+        "runs show 1",
+        "tasks list",
+        "trigger list",
+        "trigger show busy",
+        "trigger test busy",
+        "peers list",
+        "peers token",
+        "token list",
+        "secret list",
+        "settings show",
+        "host-keys show web00",
+    ] {
+        let (shape, object) = match plane.cli_json(&command.split(' ').collect::<Vec<_>>()) {
+            Value::Array(items) => ("[].", items.into_iter().next().unwrap_or_default()),
+            object => (".", object),
+        };
+        let fields = object.as_object().into_iter().flatten();
+        lines.extend(fields.map(|(field, _)| format!("json rscaler {command}: {shape}{field}")));
+    }
+    lines
+}
+
+#[test]
+fn planted_breaks_are_found() {
+    let cli = rscaler::for_tests::cli::command;
+    let today = of_program(&cli());
+    let found = |changed: Command| breaks(&today, &of_program(&changed));
+    let of_apply = |change: fn(Arg) -> Arg| cli().mut_subcommand("apply", |it| it.mut_arg("prune", change));
+    for (changed, line) in [
+        (cli().mut_subcommand("status", |status| status.name("health")), "gone: command rscaler status"),
+        (of_apply(|prune| prune.long("purge")), "gone: flag rscaler apply: --prune"),
+        (of_apply(|prune| prune.required(true)), "new: requires rscaler apply: --prune"),
+    ] {
+        assert_eq!(found(changed), BTreeSet::from([line.to_string()]));
+    }
+    // A new name is no break as long as the old one stays, and a new command may require what it likes.
+    assert_eq!(found(of_apply(|prune| prune.long("purge").alias("prune"))), BTreeSet::new());
+    assert_eq!(
+        found(cli().subcommand(Command::new("new").arg(Arg::new("it").required(true)))),
+        BTreeSet::new()
+    );
+}
