@@ -39,6 +39,9 @@ fn watch_sources(directory: &Path) {
 }
 
 fn watch_git() {
+    // A change of any file that is built in makes the commit `-dirty`.
+    let built_in = git(&["ls-files", "Cargo.*", "src", "api", "raft", "ui"]).unwrap_or_default();
+    built_in.lines().for_each(|file| watch(Path::new(file)));
     let branch = git(&["symbolic-ref", "HEAD"]);
     for name in ["HEAD", "logs/HEAD"].into_iter().chain(branch.as_deref()) {
         if let Some(path) = git(&["rev-parse", "--git-path", name]) {

@@ -74,6 +74,8 @@ pub(crate) struct Config {
     pub api_tls: Option<TlsFiles>,
     /// The `host:port` on which this peer listens for other peers. Port 0 means any free port.
     pub peer: String,
+    /// Whether `peer` or `peer_advertise` was set.
+    pub has_address: bool,
     /// The `host:port` where other peers reach this one, if it differs from `peer`.
     pub peer_advertise: Option<String>,
     /// Whether the peer starts with existing data, bootstraps or joins.

@@ -138,6 +138,7 @@ impl Layers {
         let api = self.parse("api", socket_addr).unwrap_or(SocketAddr::from(([127, 0, 0, 1], 7700)));
         let api_url = self.parse("api_url", url);
         let api_tls = self.tls();
+        let has_address = self.values.contains_key("peer") || self.values.contains_key("peer_advertise");
         let peer = self.parse("peer", host_port).unwrap_or_else(|| "127.0.0.1:7701".to_string());
         let peer_advertise = self.parse("peer_advertise", host_port);
         let start = self.start(&data_dir);
@@ -191,6 +192,7 @@ impl Layers {
             api_url,
             api_tls,
             peer,
+            has_address,
             peer_advertise,
             start,
             log_format,

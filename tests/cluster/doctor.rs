@@ -85,8 +85,10 @@ async fn each_peer_examines_its_own_machine() {
     // It is needed most when there is no leader.
     let leader = plane.leader().await;
     plane.peers[leader].kill();
-    let report = until_reported(&plane, "peers", "failed", "is down").await;
-    report.expect(&[("peers", "failed", "no leader"), ("python", "ok", "Python 3")]);
+    let report = until_reported(&plane, "peers", "failed", "voters that run: 1 of 2").await;
+    report.expect(&[("python", "ok", "Python 3"), ("checks", "skipped", "no leader")]);
+    let down = report.1.iter().filter(|finding| finding["message"] == "is down or out of reach");
+    assert_eq!(down.map(|finding| &finding["peer"]).collect::<Vec<_>>(), [&json!(plane.peers[leader].name)]);
     assert_eq!(report.0, Some(1));
 }
 

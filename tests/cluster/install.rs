@@ -6,14 +6,17 @@ use std::fs;
 use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
-use std::process::{Command, Output, Stdio};
+use std::process::{Child, Command, Output, Stdio};
 
+use rscaler_raft::identity::DataDir;
+use rscaler_raft::model::{Fingerprint, Neighbour, PeerId};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tokio::net::UnixDatagram;
 use tokio::time::timeout;
 
 use crate::plane::{HEARTBEAT, Plane, STARTING, binary, free_address};
+use crate::wait::until;
 
 /// Knows the commands that `init` and `join` give. A start lasts until the peer has logged that it runs, or has ended.
 const SYSTEMCTL: &str = r#"#!/bin/sh
@@ -25,11 +28,14 @@ show:Job) if runs && ! grep -q ' runs$' log; then echo 1; fi ;;
 show:ActiveState) if runs; then echo active; else echo failed; fi ;;
 enable:) touch enabled ;;
 disable:) rm enabled ;;
+stop:) touch stopped && if runs && [ -s pid ]; then kill "$(cat pid)"; fi ;;
 start: | restart:)
     runs && exit
     set -a && . run/rscaler-first-start
     rm -f ended && : >log && : >pid
     ("$RSCALER" server --config etc/rscaler/rscaler.yaml & echo $! >pid; wait; touch ended) >log 2>&1 &
+    until [ -s pid ]; do :; done
+    touch started
     ;;
 esac
 "#;
@@ -76,8 +82,29 @@ impl Machine {
         self.settings().lines().find_map(|line| line.strip_prefix("peer: ")).unwrap().to_string()
     }
 
-    /// Runs the command line without any of its variables.
+    fn add_settings(&self, lines: &str) {
+        fs::write(self.path("etc/rscaler/rscaler.yaml"), self.settings() + lines).unwrap();
+    }
+
+    /// Kills the peer, if it runs.
+    fn kill(&self) {
+        let pid =
+            fs::read_to_string(self.path("pid")).ok().and_then(|pid| Pid::from_raw(pid.trim().parse().ok()?));
+        if let Some(pid) = pid.filter(|_| !self.path("ended").exists()) {
+            let _ = kill_process(pid, Signal::KILL);
+        }
+    }
+
+    async fn until_exists(&self, name: &str) {
+        until(name, STARTING, || async { fs::metadata(self.path(name)) }).await;
+    }
+
     fn run(&self, line: &str, input: &str) -> Output {
+        self.spawn(line, input).wait_with_output().unwrap()
+    }
+
+    /// Starts the command line without any of its variables.
+    fn spawn(&self, line: &str, input: &str) -> Child {
         let mut command = Command::new(binary());
         command.args(line.split(' '));
         if line.starts_with("init") || line.starts_with("join") {
@@ -90,7 +117,7 @@ impl Machine {
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         // A command that is refused does not read its input.
         let _ = child.stdin.take().unwrap().write_all(input.as_bytes());
-        child.wait_with_output().unwrap()
+        child
     }
 
     fn ok(&self, line: &str, input: &str) -> String {
@@ -112,11 +139,7 @@ impl Machine {
 
 impl Drop for Machine {
     fn drop(&mut self) {
-        let pid =
-            fs::read_to_string(self.path("pid")).ok().and_then(|pid| Pid::from_raw(pid.trim().parse().ok()?));
-        if let Some(pid) = pid.filter(|_| !self.path("ended").exists()) {
-            let _ = kill_process(pid, Signal::KILL);
-        }
+        self.kill();
     }
 }
 
@@ -143,6 +166,9 @@ fn one_command_starts_the_first_peer_and_one_more_joins_it() {
     let peers: Vec<Value> = serde_json::from_str(&second.ok("peers list -o json", "")).unwrap();
     assert_eq!(peers.iter().map(|peer| &peer["name"]).collect::<Vec<_>>(), ["p1", "p2"]);
 
+    let report = String::from_utf8(second.run("doctor", "").stdout).unwrap();
+    assert!(report.contains("p1, p2: signed by the control plane's authority"), "{report}");
+
     // Repeated commands change neither the peers, nor the password, nor the login.
     second.refused(&format!("{join} p2"), &token, 1, "has a peer already");
     for machine in [&first, &second] {
@@ -150,6 +176,87 @@ fn one_command_starts_the_first_peer_and_one_more_joins_it() {
     }
     assert!(second.ok("whoami", "").contains("user/admin"));
     first.ok("login admin", made["password"].as_str().unwrap());
+}
+
+#[tokio::test]
+async fn a_machine_that_has_lost_its_data_creates_no_second_control_plane_unasked() {
+    let machine = Machine::new();
+    assert!(machine.ok("init", "").starts_with("Created a new control plane."));
+    machine.refused("init --new", "", 1, "has the data of a peer");
+    machine.kill();
+    machine.until_exists("ended").await;
+    fs::remove_dir_all(machine.path("data")).unwrap();
+    machine.refused("init", "", 1, "rscaler peers remove");
+    assert!(machine.ok("init --new", "").contains("with the password"));
+    machine.ok("status", "");
+}
+
+#[test]
+fn the_set_up_needs_neither_the_address_for_clients_nor_their_authority() {
+    let certificate = rcgen::generate_simple_self_signed(["rscaler.example".to_string()]).unwrap();
+    for has_certificate in [false, true] {
+        let (machine, closed) = (Machine::new(), format!("https://{}", free_address()));
+        machine.add_settings(&format!("api_url: {closed}\n"));
+        if has_certificate {
+            let pem = machine.path("api.pem");
+            fs::write(&pem, certificate.cert.pem() + &certificate.signing_key.serialize_pem()).unwrap();
+            machine.add_settings(&format!("api_cert: {0}\napi_key: {0}\n", pem.display()));
+        }
+        let said = machine.ok("init", "");
+        assert!(said.contains(&closed) && said.contains("with the password"), "{said}");
+    }
+}
+
+#[tokio::test]
+async fn an_interrupted_join_leaves_no_token_behind() {
+    // It accepts connections and never answers.
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    for signal in [Signal::HUP, Signal::INT, Signal::TERM] {
+        let machine = Machine::new();
+        let mut join = machine.spawn(&format!("join {}", silent.local_addr().unwrap()), &"A".repeat(43));
+        machine.until_exists("started").await;
+        kill_process(Pid::from_child(&join), signal).unwrap();
+        assert_eq!(join.wait().unwrap().code(), Some(1));
+        assert!(!machine.path("run/rscaler-first-start").exists() && !machine.path("enabled").exists());
+        machine.until_exists("ended").await;
+    }
+}
+
+#[tokio::test]
+async fn a_peer_that_waits_for_others_outlasts_an_interrupted_init() {
+    let (first, second) = (Machine::new(), Machine::new());
+    first.ok("init --name p1", "");
+    second.ok(&format!("join {} --name p2", first.peer_address()), &first.ok("peers token", ""));
+    until("two voters", STARTING, || async {
+        let peers = first.ok("peers list", "");
+        if peers.contains("voter") { Ok(()) } else { Err(peers) }
+    })
+    .await;
+    for machine in [&first, &second] {
+        machine.kill();
+        machine.until_exists("ended").await;
+    }
+    fs::remove_file(first.path("started")).unwrap();
+    let mut init = first.spawn("init", "");
+    first.until_exists("started").await;
+    kill_process(Pid::from_child(&init), Signal::INT).unwrap();
+    init.wait().unwrap();
+    assert!(!first.path("stopped").exists() && first.path("enabled").exists());
+    assert!(second.ok("init", "").starts_with("Started the peer"), "together they are a majority");
+}
+
+#[test]
+fn a_peer_that_has_lost_its_settings_does_not_announce_loopback_to_other_machines() {
+    let machine = Machine::new();
+    let other = Neighbour { peer: PeerId(2), addr: "192.0.2.2:7701".to_string(), key: Fingerprint([0; 32]) };
+    DataDir::open(machine.path("data")).unwrap().save_neighbours(&[other]).unwrap();
+    let start = format!("server --api {} --data-dir {}", free_address(), machine.path("data").display());
+    machine.refused(
+        &start,
+        "",
+        2,
+        "`peer` is not set, and the peer at 192.0.2.2:7701 could not reach this one",
+    );
 }
 
 #[test]

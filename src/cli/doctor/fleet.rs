@@ -20,6 +20,11 @@ const REASON_CHARS_MAX: usize = 200;
 const BUDGET_PERCENT_NEAR: u64 = 90;
 
 pub(super) async fn check(client: &Client, abilities: Abilities) -> Vec<Finding> {
+    if !abilities.has_leader {
+        return ["receivers", "checks"]
+            .map(|check| Finding::skipped(check, "not checked: there is no leader"))
+            .into();
+    }
     let results = [
         ("receivers", check_receivers(client).await),
         ("checks", check_readings(client).await),
@@ -145,7 +150,7 @@ async fn check_need_for_java(client: &Client, abilities: Abilities) -> Result<Ve
         return Ok(Vec::new());
     }
     let profiles = names(client, Kind::JvmProfile, |profile| profile["transport"] != "jolokia").await?;
-    let message = format!("no peer has Java, which these JVM profiles need: {}", some_of(&profiles));
+    let message = format!("no live peer has Java, which these JVM profiles need: {}", some_of(&profiles));
     let advice = "install it on a peer (Debian: `apt install default-jre-headless`), and restart that peer";
     Ok(Vec::from_iter((!profiles.is_empty()).then(|| Finding::failed("java", message, advice))))
 }
@@ -157,8 +162,10 @@ async fn check_need_for_python(client: &Client, abilities: Abilities) -> Result<
     let actions =
         names(client, Kind::Action, |action| action["type"] == "fabric" || action["type"] == "ansible")
             .await?;
-    let message =
-        format!("no peer has Python and can confine it, which these actions need: {}", some_of(&actions));
+    let message = format!(
+        "no live peer has Python and can confine it, which these actions need: {}",
+        some_of(&actions)
+    );
     let advice = "install it on a peer (Debian: `apt install python3-venv`), and restart that peer";
     Ok(Vec::from_iter((!actions.is_empty()).then(|| Finding::failed("python", message, advice))))
 }

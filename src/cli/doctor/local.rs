@@ -5,7 +5,7 @@ use std::path::Path;
 use rscaler_api::types::DiagnosisFinding as Finding;
 use rscaler_raft::identity::is_taken;
 
-use crate::cli::setup::{SETTINGS_FILE, service};
+use crate::cli::setup::{DATA_LOST, MARK_FILE, SETTINGS_FILE, service};
 use crate::config::Config;
 use crate::diagnosis::Machine;
 
@@ -39,11 +39,12 @@ pub(super) async fn check(given: Option<&Path>) -> Vec<Finding> {
         Finding::ok("settings", format!("{} is valid", file.display()))
     } else {
         let message = format!("{} has no data of a peer", config.data_dir.display());
-        Finding::failed(
-            "settings",
-            message,
-            "run `sudo rscaler init` on the first machine, `sudo rscaler join` on others",
-        )
+        let advice = match given {
+            Some(_) => "correct `data_dir`. A new peer needs `bootstrap` or `join`",
+            None if Path::new(MARK_FILE).exists() => DATA_LOST,
+            None => "run `sudo rscaler init` on the first machine, `sudo rscaler join` on others",
+        };
+        Finding::failed("settings", message, advice)
     });
     findings.extend(Machine::new(&config).diagnose().await.findings);
     findings

@@ -7,7 +7,7 @@ use base64::Engine as _;
 use futures::future::join_all;
 use jiff::{SignedDuration, Timestamp};
 use rscaler_api::client::{Client, Error, Trust};
-use rscaler_api::server::Certificate;
+use rscaler_api::server::{Certificate, Issuer};
 use rscaler_api::types::{Diagnosis, DiagnosisFinding as Finding, Peer, PeerRole};
 use tokio::time::timeout;
 
@@ -23,10 +23,14 @@ const READY_TIMEOUT: Duration = Duration::from_secs(10);
 const CLOCK_TOLERANCE: SignedDuration = SignedDuration::from_secs(2);
 const SET_CLOCK: &str = "synchronise its clock: `sudo timedatectl set-ntp true`";
 
-/// What at least one live peer can do. `None` if that is not known.
+/// What the control plane can do now.
 #[derive(Clone, Copy)]
 pub(super) struct Abilities {
+    /// Without a leader, nothing is read or run, and what is known about work is old.
+    pub has_leader: bool,
+    /// Whether a live peer has Java.
     pub java: bool,
+    /// Whether a live peer runs scripts, if that is known.
     pub scripts: Option<bool>,
 }
 
@@ -38,19 +42,24 @@ struct Answer {
 }
 
 pub(super) async fn check(at: &Where, client: &Client, all: &[Peer]) -> (Vec<Finding>, Abilities) {
-    let alive: Vec<&Peer> = all.iter().filter(|peer| peer.alive).collect();
-    let (of_apis, answers) = tokio::join!(
-        join_all(all.iter().map(|peer| check_api(at, peer))),
-        join_all(alive.iter().map(|peer| ask(client, peer)))
-    );
-    let mut findings = check_members(all);
-    for (peer, found) in all.iter().zip(of_apis) {
-        findings.extend(found.into_iter().map(|finding| finding.of(&peer.name)));
+    let has_leader = status::check_leader(all).is_ok();
+    let of_apis = join_all(all.iter().map(|peer| check_api(at, peer, has_leader))).await;
+    let (mut findings, mut running) = (Vec::new(), Vec::new());
+    for (peer, (found, answers)) in all.iter().zip(of_apis) {
+        // A peer counts as alive only with a session, and it gets one only from a leader.
+        let runs = peer.alive || answers || peer.as_of.is_some();
+        running.extend(runs.then_some(peer));
+        let found = check_member(peer, runs, has_leader).into_iter().chain(found);
+        findings.extend(found.map(|finding| finding.of(&peer.name)));
     }
+    findings.insert(0, check_quorum(all, &running, has_leader));
+    let answers = join_all(running.iter().map(|peer| ask(client, peer))).await;
     let mut builds: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for (peer, answer) in alive.iter().zip(&answers) {
+    for (peer, answer) in running.iter().zip(&answers) {
         let build = answer.as_ref().map_or(&peer.version, |answer| &answer.diagnosis.build);
-        builds.entry(build).or_default().push(&peer.name);
+        if !build.is_empty() {
+            builds.entry(build).or_default().push(&peer.name);
+        }
         let mut found = vec![check_clock(peer, answer.as_ref().ok())];
         match answer {
             Ok(answer) => found.extend(answer.diagnosis.findings.clone()),
@@ -64,7 +73,7 @@ pub(super) async fn check(at: &Where, client: &Client, all: &[Peer]) -> (Vec<Fin
     let is_complete = answers.iter().all(Result::is_ok);
     findings.extend(check_versions(all, &builds, is_complete));
     let scripts = is_complete.then(|| answers.iter().flatten().any(|answer| answer.diagnosis.runs_scripts));
-    (findings, Abilities { java: alive.iter().any(|peer| peer.jmx), scripts })
+    (findings, Abilities { has_leader, java: running.iter().any(|peer| peer.jmx), scripts })
 }
 
 async fn ask(client: &Client, peer: &Peer) -> Result<Answer, Error> {
@@ -73,59 +82,65 @@ async fn ask(client: &Client, peer: &Peer) -> Result<Answer, Error> {
     Ok(Answer { diagnosis, sent, received: Timestamp::now() })
 }
 
-fn check_members(all: &[Peer]) -> Vec<Finding> {
+fn check_quorum(all: &[Peer], running: &[&Peer], has_leader: bool) -> Finding {
     const CHECK: &str = "peers";
     let voters = all.iter().filter(|peer| peer.role != PeerRole::Learner).count();
-    let alive = all.iter().filter(|peer| peer.alive).count();
-    let mut findings = vec![match status::check_leader(all) {
-        Err(failure) => Finding::failed(
+    if !has_leader {
+        let up = running.iter().filter(|peer| peer.role != PeerRole::Learner).count();
+        Finding::failed(
             CHECK,
-            failure.message().unwrap_or_default(),
+            format!("no leader, so nothing is read, run or changed; voters that run: {up} of {voters}"),
             "start the other peers, and let them reach each other. If most are lost for good, see `rscaler recover --help`",
-        ),
-        Ok(()) if voters < 3 => Finding::warning(
+        )
+    } else if voters < 3 {
+        let message = format!("with {voters} of at least 3 voters, the control plane stops if one fails");
+        Finding::warning(CHECK, message, "add peers: `rscaler peers token`")
+    } else {
+        let alive = all.iter().filter(|peer| peer.alive).count();
+        Finding::ok(CHECK, format!("{alive} of {} are alive, and there is a leader", all.len()))
+    }
+}
+
+fn check_member(peer: &Peer, runs: bool, has_leader: bool) -> Vec<Finding> {
+    const CHECK: &str = "peers";
+    let Peer { name, peer: address, .. } = peer;
+    let mut findings = Vec::new();
+    if !runs {
+        let mut advice = "run `sudo rscaler doctor` on its machine".to_string();
+        if has_leader {
+            advice += &format!(". If it is gone for good: `rscaler peers remove {name}`");
+        }
+        findings.push(Finding::failed(CHECK, "is down or out of reach", advice));
+    } else if !peer.alive && has_leader {
+        let advice =
+            format!("unless it is just starting, let the other peers reach {address}, and let it reach them");
+        findings.push(Finding::failed(CHECK, "runs, but takes no part in the control plane", advice));
+    } else if peer.draining {
+        findings.push(Finding::warning(
             CHECK,
-            format!("with {voters} of at least 3 voters, the control plane stops if one fails"),
-            "add peers: `rscaler peers token`",
-        ),
-        Ok(()) => Finding::ok(CHECK, format!("{alive} of {} are alive, and there is a leader", all.len())),
-    }];
-    let without_keys = peers::without_keys(all);
-    for peer in all {
-        let name = &peer.name;
-        let mut add = |finding: Finding| findings.push(finding.of(name));
-        if !peer.alive {
-            let advice = format!(
-                "run `sudo rscaler doctor` on its machine. If it is gone for good: `rscaler peers remove {name}`"
-            );
-            add(Finding::failed(
-                CHECK,
-                format!("is down, or other peers can't reach it at {}", peer.peer),
-                advice,
-            ));
-        } else if peer.draining {
-            add(Finding::warning(
-                CHECK,
-                "is drained and gets no work",
-                format!("`rscaler peers resume {name}`"),
-            ));
-        }
-        if without_keys.contains(name) {
-            add(Finding::warning(CHECK, "has not received the new keys yet", "if that lasts, read its log"));
-        }
-        if let Some(why) = &peer.refuses {
-            add(Finding::failed("disks", format!("takes no writes: {why}"), "free space on its disk"));
-        }
+            "is drained and gets no work",
+            format!("`rscaler peers resume {name}`"),
+        ));
+    }
+    if peer.alive && !peer.has_keys {
+        findings.push(Finding::warning(
+            CHECK,
+            "has not received the new keys yet",
+            "if that lasts, read its log",
+        ));
+    }
+    if let Some(why) = &peer.refuses {
+        findings.push(Finding::failed("disks", format!("takes no writes: {why}"), "free space on its disk"));
     }
     findings
 }
 
-/// Connects to a peer as a client would, but without the token.
-async fn check_api(at: &Where, peer: &Peer) -> Vec<Finding> {
+/// Connects to a peer as a client would, but without the token. Also returns whether the peer has answered.
+async fn check_api(at: &Where, peer: &Peer, has_leader: bool) -> (Vec<Finding>, bool) {
     let place = at.resolve().map(|place| Context { api: peer.api.clone(), token: None, ..place });
     let Ok(client) = place.and_then(connection::connect_hurried) else {
         let message = format!("its address `{}` is not a URL", peer.api);
-        return vec![Finding::failed("peers", message, "correct its setting `api_url`")];
+        return (vec![Finding::failed("peers", message, "correct its setting `api_url`")], false);
     };
     let (ready, served) = tokio::join!(timeout(READY_TIMEOUT, client.ready()), served_certificate(&peer.api));
     let out_of_reach = |why: String| {
@@ -133,8 +148,13 @@ async fn check_api(at: &Where, peer: &Peer) -> Vec<Finding> {
         peer.alive
             .then(|| Finding::warning("peers", format!("its API can't be reached from here: {why}"), advice))
     };
+    let answers = matches!(ready, Ok(Ok(()) | Err(Error::Problem(_))));
+    let is_about_leader =
+        |problem: &rscaler_api::Problem| problem.errors.iter().all(|error| error.pointer == "/leader");
     let problem = match ready {
         Ok(Ok(())) => None,
+        // That is said once for all peers.
+        Ok(Err(Error::Problem(problem))) if !has_leader && is_about_leader(&problem) => None,
         Ok(Err(Error::Problem(problem))) => {
             Some(Finding::failed("peers", problem.detail, "read its log: `journalctl -u rscaler`"))
         }
@@ -147,11 +167,23 @@ async fn check_api(at: &Where, peer: &Peer) -> Vec<Finding> {
         Err(_) => out_of_reach(format!("{} does not answer in time", peer.api)),
     };
     let certificate = match served {
-        Some(certificate) => check_expiry("the API's certificate", &certificate),
+        Some(certificate) => check_certificate(&certificate),
         None if peer.api.starts_with("http://") => Finding::ok("certificates", "none: its API is plain HTTP"),
         None => Finding::skipped("certificates", "not checked: its API does not answer"),
     };
-    problem.into_iter().chain([certificate]).collect()
+    (problem.into_iter().chain([certificate]).collect(), answers)
+}
+
+fn check_certificate(certificate: &Certificate) -> Finding {
+    match certificate.issuer() {
+        Ok(Issuer::Authority) => Finding::ok("certificates", "signed by the control plane's authority"),
+        Ok(Issuer::Itself) => Finding::warning(
+            "certificates",
+            "self-signed by an earlier release, so curl and others need a file just for this peer",
+            "give its clients `ca.crt` from its data directory; then delete `api.crt` there, and restart the peer",
+        ),
+        _ => check_expiry("the API's certificate", certificate),
+    }
 }
 
 /// The certificate that an API shows, trusted or not. Nothing secret is sent.
@@ -203,6 +235,7 @@ fn check_versions(all: &[Peer], builds: &BTreeMap<&str, Vec<&str>>, is_complete:
         None if numbers.len() > 1 || is_complete && builds.len() > 1 => {
             Finding::warning(CHECK, format!("the peers differ: {}", listed.join("; ")), upgrade)
         }
+        None if builds.is_empty() => Finding::skipped(CHECK, "not checked: no peer has told its version"),
         None => Finding::ok(CHECK, listed.join("; ")),
     }];
     if is_complete && !builds.is_empty() && !builds.contains_key(crate::VERSION) {

@@ -10,6 +10,7 @@
 mod contexts;
 pub(super) mod service;
 mod settings;
+mod welcome;
 
 use std::fs::{self, OpenOptions, Permissions};
 use std::io::{self, Read};
@@ -21,14 +22,16 @@ use std::time::Duration;
 use anyhow::Context as _;
 use clap::Args;
 use rand::distr::{Alphanumeric, SampleString};
-use rscaler_api::client::Client;
+use rscaler_api::client::{Client, Error};
 use rscaler_api::types::Kind;
 use rscaler_raft::durable;
 use rscaler_raft::identity::is_taken;
 use rscaler_raft::network::join::JoinToken;
 use serde_json::{Value, json};
+use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{Instant, sleep};
 
+use self::welcome::Welcome;
 use super::connection;
 use super::context::{Context, Where};
 use super::failure::{Done, Failure};
@@ -38,6 +41,12 @@ use crate::config::{Config, ENV_PREFIX, Layers, join_token_in};
 pub(super) const SETTINGS_FILE: &str = "/etc/rscaler/rscaler.yaml";
 /// A copy of the authority's certificate that every user can read.
 const AUTHORITY_FILE: &str = "/etc/rscaler/ca.crt";
+/// Exists once this machine has had a peer, and outlasts the loss of its data.
+pub(super) const MARK_FILE: &str = "/etc/rscaler/initialized";
+/// What to do if the mark is there and the data is not.
+pub(super) const DATA_LOST: &str = "if its disk is only not mounted, mount it. Otherwise run `rscaler peers remove` and \
+    `rscaler peers token` at another peer, and `sudo rscaler join` here. To begin an empty control plane instead: \
+    `sudo rscaler init --new`";
 /// The `EnvironmentFile` of the unit.
 const FIRST_START_FILE: &str = "/run/rscaler-first-start";
 const FIRST_USER: &str = "admin";
@@ -49,6 +58,15 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
 #[derive(Args, Debug)]
 pub(crate) struct InitArgs {
+    /// Create a control plane although this machine had a peer, whose data is gone
+    #[arg(long)]
+    new: bool,
+    #[command(flatten)]
+    own: MachineArgs,
+}
+
+#[derive(Args, Debug)]
+struct MachineArgs {
     /// IP address or host name at which peers and people reach this machine [default: its address on the default route, or
     /// on the route to the peer that it joins]
     #[arg(long, value_name = "HOST")]
@@ -70,14 +88,26 @@ pub(crate) struct JoinArgs {
     #[arg(long, value_name = "FILE", default_value = "-")]
     join_token_file: String,
     #[command(flatten)]
-    own: InitArgs,
+    own: MachineArgs,
 }
 
 /// Creates a control plane. On a machine that has the data of a peer, it starts that peer instead.
 pub(crate) async fn init(at: &Where, format: Format, args: InitArgs) -> Done {
-    let installation = Installation::open(&args.root).await?;
-    let is_new = !is_taken(&installation.data_dir()?);
-    let text = settings::complete(&installation.text, args.name.as_deref(), args.address.as_deref(), || {
+    let InitArgs { new, own } = args;
+    let installation = Installation::open(&own.root).await?;
+    let data_dir = installation.data_dir()?;
+    let (is_new, shown) = (!is_taken(&data_dir), data_dir.display());
+    if is_new && !new && installation.path(MARK_FILE).exists() {
+        return Err(Failure::Failed(format!(
+            "this machine had a peer, but {shown} has no data: {DATA_LOST}"
+        )));
+    }
+    if new && !is_new {
+        return Err(Failure::Failed(format!(
+            "{shown} has the data of a peer: to give it up, stop the service and empty it"
+        )));
+    }
+    let text = settings::complete(&installation.text, own.name.as_deref(), own.address.as_deref(), || {
         if is_new {
             return settings::default_address();
         }
@@ -87,10 +117,14 @@ pub(crate) async fn init(at: &Where, format: Format, args: InitArgs) -> Done {
         ))
     })?;
     if !is_new {
-        eprintln!("this machine has a peer already: it keeps its data");
+        eprintln!(
+            "this machine has a peer already, which keeps its data. It may wait for the other peers, so start them, too. Ctrl-C \
+             leaves it running; `journalctl -u rscaler` shows what it does"
+        );
     }
     let first_start = if is_new { vec![("BOOTSTRAP", "true".to_string())] } else { Vec::new() };
-    installation.set_up(at, format, &text, &first_start).await
+    let outcome = if is_new { "Created a new control plane." } else { "Started the peer of this machine." };
+    installation.set_up(at, &text, &first_start).await?.show(format, outcome)
 }
 
 /// Joins a control plane.
@@ -115,7 +149,8 @@ pub(crate) async fn join(at: &Where, format: Format, args: JoinArgs) -> Done {
         settings::complete(&installation.text, own.name.as_deref(), own.address.as_deref(), || Ok(source))?;
     let token = join_token_in(&join_token_file).map_err(Failure::Usage)?;
     let token = token.expose().parse::<JoinToken>().map_err(|error| Failure::Usage(error.to_string()))?;
-    installation.set_up(at, format, &text, &[("JOIN", peer), ("JOIN_TOKEN", token.to_string())]).await
+    let first_start = [("JOIN", peer), ("JOIN_TOKEN", token.to_string())];
+    installation.set_up(at, &text, &first_start).await?.show(format, "Joined the control plane.")
 }
 
 fn with_port(peer: &str) -> String {
@@ -174,48 +209,45 @@ impl Installation {
     }
 
     /// Runs the peer with the settings in `text`. `first_start` is empty if it has data.
-    async fn set_up(&self, at: &Where, format: Format, text: &str, first_start: &[(&str, String)]) -> Done {
+    async fn set_up(
+        &self,
+        at: &Where,
+        text: &str,
+        first_start: &[(&str, String)],
+    ) -> Result<Welcome, Failure> {
         let config = parse(text)?;
-        let url = crate::server::api_url(&config);
+        let (mut hangup, mut interrupt, mut terminate) = (
+            signal(SignalKind::hangup())?,
+            signal(SignalKind::interrupt())?,
+            signal(SignalKind::terminate())?,
+        );
         self.write(SETTINGS_FILE, text)?;
-        if let Err(failure) = self.start(first_start).await {
-            service::systemctl(&["stop"]).await.map_err(Failure::Failed)?;
-            // A peer that came to exist needs its settings. Otherwise the next try may be with others.
-            if !is_taken(&config.data_dir) {
-                self.write(SETTINGS_FILE, &self.text)?;
-                service::systemctl(&["disable"]).await.map_err(Failure::Failed)?;
-            }
-            return Err(failure);
-        }
-        let place = wait_for("the peer to be ready", async || {
-            let place =
-                Context { api: url.clone(), ca: self.authority(at, &config, &url)?, ..Context::default() };
-            match connection::connect_hurried(place.clone())?.ready().await {
-                Ok(()) => Ok(Ok(place)),
-                Err(error @ rscaler_api::client::Error::Untrusted(_)) => Ok(Err(Failure::from(error)
-                    .and("\n  the peer runs. To finish its set-up, run `sudo rscaler init --ca FILE`"))),
-                Err(error) => Err(error.into()),
-            }
-        });
-        let place = place.await??;
-        let admin = as_admin(&place, &config).await?;
-        contexts::save(
-            admin.as_ref().map_or(&place, |(context, _)| context),
-            admin.is_some() || !first_start.is_empty(),
-        )
-        .await;
-        let password = match &admin {
-            Some((_, client)) => create_first_user(client).await?,
-            None => None,
+        let work = async {
+            self.start(first_start).await?;
+            self.connect(at, &config, !first_start.is_empty()).await
         };
-        if format != Format::Table {
-            let user = password.as_ref().map(|_| FIRST_USER);
-            return output::object(
-                format,
-                &json!({"url": url, "ca": place.ca, "user": user, "password": password}),
-            );
+        let interrupted = || Err(Failure::Failed("interrupted".to_string()));
+        let done = tokio::select! {
+            done = work => done,
+            _ = hangup.recv() => interrupted(),
+            _ = interrupt.recv() => interrupted(),
+            _ = terminate.recv() => interrupted(),
+        };
+        let _ = fs::remove_file(self.path(FIRST_START_FILE));
+        // A peer with data runs on, because others may wait for it.
+        if !is_taken(&config.data_dir) {
+            service::systemctl(&["stop"]).await.map_err(Failure::Failed)?;
         }
-        output::say(&welcome(&place, password.as_deref(), admin.is_some()))
+        // It may have got its data just before the stop.
+        if is_taken(&config.data_dir) {
+            self.write(MARK_FILE, "This machine has had a peer, so `rscaler init` does not create another control plane unasked.\n")?;
+            return done.map_err(|failure| {
+                failure.and("\n  the peer keeps its data: `sudo rscaler init` continues its set-up")
+            });
+        }
+        self.write(SETTINGS_FILE, &self.text)?;
+        service::systemctl(&["disable"]).await.map_err(Failure::Failed)?;
+        done
     }
 
     /// Enables the unit, and waits until it has started.
@@ -223,31 +255,65 @@ impl Installation {
         let file = self.path(FIRST_START_FILE);
         let variables: String =
             first_start.iter().map(|(name, value)| format!("{ENV_PREFIX}{name}={value}\n")).collect();
-        let mut interrupt = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::interrupt())?;
         durable::write(&file, variables.as_bytes())
             .with_context(|| format!("cannot write {}", file.display()))?;
-        let started = async {
-            service::systemctl(&["enable"]).await.map_err(Failure::Failed)?;
-            // A peer without data may be between two failed starts.
-            let verb = if first_start.is_empty() { "start" } else { "restart" };
-            service::systemctl(&[verb, "--no-block"]).await.map_err(Failure::Failed)?;
-            wait_for("the service to start", has_started).await?
-        };
-        let started = tokio::select! {
-            started = started => started,
-            _ = interrupt.recv() => Err(Failure::Failed("interrupted".to_string())),
-        };
-        fs::remove_file(&file)?;
-        started
+        service::systemctl(&["enable"]).await.map_err(Failure::Failed)?;
+        // A peer without data may be between two failed starts.
+        let verb = if first_start.is_empty() { "start" } else { "restart" };
+        service::systemctl(&[verb, "--no-block"]).await.map_err(Failure::Failed)?;
+        wait_for("the service to start", has_started).await??;
+        Ok(fs::remove_file(&file)?)
     }
 
-    /// The file that clients need to trust the API, if they need one. Fails while the peer has not written it yet.
-    fn authority(&self, at: &Where, config: &Config, url: &str) -> Result<Option<String>, Failure> {
-        if config.api_tls.is_some() || url.starts_with("http://") || config.api.ip().is_loopback() {
-            return Ok(at.ca());
+    /// Waits until the peer is ready, and lets people in. It uses the address on which the peer listens, because the one for
+    /// clients may not be reachable from here.
+    async fn connect(&self, at: &Where, config: &Config, is_new: bool) -> Result<Welcome, Failure> {
+        let url = crate::server::api_url(config);
+        let ready = wait_for("the peer to be ready", async || {
+            if let Err(ended) = has_started().await? {
+                return Ok(Err(ended));
+            }
+            let local = self.local_context(config)?;
+            match connection::connect_hurried(local.clone())?.ready().await {
+                Err(error @ Error::Untrusted(_)) => Ok(Err(error.into())),
+                Err(error) => Err(error.into()),
+                Ok(()) => Ok(Ok(local)),
+            }
+        });
+        let local = ready.await??;
+        let admin = as_admin(&local, config).await?;
+        // A configured certificate is renewed, may be readable only by the peer, and is valid only for the clients' address.
+        let place = match config.api_tls {
+            Some(_) => Context { api: url.clone(), ca: at.ca(), ..Context::default() },
+            None => local,
+        };
+        let token = admin.as_ref().map(|(token, _)| token.clone());
+        contexts::save(&Context { token, ..place.clone() }, admin.is_some() || is_new).await;
+        let password = match &admin {
+            Some((_, client)) => create_first_user(client).await?,
+            None => None,
+        };
+        Ok(Welcome { url, ca: place.ca, password, has_token: admin.is_some() })
+    }
+
+    /// How this machine reaches its peer. Fails while the peer has not written its certificates yet.
+    fn local_context(&self, config: &Config) -> Result<Context, Failure> {
+        let ca = match &config.api_tls {
+            Some(files) => Some(files.cert.clone()),
+            None if config.api.ip().is_loopback() => None,
+            None => {
+                // There is no `ca.crt` if somebody has put a certificate of their own into the data directory.
+                let trusted = read_of_peer(config, "ca.crt").or_else(|_| read_of_peer(config, "api.crt"))?;
+                self.write(AUTHORITY_FILE, &trusted)?;
+                Some(self.path(AUTHORITY_FILE))
+            }
+        };
+        let mut address = config.api;
+        if address.ip().is_unspecified() {
+            address.set_ip([127, 0, 0, 1].into());
         }
-        self.write(AUTHORITY_FILE, &read_of_peer(config, "ca.crt")?)?;
-        Ok(Some(self.path(AUTHORITY_FILE).display().to_string()))
+        let api = format!("{}://{address}", if ca.is_some() { "https" } else { "http" });
+        Ok(Context { api, ca: ca.map(|file| file.display().to_string()), ..Context::default() })
     }
 }
 
@@ -269,7 +335,7 @@ async fn has_started() -> Result<Done, Failure> {
         _ => {
             let log = service::last_log_lines().await.replace('\n', "\n  ");
             Err(Failure::Failed(format!(
-                "the peer did not start. The end of `journalctl -u rscaler`:\n  {log}"
+                "the peer has stopped. The end of `journalctl -u rscaler`:\n  {log}"
             )))
         }
     })
@@ -278,7 +344,6 @@ async fn has_started() -> Result<Done, Failure> {
 /// Repeats `look` until it succeeds, and says from time to time why it does not.
 async fn wait_for<T>(what: &str, look: impl AsyncFn() -> Result<T, Failure>) -> Result<T, Failure> {
     let (deadline, mut next_report) = (Instant::now() + READY_TIMEOUT, Instant::now() + PROGRESS_INTERVAL);
-    let mut interrupt = tokio::signal::unix::signal(tokio::signal::unix::SignalKind::interrupt())?;
     loop {
         let why = match look().await {
             Ok(seen) => return Ok(seen),
@@ -293,10 +358,7 @@ async fn wait_for<T>(what: &str, look: impl AsyncFn() -> Result<T, Failure>) -> 
             eprintln!("waiting for {what}: {why}");
             next_report = Instant::now() + PROGRESS_INTERVAL;
         }
-        tokio::select! {
-            () = sleep(POLL_INTERVAL) => {}
-            _ = interrupt.recv() => return Err(Failure::Failed("interrupted".to_string())),
-        }
+        sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -309,13 +371,13 @@ fn read_of_peer(config: &Config, name: &str) -> anyhow::Result<String> {
     Ok(text)
 }
 
-/// A context and a client with the first token. Only the first peer has it, and it may have been deleted.
-async fn as_admin(place: &Context, config: &Config) -> Result<Option<(Context, Client)>, Failure> {
+/// The first token, and a client with it. Only the first peer has it, and it may have been deleted.
+async fn as_admin(place: &Context, config: &Config) -> Result<Option<(String, Client)>, Failure> {
     let Ok(token) = read_of_peer(config, "admin.token") else { return Ok(None) };
-    let context = Context { token: Some(token.trim().to_string()), ..place.clone() };
-    let client = connection::connect(context.clone())?;
+    let token = token.trim().to_string();
+    let client = connection::connect(Context { token: Some(token.clone()), ..place.clone() })?;
     match client.whoami().await {
-        Ok(_) => Ok(Some((context, client))),
+        Ok(_) => Ok(Some((token, client))),
         Err(error) if error.status() == Some(401) => Ok(None),
         Err(error) => Err(error.into()),
     }
@@ -329,28 +391,4 @@ async fn create_first_user(client: &Client) -> Result<Option<String>, Failure> {
     let password = Alphanumeric.sample_string(&mut rand::rng(), PASSWORD_CHARS);
     client.create(Kind::User, &json!({"name": FIRST_USER, "role": "admin", "password": password})).await?;
     Ok(Some(password))
-}
-
-fn welcome(place: &Context, password: Option<&str>, has_token: bool) -> String {
-    let mut rows = vec![("Web page", place.api.clone())];
-    rows.extend(place.ca.iter().map(|file| {
-        ("Certificate", format!("{file} is for --ca on other machines; a browser warns about it at first"))
-    }));
-    rows.push(match password {
-        Some(password) => {
-            ("Log in", format!("as {FIRST_USER}, with the password {password} (shown only now)"))
-        }
-        None if has_token => {
-            ("Log in", "with your password; `rscaler user password USER` sets a new one".to_string())
-        }
-        None => ("Log in", "with the same users as on the other peers".to_string()),
-    });
-    if has_token {
-        rows.push(("Command line", "ready: try `rscaler status` and `rscaler doctor`".to_string()));
-        rows.push(("Next peer", "`rscaler peers token` prints the command for the next machine".to_string()));
-    } else {
-        rows.push(("Command line", format!("log in with `rscaler login {FIRST_USER}`")));
-    }
-    let rows: String = rows.iter().map(|(label, text)| format!("\n  {label:<14}{text}")).collect();
-    format!("The peer runs, and starts with this machine.\n{rows}")
 }
