@@ -50,9 +50,9 @@ impl State {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use crate::command::{Command, RejectionKind};
-    use crate::level::FEATURE_LEVEL;
-    use crate::model::{Fingerprint, PeerId, PeerRole};
-    use crate::state::testing::{Driver, join_token};
+    use crate::level::{COMPACT, FEATURE_LEVEL};
+    use crate::model::{Fingerprint, Node, PeerId, PeerRole, Spec};
+    use crate::state::testing::{Driver, cluster, join_token, node_with};
 
     const NEXT: u16 = FEATURE_LEVEL + 1;
 
@@ -81,6 +81,18 @@ mod tests {
         assert_eq!(refused(&driver).as_deref(), Some(one));
         driver.apply(Command::RemovePeer(PeerId(2))).unwrap();
         assert_eq!(refused(&driver), None);
+    }
+
+    #[test]
+    fn a_host_name_with_a_final_dot_is_refused_as_long_as_some_peer_would_refuse_it() {
+        let mut driver = Driver::with_peers(2);
+        driver.put("web", cluster());
+        let Spec::Node(node) = node_with("web", None) else { unreachable!() };
+        let absolute = Spec::Node(Node { hostname: "web01.example.org.".to_string(), ..node });
+        announce(&mut driver, 2, COMPACT);
+        assert_eq!(driver.refused("web01", absolute.clone()).fields[0].detail, Node::HOSTNAME_NEEDED);
+        announce(&mut driver, 2, FEATURE_LEVEL);
+        driver.put("web01", absolute);
     }
 
     #[test]

@@ -2,6 +2,8 @@
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 
+use super::Node;
+
 /// Explains why a node's host name is invalid and how to correct it.
 pub(super) fn check(host: &str) -> Result<(), String> {
     if let Some((scheme, _)) = host.split_once("://") {
@@ -23,13 +25,17 @@ pub(super) fn check(host: &str) -> Result<(), String> {
     let is_right = if host.contains(':') {
         let (address, zone) = host.split_once('%').unwrap_or((host, "0"));
         address.parse::<Ipv6Addr>().is_ok() && is_name(zone)
-    } else if host.rsplit('.').next().is_some_and(|last| last.bytes().all(|b| b.is_ascii_digit())) {
+    } else if last_label(host).bytes().all(|b| b.is_ascii_digit()) {
         host.parse::<Ipv4Addr>().is_ok()
     } else {
         is_name(host)
     };
-    let right = "a host name or an IP address is needed, such as `web01.example.org` or `10.0.0.11`";
-    if is_right { Ok(()) } else { Err(right.to_string()) }
+    if is_right { Ok(()) } else { Err(Node::HOSTNAME_NEEDED.to_string()) }
+}
+
+/// A name may end with a dot, which keeps the resolver from trying its search domains.
+fn last_label(host: &str) -> &str {
+    host.strip_suffix('.').unwrap_or(host).rsplit('.').next().unwrap_or_default()
 }
 
 fn is_name(text: &str) -> bool {
@@ -59,6 +65,8 @@ mod tests {
             ("", "a host name or an IP address is needed"),
             ("a b", "a host name or an IP address is needed"),
             ("10.0.0.256", "a host name or an IP address is needed"),
+            ("10.0.0.1.", "a host name or an IP address is needed"),
+            ("web01..", "a host name or an IP address is needed"),
             ("fd00::x", "a host name or an IP address is needed"),
             ("-v", "a host name or an IP address is needed"),
             ("größe", "a host name or an IP address is needed"),

@@ -26,6 +26,9 @@ pub struct Node {
 }
 
 impl Node {
+    pub(crate) const HOSTNAME_NEEDED: &str =
+        "a host name or an IP address is needed, such as `web01.example.org` or `10.0.0.11`";
+
     /// Whether counters run scripts on it. That is not so for a node with JVMs but no SSH profile, which is only read over
     /// JMX. On a node with neither, scripts are tried, so that the error says that the profile is missing.
     pub fn runs_scripts(&self) -> bool {
