@@ -103,6 +103,19 @@ fn next_step(own: &Ballot, others: &[Ballot], voters: &[BTreeSet<u64>]) -> Step 
     }
 }
 
+/// Says what the election needs, given the ballots of all peers that run, and why the others gave none.
+fn waiting_for(ballots: &[Ballot], silent: &[String]) -> String {
+    let is_silent = |peer: &PeerId| ballots.iter().all(|ballot| ballot.rank.peer != *peer);
+    let need = match ballots.iter().filter_map(|ballot| ballot.supports).find(is_silent) {
+        Some(peer) => format!("the data of peer {peer} was chosen, so start that one again. If it is"),
+        None => {
+            "most voters have to run this version, so start it on the other peers. If they are".to_string()
+        }
+    };
+    let whom = if silent.is_empty() { "their decision".to_string() } else { silent.join("; ") };
+    format!("{need} lost for good, use `rscaler recover`. Waiting for: {whom}")
+}
+
 /// Whose state counts.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Won {
@@ -160,9 +173,15 @@ impl Election<'_> {
             (*peer, Link::new(Arc::clone(&dialer), *peer, addr, Lane::Bulk))
         };
         let links: Vec<(PeerId, Link)> = others.iter().map(link).collect();
+        let mut removed = dialer.removed();
         let voting = async {
             let _stops_server = stop.drop_guard();
-            self.vote(&own, &links, store).await
+            tokio::select! {
+                won = self.vote(&own, &links, store) => won,
+                true = removed.wait_for(|by| !by.is_empty()).map(|told| told.is_ok()) => Err(Error::Conversion(
+                    "this peer was removed from the control plane, and must not be started again".to_string(),
+                )),
+            }
         };
         tokio::join!(voting, server.run()).0
     }
@@ -203,13 +222,8 @@ impl Election<'_> {
                 }
                 Step::Wait => {}
             }
-            let waiting = || {
-                format!(
-                    "most voters have to run this version, so start it on the other peers. If they are lost for good, use \
-                     `rscaler recover`. Waiting for: {}",
-                    if silent.is_empty() { "their decision".to_string() } else { silent.join("; ") }
-                )
-            };
+            ballots.push(ballot);
+            let waiting = || waiting_for(&ballots, &silent);
             if began.elapsed() > ELECTION_TIMEOUT {
                 return Err(Error::Conversion(waiting()));
             }
@@ -316,6 +330,14 @@ mod tests {
         let mut all = ballots(&[9, 5, 7, 7, 7]);
         assert!(!(0..10).any(|turn| step(&mut all, turn % 2, 0b11)));
         assert_eq!(all[1].supports, Some(PeerId(0)));
+    }
+
+    #[test]
+    fn a_chosen_peer_that_has_stopped_is_named() {
+        let mut all = ballots(&[5, 7, 9]);
+        assert!(waiting_for(&all[..2], &[]).starts_with("most voters have to run"));
+        step(&mut all, 0, 0b101);
+        assert!(waiting_for(&all[..2], &[]).starts_with("the data of peer 2 was chosen"));
     }
 
     proptest! {

@@ -51,6 +51,11 @@ impl Keys {
         Ok(Keys { keyring, authority })
     }
 
+    #[cfg(test)]
+    pub(super) fn generate() -> Result<Keys, crate::secrets::Error> {
+        Ok(Keys { keyring: Keyring::generate()?, authority: SecretBytes::new(vec![7; 32]) })
+    }
+
     pub(super) fn keyring(&self) -> &Keyring {
         &self.keyring
     }

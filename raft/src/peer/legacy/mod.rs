@@ -12,7 +12,7 @@
 //! - `election`: peers agree on whose converted state all of them continue with.
 //! - `swap`: puts the converted files in the place of the original ones.
 //!
-//! The converted state is built in `DIR/conversion`. Until `swap` replaces the identity, the directory is a valid one of the
+//! The converted state is built in `DIR/conversion`. Until the identity is replaced, the directory is a valid one of the
 //! first release, and an interrupted conversion begins again. After that, a start finishes the swap.
 
 mod backup;
@@ -106,6 +106,7 @@ async fn stage(data: &DataDir, identity: &Identity, setup: Option<&PeerSetup>) -
     }
     staging.data.save_keyring(keys.keyring())?;
     staging.data.save_private_key(&keys.of_peer(identity.peer))?;
+    staging.data.save_identity(identity)?;
     staging.close().await
 }
 

@@ -10,6 +10,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use tracing::warn;
+
 use super::command as old;
 use super::keys::Keys;
 use super::model::JoinToken;
@@ -21,8 +23,8 @@ use crate::command::{
 use crate::decide::spread::{self, Group};
 use crate::level;
 use crate::model::{
-    ActionKind, Actor, Arguments, Assignment, Capabilities, Elapsed, Kind, Name, PeerId, RequestId, Spec,
-    Target,
+    ActionKind, Actor, Arguments, Assignment, Capabilities, Credential, Elapsed, Kind, Name, PeerId,
+    RequestId, Spec, Target,
 };
 use crate::peer::Error;
 use crate::state::State;
@@ -92,19 +94,19 @@ impl Replay {
                 | old::Command::CloseSession { .. }
                 | old::Command::RemovePeer(_)
         );
-        let starts_run = matches!(
-            command,
-            old::Command::StartRun { .. } | old::Command::RetryRun(_) | old::Command::ExecuteTrigger { .. }
-        );
-        // Other refusals are those of that release, and its clients were told.
-        if let Err(rejection) = self.apply_command(index, actor, command, keys)?
-            && starts_run
-            && matches!(
-                rejection.kind,
-                RejectionKind::TooMany | RejectionKind::TooLarge | RejectionKind::Later { .. }
-            )
-        {
-            return Err(unrepeatable(index, rejection));
+        let is_client = actor.is_client();
+        let rejections = match self.apply_command(index, actor, command, keys)? {
+            Ok(Reply::Files(puts)) => puts.into_iter().filter_map(Result::err).collect(),
+            outcome => Vec::from_iter(outcome.err()),
+        };
+        for rejection in rejections.into_iter().filter(|_| is_client) {
+            // That release had fewer limits, so it may have accepted this.
+            if let RejectionKind::TooMany | RejectionKind::TooLarge | RejectionKind::Later { .. } =
+                rejection.kind
+            {
+                return Err(unrepeatable(index, rejection));
+            }
+            warn!(index, %rejection, "a request in the log stays refused");
         }
         self.state.settle_import();
         if moves_nodes {
@@ -351,6 +353,76 @@ fn breaks_only_newer_rule(spec: &Spec, error: &FieldError) -> bool {
             let mut steps = trigger.steps.iter().enumerate();
             steps.any(|(at, step)| step.target == Target::Node && pointer == format!("/steps/{at}/target"))
         }
-        _ => false,
+        (_, pointer) => spec.credentials().into_iter().any(|(field, credential)| {
+            pointer.strip_prefix('/') == Some(field)
+                && matches!(credential, Credential::Sealed(sealed) if sealed.ciphertext.len() > 64 << 10)
+        }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use std::sync::Arc;
+
+    use super::super::model;
+    use super::*;
+    use crate::command::{Expect, FilePut};
+    use crate::model::{File, HostKeyPolicy, Value};
+
+    fn name(text: &str) -> Name {
+        Name::new(text).unwrap()
+    }
+
+    /// Replays commands of a client on an empty state.
+    fn replay(commands: impl IntoIterator<Item = old::Command>) -> Result<State, Error> {
+        let keys = Keys::generate().unwrap();
+        let mut replay =
+            Replay::new(State::default(), Converter::new(keys.keyring().clone()), Ledger::default());
+        for (index, command) in (1..).zip(commands) {
+            replay.apply(
+                index,
+                old::Proposal { request: None, actor: Actor::User(name("ada")), command },
+                &keys,
+            )?;
+        }
+        replay.finish()
+    }
+
+    fn profile(called: &str, user: &str, key: String) -> old::Command {
+        let spec = model::Spec::SshProfile(Box::new(model::SshProfile {
+            user: user.to_string(),
+            port: 22,
+            key: Some(Value::Inline(key)),
+            passphrase: None,
+            password: None,
+            host_key: HostKeyPolicy::AcceptNew,
+            jump: None,
+            sudo_password: None,
+        }));
+        let (labels, description) = Default::default();
+        old::Command::Configure(vec![old::Change::Put {
+            name: name(called),
+            spec,
+            labels,
+            description,
+            expect: Expect::Any,
+        }])
+    }
+
+    #[test]
+    fn a_credential_beyond_todays_limit_is_kept_and_what_was_refused_stays_refused() {
+        let large = || "k".repeat(70_000);
+        let state = replay([profile("large", "ops", large()), profile("refused", "", large())]).unwrap();
+        let kept: Vec<&str> = profiles(&state).map(|(name, _)| name.as_str()).collect();
+        assert_eq!(kept, ["large"]);
+    }
+
+    #[test]
+    fn files_beyond_todays_budget_stop_the_conversion() {
+        let file = File { content: Arc::from(vec![0; File::BYTES_MAX]) };
+        let put = |n| FilePut { name: name(&format!("f{n}")), file: file.clone(), expect: Expect::Any };
+        let error = replay((0..40).map(|n| old::Command::PutFiles(vec![put(n)]))).err().unwrap();
+        assert!(error.to_string().contains("the configuration may take"), "{error}");
     }
 }

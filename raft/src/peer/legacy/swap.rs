@@ -12,9 +12,11 @@ use crate::durable;
 use crate::identity;
 use crate::peer::Error;
 
-const DIRS: [&str; 7] = ["log", "state", "layers", "blocks", "snapshots", "incoming", "tls"];
+const DIRS: [&str; 6] = ["log", "state", "layers", "blocks", "snapshots", "incoming"];
+/// `tls` is not replaced as a whole, because people keep certificates of their own there.
+const FILES: [&str; 2] = ["keyring", "tls/peer.key"];
 /// Files that only the first release or the conversion needs.
-const OBSOLETE: [&str; 2] = ["neighbours", BALLOT_FILE];
+const OBSOLETE: [&str; 4] = ["neighbours", "tls/ca.crt", "tls/peer.crt", BALLOT_FILE];
 
 pub(super) fn staging_dir(dir: &Path) -> PathBuf {
     dir.join("conversion")
@@ -26,17 +28,29 @@ pub(super) fn discard(dir: &Path) -> Result<(), Error> {
     remove(&staging).map_err(failed("delete", &staging))
 }
 
-/// Replaces the original files, if that has not been done. The directory must have its new identity.
+/// Whether the staged files are complete, and this peer's. The identity is staged last.
+fn is_due(dir: &Path) -> Result<bool, Error> {
+    let staged = staging_dir(dir).join("identity");
+    if !staged.is_file() {
+        return Ok(false);
+    }
+    let read = |path: &Path| fs::read(path).map_err(failed("read", path));
+    Ok(read(&staged)? == read(&dir.join("identity"))?)
+}
+
+/// Replaces the original files, if the directory has its new identity and that has not been done.
 pub(super) fn finish(dir: &Path) -> Result<(), Error> {
     let (staging, done) = (staging_dir(dir), dir.join("conversion.done"));
-    if staging.is_dir() {
+    if is_due(dir)? {
         for name in DIRS {
             let to = dir.join(name);
             replace_content(&staging.join(name), &to).map_err(failed("replace", &to))?;
         }
-        let keyring = dir.join("keyring");
-        let replaced = fs::read(staging.join("keyring")).and_then(|bytes| durable::write(&keyring, &bytes));
-        replaced.map_err(failed("replace", &keyring))?;
+        for name in FILES {
+            let to = dir.join(name);
+            let replaced = fs::read(staging.join(name)).and_then(|bytes| durable::write(&to, &bytes));
+            replaced.map_err(failed("replace", &to))?;
+        }
         for path in OBSOLETE.map(|name| dir.join(name)) {
             remove(&path).map_err(failed("delete", &path))?;
         }
@@ -82,5 +96,69 @@ fn remove(path: &Path) -> io::Result<()> {
         Ok(_) => fs::remove_file(path),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         Err(error) => Err(error),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use std::collections::BTreeMap;
+
+    use super::*;
+
+    type Files = BTreeMap<String, String>;
+
+    const OLD: [&str; 6] = ["log/1", "log/2", "state/blobs/1", "keyring", "tls/peer.key", "tls/ca.crt"];
+    const NEW: [&str; 5] = ["log/1", "layers/1", "state/db", "keyring", "tls/peer.key"];
+    const KEPT: [&str; 3] = ["identity", "admin.token", "tls/mine.key"];
+
+    fn files(prefix: &str, names: &[&str], content: &str) -> Files {
+        names.iter().map(|name| (format!("{prefix}{name}"), content.to_string())).collect()
+    }
+
+    fn list(root: &Path, dir: &Path) -> Files {
+        let of = |path: PathBuf| match fs::read_to_string(&path) {
+            Ok(content) => Files::from([(path.strip_prefix(root).unwrap().display().to_string(), content)]),
+            Err(_) => list(root, &path),
+        };
+        dir.read_dir().unwrap().flat_map(|entry| of(entry.unwrap().path())).collect()
+    }
+
+    fn finished(before: &Files) -> Files {
+        let dir = tempfile::tempdir().unwrap();
+        for (name, content) in before {
+            let path = dir.path().join(name);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, content).unwrap();
+        }
+        finish(dir.path()).unwrap();
+        list(dir.path(), dir.path())
+    }
+
+    fn all(parts: impl IntoIterator<Item = Files>) -> Files {
+        parts.into_iter().flatten().collect()
+    }
+
+    #[test]
+    fn a_swap_is_finished_wherever_it_was_interrupted() {
+        let (kept, staged) = (files("", &KEPT, "kept"), files("conversion/", &NEW, "new"));
+        let staged = all([staged, files("conversion/", &["identity"], "kept")]);
+        let wanted = all([kept.clone(), files("", &NEW, "new")]);
+        for deleted in 0..OLD.len() {
+            for copied in 0..=NEW.len() {
+                let (left, partly) = (files("", &OLD[deleted..], "old"), files("", &NEW[..copied], "n"));
+                assert_eq!(finished(&all([kept.clone(), staged.clone(), left, partly])), wanted);
+            }
+        }
+        assert_eq!(finished(&all([wanted.clone(), files("conversion.done/", &NEW, "new")])), wanted);
+    }
+
+    #[test]
+    fn staged_files_that_are_incomplete_or_anothers_replace_nothing() {
+        let incomplete =
+            all([files("", &KEPT, "kept"), files("", &OLD, "old"), files("conversion/", &NEW, "new")]);
+        assert_eq!(finished(&incomplete), incomplete);
+        let anothers = all([incomplete, files("conversion/", &["identity"], "another")]);
+        assert_eq!(finished(&anothers), anothers);
     }
 }
