@@ -41,7 +41,7 @@ pub(crate) struct Peer {
     pub(crate) name: String,
     pub(crate) data: PathBuf,
     pub(crate) api: String,
-    peer_addr: String,
+    pub(crate) peer_addr: String,
     environment: Vec<(String, String)>,
     process: Option<Child>,
 }
@@ -99,15 +99,21 @@ impl Plane {
     /// Starts a control plane of one peer, `p1`. `fill` creates its data directory at the given path.
     #[allow(dead_code, reason = "only the tests of formats ask for it")]
     pub(crate) async fn of_directory(fill: impl FnOnce(&Path)) -> Plane {
+        let mut plane = Plane::stopped(1, fill);
+        plane.peers[0].restart();
+        plane.ready(0).await;
+        plane
+    }
+
+    /// A control plane whose peers have not been started. `fill` creates their data directories, `p1` and so on.
+    pub(crate) fn stopped(count: usize, fill: impl FnOnce(&Path)) -> Plane {
         let dir = tempfile::tempdir().unwrap();
         fill(dir.path());
-        let http = http();
-        let mut plane = Plane { dir, peers: Vec::new(), token: String::new(), environment: Vec::new(), http };
-        let mut peer = plane.new_peer();
-        plane.token = std::fs::read_to_string(peer.data.join("admin.token")).unwrap().trim().to_string();
-        peer.spawn(&[]);
-        plane.peers.push(peer);
-        plane.ready(0).await;
+        let token = std::fs::read_to_string(dir.path().join("p1/admin.token")).unwrap().trim().to_string();
+        let mut plane = Plane { dir, peers: Vec::new(), token, environment: Vec::new(), http: http() };
+        for _ in 0..count {
+            plane.peers.push(plane.new_peer());
+        }
         plane
     }
 
