@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::first_path::nodes;
 use crate::hosts::Host;
-use crate::plane::{Plane, STARTING, binary, free_address};
+use crate::plane::{NOT_LOOPBACK, Plane, STARTING, binary, free_address};
 use crate::wait::until;
 
 fn stderr(output: &Output) -> String {
@@ -260,7 +260,7 @@ async fn away_from_loopback_the_api_has_a_certificate_of_its_own() {
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("p1");
     let port = free_address().rsplit(':').next().unwrap().to_string();
-    let _peer = alone(&data, &format!("0.0.0.0:{port}"), &[]);
+    let _peer = alone(&data, &format!("{NOT_LOOPBACK}:{port}"), &[]);
     let certificate = data.join("ca.crt");
     let status = |ca: Option<&Path>, scheme: &str| {
         let mut command = Command::new(binary());
@@ -317,7 +317,7 @@ async fn a_data_directory_is_for_its_own_user_alone() {
         .args(["-c", "umask 000; exec \"$0\" \"$@\""])
         .arg(binary())
         .args(["server", "--bootstrap", "--data-dir", data.to_str().unwrap()])
-        .args(["--api", &format!("0.0.0.0:{port}"), "--peer", &free_address()])
+        .args(["--api", &format!("{NOT_LOOPBACK}:{port}"), "--peer", &free_address()])
         .stdin(Stdio::null())
         .stdout(log.try_clone().unwrap())
         .stderr(log)

@@ -9,7 +9,7 @@ use std::time::Duration;
 use reqwest::Method;
 use serde_json::json;
 
-use crate::plane::{Plane, STARTING};
+use crate::plane::{NOT_LOOPBACK, Plane, STARTING};
 use crate::wait::until;
 use crate::writer::{Writer, assert_has};
 
@@ -148,8 +148,8 @@ async fn a_peer_without_room_for_its_certificate_waits_instead_of_restarting() {
     peer.stop();
     let Some(disk) = SmallDisk::in_place_of(&peer.data) else { return };
     disk.fill_to(0);
-    // Written like this, the loopback address counts as any other, so the API needs a certificate.
-    peer.api = peer.api.replace("127.0.0.1", "[::ffff:127.0.0.1]");
+    // Away from loopback, the API needs a certificate.
+    peer.api = peer.api.replace("127.0.0.1", NOT_LOOPBACK);
     peer.restart();
     let says = async |text: &str| {
         until(text, STARTING, || async {

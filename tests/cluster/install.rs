@@ -15,7 +15,7 @@ use serde_json::Value;
 use tokio::net::UnixDatagram;
 use tokio::time::timeout;
 
-use crate::plane::{HEARTBEAT, Plane, STARTING, binary, free_address};
+use crate::plane::{HEARTBEAT, NOT_LOOPBACK, Plane, STARTING, binary, free_address};
 use crate::wait::until;
 
 /// Knows the commands that `init` and `join` give. A start lasts until the peer has logged that it runs, or has ended.
@@ -59,8 +59,8 @@ impl Machine {
                 .arg(script);
             assert!(write.status().unwrap().success());
         }
-        // On all addresses, so that it uses TLS.
-        let api = free_address().replace("127.0.0.1", "0.0.0.0");
+        // So that it uses TLS.
+        let api = free_address().replace("127.0.0.1", NOT_LOOPBACK);
         let settings = format!(
             "# mine\ndata_dir: {}\napi: {api}\npeer: {}\n",
             machine.path("data").display(),
@@ -148,7 +148,7 @@ fn one_command_starts_the_first_peer_and_one_more_joins_it() {
     let (first, second) = (Machine::new(), Machine::new());
     let before = first.settings();
     let made: Value = serde_json::from_str(&first.ok("init --name p1 -o json", "")).unwrap();
-    assert!(made["url"].as_str().unwrap().starts_with("https://127.0.0.1:"), "{made}");
+    assert!(made["url"].as_str().unwrap().starts_with(&format!("https://{NOT_LOOPBACK}:")), "{made}");
     assert_eq!(first.settings(), before + "name: p1\n");
     assert!(first.path("enabled").exists() && !first.path("run/rscaler-first-start").exists());
     let mode = |name| fs::metadata(first.path(name)).unwrap().permissions().mode() & 0o777;

@@ -14,6 +14,8 @@ use crate::wait::until;
 
 /// How long a peer may take to start or to catch up on a busy machine.
 pub(crate) const STARTING: Duration = Duration::from_secs(60);
+/// The loopback address in a form that a peer takes for any other address, so that its API uses TLS.
+pub(crate) const NOT_LOOPBACK: &str = "[::ffff:127.0.0.1]";
 
 /// The setting for the time between heartbeats. Without optimisation, peers need more time than by default.
 pub(crate) const HEARTBEAT: (&str, &str) = if cfg!(debug_assertions) {
