@@ -93,6 +93,17 @@ async fn each_peer_examines_its_own_machine() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_peer_that_has_just_frozen_is_reported_as_down() {
+    let off = [("RSCALER_SERVER_JAVA_HOME", "none"), ("RSCALER_SERVER_PYTHON", "none")];
+    let plane = Plane::start_with(3, &off).await;
+    // The command line asks the first peer.
+    let frozen = if plane.leader().await == 2 { 1 } else { 2 };
+    plane.peers[frozen].signal(rustix::process::Signal::STOP);
+    doctor(&plane)
+        .expect(&[("peers", "failed", "is down or out of reach"), ("peers", "ok", "2 of 3 are alive")]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn work_that_cannot_succeed_is_reported_and_no_message_is_sent() {
     let plane =
         Plane::start_with(1, &[("RSCALER_SERVER_JAVA_HOME", "none"), ("RSCALER_SERVER_PYTHON", "none")])

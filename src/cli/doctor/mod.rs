@@ -59,7 +59,7 @@ pub(crate) async fn run(at: &Where, format: Format, args: DoctorArgs) -> Done {
     };
     let (mut findings, has_answered) = match listed.await {
         Ok((client, peers)) => {
-            let (mut findings, abilities) = peers::check(at, &client, &peers).await;
+            let (mut findings, abilities) = peers::check(at, &client, peers).await;
             findings.extend(fleet::check(&client, abilities).await);
             (findings, true)
         }

@@ -41,9 +41,16 @@ struct Answer {
     received: Timestamp,
 }
 
-pub(super) async fn check(at: &Where, client: &Client, all: &[Peer]) -> (Vec<Finding>, Abilities) {
+pub(super) async fn check(at: &Where, client: &Client, mut all: Vec<Peer>) -> (Vec<Finding>, Abilities) {
+    let mut of_apis = check_apis(at, &all).await;
+    // A peer that has just frozen still counts as alive for a moment. The wait for its API is longer than that.
+    let alive = |peers: &[Peer]| peers.iter().map(|peer| peer.alive).collect::<Vec<_>>();
+    if let Some(now) = client.peers().await.ok().filter(|now| alive(now) != alive(&all)) {
+        of_apis = check_apis(at, &now).await;
+        all = now;
+    }
+    let all = &all[..];
     let has_leader = status::check_leader(all).is_ok();
-    let of_apis = join_all(all.iter().map(|peer| check_api(at, peer, has_leader))).await;
     let (mut findings, mut running) = (Vec::new(), Vec::new());
     for (peer, (found, answers)) in all.iter().zip(of_apis) {
         // A peer counts as alive only with a session, and it gets one only from a leader.
@@ -133,6 +140,11 @@ fn check_member(peer: &Peer, runs: bool, has_leader: bool) -> Vec<Finding> {
         findings.push(Finding::failed("disks", format!("takes no writes: {why}"), "free space on its disk"));
     }
     findings
+}
+
+async fn check_apis(at: &Where, all: &[Peer]) -> Vec<(Vec<Finding>, bool)> {
+    let has_leader = status::check_leader(all).is_ok();
+    join_all(all.iter().map(|peer| check_api(at, peer, has_leader))).await
 }
 
 /// Connects to a peer as a client would, but without the token. Also returns whether the peer has answered.

@@ -40,6 +40,11 @@ pub(super) fn complete(
             text.push('\n');
         }
         text += &serde_norway::to_string(&BTreeMap::from([(key, value)])).map_err(anyhow::Error::from)?;
+        if serde_norway::from_str::<serde_norway::Value>(&text).is_err() {
+            return Err(Failure::Usage(format!(
+                "`{key}` can't be added to the settings: write them without braces, as one `name: value` on each line"
+            )));
+        }
     }
     Ok(text)
 }
@@ -140,5 +145,7 @@ mod tests {
             completed("data_dir: /srv\n", Some("localhost")),
             "data_dir: /srv\napi: 0.0.0.0:7700\npeer: 0.0.0.0:7701\npeer_advertise: localhost:7701\n"
         );
+        let refused = complete("{data_dir: /srv}", None, None, || Ok([10, 0, 0, 1].into())).unwrap_err();
+        assert!(refused.message().unwrap().contains("without braces"));
     }
 }
