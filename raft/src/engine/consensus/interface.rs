@@ -12,14 +12,15 @@ use tokio::time::Instant;
 
 use super::engine::{Forward, RaftEngine};
 use super::forward::SMALL_BYTES_MAX;
-use super::wire::{AskPeer, HandOver, ProposeUnhurried, Proposed};
+use super::leadership::TRANSFER_TRY;
+use super::wire::{AskPeer, ProposeUnhurried, Proposed};
 use super::{progress, reads};
 use crate::command::Outcome;
 use crate::engine::{Answerer, Engine, EngineError, Leadership, Member};
 use crate::model::PeerId;
 use crate::network::client::{CallError, Lane};
 use crate::network::frame::GROUP;
-use crate::network::message::{Blob, FailureCode};
+use crate::network::message::Blob;
 use crate::payload::Payload;
 use crate::{backoff, level, limits};
 
@@ -203,28 +204,24 @@ impl Engine for RaftEngine {
 
     async fn transfer_leader(&self, to: PeerId, deadline: Instant) -> Result<(), EngineError> {
         let mut leadership = self.leadership.subscribe();
-        let known = tokio::time::timeout_at(deadline, leadership.wait_for(|now| now.leader.is_some()))
-            .await
-            .map(|known| known.ok().and_then(|now| now.leader));
-        let Ok(Some(leader)) = known else {
-            return Err(EngineError::Unavailable("no leader is known".to_string()));
-        };
-        if leader == to {
-            return Ok(());
-        }
-        if leader == self.local {
-            return self.transfer_here(to, deadline).await;
-        }
-        let Some(link) = self.link(leader, Lane::Control) else {
-            return Err(EngineError::Unavailable(format!("the address of peer {leader} is not known")));
-        };
-        link.call(GROUP, &HandOver { to: to.0 }, deadline).await.map_err(|error| match error {
-            CallError::Failed(failure) if failure.code == FailureCode::Refused => {
-                EngineError::Refused(failure.message)
+        loop {
+            let known = tokio::time::timeout_at(deadline, leadership.wait_for(|now| now.leader.is_some()))
+                .await
+                .map(|known| known.map(|now| *now));
+            let Ok(Ok(then @ Leadership { leader: Some(leader), .. })) = known else {
+                return Err(EngineError::Unavailable("no leader is known".to_string()));
+            };
+            let result = self.transfer_from(leader, to, deadline).await;
+            if !matches!(result, Err(EngineError::Unavailable(_))) {
+                return result;
             }
-            error if error.is_unsent() => EngineError::Unavailable(error.to_string()),
-            error => EngineError::Unknown(error.to_string()),
-        })
+            // A transfer is an election, and a third peer can win it. Then that one is asked.
+            let heard_by = deadline.min(Instant::now() + TRANSFER_TRY);
+            let won = tokio::time::timeout_at(heard_by, replaced(&mut leadership, then)).await;
+            if won.is_err() || Instant::now() >= deadline {
+                return result;
+            }
+        }
     }
 }
 

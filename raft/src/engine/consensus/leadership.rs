@@ -10,11 +10,12 @@ use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::engine::{ALIVE_WITHIN, RaftEngine, Status};
+use super::wire::HandOver;
 use crate::engine::{EngineError, Leadership};
 use crate::model::PeerId;
 use crate::network::client::{CallError, Lane};
 use crate::network::frame::GROUP;
-use crate::network::message::{Ping, Pong};
+use crate::network::message::{FailureCode, Ping, Pong};
 use crate::store::Space;
 use crate::wakeups;
 
@@ -24,7 +25,7 @@ const PING_INTERVAL: Duration = Duration::from_millis(500);
 const ANSWER_PATIENCE: Duration = Duration::from_secs(2);
 const ANSWER_PAUSE: Duration = Duration::from_millis(50);
 /// How long one attempt to hand over may take before the next.
-const TRANSFER_TRY: Duration = Duration::from_millis(500);
+pub(super) const TRANSFER_TRY: Duration = Duration::from_millis(500);
 const REFUSING_PATIENCE: Duration = Duration::from_secs(2);
 
 /// The peers that do not answer: since when, and whether that has been logged.
@@ -222,6 +223,34 @@ impl RaftEngine {
             return Err(EngineError::Unavailable("the peer that was asked does not lead".to_string()));
         }
         self.transfer_here(to, deadline).await
+    }
+
+    /// Asks `leader`, which may be this peer, to hand leadership to `to`.
+    pub(super) async fn transfer_from(
+        &self,
+        leader: PeerId,
+        to: PeerId,
+        deadline: Instant,
+    ) -> Result<(), EngineError> {
+        if leader == to {
+            return Ok(());
+        }
+        if leader == self.local {
+            return self.transfer_here(to, deadline).await;
+        }
+        let Some(link) = self.link(leader, Lane::Control) else {
+            return Err(EngineError::Unavailable(format!("the address of peer {leader} is not known")));
+        };
+        link.call(GROUP, &HandOver { to: to.0 }, deadline).await.map_err(|error| match error {
+            CallError::Failed(failure) if failure.code == FailureCode::Refused => {
+                EngineError::Refused(failure.message)
+            }
+            CallError::Failed(failure) if failure.code == FailureCode::Unavailable => {
+                EngineError::Unavailable(failure.message)
+            }
+            error if error.is_unsent() => EngineError::Unavailable(error.to_string()),
+            error => EngineError::Unknown(error.to_string()),
+        })
     }
 
     /// Hands leadership to `to`. This peer must be the leader.
