@@ -62,7 +62,7 @@ impl Machine {
         // So that it uses TLS.
         let api = free_address().replace("127.0.0.1", NOT_LOOPBACK);
         let settings = format!(
-            "# mine\ndata_dir: {}\napi: {api}\npeer: {}\n",
+            "# mine\ndata_dir: {}\napi: '{api}'\npeer: {}\n",
             machine.path("data").display(),
             free_address()
         );

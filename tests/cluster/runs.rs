@@ -58,9 +58,10 @@ async fn nodes_are_chosen_their_output_is_grouped_and_failures_are_repeated() {
     );
 
     let script = r#"[ $RSCALER_NODE != db07 ] || [ -e "$RSCALER_DIR/mended" ] || { echo Disk full >&2; exit 3; }; echo fine"#;
-    let unasked = failure(&plane, &["run", "--cluster", "db", "--", script]);
+    let unasked = failure(&plane, &["run", "--node", "db*", "--", script]);
     assert!(unasked.contains("11 nodes") && unasked.contains("--yes"), "{unasked}");
-    failure(&plane, &["run", "--cluster", "db", "--yes", "--", script]);
+    // A script that names a whole cluster needs no `--yes`.
+    failure(&plane, &["run", "--cluster", "db", "--", script]);
     let failed = "== step 1, failed, exit code 3: db07\n   Disk full\n";
     let fine = "== step 1, succeeded: db01, db02, db03, db04, db05, db06, db08, db09, db10, db11\n   fine\n";
     assert_eq!(plane.cli_ok(&["runs", "output", "2", "--group"]), [failed, fine].concat());
@@ -73,6 +74,7 @@ async fn nodes_are_chosen_their_output_is_grouped_and_failures_are_repeated() {
         (tasks.len(), &tasks[0]["node"], &tasks[0]["state"]),
         (1, &json!("db07"), &json!("succeeded"))
     );
+    assert_eq!(plane.cli_ok(&["run", "--node", "db*", "--yes", "--", "echo fine"]).lines().count(), 11);
 }
 
 #[tokio::test(flavor = "multi_thread")]
