@@ -6,8 +6,15 @@ use rscaler_api::types::{Document, Fields, Kind, Name, read_document};
 use rscaler_raft::model::{Credential, ValidationErrors};
 use serde_json::{Value, json};
 
-use crate::cli::failure::field_of;
+use crate::cli::failure::{Done, field_of};
 use crate::cli::kind;
+use crate::cli::output::{self, Format};
+
+/// The headings of a report that depend on the tool.
+pub(super) struct Titles {
+    pub(super) commands: &'static str,
+    pub(super) differences: &'static str,
+}
 
 /// The result of an import.
 #[derive(Default)]
@@ -72,6 +79,34 @@ impl Import {
             self.differences.push(format!("{kind} {wanted} is now named {name}"));
         }
         name
+    }
+
+    /// Prints the documents, and on standard error what the user has to know about them.
+    pub(super) fn print(&self, format: Format, titles: &Titles) -> Done {
+        match format {
+            Format::Json => output::items(format, &self.documents, &[])?,
+            Format::Table | Format::Yaml => output::documents(&self.documents)?,
+        }
+        eprint!("{}", output::printable(&self.report(titles)));
+        Ok(())
+    }
+
+    /// What the user has to know about the documents.
+    pub(super) fn report(&self, titles: &Titles) -> String {
+        let mut report = String::new();
+        if self.passwords > 0 {
+            report += "The documents contain passwords: keep them private.\n";
+        }
+        for (title, lines) in [
+            (titles.commands, &self.commands),
+            ("Left out:", &self.left_out),
+            (titles.differences, &self.differences),
+        ] {
+            if !lines.is_empty() {
+                report += &format!("{title}\n  {}\n", lines.join("\n  "));
+            }
+        }
+        report
     }
 }
 

@@ -1,109 +1,24 @@
 //! `import`: turns the configuration of other tools into documents for `rscaler apply`. It needs no peer.
 //!
-//! [`fixture`] reads a dump of PyScaler's database, [`convert`](mod@convert) turns its objects into documents, and
-//! [`documents`] collects these and checks them like the control plane does.
+//! [`documents`] collects the documents of any tool, checks them like the control plane does, and prints them.
 
-mod actions;
-mod convert;
 mod documents;
-mod fixture;
-mod triggers;
+mod pyscaler;
 
-use std::io::Read;
-use std::path::{Component, Path, PathBuf};
+use clap::Subcommand;
 
-use clap::{Args, Subcommand};
-use rscaler_raft::model::File;
-use rustix::fs::{FileType, Mode};
-
-use self::documents::Import;
-use self::fixture::Fixture;
-use super::failure::{Done, Failure};
-use super::output::{self, Format};
+use super::failure::Done;
+use super::output::Format;
 
 /// The tools whose configuration can be imported.
 #[derive(Subcommand, Debug)]
 pub(crate) enum ImportCommand {
     /// Print the configuration of PyScaler as documents for `rscaler apply`, and on standard error what is missing in them
-    Pyscaler(PyscalerArgs),
-}
-
-/// Options of `import pyscaler`.
-#[derive(Args, Debug)]
-pub(crate) struct PyscalerArgs {
-    /// The output of PyScaler's `manage.py dumpdata`, as JSON or YAML; `-` is standard input
-    dump: PathBuf,
-    /// PyScaler's directory, or a copy of it, to read its Fabric scripts and Puppet manifests from
-    #[arg(long, value_name = "DIR")]
-    files: Option<PathBuf>,
+    Pyscaler(pyscaler::PyscalerArgs),
 }
 
 pub(crate) fn run(format: Format, command: ImportCommand) -> Done {
-    let ImportCommand::Pyscaler(args) = command;
-    let shown = args.dump.display();
-    let text = match args.dump.to_str() {
-        Some("-") => std::io::read_to_string(std::io::stdin()),
-        _ => std::fs::read_to_string(&args.dump),
-    };
-    let text = text.map_err(|error| Failure::Failed(format!("cannot read {shown}: {error}")))?;
-    let fixture = Fixture::read(&text).map_err(|error| Failure::Failed(format!("{shown}: {error}")))?;
-    let import = convert::convert(&fixture, &|path| read_file(args.files.as_deref(), path));
-    if import.documents.is_empty() {
-        return Err(Failure::Failed(format!("{shown} has no objects of PyScaler")));
+    match command {
+        ImportCommand::Pyscaler(args) => pyscaler::run(format, &args),
     }
-    if import.passwords > 0 {
-        keep_output_private()
-            .map_err(|error| Failure::Failed(format!("the output would not be private: {error}")))?;
-    }
-    match format {
-        Format::Json => output::items(format, &import.documents, &[])?,
-        Format::Table | Format::Yaml => output::documents(&import.documents)?,
-    }
-    eprint!("{}", output::printable(&report(&import)));
-    Ok(())
 }
-
-/// What the user has to know about the documents.
-fn report(import: &Import) -> String {
-    let mut report = String::new();
-    if import.passwords > 0 {
-        report += "The documents contain passwords: keep them private.\n";
-    }
-    for (title, lines) in [
-        ("Before you apply the documents, run this on PyScaler's host:", &import.commands),
-        ("Left out:", &import.left_out),
-        ("Different from PyScaler:", &import.differences),
-    ] {
-        if !lines.is_empty() {
-            report += &format!("{title}\n  {}\n", lines.join("\n  "));
-        }
-    }
-    report
-}
-
-/// Reads a file of PyScaler from `dir`. `path` is the one on PyScaler's host, of which `dir` may have only the last parts.
-fn read_file(dir: Option<&Path>, path: &str) -> Result<Vec<u8>, String> {
-    let dir = dir.ok_or(format!("it needs {path}: give PyScaler's directory with --files"))?;
-    let names: Vec<_> =
-        Path::new(path).components().filter(|part| matches!(part, Component::Normal(_))).collect();
-    let mut places = (0..names.len()).map(|above| dir.join(names[above..].iter().collect::<PathBuf>()));
-    let place = places.find(|place| place.is_file()).ok_or(format!("{} has no {path}", dir.display()))?;
-    let mut content = Vec::new();
-    // One byte more than is allowed, so that a larger file is refused and not cut.
-    let limit = File::BYTES_MAX as u64 + 1;
-    let read = std::fs::File::open(&place).and_then(|file| file.take(limit).read_to_end(&mut content));
-    read.map_err(|error| format!("cannot read {}: {error}", place.display()))?;
-    Ok(content)
-}
-
-/// If standard output is a file, makes sure that only its owner can read it.
-fn keep_output_private() -> std::io::Result<()> {
-    let out = std::io::stdout();
-    if FileType::from_raw_mode(rustix::fs::fstat(&out)?.st_mode).is_file() {
-        rustix::fs::fchmod(&out, Mode::RUSR | Mode::WUSR)?;
-    }
-    Ok(())
-}
-
-#[cfg(test)]
-mod convert_test;

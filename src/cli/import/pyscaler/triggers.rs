@@ -7,8 +7,8 @@ use rscaler_api::types::{self, Kind, Name, Span};
 use serde_json::{Value, json};
 
 use super::convert::{Names, each};
-use super::documents::Import;
 use super::fixture::{Fixture, Number, Trigger};
+use crate::cli::import::documents::Import;
 
 pub(super) fn convert(
     fixture: &Fixture,

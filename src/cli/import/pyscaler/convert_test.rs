@@ -2,11 +2,11 @@
 use serde_json::{Value, json};
 
 use super::convert::convert;
-use super::documents::Import;
 use super::fixture::Fixture;
+use crate::cli::import::documents::Import;
 use crate::cli::output;
 
-const DUMP: &str = include_str!("../../../tests/fixtures/pyscaler/dump.json");
+const DUMP: &str = include_str!("../../../../tests/fixtures/pyscaler/dump.json");
 
 fn import(dump: &str) -> Import {
     convert(&Fixture::read(dump).unwrap(), &|path| Ok(format!("content of {path}\n").into_bytes()))

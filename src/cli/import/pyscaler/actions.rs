@@ -8,8 +8,8 @@ use rscaler_api::types::{self, Kind, Name, Span};
 use serde_json::{Value, json};
 
 use super::convert::{Names, Profiles, ReadFile, each};
-use super::documents::Import;
 use super::fixture::{Fixture, Number};
+use crate::cli::import::documents::Import;
 
 /// An instance may take that long until it can be used.
 const LAUNCH_TIMEOUT_MIN: Span = Span::secs(15 * 60);

@@ -6,9 +6,9 @@ use rscaler_api::types::{self, Kind, Name, Span};
 use serde_json::json;
 
 use super::actions;
-use super::documents::Import;
 use super::fixture::{Fixture, Number, Table};
 use super::triggers;
+use crate::cli::import::documents::Import;
 
 /// The names of the new objects, by the ids of their records. What was left out is missing.
 pub(super) type Names = BTreeMap<Number, Name>;
