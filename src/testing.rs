@@ -159,6 +159,7 @@ impl World {
             host_key: rscaler_raft::model::HostKeyPolicy::AcceptNew,
             jump: None,
             sudo_password: None,
+            options: Default::default(),
         };
         self.put(&format!("{node}-profile"), Spec::SshProfile(Box::new(profile))).await;
         let spec = Node {

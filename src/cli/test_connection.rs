@@ -29,6 +29,12 @@ pub(crate) async fn test(client: &Client, format: Format, args: TestConnectionAr
     } else {
         output::object(format, &tested)?;
     }
+    for peer in &tested.not_reconnected {
+        eprintln!(
+            "warning: peer {} may still use an older login: it does not answer, or has to be upgraded",
+            cell(peer)
+        );
+    }
     if tested.ok {
         return Ok(());
     }

@@ -19,7 +19,7 @@ use crate::executors::{Answer, Prompts, fabric};
 use crate::jvm::{Fault, FaultKind, Jvms, MbeanList};
 use crate::providers::Providers;
 use crate::python::Python;
-use crate::ssh::Secret;
+use crate::ssh::{Pool, Secret};
 
 /// How many questions are answered at once.
 const ANSWERS_MAX: usize = 8;
@@ -33,6 +33,7 @@ struct Inner {
     /// Lists the tasks of scripts, if this peer has Python.
     python: Option<Python>,
     targets: Arc<Targets>,
+    pool: Pool,
     jvm_targets: Arc<JvmTargets>,
     jvms: Arc<Jvms>,
     providers: Arc<Providers>,
@@ -61,7 +62,7 @@ impl PeerAnswerer {
         handle: Handle,
         prompts: Prompts,
         python: Option<Python>,
-        targets: Arc<Targets>,
+        (targets, pool): (Arc<Targets>, Pool),
         (jvm_targets, jvms): (Arc<JvmTargets>, Arc<Jvms>),
         providers: Arc<Providers>,
         machine: Option<Machine>,
@@ -72,6 +73,7 @@ impl PeerAnswerer {
             prompts,
             python,
             targets,
+            pool,
             jvm_targets,
             jvms,
             providers,
@@ -130,6 +132,10 @@ impl Inner {
         if let Subject::Input(input) = about {
             return serde_json::to_vec(&self.pass_on(input)).map_err(|error| error.to_string());
         }
+        if let Subject::Reconnect(node) = about {
+            self.pool.reconnect(node.as_str());
+            return serde_json::to_vec(&()).map_err(|error| error.to_string());
+        }
         // Nobody waits for the parser, and so keeps a place from other questions.
         let _parser = match about {
             Subject::FabricTasks(_) => Some(
@@ -153,7 +159,7 @@ impl Inner {
                 self.handle.linearize().await.map_err(|error| error.to_string())?;
                 serde_json::to_vec(&self.fabric_tasks(&file).await)
             }
-            Subject::Input(_) => return Err("it was passed on".to_string()),
+            Subject::Input(_) | Subject::Reconnect(_) => return Err("it was answered above".to_string()),
             Subject::Connection(question) => serde_json::to_vec(&self.connection(&question).await?),
             Subject::Diagnosis => serde_json::to_vec(
                 &self.machine.as_ref().ok_or("this peer has no settings")?.diagnose().await,

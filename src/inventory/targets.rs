@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Credential, HostKeyPolicy, Kind, Name, Node, Spec, SshProfile};
+use rscaler_raft::model::{Credential, HostKeyPolicy, Kind, Name, Node, Spec, SshProfile, Value};
 use rscaler_raft::secrets::Keyring;
 use rscaler_raft::state::State;
 
@@ -61,7 +61,10 @@ struct Parts {
     key: Option<Found>,
     passphrase: Option<Found>,
     password: Option<Found>,
+    certificate: Option<Found>,
     policy: ssh::HostKeyPolicy,
+    host_authorities: Vec<String>,
+    legacy_algorithms: Vec<String>,
 }
 
 impl Targets {
@@ -214,11 +217,17 @@ fn way<'a>(state: &'a State, node: &Name, document: &'a Node) -> Result<Vec<(Nam
 
 fn origin(state: &State, hops: &[(Name, Hop<'_>)]) -> Origin {
     let objects = hops.iter().flat_map(|(node, hop)| {
-        let SshProfile { key, passphrase, password, .. } = hop.profile;
+        let SshProfile { key, passphrase, password, options, .. } = hop.profile;
+        let certificate = match &options.certificate {
+            Some(Value::Secret(name)) => Some((Kind::Secret, name)),
+            Some(Value::File(name)) => Some((Kind::File, name)),
+            Some(Value::Inline(_)) | None => None,
+        };
         let credentials = [key, passphrase, password].into_iter().flatten();
         [(Kind::Node, node), (Kind::SshProfile, &hop.name)]
             .into_iter()
             .chain(credentials.filter_map(values::referred))
+            .chain(certificate)
     });
     values::origin(state, objects)
 }
@@ -239,6 +248,8 @@ fn parts(state: &State, hop: &Hop<'_>) -> Result<Parts, TargetError> {
     let get = |field: &str, credential: &Option<Credential>| {
         credential.as_ref().map(|credential| find(state, &hop.name, field, credential)).transpose()
     };
+    let certificate =
+        profile.options.certificate.as_ref().map(|value| values::find(state, value)).transpose();
     Ok(Parts {
         host: hop.host.to_string(),
         port: hop.port,
@@ -247,6 +258,9 @@ fn parts(state: &State, hop: &Hop<'_>) -> Result<Parts, TargetError> {
         key: get("key", &profile.key)?,
         passphrase: get("passphrase", &profile.passphrase)?,
         password: get("password", &profile.password)?,
+        certificate: certificate.map_err(|error| TargetError::Value { profile: hop.name.clone(), error })?,
+        host_authorities: profile.options.host_authorities.clone(),
+        legacy_algorithms: profile.options.legacy_algorithms.clone(),
         policy: match &profile.host_key {
             HostKeyPolicy::Strict => ssh::HostKeyPolicy::Strict,
             HostKeyPolicy::AcceptNew => ssh::HostKeyPolicy::AcceptNew,
@@ -276,8 +290,18 @@ impl Parts {
             key_pem: get(self.key)?,
             passphrase: line(get(self.passphrase)?),
             password: line(get(self.password)?),
+            certificate: get(self.certificate)?.map(|text| text.expose().to_owned()),
         };
-        Ok(Endpoint { host: self.host, port: self.port, user: self.user, auth, host_key: self.policy, jump })
+        Ok(Endpoint {
+            host: self.host,
+            port: self.port,
+            user: self.user,
+            auth,
+            host_key: self.policy,
+            host_authorities: self.host_authorities,
+            legacy_algorithms: self.legacy_algorithms,
+            jump,
+        })
     }
 }
 

@@ -43,6 +43,7 @@ async fn put_profile(handle: &Handle, profile: &str, jump: Option<&str>) {
         host_key: HostKeyPolicy::AcceptNew,
         jump: jump.map(name),
         sudo_password: Some(typed(handle, profile, "sudo_password", "root!")),
+        options: Default::default(),
     };
     put(handle, profile, Spec::SshProfile(Box::new(spec))).await;
 }

@@ -195,7 +195,7 @@ impl Running {
             handle.clone(),
             prompts.clone(),
             options.python.clone(),
-            Arc::clone(&targets),
+            (Arc::clone(&targets), pool.clone()),
             (Arc::clone(&jvm_targets), Arc::clone(&jvms)),
             Arc::clone(&providers),
             options.machine,

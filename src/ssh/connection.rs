@@ -14,12 +14,15 @@ use tracing::debug;
 use super::channel::{Event, Place, Session, SessionCount};
 use super::dial::{Dialer, Dialled};
 use super::endpoint::Endpoint;
-use super::error::Error;
+use super::error::{Error, SAID_CHARS_MAX};
 use super::quote;
 use super::state::{Orphans, Shells, Spare, Tools};
 
 /// How long the server may take to open a channel or to answer a request.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
+/// How often a session is opened again that the server has closed unasked. Dropbear 2022.82 to 2024.85 does that to a new
+/// session whenever the program of another one ends.
+const SESSION_TRIES_MAX: usize = 20;
 /// How long it may take to run a script that ends another process.
 const KILL_TIMEOUT: Duration = Duration::from_secs(8);
 
@@ -52,7 +55,11 @@ pub(super) struct Inner {
     pub(super) swept: AtomicBool,
     /// What the first command found out about the node.
     pub(super) tools: OnceLock<Tools>,
+    /// Whether sudo has only worked with a terminal (`requiretty`).
+    pub(super) sudo_needs_terminal: AtomicBool,
     pub(super) spare: Spare,
+    /// Whether the node has no POSIX shell, but its last check succeeded. Then it probably never has one.
+    pub(super) runs_plain_checks: AtomicBool,
 }
 
 /// Counts the users of a connection, so that one in use is not closed as idle.
@@ -149,7 +156,9 @@ impl Inner {
             last_used: Mutex::new(Instant::now()),
             swept: AtomicBool::new(false),
             tools: OnceLock::new(),
+            sudo_needs_terminal: AtomicBool::new(false),
             spare: Spare::default(),
+            runs_plain_checks: AtomicBool::new(false),
             dialer,
         })
     }
@@ -209,7 +218,14 @@ impl Inner {
         Error::Unreachable { host: self.endpoint.address(), detail: self.dialled.why(detail) }
     }
 
+    /// Lets the pool replace this connection by a new login, after a pause. Work that runs on it can finish.
+    pub(super) fn mark_stale(&self) {
+        self.dialled.is_stale.store(true, Ordering::SeqCst);
+    }
+
+    /// The error for a refusal of the node. The account may be repaired later, so this also marks the connection as stale.
     pub(super) fn refused(&self, detail: impl Into<String>) -> Error {
+        self.mark_stale();
         Error::Refused { host: self.endpoint.address(), detail: detail.into() }
     }
 
@@ -217,30 +233,46 @@ impl Inner {
         Error::Timeout { host: self.endpoint.address(), what: what.into(), after }
     }
 
-    /// Opens a session and asks the login shell to run `command`, without waiting for the answer. Cancel safe: the session is
-    /// still opened in the background, and then closed.
+    /// The error for a login that does not get as far as starting `what`. It has printed `said`.
+    pub(super) fn login_hangs(&self, what: &str, said: &[u8], after: Duration) -> Error {
+        let said: String = String::from_utf8_lossy(said).trim().chars().take(SAID_CHARS_MAX).collect();
+        let hint = match said.as_str() {
+            "" => String::new(),
+            said => format!("; a start-up file may wait for input, the login printed: {said}"),
+        };
+        self.took_too_long(&format!("starting {what} (nothing was started{hint})"), after)
+    }
+
+    async fn start_session(self: &Arc<Self>, command: &str) -> Result<Session, OpenError> {
+        for _ in 0..SESSION_TRIES_MAX {
+            let place = Place::take(&self.sessions, self.clone());
+            let channel = self.dialled.handle.channel_open_session().await.map_err(|error| match error {
+                russh::Error::ChannelOpenFailure(
+                    ChannelOpenFailure::ConnectFailed | ChannelOpenFailure::ResourceShortage,
+                ) => OpenError::Full,
+                russh::Error::ChannelOpenFailure(reason) => OpenError::Other(
+                    self.refused(format!("it refused to open a session: {}", reason.description())),
+                ),
+                error => OpenError::Other(self.unreachable(&error.to_string())),
+            })?;
+            let mut session = Session::new(channel, place);
+            if session.writer().exec(true, command).await.is_err() {
+                return Err(OpenError::Other(self.unreachable("the connection was closed")));
+            }
+            if session.is_answered().await {
+                return Ok(session);
+            }
+        }
+        Err(OpenError::Other(self.refused("it closes each session before it starts anything")))
+    }
+
+    /// Opens a session and has the login shell run `command`. Cancel safe: the session is still opened in the background, and
+    /// then closed.
     pub(super) async fn open(self: &Arc<Self>, command: String) -> Result<Session, OpenError> {
         let (send, receive) = oneshot::channel();
         let this = self.clone();
         tokio::spawn(async move {
-            let place = Place::take(&this.sessions, this.clone());
-            let result = match this.dialled.handle.channel_open_session().await {
-                Ok(channel) => {
-                    let session = Session::new(channel, place);
-                    match session.writer().exec(true, command).await {
-                        Ok(()) => Ok(session),
-                        Err(_) => Err(OpenError::Other(this.unreachable("the connection was closed"))),
-                    }
-                }
-                Err(russh::Error::ChannelOpenFailure(
-                    ChannelOpenFailure::ConnectFailed | ChannelOpenFailure::ResourceShortage,
-                )) => Err(OpenError::Full),
-                Err(russh::Error::ChannelOpenFailure(reason)) => Err(OpenError::Other(
-                    this.refused(format!("it refused to open a session: {}", reason.description())),
-                )),
-                Err(error) => Err(OpenError::Other(this.unreachable(&error.to_string()))),
-            };
-            let _ = send.send(result);
+            let _ = send.send(this.start_session(&command).await);
         });
         match timeout(ANSWER_TIMEOUT, receive).await {
             Ok(Ok(result)) => result,

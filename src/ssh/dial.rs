@@ -1,14 +1,15 @@
 //! Opens connections: from an endpoint to an authenticated session.
 
-use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use jiff::Timestamp;
 use parking_lot::Mutex;
-use russh::client::{self, AuthResult, DisconnectReason, KeyboardInteractiveAuthResponse};
-use russh::keys::{Algorithm, HashAlg, PrivateKeyWithHashAlg, PublicKeyOrCertificate};
-use russh::{MethodKind, MethodSet, Preferred};
+use russh::ChannelOpenFailure;
+use russh::client::{self, DisconnectReason};
+use russh::keys::{PublicKey, PublicKeyOrCertificate};
 use tokio::io::{AsyncRead, AsyncWrite, BufReader};
 use tokio::net::TcpStream;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -16,12 +17,15 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
-use super::endpoint::{Endpoint, HostKeyPolicy, HostPath};
+use super::certificates::{self, Uncertified};
+use super::endpoint::{Auth, Endpoint, HostKeyPolicy, HostPath};
 use super::error::{Error, HostKeyError, SAID_CHARS_MAX};
 use super::host_keys::{self, HostKeys, Verdict};
 use super::keys::KeyCache;
 use super::kill_switch::KillSwitch;
+use super::login::{UserKey, log_in};
 use super::options::Options;
+use super::{algorithms, handshake};
 
 /// If there are more semaphores for hosts than this, those that are no longer used are removed.
 const HOSTS_SWEEP: usize = 1024;
@@ -69,6 +73,9 @@ pub(super) struct Dialled {
     pub(super) cut: CancellationToken,
     /// Why the session ended, if it has.
     ended: Arc<Mutex<Option<String>>>,
+    /// Whether the server has refused something that it may allow after a new login. sshd reads its configuration and the state of
+    /// an account only once for each connection.
+    pub(super) is_stale: AtomicBool,
 }
 
 impl Dialled {
@@ -79,6 +86,12 @@ impl Dialled {
         port: u16,
     ) -> Result<impl AsyncRead + AsyncWrite + Unpin + Send + 'static + use<>, Error> {
         let channel = self.handle.channel_open_direct_tcpip(host, u32::from(port), "127.0.0.1", 0).await;
+        if matches!(
+            channel,
+            Err(russh::Error::ChannelOpenFailure(ChannelOpenFailure::AdministrativelyProhibited))
+        ) {
+            self.is_stale.store(true, Ordering::SeqCst);
+        }
         match channel {
             Ok(channel) => Ok(channel.into_stream()),
             Err(russh::Error::ChannelOpenFailure(reason)) => Err(Error::Unreachable {
@@ -118,11 +131,14 @@ impl Dialer {
     /// dropped, nothing stays open.
     pub(super) async fn dial(&self, endpoint: &Endpoint, via: Option<&Dialled>) -> Result<Dialled, Error> {
         let key = match &endpoint.auth.key_pem {
-            Some(key) => Some(self.keys.open(key, endpoint.auth.passphrase.as_ref()).await?),
+            Some(key) => {
+                let key = self.keys.open(key, endpoint.auth.passphrase.as_ref()).await?;
+                Some(UserKey::new(key, endpoint.auth.certificate.as_deref())?)
+            }
             None => None,
         };
         let _turn = self.turn(endpoint).await?;
-        let dialled = self.dial_patiently(endpoint, via, key).await;
+        let dialled = self.dial_patiently(endpoint, via, key.as_ref()).await;
         self.remember_silence(
             endpoint.path(),
             matches!(dialled, Err(Error::Unreachable { .. } | Error::Timeout { .. })),
@@ -143,13 +159,13 @@ impl Dialer {
         &self,
         endpoint: &Endpoint,
         via: Option<&Dialled>,
-        key: Option<Arc<russh::keys::PrivateKey>>,
+        key: Option<&UserKey>,
     ) -> Result<Dialled, Error> {
         // If many clients log in at once, sshd closes some of their connections (MaxStartups). The server works, and accepts
         // the next attempt.
         let mut tries = 1;
         loop {
-            match self.try_dial(endpoint, via, key.clone()).await {
+            match self.try_dial(endpoint, via, key).await {
                 Ok(dialled) => return Ok(dialled),
                 Err(Failed::HungUp(error)) if tries < HANG_UPS_MAX => {
                     debug!(host = %endpoint.address(), %error, "the server hung up, trying again");
@@ -165,18 +181,20 @@ impl Dialer {
         &self,
         endpoint: &Endpoint,
         via: Option<&Dialled>,
-        key: Option<Arc<russh::keys::PrivateKey>>,
+        key: Option<&UserKey>,
     ) -> Result<Dialled, Failed> {
         let recorded = self.recorded(endpoint).await?;
         let ended = Arc::new(Mutex::new(None));
         let client = Client {
             host: endpoint.path(),
-            policy: endpoint.host_key.clone(),
+            endpoint: Endpoint { auth: Auth::default(), jump: None, ..endpoint.clone() },
+            authorities: certificates::read_authorities(&endpoint.host_authorities)
+                .map_err(Error::Invalid)?,
             recorded: recorded.clone(),
             host_keys: self.host_keys.clone(),
             ended: ended.clone(),
         };
-        let config = Arc::new(self.config(&endpoint.host_key, &recorded));
+        let config = Arc::new(self.config(endpoint, &recorded));
         let cut = CancellationToken::new();
         // If anything fails from here on, or the future is dropped, this closes the half-open session.
         let cut_unless_done = cut.clone().drop_guard();
@@ -196,7 +214,13 @@ impl Dialer {
             Ok(result) => result?,
             Err(_) => return Err(took_too_long(endpoint, "logging in", after).into()),
         }
-        Ok(Dialled { address: endpoint.address(), handle, cut: cut_unless_done.disarm(), ended })
+        Ok(Dialled {
+            address: endpoint.address(),
+            handle,
+            cut: cut_unless_done.disarm(),
+            ended,
+            is_stale: AtomicBool::new(false),
+        })
     }
 
     /// Waits until a dial may start: the number of all dials and of dials to one server is limited. sshd drops connections at
@@ -238,26 +262,13 @@ impl Dialer {
         }
     }
 
-    fn config(&self, policy: &HostKeyPolicy, recorded: &[String]) -> client::Config {
-        let known = host_keys::known_keys(policy, recorded);
-        let is_known = |algorithm: &Algorithm| {
-            known.iter().any(|key| match (key.algorithm(), algorithm) {
-                (Algorithm::Rsa { .. }, Algorithm::Rsa { .. }) => true,
-                (known, offered) => known == *offered,
-            })
-        };
-        let mut algorithms = Preferred::DEFAULT.key.into_owned();
-        algorithms.sort_by_key(|algorithm| !is_known(algorithm));
+    fn config(&self, endpoint: &Endpoint, recorded: &[String]) -> client::Config {
         client::Config {
             nodelay: true,
             keepalive_interval: Some(self.options.keepalive_interval),
             keepalive_max: self.options.keepalive_max,
-            // Without compression, a node can't send a small packet that becomes very large.
-            preferred: Preferred {
-                key: Cow::Owned(algorithms),
-                compression: Cow::Borrowed(&[russh::compression::NONE]),
-                ..Preferred::DEFAULT
-            },
+            preferred: algorithms::preferred(endpoint, &host_keys::known_keys(&endpoint.host_key, recorded)),
+            gex: algorithms::group_sizes(),
             ..client::Config::default()
         }
     }
@@ -307,7 +318,7 @@ impl Dialer {
         let after = self.options.login_timeout;
         // The library reads the length of each packet and its rest separately. Larger reads bypass the buffer.
         let stream = BufReader::with_capacity(READ_BUFFER_BYTES, stream);
-        match timeout(after, client::connect_stream(config, stream, client)).await {
+        match timeout(after, handshake::connect(config, stream, client)).await {
             Ok(Ok(handle)) => Ok(handle),
             Ok(Err(HandlerError::HostKey(error))) => Err(Error::from(error).into()),
             Ok(Err(HandlerError::Library(error))) => Err(handshake_error(endpoint, error)),
@@ -329,104 +340,19 @@ fn handshake_error(endpoint: &Endpoint, error: russh::Error) -> Failed {
             );
             Failed::HungUp(Error::Unreachable { host, detail })
         }
+        russh::Error::NoCommonAlgo { kind, theirs, .. } => {
+            Failed::Otherwise(Error::Protocol { host, detail: algorithms::none_in_common(&kind, &theirs) })
+        }
         error => Failed::Otherwise(Error::Protocol { host, detail: error.to_string() }),
     }
-}
-
-async fn log_in(
-    handle: &mut client::Handle<Client>,
-    endpoint: &Endpoint,
-    key: Option<Arc<russh::keys::PrivateKey>>,
-    ended: &Mutex<Option<String>>,
-) -> Result<(), Error> {
-    let broken = |error: russh::Error| Error::Unreachable {
-        host: endpoint.address(),
-        detail: format!("the connection broke during login: {error}"),
-    };
-    let mut tried = Vec::new();
-    let mut accepted = MethodSet::empty();
-    if let Some(key) = key {
-        let hash = if key.algorithm().is_rsa() {
-            // An old server may not say which hashes it supports. Use SHA-256 then, not SHA-1.
-            handle.best_supported_rsa_hash().await.map_err(broken)?.unwrap_or(Some(HashAlg::Sha256))
-        } else {
-            None
-        };
-        tried.push("key");
-        let key = PrivateKeyWithHashAlg::new(key, hash);
-        match handle.authenticate_publickey(endpoint.user.as_str(), key).await.map_err(broken)? {
-            AuthResult::Success => return Ok(()),
-            AuthResult::Failure { remaining_methods, .. } => accepted = remaining_methods,
-        }
-    }
-    if let Some(password) = &endpoint.auth.password
-        && !handle.is_closed()
-    {
-        let interactive_only =
-            accepted.contains(&MethodKind::KeyboardInteractive) && !accepted.contains(&MethodKind::Password);
-        if !interactive_only {
-            tried.push("password");
-            let result = handle.authenticate_password(endpoint.user.as_str(), password.expose()).await;
-            match result.map_err(broken)? {
-                AuthResult::Success => return Ok(()),
-                AuthResult::Failure { remaining_methods, .. } => accepted = remaining_methods,
-            }
-        }
-        if !handle.is_closed() && (interactive_only || accepted.contains(&MethodKind::KeyboardInteractive)) {
-            tried.push("keyboard-interactive");
-            match interactive(handle, &endpoint.user, password.expose()).await.map_err(broken)? {
-                AuthResult::Success => return Ok(()),
-                AuthResult::Failure { remaining_methods, .. } => accepted = remaining_methods,
-            }
-        }
-    }
-    if handle.is_closed() && accepted.is_empty() {
-        // The library also returns "failure" if the connection was lost.
-        let reason = ended.lock().clone().unwrap_or_else(|| "no reason given".into());
-        return Err(Error::Unreachable {
-            host: endpoint.address(),
-            detail: format!("the server ended the connection during login: {reason}"),
-        });
-    }
-    let tried = if tried.is_empty() {
-        "neither a key nor a password is configured".to_owned()
-    } else {
-        format!("{} refused", tried.join(", "))
-    };
-    let accepted: Vec<&str> = accepted.iter().map(Into::into).collect();
-    Err(Error::AuthFailed {
-        host: endpoint.address(),
-        user: endpoint.user.clone(),
-        detail: format!("{tried}; the server accepts: {}", accepted.join(", ")),
-    })
-}
-
-/// Answers every question of a keyboard-interactive login with the password. Limited, because a server could ask forever.
-async fn interactive(
-    handle: &mut client::Handle<Client>,
-    user: &str,
-    password: &str,
-) -> Result<AuthResult, russh::Error> {
-    let mut answer = handle.authenticate_keyboard_interactive_start(user, None::<String>).await?;
-    for _ in 0..4 {
-        match answer {
-            KeyboardInteractiveAuthResponse::Success => return Ok(AuthResult::Success),
-            KeyboardInteractiveAuthResponse::Failure { remaining_methods, partial_success } => {
-                return Ok(AuthResult::Failure { remaining_methods, partial_success });
-            }
-            KeyboardInteractiveAuthResponse::InfoRequest { prompts, .. } => {
-                let answers = prompts.iter().map(|_| password.to_owned()).collect();
-                answer = handle.authenticate_keyboard_interactive_respond(answers).await?;
-            }
-        }
-    }
-    Ok(AuthResult::Failure { remaining_methods: MethodSet::empty(), partial_success: false })
 }
 
 /// The callbacks for the SSH library.
 pub(super) struct Client {
     host: HostPath,
-    policy: HostKeyPolicy,
+    /// Without its credentials.
+    endpoint: Endpoint,
+    authorities: Vec<PublicKey>,
     recorded: Vec<String>,
     host_keys: Arc<dyn HostKeys>,
     ended: Arc<Mutex<Option<String>>>,
@@ -454,9 +380,36 @@ impl client::Handler for Client {
     type Error = HandlerError;
 
     async fn check_server_key(&mut self, offered: &PublicKeyOrCertificate) -> Result<bool, Self::Error> {
+        let certificate = match offered {
+            PublicKeyOrCertificate::Certificate(certificate) => Some(certificate),
+            PublicKeyOrCertificate::PublicKey { .. } => None,
+        };
         let offered = offered.public_key();
         let host = self.host.to_string();
-        match host_keys::judge(&host, &self.policy, &self.recorded, &offered) {
+        let verdict = host_keys::judge(&host, &self.endpoint.host_key, &self.recorded, &offered);
+        if !self.authorities.is_empty() && verdict != Verdict::Accept {
+            let certified =
+                certificates::check_host(certificate, &self.authorities, &self.endpoint, Timestamp::now());
+            match (certified, &verdict) {
+                (Ok(()), _) => {
+                    // Without a record, anybody could later pose as this host, and be accepted as a new one.
+                    if let (Verdict::RecordFirst, Some(text)) = (&verdict, host_keys::record_form(&offered)) {
+                        let _ = self.host_keys.record_first(&self.host, &text).await;
+                    }
+                    self.host_keys
+                        .accepted(&self.host, &format!("{}, certified", host_keys::describe(&offered)));
+                    return Ok(true);
+                }
+                (Err(Uncertified::Invalid(detail)), _)
+                | (Err(Uncertified::Foreign(detail)), Verdict::Refuse(HostKeyError::Unknown { .. })) => {
+                    let offered = host_keys::describe(&offered);
+                    return Err(self.refused(HostKeyError::Uncertified { host, offered, detail }));
+                }
+                // The policy decides about the key alone.
+                (Err(Uncertified::Foreign(_)), _) => {}
+            }
+        }
+        match verdict {
             Verdict::Accept => {
                 self.host_keys.accepted(&self.host, &host_keys::describe(&offered));
                 return Ok(true);

@@ -20,6 +20,10 @@ pub struct Endpoint {
     pub auth: Auth,
     /// Which host keys are accepted.
     pub host_key: HostKeyPolicy,
+    /// OpenSSH public keys. A host with a valid certificate of one of them is accepted under each policy.
+    pub host_authorities: Vec<String>,
+    /// The names of weak algorithms that may be used if the server has no better ones.
+    pub legacy_algorithms: Vec<String>,
     /// The jump host, which may have a jump host itself. The host key of each one is checked.
     pub jump: Option<Arc<Endpoint>>,
 }
@@ -27,10 +31,12 @@ pub struct Endpoint {
 /// Credentials; at least one is needed. The key is tried first, then the password (also for keyboard-interactive logins).
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Auth {
-    /// A private key in OpenSSH or PEM form: ed25519, ECDSA or RSA.
+    /// A private key in OpenSSH, PEM or PuTTY form: ed25519, ECDSA or RSA.
     pub key_pem: Option<Secret>,
     /// The passphrase of `key_pem`, if it is encrypted.
     pub passphrase: Option<Secret>,
+    /// An OpenSSH user certificate of `key_pem`. It is not secret.
+    pub certificate: Option<String>,
     /// The login password.
     pub password: Option<Secret>,
 }
@@ -84,6 +90,11 @@ impl Endpoint {
         address(&self.host, self.port)
     }
 
+    /// Whether the weak algorithm with this name may be used.
+    pub(super) fn allows(&self, algorithm: &str) -> bool {
+        self.legacy_algorithms.iter().any(|name| name == algorithm)
+    }
+
     /// See [`HostPath`].
     pub fn path(&self) -> HostPath {
         let mut hops = Vec::new();
@@ -98,7 +109,7 @@ impl Endpoint {
 
     /// All credentials of this endpoint and its jump hosts.
     pub fn secrets(&self) -> Vec<&Secret> {
-        let Auth { key_pem, passphrase, password } = &self.auth;
+        let Auth { key_pem, passphrase, password, certificate: _ } = &self.auth;
         let further = self.jump.as_ref().map_or_else(Vec::new, |jump| jump.secrets());
         [key_pem, passphrase, password].into_iter().flatten().chain(further).collect()
     }
@@ -114,6 +125,10 @@ impl Endpoint {
                 Some(secret) => hash.text(secret.expose()),
                 None => hash.absent(),
             }
+        }
+        for texts in [self.auth.certificate.as_slice(), &self.host_authorities, &self.legacy_algorithms] {
+            texts.iter().for_each(|text| hash.text(text));
+            hash.absent();
         }
         match &self.host_key {
             HostKeyPolicy::Strict => hash.text("strict"),
@@ -179,6 +194,8 @@ impl fmt::Debug for Endpoint {
             .field("user", &self.user)
             .field("auth", &self.auth)
             .field("host_key", &self.host_key)
+            .field("host_authorities", &self.host_authorities)
+            .field("legacy_algorithms", &self.legacy_algorithms)
             .field("jump", &self.jump)
             .finish()
     }
@@ -190,6 +207,7 @@ impl fmt::Debug for Auth {
             .field("key_pem", &self.key_pem)
             .field("passphrase", &self.passphrase)
             .field("password", &self.password)
+            .field("has_certificate", &self.certificate.is_some())
             .finish()
     }
 }
@@ -214,8 +232,11 @@ mod tests {
                 key_pem: Some("very-private-key".into()),
                 passphrase: Some("open-sesame".into()),
                 password: Some("hunter2".into()),
+                certificate: None,
             },
             host_key: HostKeyPolicy::AcceptNew,
+            host_authorities: Vec::new(),
+            legacy_algorithms: Vec::new(),
             jump: None,
         }
     }
@@ -257,6 +278,15 @@ mod tests {
             ("password", Endpoint { auth: Auth { password: None, ..base.auth.clone() }, ..base.clone() }),
             ("policy", Endpoint { host_key: HostKeyPolicy::Strict, ..base.clone() }),
             ("pinned", Endpoint { host_key: HostKeyPolicy::Pinned(vec!["a".into()]), ..base.clone() }),
+            (
+                "certificate",
+                Endpoint {
+                    auth: Auth { certificate: Some("a".into()), ..base.auth.clone() },
+                    ..base.clone()
+                },
+            ),
+            ("authorities", Endpoint { host_authorities: vec!["a".into()], ..base.clone() }),
+            ("algorithms", Endpoint { legacy_algorithms: vec!["a".into()], ..base.clone() }),
             ("jump", Endpoint { jump: Some(Arc::new(base.clone())), ..base.clone() }),
         ];
 

@@ -113,6 +113,15 @@ pub enum HostKeyError {
         /// The key that the server offered.
         offered: String,
     },
+    /// The endpoint trusts authorities, none of which vouches for the host, and its key is not trusted by itself either.
+    #[error("{host}: the host key {offered} is not trusted: {detail}")]
+    Uncertified {
+        host: String,
+        /// The key that the server offered.
+        offered: String,
+        /// What is wrong with its certificate.
+        detail: String,
+    },
     /// The recorded host keys can't be read or written at the moment. Try again later.
     #[error("{host}: the record of host keys is not available: {detail}")]
     RecordUnavailable { host: String, detail: String },

@@ -178,6 +178,7 @@ mod tests {
                 Verdict::Refuse(HostKeyError::Unknown { .. }) => "unknown",
                 Verdict::Refuse(HostKeyError::NotPinned { .. }) => "not-pinned",
                 Verdict::Refuse(HostKeyError::RecordUnavailable { .. }) => "unavailable",
+                Verdict::Refuse(HostKeyError::Uncertified { .. }) => "uncertified",
             };
             assert_eq!(got, expected, "{name}");
         }
@@ -211,7 +212,17 @@ mod tests {
         let at = |port| {
             let (host, user) = ("h".to_string(), "u".to_string());
             let host_key = HostKeyPolicy::AcceptNew;
-            Endpoint { host, port, user, auth: Auth::default(), host_key, jump: None }.path()
+            Endpoint {
+                host,
+                port,
+                user,
+                auth: Auth::default(),
+                host_key,
+                host_authorities: Vec::new(),
+                legacy_algorithms: Vec::new(),
+                jump: None,
+            }
+            .path()
         };
         let keys = MemoryHostKeys::default();
         assert_eq!(keys.record_first(&at(22), "a").await.unwrap(), ["a"]);

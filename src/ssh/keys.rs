@@ -6,18 +6,20 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use futures::FutureExt as _;
+use futures::future::{BoxFuture, Shared};
 use parking_lot::Mutex;
-use russh::keys::{self, PrivateKey};
-use tokio::sync::OnceCell;
+use russh::keys::PrivateKey;
 
 use super::endpoint::{Identity, key_identity};
 use super::error::Error;
+use super::key_file::{KeyError, decode};
 use super::secret::Secret;
 
 /// The maximum number of cached keys. Normally there are only a few; if there are too many, the cache is emptied.
 const KEYS_MAX: usize = 256;
 
-type Opened = Arc<OnceCell<Result<Arc<PrivateKey>, Error>>>;
+type Opened = Shared<BoxFuture<'static, Result<Arc<PrivateKey>, KeyError>>>;
 
 #[derive(Default)]
 pub(super) struct KeyCache {
@@ -26,52 +28,36 @@ pub(super) struct KeyCache {
 
 impl KeyCache {
     /// Decrypts `key`, or returns the cached result. Concurrent callers share one decryption. A failure is cached, too, because
-    /// the same text will always fail. Cancel safe.
+    /// the same text will always fail. Cancel safe: the decryption goes on for the next caller.
     pub(super) async fn open(
         &self,
         key: &Secret,
         passphrase: Option<&Secret>,
     ) -> Result<Arc<PrivateKey>, Error> {
-        let cell = {
+        let opening = {
             let mut opened = self.opened.lock();
             if opened.len() >= KEYS_MAX {
                 opened.clear();
             }
-            opened.entry(key_identity(key, passphrase)).or_default().clone()
+            opened
+                .entry(key_identity(key, passphrase))
+                .or_insert_with(|| start(key.clone(), passphrase.cloned()))
+                .clone()
         };
-        cell.get_or_init(|| async {
-            let (key, passphrase) = (key.clone(), passphrase.cloned());
-            match tokio::task::spawn_blocking(move || decode(&key, passphrase.as_ref())).await {
-                Ok(result) => result.map(Arc::new),
-                Err(_) => Err(Error::Invalid("the private key can't be read".into())),
-            }
-        })
-        .await
-        .clone()
+        opening.await.map_err(|error| Error::Invalid(error.to_string()))
     }
+}
+
+fn start(key: Secret, passphrase: Option<Secret>) -> Opened {
+    let decoding =
+        tokio::task::spawn_blocking(move || decode(key.expose(), passphrase.as_ref().map(Secret::expose)));
+    decoding.map(|decoded| decoded.unwrap_or(Err(KeyError::Damaged)).map(Arc::new)).boxed().shared()
 }
 
 /// For `crate::fuzz`: parses any text as a private key and as a host's public key.
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) fn fuzz_keys(data: &[u8]) {
     let Ok(text) = std::str::from_utf8(data) else { return };
-    let _ = decode(&Secret::new(text.to_owned()), None);
-    let _ = keys::PublicKey::from_openssh(text);
-}
-
-fn decode(key: &Secret, passphrase: Option<&Secret>) -> Result<PrivateKey, Error> {
-    // The library's error messages are not used, because they could quote the key.
-    keys::decode_secret_key(key.expose(), passphrase.map(Secret::expose)).map_err(|error| {
-        Error::Invalid(match error {
-            keys::Error::KeyIsEncrypted => "the private key is encrypted and no passphrase is given".into(),
-            keys::Error::SshKey(russh::keys::ssh_key::Error::Crypto) if passphrase.is_some() => {
-                "the passphrase does not open the private key".into()
-            }
-            keys::Error::UnsupportedKeyType { .. } | keys::Error::UnknownAlgorithm(_) => {
-                "the private key is of a kind that is not supported; use ed25519, ECDSA or RSA".into()
-            }
-            _ if passphrase.is_some() => "the private key can't be read, or the passphrase is wrong".into(),
-            _ => "the private key can't be read; it must be in OpenSSH or PEM form".into(),
-        })
-    })
+    let _ = decode(text, None);
+    let _ = russh::keys::PublicKey::from_openssh(text);
 }

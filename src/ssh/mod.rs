@@ -12,17 +12,24 @@
 //! those who work on it. Output is always read at once, because one slow reader would otherwise block all channels of the
 //! connection in the SSH library. If a reader is too slow, output is dropped and the gap is reported.
 
+mod algorithms;
+mod certificates;
 mod channel;
 mod connection;
 mod dedicated;
 mod dial;
 mod endpoint;
 mod error;
+mod handshake;
 mod host_keys;
 mod interpreter;
+mod key_file;
 mod keys;
 mod kill_switch;
+mod line_endings;
+mod login;
 mod options;
+mod pem_ciphers;
 mod pool;
 mod quote;
 mod reap;
@@ -38,6 +45,9 @@ pub(crate) use {keys::fuzz_keys, shell::fuzz_shell};
 
 #[cfg(test)]
 pub(crate) mod testing;
+
+#[cfg(test)]
+mod login_test;
 
 pub(crate) use channel::signal_text;
 pub(crate) use connection::Connection;

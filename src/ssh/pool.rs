@@ -7,15 +7,19 @@
 //!     |                     v                           | endpoint changed and nobody uses it
 //!     +--- expired ---- backing off <-------------------+ (backs off only if it lived a short time)
 //! ```
+//!
+//! sshd reads the state of an account only at the login. So a connection on which the node refuses work is *stale*, and is
+//! replaced after a pause that grows while the new ones are no better.
 
 use std::collections::HashMap;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use rscaler_raft::backoff::varied_pause;
+use rscaler_raft::backoff::{pause, varied_pause};
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 use tokio_util::sync::CancellationToken;
@@ -40,6 +44,9 @@ const SHORT_LIFE: Duration = Duration::from_secs(5);
 
 /// How long a released connection stays open without being used. Its checks are killed meanwhile, and its node may come back.
 const RELEASED_IDLE: Duration = Duration::from_secs(30);
+
+/// The longest pause between logins to a node that has no POSIX shell but runs its checks, such as a router.
+const PLAIN_RELOGIN_MAX: Duration = Duration::from_secs(10 * 60);
 
 /// Whether a dial can wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,7 +86,9 @@ struct Slot {
     failures: u32,
     /// After a failure: when to dial again, and the error.
     last_failure: Option<(Instant, Error)>,
-    /// Connections to previous endpoints that are still in use.
+    /// How many stale connections were replaced in a row.
+    relogins: u32,
+    /// Connections that were replaced, and are still in use.
     previous: Vec<Arc<Inner>>,
     orphans: Arc<Orphans>,
     /// See [`Pool::release`].
@@ -112,6 +121,7 @@ impl Slot {
             dialling: None,
             failures: 0,
             last_failure: None,
+            relogins: 0,
             previous: Vec::new(),
             orphans: Arc::default(),
             is_released: false,
@@ -147,13 +157,40 @@ impl Slot {
     /// Changes the endpoint. Work that runs on the old connection can finish.
     fn change(&mut self, endpoint: &Arc<Endpoint>) {
         self.cancel_dial();
+        self.retire();
+        // The orphans run on the node, whatever endpoint is used to reach it.
+        let (previous, orphans) = (std::mem::take(&mut self.previous), Arc::clone(&self.orphans));
+        *self = Slot { previous, orphans, ..Slot::new(endpoint) };
+    }
+
+    /// Takes the connection out of use. Work that runs on it can finish.
+    fn retire(&mut self) {
         if let Some((inner, _)) = self.ready.take() {
             inner.close_when_unused();
             self.previous.push(inner);
         }
-        // The orphans run on the node, whatever endpoint is used to reach it.
-        let (previous, orphans) = (std::mem::take(&mut self.previous), Arc::clone(&self.orphans));
-        *self = Slot { previous, orphans, ..Slot::new(endpoint) };
+    }
+
+    /// Retires a stale connection if its login was long enough ago.
+    fn retire_if_stale(&mut self, urgency: Urgency, options: &Options) {
+        let Some((inner, since)) = &self.ready else { return };
+        if !inner.dialled.is_stale.load(Ordering::SeqCst) {
+            return;
+        }
+        let min = options.backoff_min * 2;
+        let max = if inner.runs_plain_checks.load(Ordering::SeqCst) {
+            PLAIN_RELOGIN_MAX
+        } else {
+            options.backoff_max
+        };
+        let relogins = self.relogins.saturating_add(1);
+        let age = since.elapsed();
+        let wait = if urgency == Urgency::Now { min } else { pause(relogins, min, max) };
+        if age >= wait {
+            // A connection that has lasted much longer than any pause was good at first.
+            self.relogins = if age > max * 2 { 0 } else { relogins };
+            self.retire();
+        }
     }
 
     fn failed(&mut self, error: Error, options: &Options) {
@@ -262,6 +299,15 @@ impl Pool {
         }
     }
 
+    /// Lets the next work on `node` log in anew, without a backoff. Running work keeps its connection.
+    pub fn reconnect(&self, node: &str) {
+        if let Some(slot) = self.0.slots.lock().get_mut(&Key::Node(node.to_owned())) {
+            let (endpoint, is_released) = (Arc::clone(&slot.endpoint), slot.is_released);
+            slot.change(&endpoint);
+            slot.is_released = is_released;
+        }
+    }
+
     /// Says that no more counters are read on `node`. Unless they are again, its connection is closed soon after its last use.
     pub fn release(&self, node: &str) {
         if let Some(slot) = self.0.slots.lock().get_mut(&Key::Node(node.to_owned())) {
@@ -366,6 +412,7 @@ impl Shared {
         }
         slot.is_released &= urgency != Urgency::Background;
         slot.drop_if_dead(&self.dialer.options);
+        slot.retire_if_stale(urgency, &self.dialer.options);
         if let Some((inner, _)) = &slot.ready {
             return Ok(Found::Ready(Connection::from_inner(inner)));
         }

@@ -61,7 +61,8 @@ async fn every_kind_of_key_logs_in() {
     ];
     for (name, key, passphrase) in keys {
         let (pool, _) = pool(quick_options());
-        let auth = Auth { key_pem: Some(key.into()), passphrase: passphrase.map(Into::into), password: None };
+        let auth =
+            Auth { key_pem: Some(key.into()), passphrase: passphrase.map(Into::into), ..Auth::default() };
         let connection = connect(&pool, Endpoint { auth, ..sshd.endpoint() }).await;
         assert!(connection.is_ok(), "{name}: {connection:?}");
         pool.shutdown().await;
@@ -82,7 +83,7 @@ async fn keys_that_can_not_be_used_are_explained() {
     ];
     for (name, key_pem, passphrase, expected) in table {
         let (pool, _) = pool(quick_options());
-        let auth = Auth { key_pem, passphrase, password: None };
+        let auth = Auth { key_pem, passphrase, ..Auth::default() };
         let error = connect(&pool, Endpoint { auth, ..sshd.endpoint() }).await.unwrap_err();
         assert!(matches!(error, Error::AuthFailed { .. } | Error::Invalid(_)), "{name}: {error:?}");
         assert!(error.to_string().contains(expected), "{name}: {error}");
@@ -546,6 +547,8 @@ async fn too_many_jump_hosts_are_refused() {
         user: "u".into(),
         auth: Auth::default(),
         host_key: HostKeyPolicy::Strict,
+        host_authorities: Vec::new(),
+        legacy_algorithms: Vec::new(),
         jump: None,
     };
     let mut endpoint = leaf.clone();

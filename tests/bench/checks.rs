@@ -216,6 +216,8 @@ fn endpoint(host: &Sshd) -> Endpoint {
         user: user_name(),
         auth: Auth { key_pem: Some(host.client_key().into()), ..Auth::default() },
         host_key: HostKeyPolicy::AcceptNew,
+        host_authorities: Vec::new(),
+        legacy_algorithms: Vec::new(),
         jump: None,
     }
 }

@@ -19,6 +19,8 @@ async fn ssh_scp_and_rsync_work_through_a_gateway() {
             user: user_name(),
             auth: Auth { key_pem: Some(host.client_key().into()), ..Auth::default() },
             host_key: HostKeyPolicy::AcceptNew,
+            host_authorities: Vec::new(),
+            legacy_algorithms: Vec::new(),
             jump: None,
         })
     };

@@ -3,6 +3,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 use std::time::Duration;
 
 use serde_json::{Value, json};
@@ -296,4 +297,104 @@ async fn host_keys_are_pinned_strict_or_accepted_once_and_a_changed_one_is_refus
     assert!(events.contains("has changed"), "it is an event: {events}");
     plane.cli_ok(&["host-keys", "forget", "new"]);
     read_well(&plane, "new", "one").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_test_of_the_connection_lets_all_peers_log_in_anew() {
+    let host = Host::start_as(Setup { config: vec!["PermitUserEnvironment yes".into()], ..Setup::default() });
+    let plane = Plane::start(3).await;
+    let documents = [
+        "---\nkind: cluster\nname: web\n".to_string(),
+        secret("key", &host.private_key()),
+        profile("ops", &host.user(), "key: {secret: key}"),
+        node("web01", &host, "ops"),
+        counter("joined", "echo $JOINED"),
+    ];
+    plane.apply(&documents.concat());
+    assert_eq!(run(&plane, &["--node", "web01", "--", "echo in"]).1, "in\n");
+    until("the counter to fail", PATIENCE, || async {
+        let check = check(&plane, "web01", "joined").await?;
+        if check["failure"].is_object() { Ok(()) } else { Err(check) }
+    })
+    .await;
+
+    // Like the groups of an account, sshd reads this only at the login.
+    let keys = host.dir().join("authorized_keys");
+    fs::write(&keys, format!("environment=\"JOINED=1\" {}", fs::read_to_string(&keys).unwrap())).unwrap();
+    let tested = plane.post("nodes/web01/test-connection", Value::Null).await.unwrap();
+
+    assert!(tested["ok"] == true && tested["not_reconnected"].is_null(), "{tested}");
+    assert_eq!(run(&plane, &["--node", "web01", "--", "echo $JOINED"]).1, "1\n");
+    read_well(&plane, "web01", "joined").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn certificates_and_old_algorithms_work_for_hosts_and_their_bastion() {
+    let dir = tempfile::tempdir().unwrap();
+    let shell = |script: &str| {
+        let output = Command::new("sh").args(["-ec", script]).current_dir(dir.path()).output().unwrap();
+        assert!(output.status.success(), "{script}: {output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    };
+    shell(
+        "for key in ca host id; do ssh-keygen -q -t ed25519 -N '' -C '' -f $key; done; ssh-keygen -q -s ca -I h -h -n '127.*' host.pub",
+    );
+    let path = dir.path().display();
+    let config = format!(
+        "TrustedUserCAKeys {path}/ca.pub\nHostKey {path}/host\nHostCertificate {path}/host-cert.pub\nKexAlgorithms diffie-hellman-group14-sha1"
+    );
+    let start =
+        || Host::start_as(Setup { config: vec![config.clone()], host_keys: Vec::new(), ..Setup::default() });
+    let (bastion, inner) = (start(), start());
+    let user = inner.user();
+    let certificate = |validity: &str| {
+        secret(
+            "certificate",
+            &shell(&format!("ssh-keygen -q -s ca -I u -n {user} -V {validity} id.pub; cat id-cert.pub")),
+        )
+    };
+    let fields = format!(
+        "key: {{secret: key}}\ncertificate: {{secret: certificate}}\nhost_key: strict\nhost_authorities: {}\n\
+         legacy_algorithms: [diffie-hellman-group14-sha1]",
+        shell("cat ca.pub").trim()
+    );
+    let plane = Plane::start(1).await;
+    let documents = [
+        "---\nkind: cluster\nname: web\n---\nkind: cluster\nname: edge\n".to_string(),
+        secret("key", &shell("cat id")),
+        certificate("-2d:-1d"),
+        profile("outer", &user, &fields),
+        profile("inner", &user, &format!("{fields}\njump: bastion")),
+        node("bastion", &bastion, "outer").replace("cluster: web", "cluster: edge"),
+        node("web01", &inner, "inner"),
+        counter("one", "echo 1"),
+    ];
+    plane.apply(&documents.concat());
+    let (steps, why) = tried(&plane, "web01/test-connection", Value::Null).await;
+    assert!(steps == "-jump-host" && why.contains("the certificate expired at"), "{steps}: {why}");
+
+    plane.apply(&certificate("-5m:+1h"));
+
+    read_well(&plane, "web01", "one").await;
+    assert_eq!(
+        tried(&plane, "web01/test-connection", Value::Null).await.0,
+        "+jump-host +connect +host-key +login +shell"
+    );
+    assert_eq!(run(&plane, &["--node", "web01", "--", "echo in"]).1, "in\n");
+    assert_eq!(plane.cli_ok(&["ssh", "web01", "--", "echo", "in"]), "in\n", "over a dedicated connection");
+    let shown = plane.get("ssh-profiles/inner").await.unwrap();
+    assert_eq!(shown["certificate"], json!({"secret": "certificate"}));
+
+    for (field, value) in [
+        ("legacy_algorithms", json!(["rot13"])),
+        ("host_authorities", json!([format!("@cert-authority * {}", shell("cat ca.pub"))])),
+        ("certificate", json!(shell("cat id.pub"))),
+    ] {
+        let document = json!({"name": "wrong", "user": "ops", "key": {"secret": "key"}, field: value});
+        let (_, problem) = plane.post("ssh-profiles", document).await.unwrap_err();
+        assert!(
+            problem["errors"][0]["pointer"].as_str().unwrap().starts_with(&format!("/{field}")),
+            "{problem}"
+        );
+    }
 }

@@ -72,6 +72,7 @@ pub(crate) fn all() -> Command {
         host_key: HostKeyPolicy::AcceptNew,
         jump: None,
         sudo_password: None,
+        options: Default::default(),
     };
     let counter = Counter {
         source: CounterSource::Push,

@@ -11,6 +11,9 @@ pub struct ConnectionTest {
     pub peer: u64,
     /// The steps in the order in which they were tried. The test ends at the first step that fails.
     pub steps: Vec<ConnectionStep>,
+    /// The peers that were asked to log in anew and did not confirm it. They may still use an older login.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub not_reconnected: Vec<String>,
 }
 
 /// One step of a connection test.

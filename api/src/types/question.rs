@@ -62,4 +62,6 @@ pub enum Subject {
     },
     /// Is your machine in order? Answered with a [`super::Diagnosis`].
     Diagnosis,
+    /// Log in to this node anew when you next need it. Answered with `null`.
+    Reconnect(Name),
 }

@@ -4,10 +4,10 @@ use rscaler_raft::model::{self, Kind, Name, Spec};
 use serde::de::{self, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use utoipa::openapi::RefOr;
-use utoipa::openapi::schema::{ArrayBuilder, ObjectBuilder, OneOfBuilder, Schema, Type};
+use utoipa::openapi::schema::{Array, ArrayBuilder, ObjectBuilder, OneOfBuilder, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
-use super::{Credential, Document, FieldError, Fields};
+use super::{Credential, Document, FieldError, Fields, Text};
 
 /// How to log in to nodes over SSH.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
@@ -25,13 +25,24 @@ pub struct SshProfile {
     /// The passphrase of the key, if it has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passphrase: Option<Credential>,
+    /// A user certificate for the key: the content of its `-cert.pub` file. If a node refuses it, the key alone is tried.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub certificate: Option<Text>,
     /// The password to log in with, if the nodes accept passwords.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<Credential>,
     /// Whether a node is trusted at the first connection. `strict`: only if its host key was recorded before. `accept-new`: the first key is
-    /// recorded. `pinned`: only these keys. A key that differs from the recorded one is always refused.
+    /// recorded. `pinned`: only these keys. A key that differs from the recorded one is refused, unless one of
+    /// `host_authorities` has certified it.
     #[serde(default)]
     pub host_key: HostKeyPolicy,
+    /// The public keys of authorities that sign host certificates. A node with a valid certificate for its `hostname` is trusted.
+    #[serde(default, deserialize_with = "keys", skip_serializing_if = "Vec::is_empty")]
+    pub host_authorities: Vec<String>,
+    /// Weak algorithms to allow for old servers: some of [`SshProfile::LEGACY_ALGORITHMS`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(schema_with = legacy_algorithms)]
+    pub legacy_algorithms: Vec<String>,
     /// The node to connect through (a bastion), if the others cannot be reached directly.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
@@ -41,8 +52,36 @@ pub struct SshProfile {
     pub sudo_password: Option<Credential>,
 }
 
+impl SshProfile {
+    /// The algorithms that are only used if a profile names them.
+    pub const LEGACY_ALGORITHMS: [&str; 7] = [
+        "diffie-hellman-group14-sha1",
+        "diffie-hellman-group-exchange-sha1",
+        "diffie-hellman-group1-sha1",
+        "aes256-cbc",
+        "aes192-cbc",
+        "aes128-cbc",
+        "ssh-rsa",
+    ];
+}
+
 fn default_port() -> u16 {
     22
+}
+
+fn keys<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
+    Keys::deserialize(deserializer).map(|keys| keys.0)
+}
+
+fn legacy_algorithms() -> Array {
+    ArrayBuilder::new()
+        .items(
+            ObjectBuilder::new().schema_type(Type::String).enum_values(Some(SshProfile::LEGACY_ALGORITHMS)),
+        )
+        .description(Some(
+            "Weak algorithms to allow for old servers. They are only used if a server has no better ones.",
+        ))
+        .build()
 }
 
 impl Document for SshProfile {
@@ -50,6 +89,12 @@ impl Document for SshProfile {
     type Content = model::SshProfile;
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
+        let known = SshProfile::LEGACY_ALGORITHMS;
+        if let Some(position) = self.legacy_algorithms.iter().position(|name| !known.contains(&name.as_str()))
+        {
+            let detail = format!("one of {}; the usual algorithms need not be named", known.join(", "));
+            return Err(vec![FieldError::new(format!("/legacy_algorithms/{position}"), detail)]);
+        }
         Ok(Fields::Credentials(Box::new(move |seal| {
             Ok(Spec::SshProfile(Box::new(model::SshProfile {
                 user: self.user,
@@ -64,6 +109,11 @@ impl Document for SshProfile {
                 },
                 jump: self.jump,
                 sudo_password: seal("sudo_password", self.sudo_password)?,
+                options: model::SshOptions {
+                    certificate: self.certificate.map(Into::into),
+                    host_authorities: self.host_authorities,
+                    legacy_algorithms: self.legacy_algorithms,
+                },
             })))
         })))
     }
@@ -82,6 +132,9 @@ impl Document for SshProfile {
             },
             jump: profile.jump.clone(),
             sudo_password: profile.sudo_password.as_ref().map(Into::into),
+            certificate: profile.options.certificate.as_ref().map(Into::into),
+            host_authorities: profile.options.host_authorities.clone(),
+            legacy_algorithms: profile.options.legacy_algorithms.clone(),
         }
     }
 }
@@ -111,7 +164,7 @@ impl Serialize for HostKeyPolicy {
     }
 }
 
-/// The value of `pinned`: one key or a list of keys.
+/// The value of `pinned` or `host_authorities`: one key or a list of keys.
 struct Keys(Vec<String>);
 
 impl<'de> Deserialize<'de> for Keys {

@@ -12,3 +12,5 @@ pub(crate) const FIRST: u16 = 1;
 pub(crate) const COMPACT: u16 = 2;
 /// The host name of a node may end with a dot. Older peers can read such an entry, but refuse it.
 pub(crate) const FINAL_DOT: u16 = 3;
+/// An SSH profile may have a certificate, host authorities and old algorithms.
+pub(crate) const SSH_OPTIONS: u16 = 3;

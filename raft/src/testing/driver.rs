@@ -381,6 +381,7 @@ pub(crate) fn profile(jump: Option<&str>) -> Spec {
         host_key: HostKeyPolicy::AcceptNew,
         jump: jump.map(name),
         sudo_password: None,
+        options: Default::default(),
     }))
 }
 

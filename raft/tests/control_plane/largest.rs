@@ -96,6 +96,7 @@ fn largest(kind: Kind, more: usize) -> Spec {
                 host_key: HostKeyPolicy::Pinned(vec![format!("ssh-ed25519 {host_key}")]),
                 jump: None,
                 sudo_password: None,
+                options: Default::default(),
             }))
         }),
         Kind::JvmProfile => filled(bytes, |trusted| {

@@ -21,6 +21,8 @@ impl Sshd {
             user: user_name(),
             auth: Auth { key_pem: Some(self.client_key().into()), ..Auth::default() },
             host_key: HostKeyPolicy::AcceptNew,
+            host_authorities: Vec::new(),
+            legacy_algorithms: Vec::new(),
             jump: None,
         }
     }
@@ -41,4 +43,15 @@ pub(crate) fn quick_options() -> Options {
 pub(crate) fn pool(options: Options) -> (Pool, Arc<MemoryHostKeys>) {
     let keys = Arc::new(MemoryHostKeys::default());
     (Pool::new(options, keys.clone()), keys)
+}
+
+/// Runs a shell script in `dir`, and returns its output. Panics if one of its commands fails.
+pub(crate) fn run_in(dir: &std::path::Path, script: &str) -> String {
+    let output = std::process::Command::new("sh")
+        .args(["-ec", script])
+        .current_dir(dir)
+        .output()
+        .expect("`sh` is everywhere");
+    assert!(output.status.success(), "{script}: {}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8_lossy(&output.stdout).into_owned()
 }

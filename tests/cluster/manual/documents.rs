@@ -21,7 +21,7 @@ const SETTINGS: &str = "# /etc/rscaler/rscaler.yaml\n";
 const FOREIGN: [&str; 1] = ["# prometheus.yml\n"];
 
 /// The secrets and files that the text tells the reader to store by hand.
-const SECRETS: [&str; 4] = ["db-password", "jmx", "slack-url", "smtp"];
+const SECRETS: [&str; 5] = ["db-password", "jmx", "ops-certificate", "slack-url", "smtp"];
 const FILES: [&str; 3] = ["jmx-ca.pem", "roles.tar.gz", "tomcat.tar.gz"];
 
 /// Documents by their kind and name.

@@ -90,11 +90,11 @@ impl<'a> Sealer<'a> {
 
 /// Why a text cannot be valid for its field. The message never quotes the text, except if it is the path of a file.
 fn unfit(kind: Kind, field: &str, text: &str) -> Option<String> {
-    let text = text.trim();
+    let text = text.trim_start_matches('\u{feff}').trim();
     let is_begin = |line: &str| line.starts_with("-----BEGIN ") && line.ends_with(" PRIVATE KEY-----");
     if kind != Kind::SshProfile
         || field != "key"
-        || text.lines().any(is_begin)
+        || text.lines().map(str::trim).any(is_begin)
         || text.starts_with("PuTTY-User-Key-File-")
     {
         return None;
@@ -109,6 +109,9 @@ fn unfit(kind: Kind, field: &str, text: &str) -> Option<String> {
         )
     } else if text.starts_with("ssh-") || text.starts_with("ecdsa-") {
         "this is a public key, and the private one is needed: the file without `.pub`".to_string()
+    } else if text.starts_with("-----BEGIN ") && text.contains(" PRIVATE KEY-----") {
+        "this key has lost its line breaks: put its file into a secret (`rscaler secret set NAME < FILE`), and write {secret: NAME} here"
+            .to_string()
     } else {
         "this is not a private key: one begins with `-----BEGIN OPENSSH PRIVATE KEY-----` or the like"
             .to_string()

@@ -86,7 +86,7 @@ fn spec_of(change: &Change) -> Option<&Spec> {
 
 /// Why a key cannot be used to log in, and what to do about it. The message never quotes the key.
 fn unfit(key: &str, has_passphrase: bool) -> Option<&'static str> {
-    let key = key.trim_start();
+    let key = key.trim_start_matches('\u{feff}').trim_start();
     if PUBLIC.iter().any(|begin| key.starts_with(begin)) {
         return Some("its key is a public one, and the private one is needed: the file without `.pub`");
     }
@@ -99,6 +99,7 @@ fn is_encrypted(key: &str) -> bool {
     let lines = || key.lines().map(str::trim);
     if lines().any(|line| {
         line.starts_with("-----BEGIN ENCRYPTED ")
+            || line == "Encryption: aes256-cbc"
             || (line.starts_with("Proc-Type:") && line.ends_with("ENCRYPTED"))
     }) {
         return true;
@@ -132,6 +133,7 @@ mod tests {
             ),
             ("-----BEGIN RSA PRIVATE KEY-----\nMII", false, None),
             ("\nssh-ed25519 AAAA ada@laptop\n", true, Some("without `.pub`")),
+            ("PuTTY-User-Key-File-3: ssh-ed25519\r\nEncryption: aes256-cbc\r\n", false, Some("`passphrase`")),
             ("not a key", false, None),
         ] {
             let why = unfit(key, has_passphrase);

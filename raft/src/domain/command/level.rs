@@ -67,6 +67,7 @@ impl Command {
 fn of_change(change: &Change) -> u16 {
     match change {
         Change::Put { spec: Spec::Action(action), .. } => action.kind.content().level(),
+        Change::Put { spec: Spec::SshProfile(profile), .. } => profile.level(),
         Change::Put { spec, .. } => spec.kind().info().level,
         Change::Delete { kind, .. } => kind.info().level,
     }

@@ -91,6 +91,7 @@ impl Converter {
             host_key,
             jump,
             sudo_password: seal("sudo_password", sudo_password)?,
+            options: Default::default(),
         })
     }
 

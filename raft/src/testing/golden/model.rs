@@ -240,6 +240,26 @@ variants!(pub(crate) host_keys: HostKeyPolicy {
     HostKeyPolicy::AcceptNew => HostKeyPolicy::AcceptNew,
     HostKeyPolicy::Pinned(_) => HostKeyPolicy::Pinned(vec!["ssh-ed25519 AAAA".to_string()]),
 });
+
+/// A profile of feature level 3.
+pub(crate) fn ssh_profile_with_options() -> SshProfile {
+    SshProfile {
+        user: "ops".to_string(),
+        port: 22,
+        key: Some(Credential::Secret(name("k"))),
+        passphrase: None,
+        password: None,
+        host_key: HostKeyPolicy::AcceptNew,
+        jump: None,
+        sudo_password: None,
+        options: SshOptions {
+            certificate: Some(Value::Secret(name("c"))),
+            host_authorities: vec!["a".to_string()],
+            legacy_algorithms: vec!["ssh-rsa".to_string()],
+        },
+    }
+}
+
 variants!(pub(crate) scopes: WindowScope {
     WindowScope::Cluster(_) => WindowScope::Cluster(name("web")),
     WindowScope::Node(_) => WindowScope::Node(name("web01")),
@@ -433,6 +453,7 @@ variants!(pub(crate) specs: Spec {
         host_key: HostKeyPolicy::AcceptNew,
         jump: Some(name("bastion")),
         sudo_password: Some(Credential::Sealed(sealed())),
+        options: Default::default(),
     })),
     Spec::Counter(_) => Spec::Counter(Arc::new(Counter {
         source: sources().remove(0),
@@ -796,6 +817,7 @@ pub(super) fn family() -> Vec<Entry> {
         entries("executor-loss", losses()),
         entries("action-kind", action_kinds()),
         entries("host-key-policy", host_keys()),
+        entries("ssh-profile-with-options", vec![ssh_profile_with_options()]),
         entries("window-scope", scopes()),
         entries("parse", parses()),
         entries("counter-source", sources()),

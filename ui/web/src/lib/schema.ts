@@ -88,7 +88,7 @@ const MULTILINE = new Set([
 ]);
 
 /** Lists of texts that are entered line by line. */
-const LINES = new Set(["tasks"]);
+const LINES = new Set(["tasks", "host_authorities"]);
 
 /** Lists of single words. If there is only one, the API also takes and returns it without a list. */
 const WORDS = new Set(["instance_type"]);

@@ -41,7 +41,7 @@ pub use self::node::Node;
 pub use self::scaling_policy::{ScalingChange, ScalingMeasure, ScalingPolicy, ScalingRule};
 pub use self::schedule::{Missed, Overlap, Schedule, Times};
 pub use self::secret::Secret;
-pub use self::ssh_profile::{HostKeyPolicy, SshProfile};
+pub use self::ssh_profile::{HostKeyPolicy, SshOptions, SshProfile};
 pub use self::token::{FederatedLogin, Token, TokenHash};
 pub use self::trigger::{Aggregate, Condition, Matching, NoData, Operator, Per, Trigger};
 pub use self::user::{PasswordHash, PasswordMark, User};

@@ -5,11 +5,12 @@ export const sshProfile: Hints = {
   user: "The account on the hosts, such as ops.",
   key: { label: "Private key", hint: "Ed25519, ECDSA or RSA. Give a key, a password or both." },
   passphrase: "Only if the key is encrypted.",
+  certificate: "Only if an authority has signed the key: the content of its -cert.pub file.",
   password: "Only if the hosts accept passwords.",
   sudo_password: "Only if sudo asks for one.",
   host_key: {
     label: "Hosts to trust",
-    hint: "Trusting the first key is easiest; known keys are safer. A host whose key has changed is always refused.",
+    hint: "Trusting the first key is easiest; known keys are safer. A host whose key has changed is refused, unless an authority has certified it.",
     options: {
       strict: "only those whose key is recorded",
       "accept-new": "record the first key of a new host",
@@ -17,5 +18,7 @@ export const sshProfile: Hints = {
     },
   },
   "host_key.pinned": { label: "Host keys" },
+  host_authorities: "The public keys of authorities that sign host certificates, one on each line.",
+  legacy_algorithms: { label: "Old algorithms", hint: "Only for old servers that have no better ones." },
   jump: { label: "Jump host", hint: "Only if the peers cannot reach the hosts directly." },
 };
