@@ -28,27 +28,45 @@ pub(super) struct JmxReader {
 /// this time, so that the first reading already yields samples.
 const SECOND_READING: Duration = Duration::from_secs(1);
 
+/// The MBean and the attribute that tell one run of a JVM from the next.
+const START_TIME: (&str, &str) = ("java.lang:type=Runtime", "StartTime");
+
 /// The last values of a `rate` counter, keyed by JVM and instance. Its samples are the growth per second.
 #[derive(Default)]
-pub(super) struct Rates(Mutex<HashMap<(Name, Option<String>), (f64, Instant)>>);
+pub(super) struct Rates(Mutex<HashMap<(Name, Option<String>), Count>>);
+
+#[derive(Clone, Copy)]
+struct Count {
+    value: f64,
+    at: Instant,
+    /// When the JVM was started, if it tells that.
+    started: Option<f64>,
+}
 
 impl Rates {
     fn knows_any(&self) -> bool {
         !self.0.lock().is_empty()
     }
 
-    /// The growth per second since the last reading. `None` for the first reading, and if the value became smaller: it was
-    /// reset, and how much it has grown since then is not known.
-    fn growth(&self, key: (Name, Option<String>), value: f64, at: Instant) -> Option<f64> {
+    /// The growth per second since the last reading. `None` for the first reading, and if the count may have begun anew, because
+    /// how much it has grown is then not known.
+    fn growth(&self, key: (Name, Option<String>), now: Count) -> Option<f64> {
         let mut last = self.0.lock();
         if last.len() >= RATES_MAX && !last.contains_key(&key) {
             last.clear();
         }
-        let (before, then) = last.insert(key, (value, at))?;
-        let seconds = at.checked_duration_since(then)?.as_secs_f64();
-        (value >= before && seconds > 0.0).then(|| (value - before) / seconds)
+        let started = now.started.or_else(|| last.get(&key)?.started);
+        let before = last.insert(key, Count { started, ..now })?;
+        let seconds = now.at.checked_duration_since(before.at)?.as_secs_f64();
+        let is_restarted = before.started.is_some() && before.started != started;
+        // A count that has overflowed is negative, so a reset to 0 makes it larger.
+        let is_reset = now.value < before.value || (before.value < 0.0 && now.value >= 0.0);
+        (!is_restarted && !is_reset && seconds > 0.0).then(|| (now.value - before.value) / seconds)
     }
 }
+
+/// The values from one JVM, and for a `rate` counter when the JVM was started.
+type OfJvm = Result<(Readings, Option<f64>), Fault>;
 
 impl JmxReader {
     /// Reads a counter from all JVMs of a node. Takes at most `limit`, or twice that plus a second for the first reading of a
@@ -83,32 +101,37 @@ impl JmxReader {
         self.join(counter, rates, jvms.into_iter().zip(read))
     }
 
-    async fn one(
-        &self,
-        node: &Name,
-        jvm: &Name,
-        counter: &JmxCounter,
-        limit: Duration,
-    ) -> Result<Readings, Fault> {
+    async fn one(&self, node: &Name, jvm: &Name, counter: &JmxCounter, limit: Duration) -> OfJvm {
         let address = self.targets.address(node, jvm);
         let address = address.map_err(|error| Fault::new(FaultKind::Invalid, error.to_string()))?;
         let value = (counter.attribute.as_str(), counter.key.as_deref().unwrap_or_default());
-        self.jvms.read((node.as_str(), jvm.as_str()), &address, &counter.mbean, value, limit).await
+        let jvm = (node.as_str(), jvm.as_str());
+        let started = async {
+            if !counter.rate {
+                return None;
+            }
+            let read = self.jvms.read(jvm, &address, START_TIME.0, (START_TIME.1, ""), limit).await;
+            read.ok()?.values.first().map(|reading| reading.value)
+        };
+        // Both wait together, so one request reads them.
+        let (readings, started) =
+            tokio::join!(self.jvms.read(jvm, &address, &counter.mbean, value, limit), started);
+        Ok((readings?, started))
     }
 
     fn join(
         &self,
         counter: &JmxCounter,
         rates: &Rates,
-        read: impl Iterator<Item = (Name, Result<Readings, Fault>)>,
+        read: impl Iterator<Item = (Name, OfJvm)>,
     ) -> ReadResult {
         let mut measured = Vec::new();
         let mut failed: Vec<(Name, Fault)> = Vec::new();
         let mut warnings = Vec::new();
         let mut is_read = false;
         for (jvm, result) in read {
-            let readings = match result {
-                Ok(readings) => readings,
+            let (readings, started) = match result {
+                Ok(read) => read,
                 Err(fault) => {
                     failed.push((jvm, fault));
                     continue;
@@ -123,8 +146,9 @@ impl JmxReader {
             }
             for reading in readings.values {
                 let instance = reading.instance.map(|instance| instance_name(&instance));
+                let count = Count { value: reading.value, at: reading.at, started };
                 let value = match counter.rate {
-                    true => rates.growth((jvm.clone(), instance.clone()), reading.value, reading.at),
+                    true => rates.growth((jvm.clone(), instance.clone()), count),
                     false => Some(reading.value),
                 };
                 let Some(value) = value else { continue };
@@ -187,7 +211,7 @@ mod tests {
         let mut count = 0;
         let port = jolokia(move || {
             count += 10;
-            json!([{"status": 200, "value": {"Count": count}}])
+            json!([{"status": 200, "value": {"Count": count}}, {"status": 200, "value": {"StartTime": 1}}])
         });
         let profile = JvmProfile {
             port: Some(port.await),
@@ -224,14 +248,24 @@ mod tests {
     fn growth_is_per_second_and_a_reset_yields_none() {
         let rates = Rates::default();
         let begin = Instant::now();
-        let key = || (Name::new("app").unwrap(), None);
-        let at = |seconds| begin + Duration::from_secs(seconds);
-        assert_eq!(rates.growth(key(), 100.0, at(0)), None);
-        assert_eq!(rates.growth(key(), 150.0, at(10)), Some(5.0));
-        assert_eq!(rates.growth(key(), 150.0, at(20)), Some(0.0));
-        assert_eq!(rates.growth(key(), 3.0, at(30)), None, "the JVM was started again");
-        assert_eq!(rates.growth(key(), 23.0, at(40)), Some(2.0));
-        let other = (Name::new("app").unwrap(), Some("b".to_string()));
-        assert_eq!(rates.growth(other, 5.0, at(40)), None, "each instance for itself");
+        let growth = |instance: &str, seconds, value, started| {
+            let count = Count { value, at: begin + Duration::from_secs(seconds), started };
+            rates.growth((name("app"), Some(instance.to_string())), count)
+        };
+        for (seconds, (what, value, started, expected)) in (0..).step_by(10).zip([
+            ("the first", 100.0, None, None),
+            ("growth", 150.0, Some(1.0), Some(5.0)),
+            ("no growth", 150.0, Some(1.0), Some(0.0)),
+            ("a reset", 3.0, Some(1.0), None),
+            ("an unknown start", 23.0, None, Some(2.0)),
+            ("a restart with a larger count", 2e9, Some(2.0), None),
+            ("an overflow", -2e9, Some(2.0), None),
+            ("after the overflow", -2e9 + 10.0, Some(2.0), Some(1.0)),
+            ("a reset after the overflow", 0.0, Some(2.0), None),
+            ("after that", 30.0, Some(2.0), Some(3.0)),
+        ]) {
+            assert_eq!(growth("a", seconds, value, started), expected, "{what}");
+        }
+        assert_eq!(growth("b", 200, 50.0, Some(2.0)), None, "each instance for itself");
     }
 }

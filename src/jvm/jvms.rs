@@ -88,6 +88,8 @@ enum Line {
 struct Queue {
     waiting: Vec<Item>,
     is_asking: bool,
+    /// Whether the last request was answered, so that the next one need not connect first.
+    is_connected: bool,
     used: Option<Instant>,
 }
 
@@ -292,17 +294,21 @@ impl Jvm {
                 queue.waiting.drain(..count).collect()
             };
             let limit = items.iter().map(|item| item.limit).max().unwrap_or_default();
-            let groups = group(&items);
+            let groups = group(&items, &self.line);
+            let began = Instant::now();
             let answered = self.ask(&groups, limit).await;
+            // Slow MBeans are read last, or beside the others. The time that they take must not distort the others' rates.
+            let was_connected = std::mem::replace(&mut self.queue.lock().is_connected, answered.is_ok());
+            let at = if was_connected { began } else { Instant::now() };
             let answered = clean(&mut self.secrets.lock(), answered);
-            hand_out(items, &groups, answered);
+            hand_out(items, &groups, answered, at);
         }
     }
 
     async fn ask(&self, groups: &[Group], limit: Duration) -> Result<Vec<wire::GroupAnswer>, Fault> {
         match &self.line {
             Line::None(fault) => Err(fault.clone()),
-            Line::Jolokia(agent) => agent.read(groups, limit).await,
+            Line::Jolokia(agent) => Ok(agent.read(groups, limit).await),
             Line::Java { java, target, .. } => {
                 let began = Instant::now();
                 let answer = java.ask(target, wire::read(groups, limit), limit).await;
@@ -360,31 +366,37 @@ fn clean_json(secrets: &mut Secrets, told: Browsed, is_value: bool) -> Browsed {
     }
 }
 
-/// Groups the wanted values by MBean, without duplicates.
-fn group(items: &[Item]) -> Vec<Group> {
-    let mut groups: BTreeMap<&str, Vec<Wanted>> = BTreeMap::new();
+/// Groups the wanted values by MBean, without duplicates. For Jolokia each attribute is a group, because a group fails as a whole.
+fn group(items: &[Item], line: &Line) -> Vec<Group> {
+    let mut groups: BTreeMap<(&str, Option<&str>), Vec<Wanted>> = BTreeMap::new();
     for item in items {
-        let wanted = groups.entry(&item.mbean).or_default();
+        let attribute = matches!(line, Line::Jolokia(_)).then_some(item.wanted.attribute.as_str());
+        let wanted = groups.entry((item.mbean.as_str(), attribute)).or_default();
         if !wanted.contains(&item.wanted) {
             wanted.push(item.wanted.clone());
         }
     }
     let mut groups: Vec<Group> =
-        groups.into_iter().map(|(mbean, wanted)| (mbean.to_string(), wanted)).collect();
+        groups.into_iter().map(|((mbean, _), wanted)| (mbean.to_string(), wanted)).collect();
     // Patterns may take long, so plain names come first.
     groups.sort_by_key(|(mbean, _)| is_pattern(mbean));
     groups
 }
 
-fn hand_out(items: Vec<Item>, groups: &[Group], answered: Result<Vec<wire::GroupAnswer>, Fault>) {
-    let at = Instant::now();
+fn hand_out(
+    items: Vec<Item>,
+    groups: &[Group],
+    answered: Result<Vec<wire::GroupAnswer>, Fault>,
+    at: Instant,
+) {
     for item in items {
         let result = match &answered {
             Err(fault) => Err(fault.clone()),
             Ok(answers) => {
-                let group = groups.iter().position(|(mbean, _)| *mbean == item.mbean);
-                let place = group
-                    .and_then(|group| Some((group, groups[group].1.iter().position(|w| *w == item.wanted)?)));
+                let mut of_mbean = groups.iter().enumerate().filter(|(_, (mbean, _))| *mbean == item.mbean);
+                let place = of_mbean.find_map(|(group, (_, wanted))| {
+                    Some((group, wanted.iter().position(|w| *w == item.wanted)?))
+                });
                 match place.and_then(|(group, wanted)| Some((answers.get(group)?, wanted))) {
                     Some((answer, wanted)) => pick(answer, wanted, at),
                     None => Err(Fault::unavailable("the answer is incomplete")),

@@ -45,8 +45,8 @@ fn classes() -> &'static Path {
     CLASSES
         .get_or_init(|| {
             let dir = tempfile::tempdir().unwrap();
-            let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/jmx/Fixture.java");
-            compile(&[source], dir.path(), "");
+            let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/jmx");
+            compile(&["Fixture.java", "Samples.java"].map(|name| tests.join(name)), dir.path(), "");
             dir
         })
         .path()
@@ -152,7 +152,11 @@ impl Jvm {
         let dir = tempfile::tempdir().unwrap();
         let tests = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/jmx");
         let class_path = format!("{}:{}", jars.join(":"), dir.path().display());
-        compile(&[tests.join("Fixture.java"), tests.join("JolokiaFixture.java")], dir.path(), &class_path);
+        compile(
+            &["Fixture.java", "Samples.java", "JolokiaFixture.java"].map(|name| tests.join(name)),
+            dir.path(),
+            &class_path,
+        );
         let port = free_port();
         let mut command = Command::new("java");
         command.args(["-Xmx256m", "-cp", &class_path, "JolokiaFixture", &port.to_string()]);

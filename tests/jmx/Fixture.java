@@ -402,6 +402,7 @@ public class Fixture {
         register(new Described(), "fixture:type=Described");
         register(new Kinds(), "fixture:type=Kinds");
         register(new Small(), "fixture:type=Late");
+        Samples.register();
         for (String more : args) {
             if (more.startsWith("guard=")) {
                 guard(Integer.parseInt(more.substring(6)));

@@ -21,6 +21,7 @@ public class JolokiaFixture {
         Fixture.register(new Fixture.Thing(), "fixture:type=Thing");
         Fixture.register(new Fixture.Small(), "fixture:type=Small,name=a/b");
         Fixture.register(new Fixture.Small(), "fixture:type=Small,name=c");
+        Samples.register();
         Server server = new Server();
         ServerConnector connector = args.length > 3 ? new ServerConnector(server, tls(args[3])) : new ServerConnector(server);
         connector.setHost("127.0.0.1");

@@ -14,7 +14,7 @@ pub struct JvmProfile {
     #[schema(example = 9010)]
     pub port: Option<u16>,
     /// The whole address, if the port alone does not say it: `service:jmx:rmi:///jndi/rmi://{host}:9010/jmxrmi`, or
-    /// `http://{host}:8778/jolokia`. `{host}` stands for the host name of the node.
+    /// `http://{host}:8778/jolokia/`. `{host}` stands for the host name of the node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
     /// The user to log in as, if the JVM asks for one.

@@ -5,8 +5,9 @@ use std::time::{Duration, Instant};
 use futures::{StreamExt, stream};
 use serde_json::{Map, Value, json};
 
-use super::{ERROR, Jolokia, POSTS_AT_ONCE, content, is_spoilt};
-use crate::jvm::error::Fault;
+use super::values::error_in;
+use super::{ERROR, Jolokia, POSTS_AT_ONCE, content, escaped, is_spoilt};
+use crate::jvm::error::{Fault, FaultKind};
 use crate::jvm::wire::MbeanList;
 
 /// How many MBeans are described by one POST.
@@ -29,12 +30,11 @@ impl Jolokia {
             if told > 0 && began.elapsed() > limit / 2 {
                 break;
             }
-            let requests: Vec<Value> = some.iter().map(|name| described(name)).collect();
-            let described = self.post(&requests, limit / 8).await?;
+            let described = self.descriptions(some, limit / 8).await?;
             let known: Vec<(&str, &Value)> = some
                 .iter()
                 .zip(&described)
-                .filter_map(|(name, info)| Some((*name, content(info).ok()?)))
+                .filter_map(|(name, info)| Some((*name, info.as_ref()?)))
                 .collect();
             let values = match list.values {
                 true => self.values(&known, limit / 8).await.into_iter().map(Some).collect(),
@@ -45,6 +45,25 @@ impl Jolokia {
         }
         let next = names.get(told.wrapping_sub(1)).filter(|_| told < names.len());
         Ok(json!({"matched": matched, "mbeans": mbeans, "next": next}))
+    }
+
+    /// The descriptions of MBeans, or `None` for those that have gone. If one spoils the POST, each is asked for alone.
+    async fn descriptions(&self, names: &[&str], limit: Duration) -> Result<Vec<Option<Value>>, Fault> {
+        let requests: Vec<Value> = names.iter().map(|name| described(name)).collect();
+        let answers: Vec<Result<Value, Fault>> = match self.post(&requests, limit).await {
+            Ok(answers) => answers.iter().map(|answer| content(answer).cloned()).collect(),
+            Err(fault) if is_spoilt(&fault) => {
+                let each: Vec<_> = requests.into_iter().map(|request| self.ask(request, limit)).collect();
+                stream::iter(each).buffered(POSTS_AT_ONCE).collect().await
+            }
+            Err(fault) => return Err(fault),
+        };
+        let description = |answer: Result<Value, Fault>| match answer {
+            Ok(info) => Some(info),
+            Err(fault) if fault.kind == FaultKind::Missing => None,
+            Err(fault) => Some(json!({"desc": format!("it can't be described: {fault}")})),
+        };
+        Ok(answers.into_iter().map(description).collect())
     }
 
     /// The values of MBeans. First all are read with one POST. If that fails, each MBean is read alone, and if that fails, each
@@ -83,17 +102,19 @@ impl Jolokia {
     }
 
     async fn value(&self, name: &str, attribute: &str, limit: Duration) -> Result<Value, Fault> {
-        let request = json!({"type": "read", "mbean": name, "attribute": attribute});
+        self.ask(json!({"type": "read", "mbean": name, "attribute": attribute}), limit).await
+    }
+
+    async fn ask(&self, request: Value, limit: Duration) -> Result<Value, Fault> {
         let answers = self.post(&[request], limit).await?;
         content(answers.first().unwrap_or(&Value::Null)).cloned()
     }
 }
 
-/// A request for the description of an MBean. Slashes in names must be escaped in a path.
+/// A request for the description of an MBean.
 fn described(name: &str) -> Value {
-    let escape = |text: &str| text.replace('!', "!!").replace('/', "!/");
     let (domain, keys) = name.split_once(':').unwrap_or((name, ""));
-    json!({"type": "list", "path": format!("{}/{}", escape(domain), escape(keys))})
+    json!({"type": "list", "path": format!("{}/{}", escaped(domain), escaped(keys))})
 }
 
 fn shown(name: &str, info: &Value, values: Option<Result<Value, Fault>>) -> Value {
@@ -111,11 +132,9 @@ fn shown(name: &str, info: &Value, values: Option<Result<Value, Fault>>) -> Valu
                 "writable": about["rw"].as_bool().unwrap_or(false),
             });
             match &values {
-                Some(Ok(values)) => match values.get(attribute) {
-                    Some(Value::String(error)) if error.starts_with(ERROR) => {
-                        one["error"] = json!(&error[ERROR.len()..]);
-                    }
-                    Some(value) => one["value"] = value.clone(),
+                Some(Ok(values)) => match values.get(attribute).map(|value| (error_in(value), value)) {
+                    Some((Some(error), _)) => one["error"] = json!(error.text),
+                    Some((None, value)) => one["value"] = value.clone(),
                     None => {}
                 },
                 Some(Err(fault)) => one["error"] = json!(fault.text),

@@ -2,13 +2,12 @@
 
 mod browse;
 mod names;
+mod read;
 mod values;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::SocketAddr;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use futures::{StreamExt, stream};
 use parking_lot::Mutex;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::{Client, StatusCode, Url};
@@ -16,12 +15,11 @@ use rscaler_api::client::Trust;
 use serde_json::{Value, json};
 use tokio::net::lookup_host;
 
-use self::names::instance;
 pub(super) use self::names::is_pattern;
-use self::values::pick;
+use self::read::Suspects;
 use super::address::Address;
 use super::error::{Fault, FaultKind};
-use super::wire::{Group, GroupAnswer, Instance, Invocation};
+use super::wire::Invocation;
 
 const ANSWER_BYTES_MAX: usize = 16 << 20;
 /// The maximum number of objects and lists in an answer. Each takes some hundred bytes of memory, even if its text is short.
@@ -29,13 +27,9 @@ const ANSWER_PARTS_MAX: usize = 300_000;
 /// The maximum number of values in an answer. Each takes 32 bytes of memory, even if it has one digit.
 const ANSWER_VALUES_MAX: usize = 2_000_000;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// The maximum number of MBeans for one pattern.
-const INSTANCES_MAX: usize = 1000;
 /// How many POSTs run at once, if values must be read separately.
 const POSTS_AT_ONCE: usize = 8;
-/// After an MBean gave no answer, it is not read for this long.
-const REFUSED_FOR: Duration = Duration::from_secs(60);
-/// The prefix of error messages that Jolokia returns in place of a value.
+/// The prefix of error messages that Jolokia before 2.4.2 returns in place of a value.
 const ERROR: &str = "ERROR: ";
 
 pub(super) struct Jolokia {
@@ -44,7 +38,7 @@ pub(super) struct Jolokia {
     /// The same URL, but with the name for which the certificate must be valid.
     target: Url,
     credentials: Option<(String, crate::ssh::Secret)>,
-    spoilt: Mutex<Spoilt>,
+    suspects: Mutex<Suspects>,
 }
 
 /// Refuses an answer that would take many times its own size of memory once it is parsed. Marks within texts count, too.
@@ -59,15 +53,6 @@ fn check_parts(body: &[u8]) -> Result<(), Fault> {
         return too_many(ANSWER_VALUES_MAX, "values");
     }
     Ok(())
-}
-
-/// MBeans that hang or are too large. If such an MBean is read together with others, the whole request fails.
-#[derive(Default)]
-struct Spoilt {
-    /// The last request failed for this reason. Next time each MBean is read alone, to find out which one is the cause.
-    is_apart: bool,
-    /// The MBeans that caused this, with the error, and until when they are not read.
-    refused: HashMap<String, (Fault, Instant)>,
 }
 
 impl Jolokia {
@@ -90,7 +75,13 @@ impl Jolokia {
             .user_agent(concat!("rscaler/", env!("CARGO_PKG_VERSION")))
             .build()
             .map_err(|error| invalid(format!("the HTTP client can't be created: {error}")))?;
-        Ok(Jolokia { http, url, target, credentials: address.credentials.clone(), spoilt: Mutex::default() })
+        Ok(Jolokia {
+            http,
+            url,
+            target,
+            credentials: address.credentials.clone(),
+            suspects: Mutex::default(),
+        })
     }
 
     /// Posts requests and returns their answers in the same order.
@@ -109,8 +100,9 @@ impl Jolokia {
         if let Some((user, password)) = &self.credentials {
             request = request.basic_auth(user, Some(password.expose()));
         }
-        let failed = |error: reqwest::Error| {
-            let kind = if error.is_timeout() { FaultKind::TimedOut } else { FaultKind::Unreachable };
+        let failed = |error: reqwest::Error, otherwise: FaultKind| {
+            let kind =
+                if error.is_timeout() && !error.is_connect() { FaultKind::TimedOut } else { otherwise };
             let why = innermost(&error);
             let hint = match why.contains("not valid for name") {
                 true => "; if that is right, set `tls_server_name`",
@@ -118,19 +110,12 @@ impl Jolokia {
             };
             Fault::new(kind, format!("{}: {why}{hint}", self.url))
         };
-        let mut response = request.send().await.map_err(failed)?;
-        match response.status() {
-            status if status.is_success() => {}
-            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
-                let text = format!("{} refuses user or password ({})", self.url, response.status());
-                return Err(Fault::new(FaultKind::Authentication, text));
-            }
-            status => {
-                return Err(Fault::new(FaultKind::Unreachable, format!("{} answers {status}", self.url)));
-            }
-        }
+        let mut response = request.send().await.map_err(|error| failed(error, FaultKind::Unreachable))?;
+        let status = response.status();
+        self.check_status(status)?;
         let mut body = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(failed)? {
+        // An agent breaks off its answer if it fails to write a value.
+        while let Some(chunk) = response.chunk().await.map_err(|error| failed(error, FaultKind::Threw))? {
             if body.len() + chunk.len() > ANSWER_BYTES_MAX {
                 let text = format!("an answer has more than {} MiB", ANSWER_BYTES_MAX >> 20);
                 return Err(Fault::new(FaultKind::TooLarge, text));
@@ -138,49 +123,54 @@ impl Jolokia {
             body.extend_from_slice(&chunk);
         }
         check_parts(&body)?;
-        match serde_json::from_slice(&body) {
-            Ok(Value::Array(answers)) if answers.len() == requests.len() => Ok(answers),
-            Ok(Value::Object(one)) if one.contains_key("error") => Err(fault(&Value::Object(one))),
-            _ => Err(Fault::new(
-                FaultKind::Unreachable,
-                format!("the server at {} is not a Jolokia agent", self.url),
+        self.answers(status, &body, requests.len())
+    }
+
+    /// Accepts the statuses of an agent that has read the request, even if it failed. The body then says why.
+    fn check_status(&self, status: StatusCode) -> Result<(), Fault> {
+        let url = &self.url;
+        match status {
+            StatusCode::BAD_REQUEST | StatusCode::INTERNAL_SERVER_ERROR => Ok(()),
+            _ if status.is_success() => Ok(()),
+            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => Err(Fault::new(
+                FaultKind::Authentication,
+                format!("{url} refuses user or password ({status})"),
             )),
+            _ => {
+                let may_lack_slash = status == StatusCode::NOT_FOUND || status.is_redirection();
+                let hint = match may_lack_slash && !url.path().ends_with('/') {
+                    true => "; many agents need a `/` at the end of the URL",
+                    false => "",
+                };
+                Err(Fault::new(FaultKind::Unreachable, format!("{url} answers {status}{hint}")))
+            }
         }
     }
 
-    pub(super) async fn read(&self, groups: &[Group], limit: Duration) -> Result<Vec<GroupAnswer>, Fault> {
-        let (is_apart, refused) = {
-            let mut spoilt = self.spoilt.lock();
-            spoilt.refused.retain(|_, (_, until)| Instant::now() < *until);
-            (std::mem::take(&mut spoilt.is_apart), spoilt.refused.clone())
-        };
-        let asked: Vec<&Group> = groups.iter().filter(|(mbean, _)| !refused.contains_key(mbean)).collect();
-        let answers = if is_apart {
-            let each: Vec<_> = asked.iter().map(|group| self.one(group, limit / 2)).collect();
-            stream::iter(each).buffered(POSTS_AT_ONCE).collect().await
-        } else if asked.is_empty() {
-            Vec::new()
-        } else {
-            let requests: Vec<Value> = asked.iter().map(|group| request(group)).collect();
-            let answers = self.post(&requests, limit).await.inspect_err(|fault| {
-                self.spoilt.lock().is_apart = is_spoilt(fault);
-            })?;
-            asked.iter().zip(answers).map(|(group, answer)| values(group, &answer)).collect()
-        };
-        let mut answers = answers.into_iter();
-        let refusal = |mbean: &String| refused.get(mbean).map(|(fault, _)| Err(fault.clone()));
-        Ok(groups.iter().filter_map(|(mbean, _)| refusal(mbean).or_else(|| answers.next())).collect())
-    }
-
-    /// Reads one MBean. If it gives no answer, it is not read again for some time.
-    async fn one(&self, group: &Group, limit: Duration) -> GroupAnswer {
-        let answer = self.post(&[request(group)], limit).await.inspect_err(|fault| {
-            if is_spoilt(fault) {
-                let refused = (fault.clone(), Instant::now() + REFUSED_FOR);
-                self.spoilt.lock().refused.insert(group.0.clone(), refused);
+    /// The answers to `count` requests in a body.
+    fn answers(&self, status: StatusCode, body: &[u8], count: usize) -> Result<Vec<Value>, Fault> {
+        let url = &self.url;
+        let threw = |text: String| Err(Fault::new(FaultKind::Threw, text));
+        match serde_json::from_slice(body) {
+            Ok(Value::Array(answers)) if answers.len() == count => Ok(answers),
+            Ok(Value::Array(answers)) => {
+                threw(format!("{url} gave {} answers to {count} requests", answers.len()))
             }
-        });
-        values(group, &answer?.pop().unwrap_or_default())
+            Ok(Value::Object(one)) if one.contains_key("error") => Err(fault(&Value::Object(one))),
+            _ if !status.is_success() => {
+                let kind = if status.is_client_error() { FaultKind::Invalid } else { FaultKind::Threw };
+                Err(Fault::new(
+                    kind,
+                    format!("{url} answers {status}: {}", String::from_utf8_lossy(body).trim()),
+                ))
+            }
+            Err(error) if body.starts_with(b"[") => {
+                threw(format!("the answer of {url} is not valid JSON: {error}"))
+            }
+            _ => {
+                Err(Fault::new(FaultKind::Unreachable, format!("the server at {url} is not a Jolokia agent")))
+            }
+        }
     }
 
     pub(super) async fn invoke(&self, what: &Invocation, limit: Duration) -> Result<String, Fault> {
@@ -228,14 +218,14 @@ fn named(url: &Url, address: &Address) -> Result<Url, Fault> {
     Ok(named)
 }
 
-fn request((mbean, wanted): &Group) -> Value {
-    let attributes: BTreeSet<&str> = wanted.iter().map(|one| one.attribute.as_str()).collect();
-    json!({"type": "read", "mbean": mbean, "attribute": attributes})
+/// A part of a path. Slashes separate the parts.
+fn escaped(part: &str) -> String {
+    part.replace('!', "!!").replace('/', "!/")
 }
 
-/// Whether one attribute that hangs or is too large may be the reason why the whole request failed.
+/// Whether one of its requests may be the reason why a whole POST failed.
 fn is_spoilt(fault: &Fault) -> bool {
-    matches!(fault.kind, FaultKind::TimedOut | FaultKind::TooLarge)
+    !matches!(fault.kind, FaultKind::Unreachable | FaultKind::Authentication)
 }
 
 fn innermost(error: &dyn std::error::Error) -> String {
@@ -252,43 +242,30 @@ fn content(answer: &Value) -> Result<&Value, Fault> {
 }
 
 fn fault(answer: &Value) -> Fault {
+    let error = answer["error"].as_str().unwrap_or("Jolokia reported a failure without a reason");
     let kind = match answer["error_type"].as_str().unwrap_or_default() {
         "javax.management.InstanceNotFoundException" | "javax.management.AttributeNotFoundException" => {
+            FaultKind::Missing
+        }
+        "java.lang.IllegalArgumentException" if error.contains("No matching attributes") => {
             FaultKind::Missing
         }
         "javax.management.MalformedObjectNameException" | "java.lang.IllegalArgumentException" => {
             FaultKind::Invalid
         }
         "java.lang.SecurityException" => FaultKind::Authentication,
+        _ if answer["status"] == 403 => FaultKind::Authentication,
+        _ if answer["status"] == 400 => FaultKind::Invalid,
         _ => FaultKind::Threw,
     };
-    let error = answer["error"].as_str().unwrap_or("Jolokia reported a failure without a reason");
     Fault::new(kind, error)
-}
-
-fn values((mbean, wanted): &Group, answer: &Value) -> GroupAnswer {
-    let value = content(answer)?;
-    if !is_pattern(mbean) {
-        return Ok((1, vec![(String::new(), wanted.iter().map(|one| pick(value, one)).collect())]));
-    }
-    let found = value
-        .as_object()
-        .filter(|found| !found.is_empty())
-        .ok_or_else(|| Fault::new(FaultKind::Missing, format!("no MBean matches `{mbean}`")))?;
-    let all = u32::try_from(found.len()).unwrap_or(u32::MAX);
-    let each = |(name, values): (&String, &Value)| -> Instance {
-        (instance(mbean, name), wanted.iter().map(|one| pick(values, one)).collect())
-    };
-    let sorted: BTreeMap<&String, &Value> = found.iter().collect();
-    Ok((all, sorted.into_iter().take(INSTANCES_MAX).map(each).collect()))
 }
 
 #[cfg(test)]
 mod tests {
-    use proptest::prelude::*;
-
+    #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::jvm::wire::Wanted;
+    use crate::jvm::Route;
 
     #[test]
     fn an_answer_that_would_take_much_more_memory_than_its_size_is_refused() {
@@ -300,11 +277,31 @@ mod tests {
         assert_eq!(refused(list("1", ANSWER_VALUES_MAX + 2)), Some(FaultKind::TooLarge));
     }
 
-    proptest! {
-        #[test]
-        fn any_names_and_answers_are_read(pattern: String, name: String, text: String, status in 0u16..600) {
-            let _ = instance(&pattern, &name);
-            let _ = values(&(pattern, vec![Wanted { attribute: name.clone(), key: text.clone() }]), &json!({"status": status, "value": {text.clone(): {name.clone(): 1}}}));
+    #[test]
+    fn the_failure_of_a_whole_post_keeps_its_reason() {
+        let url = "http://127.0.0.1:1/jolokia";
+        let address = Address {
+            route: Route::Jolokia(url.to_string()),
+            credentials: None,
+            tls: false,
+            trust_store: Vec::new(),
+            server_name: "127.0.0.1".to_string(),
+        };
+        let agent = Jolokia::new(url, &address).unwrap();
+        for (status, body, is_of_a_request, says) in [
+            (400, r#"{"status": 400, "error": "Invalid character ':'"}"#, true, "Invalid character"),
+            (400, "Invalid object name", true, "400 Bad Request: Invalid object name"),
+            (500, "", true, "500"),
+            (200, r#"[{"status": 200, "value": NaN}]"#, true, "not valid JSON"),
+            (200, r#"{"status": 403, "error": "No access from client"}"#, false, "No access"),
+            (200, "<html>", false, "not a Jolokia agent"),
+            (404, "", false, "need a `/`"),
+            (503, "", false, "503"),
+        ] {
+            let status = StatusCode::from_u16(status).unwrap();
+            let fault = agent.check_status(status).and_then(|()| agent.answers(status, body.as_bytes(), 1));
+            let fault = fault.unwrap_err();
+            assert!(is_spoilt(&fault) == is_of_a_request && fault.text.contains(says), "{fault:?}");
         }
     }
 }

@@ -25,14 +25,25 @@ pub(super) fn instance(pattern: &str, name: &str) -> String {
     open.extend(all.into_iter().filter(|(key, value)| fixed.get(key) != Some(value)));
     for (_, value) in &mut open {
         if let Some(plain) = value.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')) {
-            *value =
-                plain.replace("\\\"", "\"").replace("\\*", "*").replace("\\?", "?").replace("\\\\", "\\");
+            *value = unescaped(plain);
         }
     }
     match open.as_slice() {
         [(_, value)] => value.clone(),
         several => several.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(","),
     }
+}
+
+/// A value that was in quotes, without its backslashes.
+fn unescaped(value: &str) -> String {
+    let (mut plain, mut chars) = (String::new(), value.chars());
+    while let Some(c) = chars.next() {
+        plain.push(match c {
+            '\\' => chars.next().map_or(c, |next| if next == 'n' { '\n' } else { next }),
+            c => c,
+        });
+    }
+    plain
 }
 
 /// The keys and values of a name. They are separated by commas that are not in quotes.
@@ -72,6 +83,7 @@ mod tests {
                 "http-nio-8080",
             ),
             ("*:type=A", "x:type=A", "x"),
+            ("a:b=*", r#"a:b="C:\\new\n\"\*""#, "C:\\new\n\"*"),
             ("a:*", "a:type=B,name=C", "name=C,type=B"),
         ] {
             assert_eq!(instance(pattern, name), is, "{pattern}");

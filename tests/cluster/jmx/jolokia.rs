@@ -84,6 +84,7 @@ async fn jolokia_gives_the_same_without_java() {
     plane.apply(&counter("slow", THING, "Slow", "").replace("1s", "5s"));
     failure(&plane, "slow", "timed-out").await;
     fresh(&plane, "heap").await;
+    fresh(&plane, "on").await;
     jvm.kill();
     assert!(failure(&plane, "heap", "jvm-unreachable").await.contains("refused"));
 }

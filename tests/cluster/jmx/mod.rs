@@ -1,5 +1,6 @@
 //! JVMs are monitored over JMX: working and broken ones, by peers with and without Java.
 
+mod agreeing;
 mod browsing;
 mod classes;
 mod exhausting;

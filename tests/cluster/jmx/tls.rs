@@ -99,6 +99,7 @@ async fn a_password_goes_to_nobody_whose_certificate_is_for_another_host() {
         let said = refusal(name, more).await;
         assert!(said.contains(&format!("its certificate is not for `{wanted}`")), "{name}: {said}");
         assert!(said.contains("tls_server_name"), "{name}: {said}");
+        assert!(said.contains("the JVM reports localhost:"), "{name}: {said}");
     }
     fresh(&plane, "logins").await;
     assert_eq!(value(&plane, "logins").await, 0.0, "nobody was told the password");

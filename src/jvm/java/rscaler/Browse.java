@@ -59,15 +59,20 @@ final class Browse {
                 break;
             }
             target.refill(Memory.VALUES_BYTES_MAX);
+            int begin = json.length();
+            String separator = shown > 0 ? "," : "";
             try {
-                int begin = json.length();
-                json.append(shown > 0 ? "," : "");
-                if (!mbean(target, from, Reads.parse(name), values, json)) {
-                    json.setLength(begin);
-                    continue;
-                }
+                mbean(target, from, Reads.parse(name), values, json.append(separator));
             } catch (InstanceNotFoundException gone) {
+                json.setLength(begin);
                 continue;
+            } catch (Exception failed) {
+                if (Target.isLost(failed, from)) {
+                    throw failed;
+                }
+                json.setLength(begin);
+                head(Reads.parse(name), "", "it can't be described: " + shown(target, failed), json.append(separator));
+                json.append(",\"attributes\":[],\"operations\":[]}");
             }
             shown++;
             last = name;
@@ -82,21 +87,20 @@ final class Browse {
         Jmx.string(out, json.append('}').toString());
     }
 
-    private static boolean mbean(Target target, RMIConnection from, ObjectName name, boolean values, StringBuilder json) throws Exception {
-        MBeanInfo info;
-        try {
-            info = (MBeanInfo) from.getMBeanInfo(name, null);
-        } catch (InstanceNotFoundException gone) {
-            return false;
-        }
+    private static void head(ObjectName name, String className, String description, StringBuilder json) {
         json.append("{\"name\":");
         Values.text(name.toString(), json);
         json.append(",\"domain\":");
         Values.text(name.getDomain(), json);
         json.append(",\"class\":");
-        Values.text(info.className, json);
+        Values.text(className, json);
         json.append(",\"description\":");
-        Values.text(info.description, json);
+        Values.text(description, json);
+    }
+
+    private static void mbean(Target target, RMIConnection from, ObjectName name, boolean values, StringBuilder json) throws Exception {
+        MBeanInfo info = (MBeanInfo) from.getMBeanInfo(name, null);
+        head(name, info.className, info.description, json);
         json.append(",\"attributes\":[");
         MBeanAttributeInfo[] attributes = first(info.attributes);
         Map<String, Object> read = values ? read(target, from, name, attributes) : Collections.<String, Object>emptyMap();
@@ -138,7 +142,6 @@ final class Browse {
             json.append("]}");
         }
         json.append("]}");
-        return true;
     }
 
     private static <T> T[] first(T[] parts) {
@@ -172,7 +175,7 @@ final class Browse {
             // Then each is read alone.
             target.memory.blame(large);
         } catch (Exception spoilt) {
-            if (Fault.in(spoilt) == null && Target.isLost(spoilt)) {
+            if (Target.isLost(spoilt, from)) {
                 throw spoilt;
             }
         }
@@ -186,7 +189,7 @@ final class Browse {
                 target.memory.blame(large);
                 value = new Fault(Fault.TOO_LARGE, "it takes more memory than there is");
             } catch (Exception failed) {
-                if (Fault.in(failed) == null && Target.isLost(failed)) {
+                if (Target.isLost(failed, from)) {
                     throw failed;
                 }
                 value = new Fault(Fault.THREW, shown(target, failed));

@@ -1,5 +1,6 @@
 package rscaler;
 
+import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -8,6 +9,7 @@ import java.rmi.UnmarshalException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -20,7 +22,6 @@ import javax.management.AttributeNotFoundException;
 import javax.management.InstanceNotFoundException;
 import javax.management.MalformedObjectNameException;
 import javax.management.ObjectName;
-import javax.management.RuntimeMBeanException;
 import javax.management.remote.rmi.RMIConnection;
 
 /** Reads attributes as numbers, with one call for each MBean. */
@@ -35,6 +36,26 @@ final class Reads {
     private final Map<String, ObjectName> names = new HashMap<String, ObjectName>();
     private final Map<ObjectName, Matched> matched = new HashMap<ObjectName, Matched>();
     private final Map<String, Refused> refused = new HashMap<String, Refused>();
+    /** The names and patterns that once took long. They are read last, so that they can't use up the time of the others. */
+    private final Set<String> slow = new HashSet<String>();
+
+    /** What is wanted of one name or pattern, and the answer. */
+    private static final class Group {
+        final String mbean;
+        final String[] attributes;
+        final String[] keys;
+        final ByteArrayOutputStream answer = new ByteArrayOutputStream();
+
+        Group(DataInputStream in) throws IOException {
+            mbean = Jmx.string(in);
+            attributes = new String[in.readInt()];
+            keys = new String[attributes.length];
+            for (int i = 0; i < attributes.length; i++) {
+                attributes[i] = Jmx.string(in);
+                keys[i] = Jmx.string(in);
+            }
+        }
+    }
 
     private static final class Matched {
         final List<ObjectName> names;
@@ -92,30 +113,46 @@ final class Reads {
     }
 
     void read(Target target, RMIConnection from, DataInputStream in, DataOutputStream out) throws Exception {
-        int mbeans = in.readInt();
-        for (int mbean = 0; mbean < mbeans; mbean++) {
-            String text = Jmx.string(in);
-            int count = in.readInt();
-            String[] attributes = new String[count];
-            String[] keys = new String[count];
-            for (int i = 0; i < count; i++) {
-                attributes[i] = Jmx.string(in);
-                keys[i] = Jmx.string(in);
+        Group[] groups = new Group[in.readInt()];
+        List<Group> ordered = new ArrayList<Group>();
+        List<Group> last = new ArrayList<Group>();
+        for (int i = 0; i < groups.length; i++) {
+            groups[i] = new Group(in);
+            (slow.contains(groups[i].mbean) ? last : ordered).add(groups[i]);
+        }
+        ordered.addAll(last);
+        for (Group group : ordered) {
+            long began = System.nanoTime();
+            read(target, from, group);
+            if (System.nanoTime() - began >= target.callMs * 1000000L && slow.size() < CACHED_MAX) {
+                slow.add(group.mbean);
             }
-            try {
-                if (target.isLate()) {
-                    throw new Fault(Fault.TIMED_OUT, "what was read before it took all the time");
-                }
-                ObjectName name = name(text);
-                if (name.isPattern()) {
-                    pattern(target, from, name, attributes, keys, out);
-                } else {
-                    List<Object[]> values = Collections.singletonList(values(target, from, name, attributes, keys));
-                    write(Collections.singletonList(""), values, 1, out);
-                }
-            } catch (Fault fault) {
-                Jmx.fault(out, fault.kind, fault.getMessage());
+        }
+        for (Group group : groups) {
+            group.answer.writeTo(out);
+        }
+    }
+
+    /** Throws only if the connection is lost. Any other error is the answer for this group alone. */
+    private void read(Target target, RMIConnection from, Group group) throws Exception {
+        DataOutputStream out = new DataOutputStream(group.answer);
+        try {
+            if (target.isLate()) {
+                throw new Fault(Fault.TIMED_OUT, "what was read before it took all the time");
             }
+            ObjectName name = name(group.mbean);
+            if (name.isPattern()) {
+                pattern(target, from, name, group.attributes, group.keys, out);
+            } else {
+                List<Object[]> values = Collections.singletonList(values(target, from, name, group.attributes, group.keys));
+                write(Collections.singletonList(""), values, 1, out);
+            }
+        } catch (Exception failed) {
+            Fault fault = Fault.in(failed);
+            if (fault == null && Target.isLost(failed)) {
+                throw failed;
+            }
+            Jmx.fault(out, fault == null ? Fault.THREW : fault.kind, fault == null ? Fault.text(failed) : fault.getMessage());
         }
     }
 
@@ -233,10 +270,11 @@ final class Reads {
         Map<String, Object> had = new HashMap<String, Object>();
         for (String attribute : attributes) {
             Refused known = refused.isEmpty() ? null : refused.get(name + " " + attribute);
-            if (known != null && System.nanoTime() - known.until < 0) {
-                had.put(attribute, known.why);
-            } else {
+            // An attribute that failed last time is read alone, so that it does not spoil the call for the others again.
+            if (known == null) {
                 wanted.add(attribute);
+            } else if (System.nanoTime() - known.until < 0) {
+                had.put(attribute, known.why);
             }
         }
         if (!wanted.isEmpty()) {
@@ -266,6 +304,8 @@ final class Reads {
             return Values.number(Values.part(value, key));
         } catch (Fault fault) {
             return fault;
+        } catch (RuntimeException malformed) {
+            return new Fault(Fault.NOT_A_NUMBER, "it is malformed: " + Fault.text(malformed));
         }
     }
 
@@ -278,14 +318,11 @@ final class Reads {
             }
         } catch (InstanceNotFoundException gone) {
             throw new Fault(Fault.MISSING, "there is no MBean `" + name + "`");
-        } catch (SecurityException denied) {
-            throw new Fault(Fault.AUTHENTICATION, "access is denied: " + Fault.text(denied));
         } catch (Exception spoilt) {
-            Fault fault = Fault.in(spoilt);
-            if (fault == null && (Target.isLost(spoilt) || !(spoilt instanceof RemoteException))) {
+            if (Target.isLost(spoilt, from)) {
                 throw spoilt;
             }
-            // One of the attributes can't be read. Read each alone to find out which.
+            // One of the attributes can't be read, or the MBean can't tell several at once. Read each alone.
         } catch (OutOfMemoryError large) {
             target.memory.blame(large);
         }
@@ -299,7 +336,11 @@ final class Reads {
         Fault why;
         target.refill(Memory.VALUES_BYTES_MAX);
         try {
-            return from.getAttribute(name, attribute, null);
+            Object value = from.getAttribute(name, attribute, null);
+            refused.remove(name + " " + attribute);
+            return value;
+        } catch (SecurityException denied) {
+            return new Fault(Fault.AUTHENTICATION, "access is denied: " + Fault.text(denied));
         } catch (AttributeNotFoundException unknown) {
             why = new Fault(Fault.MISSING, "`" + name + "` has no attribute `" + attribute + "`");
         } catch (InstanceNotFoundException gone) {
@@ -308,12 +349,16 @@ final class Reads {
             target.memory.blame(large);
             why = new Fault(Fault.TOO_LARGE, "`" + attribute + "` takes more memory than there is");
         } catch (UnmarshalException unread) {
-            if (Fault.in(unread) == null && Target.isLost(unread)) {
+            if (Target.isLost(unread, from)) {
                 throw unread;
             }
             Fault inner = Fault.in(unread);
             if (inner != null && inner.kind != Fault.TOO_LARGE && !(inner instanceof RefusedClass)) {
                 return inner;
+            }
+            if (Target.isLost(unread)) {
+                // Not remembered: this also happens once if a collection changes while it is sent.
+                return new Fault(Fault.THREW, "the JVM broke off while it sent `" + attribute + "`");
             }
             boolean late = unread.getCause() instanceof java.net.SocketTimeoutException;
             why = late ? new Fault(Fault.TIMED_OUT, "`" + attribute + "` gave no answer within " + target.callMs + " ms")
@@ -327,8 +372,6 @@ final class Reads {
             why = new Fault(Fault.THREW, "`" + attribute + "` threw " + Fault.text(failed));
         } catch (IOException lost) {
             throw lost;
-        } catch (RuntimeMBeanException threw) {
-            why = new Fault(Fault.THREW, "`" + attribute + "` threw " + Fault.text(threw));
         } catch (Exception threw) {
             why = new Fault(Fault.THREW, "`" + attribute + "` threw " + Fault.text(threw));
         }

@@ -69,6 +69,8 @@ final class Target {
     private final Wire wire;
     private SSLContext context;
     private RMIConnection connection;
+    /** Whether to try the address that the JVM reports before the one in its profile. */
+    private boolean prefersReported;
     private final Reads reads = new Reads();
     private volatile long left;
     private volatile long taken;
@@ -212,6 +214,20 @@ final class Target {
                         && !(thrown instanceof NotSerializableException));
     }
 
+    /**
+     * The same after a call to one MBean. A JVM also closes the socket if it fails to serialize that MBean's value, so this asks whether it still answers.
+     */
+    static boolean isLost(Throwable thrown, RMIConnection to) {
+        if (Fault.in(thrown) != null || !isLost(thrown)) {
+            return false;
+        }
+        try {
+            return !(thrown instanceof UnmarshalException) || to.getConnectionId() == null;
+        } catch (IOException lost) {
+            return true;
+        }
+    }
+
     private void drop() {
         connection = null;
         reads.forget();
@@ -233,8 +249,38 @@ final class Target {
         return connection;
     }
 
+    /**
+     * The address that a JVM reports for its agent is often one that only its own host can reach, such as 127.0.1.1. So the agent is looked for on the host
+     * of the registry first.
+     */
     private RMIConnection connect() throws Exception {
-        RMIServer server = server();
+        RemoteObject agent = agent();
+        Object endpoint = endpoint(live(agent));
+        String reported = (String) endpoint.getClass().getMethod("getHost").invoke(endpoint);
+        int on = port(endpoint);
+        boolean hasChoice = tunnelPort == 0 && !reported.equals(host);
+        String failures = "";
+        int kind = 0;
+        for (int tries = hasChoice ? 2 : 1; tries > 0; tries--) {
+            String at = hasChoice && prefersReported ? reported : host;
+            try {
+                return logIn(agent, at);
+            } catch (RemoteException failed) {
+                Fault why = unreachable(failed);
+                kind = kind == 0 ? why.kind : kind;
+                failures += "; " + at + ":" + on + ": " + why.getMessage();
+                prefersReported = !prefersReported;
+            }
+            // An operation has no deadline here.
+            if (trusts && isLate()) {
+                break;
+            }
+        }
+        throw new Fault(kind, "the JVM reports " + reported + ":" + on + " (java.rmi.server.hostname, com.sun.management.jmxremote.rmi.port)" + failures);
+    }
+
+    private RMIConnection logIn(RemoteObject agent, String at) throws Exception {
+        RMIServer server = new RMIServerImpl_Stub(unicastRef(liveRef(agent, at)));
         RMIConnection made;
         refill(Memory.AGENT_BYTES_MAX);
         try {
@@ -242,13 +288,16 @@ final class Target {
         } catch (SecurityException refused) {
             String why = credentials == null ? "it wants user and password" : "it refuses user or password";
             throw new Fault(Fault.AUTHENTICATION, why + ": " + Fault.text(refused));
-        } catch (RemoteException failed) {
-            throw unreachable(failed);
         }
-        Object ref = liveRef(remote(made));
+        Object ref = liveRef(remote(made), at);
         RMIConnection usable = new RMIConnectionImpl_Stub(unicastRef(ref));
         keepAlive(ref);
         return usable;
+    }
+
+    private Fault noRegistry(Throwable failed) {
+        Fault why = unreachable(failed);
+        return new Fault(why.kind, host + ":" + port + ": " + why.getMessage());
     }
 
     private Fault unreachable(Throwable failed) {
@@ -276,20 +325,20 @@ final class Target {
         return new Fault(Fault.UNREACHABLE, Fault.text(failed));
     }
 
-    private RMIServer server() throws Exception {
+    private RemoteObject agent() throws Exception {
         Object found;
         try {
             found = look(wire);
         } catch (RemoteException failed) {
             if (!tls || !Fault.has(failed, SSLException.class) || isUntrusted(failed)) {
-                throw unreachable(failed);
+                throw noRegistry(failed);
             }
             // If only the agent uses TLS, its registry does not. That is fine: the registry gets no secrets, and the agent that it names must
             // show its certificate.
             try {
                 found = look(new Wire(this, false));
             } catch (RemoteException again) {
-                throw unreachable(failed);
+                throw noRegistry(failed);
             }
         } catch (NotBoundException unknown) {
             throw new Fault(Fault.UNREACHABLE, "its registry has no `" + name + "`");
@@ -299,11 +348,10 @@ final class Target {
             String what = found == null ? "nothing" : "a " + found.getClass().getName();
             throw new Fault(Fault.UNREACHABLE, "what its registry has as `" + name + "` is no JMX agent but " + what);
         }
-        Object ref = liveRef(stub);
         if (!tls && factory(stub) != null) {
             throw new Fault(Fault.INVALID, "the JVM speaks TLS only: its profile needs `tls: true`");
         }
-        return new RMIServerImpl_Stub(unicastRef(ref));
+        return stub;
     }
 
     private Object look(Wire by) throws RemoteException, NotBoundException {
@@ -339,19 +387,21 @@ final class Target {
         return field.get(live);
     }
 
-    private Object liveRef(RemoteObject stub) throws Exception {
+    private static int port(Object endpoint) throws Exception {
+        return ((Integer) endpoint.getClass().getMethod("getPort").invoke(endpoint)).intValue();
+    }
+
+    private Object liveRef(RemoteObject stub, String at) throws Exception {
         Object live = live(stub);
         Object endpoint = endpoint(live);
         Class<?> type = endpoint.getClass();
-        String at = (String) type.getMethod("getHost").invoke(endpoint);
-        int on = ((Integer) type.getMethod("getPort").invoke(endpoint)).intValue();
         Constructor<?> make = null;
         for (Constructor<?> constructor : type.getConstructors()) {
             if (constructor.getParameterTypes().length == 4) {
                 make = constructor;
             }
         }
-        Object ours = make.newInstance(tunnelPort != 0 ? host : at, on, wire, null);
+        Object ours = make.newInstance(at, port(endpoint), wire, null);
         ObjID id = (ObjID) live.getClass().getMethod("getObjID").invoke(live);
         Class<?> interfaced = Class.forName("sun.rmi.transport.Endpoint");
         return live.getClass().getConstructor(ObjID.class, interfaced, boolean.class).newInstance(id, ours, false);

@@ -1,6 +1,7 @@
 package rscaler;
 
 import java.lang.reflect.Array;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Date;
 import java.util.List;
@@ -9,6 +10,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.regex.Pattern;
 import javax.management.ObjectName;
 
 /** Converts the values of attributes to numbers and JSON, and finds parts of them. */
@@ -20,6 +22,9 @@ final class Values {
     /** Only this many characters of a row's name are used, because thousands of rows may share a long one. */
     private static final int INDEX_CHARS_MAX = 1024;
 
+    /** A decimal number, as in the output of scripts. `Double.valueOf` also takes `1d`, `10f` and `0x1p3`. */
+    private static final Pattern DECIMAL = Pattern.compile("[+-]?+([0-9]++(\\.[0-9]*+)?+|\\.[0-9]++)([eE][+-]?+[0-9]++)?+");
+
     private Values() {}
 
     /** Finds the part with this key in composite and tabular data. If a name itself contains dots, the longest match is used. */
@@ -30,16 +35,24 @@ final class Values {
         if (value == null) {
             throw new Fault(Fault.NOT_A_NUMBER, "it is null");
         }
+        Fault deepest = null;
         for (int end = key.length(); end > 0; end = key.lastIndexOf('.', end - 1)) {
             String first = key.substring(0, end);
             String rest = end == key.length() ? "" : key.substring(end + 1);
             Object inner = value instanceof CompositeDataSupport ? item((CompositeDataSupport) value, first)
                     : value instanceof TabularDataSupport ? row((TabularDataSupport) value, first)
-                    : value instanceof Map ? ((Map<?, ?>) value).get(first)
-                    : value.getClass().isArray() || value instanceof List ? element(value, first) : null;
-            if (inner != null) {
-                return part(inner, rest);
+                    : value instanceof Map ? entry((Map<?, ?>) value, first)
+                    : value.getClass().isArray() || value instanceof Collection ? element(value, first) : null;
+            try {
+                if (inner != null) {
+                    return part(inner, rest);
+                }
+            } catch (Fault none) {
+                deepest = deepest == null ? none : deepest;
             }
+        }
+        if (deepest != null) {
+            throw deepest;
         }
         if (value instanceof CompositeDataSupport) {
             CompositeDataSupport data = (CompositeDataSupport) value;
@@ -47,7 +60,7 @@ final class Values {
             throw new Fault(data.contents.containsKey(key) ? Fault.NOT_A_NUMBER : Fault.MISSING, "key `" + key + "` " + missing);
         }
         if (value instanceof TabularDataSupport) {
-            throw new Fault(Fault.MISSING, "row `" + key + "` is not there: there are " + choice(rows((TabularDataSupport) value).keySet()));
+            throw new Fault(Fault.MISSING, "row `" + key + "` is not there: there are " + choice(rows((TabularDataSupport) value, ",").keySet()));
         }
         throw new Fault(Fault.MISSING, "there is no key `" + key + "` in a " + type(value));
     }
@@ -56,36 +69,48 @@ final class Values {
         return data.contents.containsKey(key) ? data.contents.get(key) : null;
     }
 
+    /** Keys are compared as text, because they may be numbers or other objects. */
+    private static Object entry(Map<?, ?> map, String key) {
+        for (Map.Entry<?, ?> entry : map.entrySet()) {
+            if (shown(entry.getKey()).equals(key)) {
+                return entry.getValue();
+            }
+        }
+        return null;
+    }
+
     private static Object element(Object list, String key) {
         try {
             int at = Integer.parseInt(key);
-            return list instanceof List ? ((List<?>) list).get(at) : Array.get(list, at);
+            return list instanceof Collection ? new ArrayList<Object>((Collection<?>) list).get(at) : Array.get(list, at);
         } catch (RuntimeException none) {
             return null;
         }
     }
 
+    /** If the index has several parts, commas or dots separate them. Jolokia shows such a table as nested maps. */
     private static Object row(TabularDataSupport data, String key) {
-        return rows(data).get(key);
+        Object row = rows(data, ",").get(key);
+        return row != null || data.tabularType.indexNames.size() == 1 ? row : rows(data, ".").get(key);
     }
 
     /** The rows of a table by their index. Does not use the table's own lookup, because that hashes the rows. */
-    private static TreeMap<String, Object> rows(TabularDataSupport data) {
+    private static TreeMap<String, Object> rows(TabularDataSupport data, String separator) {
         TreeMap<String, Object> rows = new TreeMap<String, Object>();
         List<String> names = data.tabularType.indexNames;
         for (CompositeDataSupport row : data.dataMap.values()) {
             // A map is sent as rows with `key` and `value`.
             boolean map = row.contents.size() == 2 && row.contents.containsKey("key") && row.contents.containsKey("value");
-            rows.put(index(row, names), map ? row.contents.get("value") : row);
+            rows.put(index(row, names, separator), map ? row.contents.get("value") : row);
         }
         return rows;
     }
 
-    private static String index(CompositeDataSupport row, List<String> names) {
+    private static String index(CompositeDataSupport row, List<String> names, String separator) {
         StringBuilder text = new StringBuilder();
         for (String name : names) {
             String part = shown(row.contents.get(name));
-            text.append(text.length() > 0 ? "," : "").append(part, 0, Math.min(part.length(), INDEX_CHARS_MAX));
+            text.append(text.length() > 0 ? separator : "").append(part, 0, Math.min(part.length(), INDEX_CHARS_MAX));
             if (text.length() >= INDEX_CHARS_MAX) {
                 break;
             }
@@ -107,7 +132,11 @@ final class Values {
 
     static Double number(Object value) throws Fault {
         if (value instanceof Number) {
-            return ((Number) value).doubleValue();
+            // Widened directly, the float 0.1 would be 0.10000000149.
+            return finite(value instanceof Float ? Double.parseDouble(value.toString()) : ((Number) value).doubleValue());
+        }
+        if (value instanceof AtomicBoolean) {
+            return number(((AtomicBoolean) value).get());
         }
         if (value instanceof Boolean) {
             return (Boolean) value ? 1.0 : 0.0;
@@ -123,15 +152,21 @@ final class Values {
             if (text.equals("true") || text.equals("false")) {
                 return text.equals("true") ? 1.0 : 0.0;
             }
-            try {
-                return Double.valueOf(text);
-            } catch (NumberFormatException none) {
+            if (!DECIMAL.matcher(text).matches()) {
                 throw new Fault(Fault.NOT_A_NUMBER, "it is no number but text: \"" + text + "\"");
             }
+            return finite(Double.parseDouble(text));
         }
         String hint = value instanceof CompositeDataSupport ? ": name one of its keys, " + choice(((CompositeDataSupport) value).contents.keySet())
-                : value instanceof TabularDataSupport ? ": name one of its rows, " + choice(rows((TabularDataSupport) value).keySet()) : "";
+                : value instanceof TabularDataSupport ? ": name one of its rows, " + choice(rows((TabularDataSupport) value, ",").keySet()) : "";
         throw new Fault(Fault.NOT_A_NUMBER, "it is no number but a " + type(value) + hint);
+    }
+
+    private static Double finite(double number) throws Fault {
+        if (Double.isNaN(number) || Double.isInfinite(number)) {
+            throw new Fault(Fault.NOT_A_NUMBER, "it is " + number);
+        }
+        return number;
     }
 
     /** Appends a value as JSON. Depth and size are limited. */
@@ -173,7 +208,7 @@ final class Values {
             }
             out.append(separator.equals("{") ? "{}" : "}");
         } else if (value instanceof TabularDataSupport) {
-            json(rows((TabularDataSupport) value), out, depth, limit);
+            json(rows((TabularDataSupport) value, ","), out, depth, limit);
         } else if (value.getClass().isArray()) {
             int length = Array.getLength(value);
             out.append('[');

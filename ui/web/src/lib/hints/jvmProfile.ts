@@ -16,5 +16,5 @@ export const jvmProfile: Hints = {
   trust_store:
     "For TLS: the certificates to trust, as PEM, PKCS #12 or JKS. Without it, those that Java or the system trusts.",
   trust_store_password: "Only for PKCS #12 or JKS.",
-  url: "Instead of the port, if that is not enough, such as http://{host}:8778/jolokia. {host} stands for the host's address.",
+  url: "Instead of the port, if that is not enough, such as http://{host}:8778/jolokia/. {host} stands for the host's address.",
 };
