@@ -144,7 +144,8 @@ install_test_tools() {
     command -v cargo >/dev/null || { echo "a Rust toolchain is needed: https://rustup.rs" >&2; return 1; }
     need cc gcc && need sshd openssh-server && need ssh openssh-client && need sudo sudo && need rsync rsync &&
         need openssl openssl && need ps procps && need ip iproute2 && need bash bash && need dash dash &&
-        need curl curl && need mount mount && need unshare util-linux &&
+        need curl curl && need mount mount && need unshare util-linux && need script bsdutils &&
+        need dropbear dropbear-bin && need puttygen putty-tools &&
         need javac openjdk-17-jdk-headless &&
         need_file /usr/share/tomcat10/bin/bootstrap.jar tomcat10-common &&
         need_file /usr/share/java/tomcat10-catalina.jar libtomcat10-java &&

@@ -229,11 +229,17 @@ pub(crate) async fn show(client: &Client, format: Format, id: u64, names_nodes: 
     verdict(client, &run).await
 }
 
-/// Prints which tasks of a run failed. Fails with the exit status of the worst of them.
+/// Prints which tasks of a run failed, and the warnings of the others. Fails with the exit status of the worst of them.
 async fn verdict(client: &Client, run: &Run) -> Done {
     let tasks = client.tasks(&TaskFilter::of_run(run.id), ITEMS_MAX).await?;
     let mut worst = 0;
-    for task in tasks.iter().filter(|task| task.state != TaskState::Succeeded) {
+    for task in &tasks {
+        if task.state == TaskState::Succeeded {
+            if let Some(warning) = &task.reason {
+                eprintln!("{}: {}", cell(&task.node), output::printable(warning));
+            }
+            continue;
+        }
         let code = task.exit_code.and_then(|code| u8::try_from(code).ok()).filter(|code| *code != 0);
         worst = worst.max(code.unwrap_or(1));
         let why = task.reason.as_deref().unwrap_or_default();

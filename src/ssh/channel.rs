@@ -47,6 +47,8 @@ pub(super) struct Session {
     exited: bool,
     /// Whether to close it at once instead of waiting for its end.
     cut: bool,
+    /// A message that [`Session::is_answered`] has read ahead.
+    unread: Option<ChannelMsg>,
 }
 
 /// The writing half of a [`Session`].
@@ -84,6 +86,7 @@ impl Session {
             held: Vec::new(),
             exited: false,
             cut: false,
+            unread: None,
         }
     }
 
@@ -108,11 +111,30 @@ impl Session {
         write.clone()
     }
 
+    /// Waits until the server has reacted to the request that starts a program. `false` if it closed the session instead.
+    pub(super) async fn is_answered(&mut self) -> bool {
+        let (read, _) = self.halves.as_mut().expect("halves are taken only in drop");
+        loop {
+            match read.wait().await {
+                Some(ChannelMsg::Eof | ChannelMsg::WindowAdjusted { .. }) => {}
+                Some(ChannelMsg::Close) | None => return false,
+                message => {
+                    self.unread = message;
+                    return true;
+                }
+            }
+        }
+    }
+
     /// The next event. After `Closed`, it always returns `Closed` again. Cancel safe.
     pub(super) async fn next(&mut self) -> Event {
         let (read, _) = self.halves.as_mut().expect("halves are taken only in drop");
         loop {
-            return match read.wait().await {
+            let message = match self.unread.take() {
+                None => read.wait().await,
+                unread => unread,
+            };
+            return match message {
                 Some(ChannelMsg::Data { data }) => Event::Stdout(data),
                 Some(ChannelMsg::ExtendedData { data, ext: 1 }) => Event::Stderr(data),
                 Some(ChannelMsg::ExitStatus { exit_status }) => {

@@ -58,8 +58,7 @@ done
 }
 
 /// Exits if the script can't be written to a file.
-const NOT_SAVED: &str =
-    "echo 'the script could not be saved: neither the home directory nor /var/tmp is writable' >&2; exit 126";
+const NOT_SAVED: &str = "echo 'the script could not be saved: the home directory, /var/tmp and /dev/shm are full or not writable' >&2; exit 126";
 
 fn wrap(script: &str, write: fn(&str) -> String) -> Option<String> {
     let line = script.strip_prefix("#!")?.split('\n').next()?;
@@ -76,12 +75,8 @@ fn wrap(script: &str, write: fn(&str) -> String) -> Option<String> {
     if program.is_empty() || (name == "sh" && argument.is_empty()) || looked_up == Some("sh") {
         return None;
     }
-    let missing = if line.ends_with('\r') {
-        "the script has the line endings of Windows (CR LF): save it with those of Unix (LF)".to_string()
-    } else {
-        let missing = looked_up.unwrap_or(program);
-        format!("this host has no {missing}, which the first line of the script asks for")
-    };
+    let missing = looked_up.unwrap_or(program);
+    let missing = format!("this host has no {missing}, which the first line of the script asks for");
     let is_there = match looked_up {
         Some(command) => format!("command -v {} >/dev/null", word(command)),
         None => format!("[ -x {} ]", word(program)),

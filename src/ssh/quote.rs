@@ -27,8 +27,14 @@ pub(super) fn line_word(text: &str) -> String {
 
 /// Reads exactly one line of shell code from stdin and runs it. All data is in that line and not in the command line, which
 /// every user of the host can see and which is limited to 128 KiB. `$n` is a newline (the end of the default IFS). An
-/// incomplete line is not run. This text contains no single quotes, so that it can be put between two.
-pub(super) const BOOT: &str = "n=${IFS#??}; IFS= read -r l || exit 125; eval \"$l\"";
+/// incomplete line is not run, and empty lines before it are skipped. This text contains no single quotes, so that it can be
+/// put between two.
+pub(super) const BOOT: &str =
+    "n=${IFS#??}; l=; until [ -n \"$l\" ]; do IFS= read -r l || exit 125; done; eval \"$l\"";
+
+/// Sent before any shell code. If a start-up file of the login asks questions, it reads these lines and not the code. So it gets
+/// the same empty answers as from `ssh host command </dev/null`.
+pub(super) const EMPTY_ANSWERS: &str = "\n\n\n\n\n\n\n\n";
 
 /// A random text of 32 hexadecimal digits that marks the end of an output. The output can't contain it, because the host does
 /// not see it earlier.

@@ -78,6 +78,16 @@ async fn nodes_are_chosen_their_output_is_grouped_and_failures_are_repeated() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_run_warns_of_a_program_in_the_background_that_will_lose_its_output() {
+    let (plane, _host) = fleet(1).await;
+    for (script, is_warned) in [("sleep 600 & echo started", true), ("sleep 600 >/dev/null 2>&1 &", false)] {
+        let output = plane.cli(&["run", "--node", "db01", "--", script]);
+        assert!(output.status.success(), "{output:?}");
+        assert_eq!(String::from_utf8_lossy(&output.stderr).contains("background"), is_warned, "{output:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_rollout_waits_for_health_and_stops_at_a_node_that_stays_ill() {
     let (plane, _host) = fleet(1).await;
     // The first node is healthy at the second try, and the second node never.

@@ -36,7 +36,7 @@ pub struct Task {
     pub attempt: u32,
     /// The exit code of the last attempt, if it has one.
     pub exit_code: Option<i32>,
-    /// Why the task ended this way, or why it is still queued.
+    /// Why the task ended this way, or why it is still queued. If it has succeeded, a warning.
     pub reason: Option<String>,
     /// Whether somebody asked to cancel the task.
     pub cancel_requested: bool,

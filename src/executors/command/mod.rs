@@ -48,6 +48,9 @@ const PROBE_EVERY: Duration = Duration::from_secs(1);
 /// How often one attempt may start its script. Each start has its own marker.
 const STARTS_MAX: u64 = 8;
 
+const LEFT_IN_BACKGROUND: &str = "warning: a program that the script left in the background dies when it next \
+    prints. To keep it, redirect its output: `nohup PROGRAM >/dev/null 2>&1 &`";
+
 pub(super) struct CommandExecutor {
     handle: Handle,
     targets: Arc<Targets>,
@@ -127,13 +130,22 @@ impl ScriptAttempt<'_> {
                 Started::Over(ending) => return ending,
                 Started::Again => continue,
             };
+            let has_volatile_marker = running.has_volatile_marker();
             match self.follow(running).await {
+                // Not a note in the output, which programs read.
+                Ok(Finished { outcome: CommandEnd::Exited(0), left_processes: true, .. }) => {
+                    return ending(EndingResult::Succeeded, Some(0), LEFT_IN_BACKGROUND);
+                }
                 Ok(finished) => return judge(&finished.outcome, self.work),
                 Err(Error::ConnectionLost { detail, .. }) => {
                     info!(node = %self.node, detail, "the connection was lost in the middle of a command");
                     self.work.output.note(&format!("the connection to the node was lost: {detail}"));
                     match self.find_result(start).await {
                         Some(ending) => return ending,
+                        None if has_volatile_marker => {
+                            let reason = "the connection was lost, and the node, whose disk is full, has no record of the script";
+                            return ending(EndingResult::Unknown, None, reason);
+                        }
                         None => continue,
                     }
                 }

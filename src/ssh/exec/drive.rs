@@ -13,6 +13,7 @@ use tracing::debug;
 use super::super::channel::{Event, Session};
 use super::super::connection::{Connection, Inner};
 use super::super::error::Error;
+use super::start::Ready;
 use super::{CommandEnd, Finished, OutputPiece, Request, Running, Sudo, script, spare, start};
 
 /// How many bytes of output can wait for the caller. Further output is dropped and becomes a gap.
@@ -32,7 +33,7 @@ const LINGER: Duration = Duration::from_secs(2);
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Sends the script on `session` and controls the command in a new future until it ends.
-pub(super) fn spawn(inner: Arc<Inner>, session: Session, request: Request, group: u32) -> Running {
+pub(super) fn spawn(inner: Arc<Inner>, session: Session, request: Request, ready: Ready) -> Running {
     let (send, output) = mpsc::channel(PIECES_MAX);
     let (finish, finished) = oneshot::channel();
     let cancel = CancellationToken::new();
@@ -44,7 +45,7 @@ pub(super) fn spawn(inner: Arc<Inner>, session: Session, request: Request, group
         started: now,
         inner,
         request,
-        group,
+        group: ready.group,
         cancel: cancel.clone(),
         waiting: Waiting::default(),
         output_bytes: 0,
@@ -52,7 +53,13 @@ pub(super) fn spawn(inner: Arc<Inner>, session: Session, request: Request, group
         stop: None,
     };
     tokio::spawn(drive.run(session, send, finish));
-    Running { output, finished: Some(finished), cancel, address }
+    Running {
+        output,
+        finished: Some(finished),
+        cancel,
+        address,
+        has_volatile_marker: ready.has_volatile_marker,
+    }
 }
 
 struct Drive {

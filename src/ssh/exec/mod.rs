@@ -183,9 +183,15 @@ pub struct Running {
     finished: Option<oneshot::Receiver<Result<Finished, Error>>>,
     cancel: CancellationToken,
     address: String,
+    has_volatile_marker: bool,
 }
 
 impl Running {
+    /// Whether its marker is only in the node's memory. Then [`probe::Probe::NeverStarted`] proves nothing.
+    pub(crate) fn has_volatile_marker(&self) -> bool {
+        self.has_volatile_marker
+    }
+
     /// The next piece of output. `None` if there is no more. Cancel safe.
     pub async fn next(&mut self) -> Option<OutputPiece> {
         self.output.recv().await
@@ -276,5 +282,7 @@ impl Connection {
     }
 }
 
+#[cfg(test)]
+mod odd_hosts_test;
 #[cfg(test)]
 mod tests;

@@ -1,7 +1,7 @@
 //! The shell code that runs a command on a node. Plain POSIX, for dash, bash and busybox.
 
 use super::super::interpreter::{self, OWN_PLACE};
-use super::super::quote::{BOOT, line_word, word};
+use super::super::quote::{BOOT, EMPTY_ANSWERS, line_word, word};
 use super::super::state::Tools;
 use super::{Fence, Request};
 
@@ -23,6 +23,19 @@ const HAS_GROUP: &str =
 /// Puts `setsid -w` before the command if `setsid` exists and supports it.
 const SETSID: &str = "if setsid -w true; then set -- setsid -w; _t=${_t}s; fi </dev/null >/dev/null 2>&1";
 
+/// Puts a plain `setsid` before the command, as busybox has it. Under Dropbear the command would otherwise be in the process group
+/// of the server, and ending it would end the connection.
+const PLAIN_SETSID: &str = r#"if command -v setsid >/dev/null; then set -- setsid "$@"; fi"#;
+
+/// Whether sudo gets a controlling terminal, which `requiretty` demands.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Terminal {
+    No,
+    Yes,
+    /// Yes, because sudo has just refused this very attempt without one.
+    AfterRefusal,
+}
+
 /// Line 1: the outer program. Its answers begin with `nonce`. `ask` is the prompt that sudo prints when it wants the password.
 ///
 /// The outer shell must survive the loss of the connection (HUP, PIPE) to write the marker. It handles these signals instead of
@@ -33,10 +46,11 @@ pub(super) fn outer(
     ask: &str,
     tools: Option<&Tools>,
     sweep: Sweep,
+    terminal: Terminal,
 ) -> String {
     let seconds = (request.timeout + request.grace).as_secs().saturating_add(SAFETY_SECONDS);
     let grace = request.grace.as_secs().max(1);
-    let claim = request.fence.as_ref().map_or_else(String::new, |fence| claim(fence, nonce, sweep));
+    let claim = request.fence.as_ref().map_or_else(String::new, |fence| claim(fence, nonce, sweep, terminal));
     let user = tools.map_or_else(|| "$(id -u)".to_owned(), |tools| tools.user.to_string());
     let wrap = match tools {
         None => format!(
@@ -66,14 +80,29 @@ case $_t in *t*) set -- "$@" timeout -k {grace} {seconds};; esac
         Some(_) => "set -- sudo -n -- \"$@\"\n".to_owned(),
     };
     let place = interpreter::place_for_command(&request.script, nonce);
+    let own_group = match tools {
+        None => format!("case $_t in *[sg]*) ;; *) {PLAIN_SETSID}; esac\n"),
+        Some(Tools { setsid: false, has_group: false, .. }) => format!("{PLAIN_SETSID}\n"),
+        Some(_) => String::new(),
+    };
     let inner = word(INNER);
+    let run = match terminal {
+        Terminal::No => format!(r#"{own_group}"$@" sh -c {inner} sh {nonce} "$_f" "$_t$_v $_u" "$_i""#),
+        // A terminal of the session would echo the password, cut long lines and mix stdout with stderr. That of `script` is
+        // only there to be found: input and output pass it by.
+        Terminal::Yes | Terminal::AfterRefusal => format!(
+            r#"command -v script >/dev/null || echo {NO_SCRIPT} >&2
+_p={inner} _f=$_f _t="$_t$_v $_u" _i=$_i SHELL=/bin/sh script -qec "exec $* "'sh -c "$_p" sh {nonce} "$_f" "$_t" "$_i" \
+<&3 >&4 2>&5 3<&- 4>&- 5>&-' /dev/null 3<&0 4>&1 5>&2 </dev/null >/dev/null 2>&1"#
+        ),
+    };
     let program = format!(
         r#"trap : HUP PIPE
-_f=
+_f=; _v=
 _u={user}
 {claim}_i=
 {place}set --
-{wrap}{sudo}"$@" sh -c {inner} sh {nonce} "$_f" "$_t $_u" "$_i"
+{wrap}{sudo}{run}
 _c=$?
 [ -z "$_i" ] || rm -f "$_i"
 if [ -n "$_f" ]; then
@@ -84,12 +113,14 @@ fi
 exit $_c
 "#
     );
-    format!("eval {}\n", line_word(&program))
+    format!("{EMPTY_ANSWERS}eval {}\n", line_word(&program))
 }
+
+const NO_SCRIPT: &str = "'sudo wants a terminal (requiretty). Install the program script from util-linux, or turn that option off for this user'";
 
 /// The inner program. It runs as the user that the script runs as, reports its process group, which must be killed to end the
 /// script, and waits for line 2. If that line is incomplete, it runs nothing. Its arguments: `$1` is the nonce, `$2` the
-/// marker, `$3` what the outer program found out about the node ([`Tools`]), `$4` the file for the script, if it needs one.
+/// marker, `$3` what the outer program found out about the node ([`Tools`], and `v` if the marker is in memory), `$4` the file for the script, if it needs one.
 /// `$n` is a newline; line 2 uses it.
 const INNER: &str = r#"n=${IFS#??}
 _t=$3; _f=$4
@@ -143,7 +174,7 @@ pub(super) enum Sweep {
 /// Creates the marker, or reports the marker that prevents it; see [`Fence`]. A marker is a file `TOKEN@EPOCH`. Its last line
 /// is its state. The first line is `claimed PID STARTTIME BOOTID`, the next `started GROUP`, and the last one of `finished
 /// CODE`, `aborted` (never started) and `refused`.
-fn claim(fence: &Fence, nonce: &str, sweep: Sweep) -> String {
+fn claim(fence: &Fence, nonce: &str, sweep: Sweep, terminal: Terminal) -> String {
     let Fence { token, epoch, known } = fence;
     let place = fence.place();
     let known = known.map_or(-1, |known| i64::try_from(known).unwrap_or(i64::MAX));
@@ -154,24 +185,31 @@ fn claim(fence: &Fence, nonce: &str, sweep: Sweep) -> String {
              </dev/null >/dev/null 2>&1\n"
         ),
     };
+    // The refusal has left the marker of this attempt as `aborted`.
+    let take_back = if terminal == Terminal::AfterRefusal { "rm -f \"$_f\"\n" } else { "" };
     format!(
         r#"_no() {{ printf '%s fenced %s %s\n' {nonce} "$1" "$2"; exit 125; }}
 {OWN_PLACE}
-_d=
-for _b in "${{HOME:+$HOME/.rscaler}}" "/var/tmp/rscaler-$_u"; do
-  [ -n "$_b" ] && _own "$_b" && {{ _d=$_b; break; }}
-done
-[ -n "$_d" ] || {{ printf '%s unmarked\n' {nonce}; exit 125; }}
-{sweep}[ -d "$_d/{place}" ] || mkdir -m 700 "$_d/{place}" 2>/dev/null
-_f=$_d/{token}@{epoch}
 _st=-; _bt=-
 {{ read -r _st </proc/$$/stat && _st=${{_st##*) }} && set -- $_st && _st=${{20}}
 read -r _bt </proc/sys/kernel/random/boot_id; }} 2>/dev/null
 set -C
-{{ printf 'claimed %s %s %s\n' "$$" "$_st" "$_bt" >"$_f"; }} 2>/dev/null || _no {epoch} claimed
+for _d in "${{HOME:+$HOME/.rscaler}}" "/var/tmp/rscaler-$_u" "/dev/shm/rscaler-$_u"; do
+  [ -n "$_d" ] && _own "$_d" || continue
+  [ -d "$_d/{place}" ] || mkdir -m 700 "$_d/{place}" 2>/dev/null
+  _f=$_d/{token}@{epoch}
+  {take_back}if {{ true >"$_f"; }} 2>/dev/null; then
+    {{ printf 'claimed %s %s %s\n' "$$" "$_st" "$_bt" >>"$_f"; }} 2>/dev/null && break
+    rm -f "$_f"
+  elif [ -e "$_f" ]; then _no {epoch} claimed
+  fi
+  _f=
+done
 set +C
-sync "$_f" 2>/dev/null
-for _o in "$HOME/.rscaler/{token}"@* "/var/tmp/rscaler-$_u/{token}"@*; do
+[ -n "$_f" ] || {{ printf '%s unmarked\n' {nonce}; exit 125; }}
+case $_d in /dev/shm/*) _v=v;; esac
+{sweep}sync "$_f" 2>/dev/null
+for _o in "$HOME/.rscaler/{token}"@* "/var/tmp/rscaler-$_u/{token}"@* "/dev/shm/rscaler-$_u/{token}"@*; do
   _b=${{_o##*@}}
   case $_b in ''|*[!0-9]*) continue;; esac
   [ "$_o" != "$_f" ] && [ -O "$_o" ] || continue
@@ -193,7 +231,7 @@ done
 pub(super) const PROBE: &str = r#"_u=$(id -u); _now=-
 [ -z "$HOME" ] || [ -d "$HOME" ] || { echo lost; exit 0; }
 { read -r _now </proc/sys/kernel/random/boot_id; } 2>/dev/null
-for _o in "$HOME/.rscaler/$1"@* "/var/tmp/rscaler-$_u/$1"@*; do
+for _o in "$HOME/.rscaler/$1"@* "/var/tmp/rscaler-$_u/$1"@* "/dev/shm/rscaler-$_u/$1"@*; do
   _b=${_o##*@}
   case $_b in ''|*[!0-9]*) continue;; esac
   [ -O "$_o" ] || continue

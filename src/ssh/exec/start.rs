@@ -11,16 +11,17 @@ use tokio::time::{Instant, timeout_at};
 use super::super::channel::{Event, Session, Writer};
 use super::super::connection::{Connection, Inner};
 use super::super::error::{Error, SAID_CHARS_MAX};
-use super::super::quote;
 use super::super::state::Tools;
-use super::script::{self, Sweep};
+use super::super::{line_endings, quote};
+use super::script::{self, Sweep, Terminal};
 use super::{Request, Running, Sudo, drive};
 
 /// How many bytes the login may print before the script is ready.
 const NOISE_MAX: usize = 64 * 1024;
 
-pub(super) async fn start(connection: &Connection, request: Request) -> Result<Running, Error> {
+pub(super) async fn start(connection: &Connection, mut request: Request) -> Result<Running, Error> {
     request.validate()?;
+    request.script = line_endings::to_unix(&request.script).into_owned();
     let inner = &connection.inner;
     let deadline = Instant::now() + request.start_within;
     let place = match timeout_at(deadline, inner.commands.clone().acquire_owned()).await {
@@ -42,57 +43,78 @@ pub(super) fn begin(
     place: Option<OwnedSemaphorePermit>,
 ) -> Pin<Box<dyn Future<Output = Result<Running, Error>> + Send>> {
     Box::pin(async move {
-        let spare = if place.is_some() { inner.spare.take().await } else { None };
-        let mut session = match spare {
-            Some(session) => session,
-            None => inner.open_when_free(&script::command(), deadline).await?,
-        };
-        if let Some(place) = place {
-            session.hold(place);
-        }
-        let dialogue = Dialogue { inner: &inner, request: &request, writer: session.writer() };
-        let group = match timeout_at(deadline, dialogue.run(&mut session)).await {
-            Ok(group) => group?,
-            Err(_) => {
-                let what = "starting a command (nothing was started)";
-                return Err(inner.took_too_long(what, request.start_within));
+        let needs_terminal = request.sudo.is_some() && inner.sudo_needs_terminal.load(Ordering::SeqCst);
+        let mut terminal = if needs_terminal { Terminal::Yes } else { Terminal::No };
+        let mut spare = if place.is_some() { inner.spare.take().await } else { None };
+        loop {
+            let mut session = match spare.take() {
+                Some(session) => session,
+                None => inner.open_when_free(&script::command(), deadline).await?,
+            };
+            let mut dialogue = Dialogue::new(&inner, &request, &session);
+            let ready = match timeout_at(deadline, dialogue.run(&mut session, terminal)).await {
+                Ok(Err(_)) if terminal == Terminal::No && dialogue.sudo_wants_terminal() => {
+                    terminal = Terminal::AfterRefusal;
+                    continue;
+                }
+                Ok(ready) => ready,
+                Err(_) => Err(inner.login_hangs("a command", dialogue.said(), request.start_within)),
+            };
+            if let Some(place) = place {
+                session.hold(place);
             }
-        };
-        Ok(drive::spawn(inner, session, request, group))
+            let ready = ready?;
+            if terminal == Terminal::AfterRefusal {
+                inner.sudo_needs_terminal.store(true, Ordering::SeqCst);
+            }
+            return Ok(drive::spawn(inner, session, request, ready));
+        }
     })
+}
+
+/// The node waits for the script.
+pub(super) struct Ready {
+    /// The process group that must be killed to end it.
+    pub(super) group: u32,
+    pub(super) has_volatile_marker: bool,
 }
 
 struct Dialogue<'a> {
     inner: &'a Arc<Inner>,
     request: &'a Request,
     writer: Arc<Writer>,
+    stdout: Vec<u8>,
+    stderr: Vec<u8>,
 }
 
-impl Dialogue<'_> {
-    /// Brings the node to the point where it waits for the script. Returns the process group that must be killed to end it.
-    async fn run(&self, session: &mut Session) -> Result<u32, Error> {
+impl<'a> Dialogue<'a> {
+    fn new(inner: &'a Arc<Inner>, request: &'a Request, session: &Session) -> Self {
+        Self { inner, request, writer: session.writer(), stdout: Vec::new(), stderr: Vec::new() }
+    }
+
+    /// Brings the node to the point where it waits for the script.
+    async fn run(&mut self, session: &mut Session, terminal: Terminal) -> Result<Ready, Error> {
         let (nonce, ask) = (quote::nonce(), quote::nonce());
         let sweep = match &self.request.fence {
             Some(_) if !self.inner.swept.swap(true, Ordering::SeqCst) => Sweep::Yes,
             _ => Sweep::No,
         };
         let tools = self.inner.tools.get();
-        self.send(script::outer(self.request, &nonce, &ask, tools, sweep)).await?;
-        let (mut stdout, mut stderr) = (Vec::new(), Vec::new());
+        self.send(script::outer(self.request, &nonce, &ask, tools, sweep, terminal)).await?;
         let mut asked = false;
         let mut exit = None;
         loop {
             match session.next().await {
                 Event::Stdout(data) => {
-                    stdout.extend_from_slice(&data);
-                    if let Some(answer) = find_answer(&stdout, nonce.as_bytes()) {
+                    self.stdout.extend_from_slice(&data);
+                    if let Some(answer) = find_answer(&self.stdout, nonce.as_bytes()) {
                         return self.parse_answer(&answer);
                     }
                 }
                 Event::Stderr(data) => {
-                    stderr.extend_from_slice(&data);
-                    if let Some(at) = find(&stderr, ask.as_bytes()) {
-                        stderr.drain(..at + ask.len());
+                    self.stderr.extend_from_slice(&data);
+                    if let Some(at) = find(&self.stderr, ask.as_bytes()) {
+                        self.stderr.drain(..at + ask.len());
                         self.answer_sudo(asked).await?;
                         asked = true;
                     }
@@ -100,10 +122,10 @@ impl Dialogue<'_> {
                 Event::Exit(code) => exit = Some(code),
                 Event::Failure => return Err(self.inner.refused("it does not run commands")),
                 Event::Closed if self.inner.is_ended() => return Err(self.inner.unreachable("closed")),
-                Event::Closed => return Err(self.start_error(exit, &stdout, &stderr)),
+                Event::Closed => return Err(self.start_error(exit)),
                 Event::Eof | Event::Signal(_) => {}
             }
-            if stdout.len() + stderr.len() > NOISE_MAX {
+            if self.stdout.len() + self.stderr.len() > NOISE_MAX {
                 return Err(self.inner.refused("its login prints without end"));
             }
         }
@@ -123,7 +145,7 @@ impl Dialogue<'_> {
         }
     }
 
-    fn parse_answer(&self, answer: &str) -> Result<u32, Error> {
+    fn parse_answer(&self, answer: &str) -> Result<Ready, Error> {
         let words: Vec<&str> = answer.split(' ').collect();
         match (words.as_slice(), &self.request.fence) {
             // `kill` would treat 1 and 0 as a request to signal all processes.
@@ -135,7 +157,9 @@ impl Dialogue<'_> {
                     // Fails if a concurrent command has already stored the same result.
                     let _ = self.inner.tools.set(tools);
                 }
-                group.parse().ok().filter(|group| *group > 1).ok_or_else(|| {
+                let has_volatile_marker = found.first().is_some_and(|flags| flags.contains('v'));
+                let group = group.parse().ok().filter(|group| *group > 1);
+                group.map(|group| Ready { group, has_volatile_marker }).ok_or_else(|| {
                     let why =
                         "it does not report the process group of a command, so the command could not be ended";
                     self.inner.refused(why)
@@ -150,7 +174,7 @@ impl Dialogue<'_> {
             }),
             (["unmarked"], Some(_)) => Err(self
                 .inner
-                .refused("the marker can't be written: neither the home directory nor /var/tmp is writable")),
+                .refused("nothing was started, because the home directory, /var/tmp and /dev/shm are full or not writable")),
             _ => Err(Error::Protocol {
                 host: self.inner.endpoint.address(),
                 detail: "an invalid answer".into(),
@@ -158,15 +182,31 @@ impl Dialogue<'_> {
         }
     }
 
-    fn start_error(&self, exit: Option<u32>, stdout: &[u8], stderr: &[u8]) -> Error {
-        let said = if stderr.trim_ascii().is_empty() { stdout } else { stderr };
-        let said: String = String::from_utf8_lossy(said).trim().chars().take(SAID_CHARS_MAX).collect();
+    /// What the login or sudo has printed.
+    fn said(&self) -> &[u8] {
+        if self.stderr.trim_ascii().is_empty() { &self.stdout } else { &self.stderr }
+    }
+
+    /// Whether sudo has said "sorry, you must have a tty to run sudo". Its translations have one of these two words.
+    fn sudo_wants_terminal(&self) -> bool {
+        let said = String::from_utf8_lossy(&self.stderr).to_lowercase();
+        let mut from_sudo = said.lines().filter(|line| line.starts_with("sudo:"));
+        self.request.sudo.is_some() && from_sudo.any(|line| line.contains("tty") || line.contains("terminal"))
+    }
+
+    fn start_error(&self, exit: Option<u32>) -> Error {
+        let said: String = String::from_utf8_lossy(self.said()).trim().chars().take(SAID_CHARS_MAX).collect();
         let exit = exit.map_or_else(|| "no exit code".to_owned(), |code| format!("exit code {code}"));
-        self.inner.refused(match (said.as_str(), &self.request.sudo) {
+        let detail = match (said.as_str(), &self.request.sudo) {
             ("", _) => format!("the command could not be started ({exit})"),
             (said, Some(_)) => format!("sudo ({exit}): {said}"),
             (said, None) => format!("the command could not be started ({exit}): {said}"),
-        })
+        };
+        if self.sudo_wants_terminal() {
+            // A new login would not help, and would forget that sudo needs a terminal.
+            return Error::Refused { host: self.inner.endpoint.address(), detail };
+        }
+        self.inner.refused(detail)
     }
 }
 

@@ -15,10 +15,10 @@ use super::super::{Connection, Error, Pool, Urgency};
 use super::probe::Probe;
 use super::*;
 
-struct Node {
+pub(super) struct Node {
     sshd: Sshd,
     pool: Pool,
-    connection: Connection,
+    pub(super) connection: Connection,
 }
 
 impl Node {
@@ -26,14 +26,14 @@ impl Node {
         Self::with(Setup { sh: Some(sh), ..Setup::default() }).await
     }
 
-    async fn with(setup: Setup) -> Self {
+    pub(super) async fn with(setup: Setup) -> Self {
         let sshd = Sshd::start(setup);
         let (pool, _) = pool(quick_options());
         let connection = pool.connection("n", &Arc::new(sshd.endpoint()), Urgency::Now).await.unwrap();
         Self { sshd, pool, connection }
     }
 
-    async fn run(&self, request: Request) -> (Finished, String, String) {
+    pub(super) async fn run(&self, request: Request) -> (Finished, String, String) {
         let running = self.connection.exec(request).await.unwrap();
         let (finished, stdout, stderr) = running.collect(10 << 20).await.unwrap();
         (finished, text(&stdout), text(&stderr))
@@ -44,7 +44,7 @@ impl Node {
         self.connection = self.pool.connection("n", &endpoint, Urgency::Now).await.unwrap();
     }
 
-    async fn end(self) {
+    pub(super) async fn end(self) {
         self.pool.shutdown().await;
     }
 }
@@ -58,11 +58,11 @@ fn text(bytes: &[u8]) -> String {
 }
 
 /// A token that no other test and no earlier run has used.
-fn token(name: &str) -> String {
+pub(super) fn token(name: &str) -> String {
     format!("test/{name}-{}", crate::ssh::quote::nonce())
 }
 
-fn fenced(script: &str, token: &str, epoch: u64, known: Option<u64>) -> Request {
+pub(super) fn fenced(script: &str, token: &str, epoch: u64, known: Option<u64>) -> Request {
     let fence = Fence { token: token.to_owned(), epoch, known };
     Request { fence: Some(fence), ..Request::new(script) }
 }
@@ -775,6 +775,33 @@ mod sudo {
         running.cancel();
         assert_eq!(running.wait().await.unwrap().outcome, CommandEnd::Cancelled);
         assert!(sleepers(&mark).is_empty());
+        node.end().await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn sudo_gets_a_terminal_if_it_demands_one_and_the_script_does_not_notice() {
+        let Some(node) = node("ALL=(ALL) ALL\nDefaults requiretty, use_pty").await else { return };
+        let long = "x".repeat(10_000);
+        // The first command finds out that a terminal is needed, and the second knows it.
+        for _ in 0..2 {
+            let token = token("requiretty");
+            let request = Request {
+                fence: Some(Fence { token: token.clone(), epoch: 1, known: None }),
+                stdin: format!("{long}\r\n\x03\x04").into(),
+                ..request("id -u; cat; echo problem >&2; exit 4", Some(PASSWORD))
+            };
+            let (finished, stdout, stderr) = node.run(request).await;
+            assert_eq!((finished.outcome, stderr.as_str()), (CommandEnd::Exited(4), "problem\n"));
+            assert_eq!(stdout, format!("0\n{long}\r\n\x03\x04"));
+            assert_eq!(node.connection.probe(&token).await.unwrap(), Probe::Finished { epoch: 1, code: 4 });
+        }
+        let mark = odd_seconds();
+        let request = request(&format!("id -u; sleep {mark}"), Some(PASSWORD));
+        let mut running = node.connection.exec(request).await.unwrap();
+        assert_eq!(running.next().await, Some(OutputPiece::Stdout("0\n".into())));
+        running.cancel();
+        assert_eq!(running.wait().await.unwrap().outcome, CommandEnd::Cancelled);
+        eventually("it is gone", Duration::from_secs(20), || sleepers(&mark).is_empty()).await;
         node.end().await;
     }
 

@@ -20,7 +20,8 @@
 
 use std::borrow::Cow;
 
-use super::super::{interpreter, quote};
+use super::super::quote::{self, EMPTY_ANSWERS};
+use super::super::{interpreter, line_endings};
 use super::simple::is_plain_command;
 
 /// Begins every line in the output that is meant for this peer. Text rarely contains this byte, so few places have
@@ -28,16 +29,16 @@ use super::simple::is_plain_command;
 pub(super) const MARK: u8 = 0x1e;
 
 /// The command for the login shell. It replaces the login shell, so that `$$` is the process that sshd started, which leads a
-/// session and a process group.
-pub(super) const COMMAND: &str = "exec sh";
+/// session and a process group. Dropbear gives it none of its own, so there `setsid` does.
+pub(super) const COMMAND: &str = "exec sh -c 'kill -0 -$$ 2>/dev/null && exec sh; command -v setsid >/dev/null && exec setsid sh; exec sh'";
 
 /// Sets up a new shell. When it is ready, it prints `MARK nonce:ISOLATION:PID:START newline` on stdout. START is the start time
 /// of the process in clock ticks, or `-` if it is unknown. Together with the process id it identifies the process for ever.
 /// Descriptor 4 is the real stderr: messages of the shell about its jobs must not appear in the check's stderr. The variable
-/// for LVM prevents warnings of its tools about unknown descriptors.
+/// for LVM prevents warnings of its tools about unknown descriptors. Without `$_h`, the login has read the first line away.
 pub(super) fn hello(nonce: &str) -> String {
     format!(
-        r#"exec 4>&2 2>/dev/null
+        r#"{EMPTY_ANSWERS}exec 4>&2 2>/dev/null; _h=1
 LVM_SUPPRESS_FD_WARNINGS=1; export LVM_SUPPRESS_FD_WARNINGS
 PS1=; PS2=; _m=n; _p=; _l=0; unset ENV MAIL MAILPATH
 _w() {{ :; }}
@@ -61,6 +62,7 @@ fi
 _e() {{ _s=; printf '\036%s:%s\n' $1 $_c; _w; printf '\036%s:%s\n' $1 $_l >&4; }}
 _t=-
 if read -r _t </proc/$$/stat; then set -- ${{_t##*) }}; _t=${{20}}; set --; fi
+[ -n "$_h" ] || exit 125
 printf '\036%s:%s:%s:%s\n' {nonce} $_m $$ "$_t"
 "#
     )
@@ -72,6 +74,7 @@ printf '\036%s:%s:%s:%s\n' {nonce} $_m $$ "$_t"
 /// The script can't know the nonce: it runs in a subshell, before the shell has read the line with the nonce. The code is short
 /// because bash reads its stdin byte by byte.
 pub(super) fn check(script: &str, nonce: &str) -> String {
+    let script = &*line_endings::to_unix(script);
     if let Some(wrapper) = interpreter::wrap_check(script) {
         let (script, wrapper) = (quote::word(script), quote::word(&wrapper));
         return format!("_i={script}\n_s={wrapper}\n_r\n_i=\n_e {nonce}\n");

@@ -94,13 +94,13 @@ impl Kept {
     pub(super) async fn start(connection: &Arc<Inner>, mut session: Session) -> Result<Started, Error> {
         let nonce = quote::nonce();
         let writer = session.writer();
+        let mut stdout = Frame::new(&nonce, 1024);
+        let mut stderr = Frame::new(&nonce, 1024);
         let starting = async {
             writer
                 .data_bytes(bootstrap::hello(&nonce))
                 .await
                 .map_err(|_| connection.unreachable("closed"))?;
-            let mut stdout = Frame::new(&nonce, 1024);
-            let mut stderr = Frame::new(&nonce, 1024);
             while stdout.value().is_none() && stdout.total() + stderr.total() <= NOISE_MAX {
                 match session.next().await {
                     Event::Stdout(data) => stdout.push(&data),
@@ -112,24 +112,21 @@ impl Kept {
                     Event::Exit(_) | Event::Signal(_) | Event::Eof => {}
                 }
             }
-            if let Some(value) = stdout.value() {
-                return Ok(Identity::parse(value).ok_or_else(|| "an invalid answer".to_owned()));
-            }
-            let (said, _) = if stdout.total() > 0 { stdout.finish() } else { stderr.finish() };
-            let said: String = String::from_utf8_lossy(&said).trim().to_owned();
-            Ok(Err(if said.is_empty() { "nothing".to_owned() } else { said }))
+            Ok(())
         };
-        let hello = match timeout(START_TIMEOUT, starting).await {
-            Ok(hello) => hello?,
-            Err(_) => {
-                let what = "starting a shell (nothing was started)";
-                return Err(connection.took_too_long(what, START_TIMEOUT));
-            }
-        };
-        Ok(match hello {
-            Ok(identity) => Started::Shell(Self::new(connection, session, identity)),
-            Err(said) => Started::NoShell(said),
-        })
+        let in_time = timeout(START_TIMEOUT, starting).await.ok().transpose()?.is_some();
+        if let Some(value) = stdout.value() {
+            return Ok(match Identity::parse(value) {
+                Some(identity) => Started::Shell(Self::new(connection, session, identity)),
+                None => Started::NoShell("an invalid answer".to_owned()),
+            });
+        }
+        let (said, _) = if stdout.total() > 0 { stdout.finish() } else { stderr.finish() };
+        if !in_time {
+            return Err(connection.login_hangs("a shell", &said, START_TIMEOUT));
+        }
+        let said: String = String::from_utf8_lossy(&said).trim().to_owned();
+        Ok(Started::NoShell(if said.is_empty() { "nothing".to_owned() } else { said }))
     }
 
     /// Lets the shell wait for its next check. Output is still read, because unread output would block the whole connection.
@@ -211,7 +208,8 @@ impl Kept {
         let (stdout, more_stdout) = stdout.finish();
         let (stderr, more_stderr) = stderr.finish();
         let truncated = more_stdout || more_stderr;
-        let output = CheckOutput { stdout, stderr, end, duration, truncated, left_processes };
+        let output =
+            CheckOutput { stdout, stderr, end, duration, truncated, left_processes, without_shell: false };
         if self.in_doubt {
             return (Ok(output), None);
         }

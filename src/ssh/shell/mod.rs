@@ -63,6 +63,8 @@ pub struct CheckOutput {
     pub truncated: bool,
     /// Whether the script left processes behind. They were killed.
     pub left_processes: bool,
+    /// Whether the node has no POSIX shell. Its login may then have answered in place of the script.
+    pub without_shell: bool,
 }
 
 /// How a check ended.

@@ -73,6 +73,7 @@ pub(super) async fn run(
         duration: started.elapsed(),
         truncated: more_stdout || more_stderr,
         left_processes: code.is_some() && !seen,
+        without_shell: true,
     })
 }
 

@@ -15,7 +15,7 @@ use tracing::{debug, warn};
 use super::super::connection::{Connection, Inner, OpenError};
 use super::super::error::Error;
 use super::kept::{Kept, Started};
-use super::{CheckLimits, CheckOutput, bootstrap, raw};
+use super::{CheckEnd, CheckLimits, CheckOutput, bootstrap, raw};
 
 /// The maximum size of a check's script.
 const SCRIPT_BYTES_MAX: usize = 1024 * 1024;
@@ -68,7 +68,11 @@ async fn run(
             }
             output?
         }
-        Way::Raw => raw::run(inner, script, limit, limits, permits).await?,
+        Way::Raw => {
+            let output = raw::run(inner, script, limit, limits, permits).await?;
+            inner.runs_plain_checks.store(output.end == CheckEnd::Exited(0), Ordering::SeqCst);
+            output
+        }
     };
     shells.remember_pace(hash, output.duration);
     Ok(output)
@@ -190,6 +194,7 @@ async fn start(
         Started::NoShell(said) => {
             warn!(host = %inner.endpoint.address(), said, "no POSIX shell, each check gets a session of its own");
             *shells.no_shell.lock() = Some(said);
+            inner.mark_stale();
             Ok(NewShell::Raw(place))
         }
     }

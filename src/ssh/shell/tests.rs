@@ -117,13 +117,8 @@ async fn scripts_give_their_output_and_exit_code() {
             b"this host has no no-such-program, which the first line of the script asks for\n",
             127,
         ),
-        (
-            "with line endings of Windows",
-            "#!/bin/bash\r\necho 1\r\n",
-            b"",
-            b"the script has the line endings of Windows (CR LF): save it with those of Unix (LF)\n",
-            127,
-        ),
+        ("with line endings of Windows", "#!/bin/bash\r\necho 1\r\n", b"1\n", b"", 0),
+        ("as Notepad saves it", "\u{feff}a=1\r\necho $a\r\n", b"1\n", b"", 0),
     ];
     for node in nodes().await {
         for (name, script, stdout, stderr, code) in &table {

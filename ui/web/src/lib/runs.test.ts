@@ -186,4 +186,6 @@ it("says why the tasks of a group failed without an exit code", () => {
   expect(reasonsOf(group as never, tasks)).toEqual(["web0: refused", "web1: no route"]);
   expect(reasonsOf({ ...group, nodes: ["web0"] } as never, tasks)).toEqual(["refused"]);
   expect(reasonsOf({ ...group, exit_code: 3 } as never, tasks)).toEqual([]);
+  const warned = { ...group, nodes: ["web0"], state: "succeeded", exit_code: 0 };
+  expect(reasonsOf(warned as never, tasks)).toEqual(["refused"]);
 });

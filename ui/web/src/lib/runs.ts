@@ -257,11 +257,11 @@ export function reasonText({ reason, steps }: Run, tasks: readonly Schemas["Task
 /** A group of outputs shows at most this many reasons. */
 const REASONS_MAX = 10;
 
-/** Why the tasks of a group did not succeed, unless an exit code says it. Reasons that differ come with their hosts. */
+/** Why the tasks of a group failed, unless an exit code says it, or their warnings. Those that differ come with their hosts. */
 export function reasonsOf(group: Schemas["OutputGroup"], tasks: readonly Schemas["Task"][]): string[] {
   const nodes = new Set(group.nodes);
   const hosts = new Map<string, string[]>();
-  for (const { id, step, node, reason } of group.exit_code || group.state === "succeeded" ? [] : tasks) {
+  for (const { id, step, node, reason } of group.exit_code ? [] : tasks) {
     if (reason && (id === group.task || (step === group.step && nodes.has(node ?? "")))) {
       hosts.set(reason, [...(hosts.get(reason) ?? []), node ?? "no host"]);
     }
