@@ -23,7 +23,7 @@ pub(crate) struct ChecksArgs {
     /// Only readings of this counter
     #[arg(long, value_parser = values::name, add = complete::names(Kind::Counter))]
     counter: Option<Name>,
-    /// Only readings that failed
+    /// Only readings that failed, and Nagios plugins that report a problem
     #[arg(long)]
     failing: bool,
     /// Only readings whose output or error contains this text
@@ -37,13 +37,22 @@ const COLUMNS: &[Column<Check>] = &[
     ("state", state),
     ("age", age),
     ("in row", |check| cell(&check.failures_in_row)),
-    ("reason", |check| match &check.failure {
-        Some(failure) => cell(&failure.detail),
-        None => cell(&check.warning),
-    }),
+    ("reason", reason),
 ];
 
+fn reason(check: &Check) -> String {
+    match (&check.failure, &check.plugin, &check.warning) {
+        (Some(failure), _, _) => cell(&failure.detail),
+        (None, Some(plugin), Some(warning)) => cell(&format!("{}; {warning}", plugin.text)),
+        (None, Some(plugin), None) => cell(&plugin.text),
+        (None, None, warning) => cell(warning),
+    }
+}
+
 fn state(check: &Check) -> String {
+    if let (None, Some(plugin)) = (&check.failure, &check.plugin) {
+        return coloured(&cell(&plugin.state), if plugin.state == "critical" { 31 } else { 33 });
+    }
     match (&check.failure, &check.last, &check.warning) {
         (Some(failure), _, _) => coloured(&failure.code, 31),
         (None, None, _) => "not read yet".to_string(),

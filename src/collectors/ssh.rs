@@ -191,7 +191,13 @@ async fn read_output(
         Ok(form) => form.clone(),
         Err(reason) => return Err(Failure::new(FailureKind::Configuration, reason)),
     };
-    let ssh::CheckOutput { stdout, stderr, .. } = output;
+    let ssh::CheckOutput { stdout, stderr, without_shell, .. } = output;
+    let may_be_login = without_shell && matches!(form, parse::Parse::Nagios);
+    if may_be_login && !parse::is_of_plugin(&parse::Printed { stdout: &stdout, exit_code }) {
+        let said = first_line(&stdout, secrets).unwrap_or_else(|| "nothing".to_string());
+        let reason = format!("the login starts no shell, and its answer is not a plugin's: {said}");
+        return Err(Failure::new(FailureKind::Exit, reason + &quote(&stderr, secrets)));
+    }
     let is_large = stdout.len() > LARGE_BYTES;
     // Parse errors quote parts of the output, so secrets are removed first.
     let mut hidden = secrets.but_digits();
@@ -220,11 +226,14 @@ fn warning(warnings: &Warnings) -> Option<String> {
     })
 }
 
-/// The first line of stderr, safe to show.
+/// The end of a reason that quotes stderr.
 fn quote(stderr: &[u8], secrets: &mut Secrets) -> String {
-    let line = stderr.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii).find(|line| !line.is_empty());
-    let Some(line) = line else { return String::new() };
+    first_line(stderr, secrets).map(|line| format!("; on stderr: {line}")).unwrap_or_default()
+}
+
+/// The first line of an output, safe to show.
+fn first_line(output: &[u8], secrets: &mut Secrets) -> Option<String> {
+    let line = output.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii).find(|line| !line.is_empty())?;
     let text = secrets.quote(line, QUOTE_BYTES_MAX);
-    let safe: String = text.chars().map(|c| if c.is_control() { '\u{fffd}' } else { c }).collect();
-    format!("; on stderr: {safe}")
+    Some(text.chars().map(|c| if c.is_control() { '\u{fffd}' } else { c }).collect())
 }

@@ -1,7 +1,7 @@
 //! Decides which results of readings are reported to the control plane, and when. Pure.
 //!
-//! A change between success and failure is reported at once. Everything else is reported at intervals, in one batch for each
-//! node, so that thousands of counters that work cost little.
+//! A change between success and failure, or of the state of a Nagios plugin, is reported at once. Everything else is reported at
+//! intervals, in one batch for each node, so that thousands of counters that work cost little.
 
 use std::time::Duration;
 
@@ -36,6 +36,8 @@ pub(super) struct CheckLog {
     reported: Option<(Moment, Option<(FailureKind, String)>)>,
     /// The last output in a report.
     reported_output: Option<(Moment, CheckOutput)>,
+    /// Whether that output is the first with its exit code. The next report repeats it, because one report may be lost.
+    is_exit_code_new: bool,
     /// The last result, until it is reported.
     unreported: Option<Seen>,
     /// Failures since the last report.
@@ -85,7 +87,7 @@ impl CheckLog {
         let Some((reported_at, reported)) = &self.reported else { return Urgency::Now };
         let since = now.saturating_sub(*reported_at);
         let kind = |failure: &Option<(FailureKind, String)>| failure.as_ref().map(|(kind, _)| *kind);
-        if kind(reported) != kind(&unreported.failure) {
+        if kind(reported) != kind(&unreported.failure) || self.has_plugin_changed() {
             Urgency::Now
         } else if (*reported != unreported.failure && since >= REASON_EVERY)
             || since >= REFRESH_EVERY
@@ -107,6 +109,13 @@ impl CheckLog {
         }
     }
 
+    /// Whether a reading with samples has another exit code than the reported output. That code is the state of a plugin.
+    fn has_plugin_changed(&self) -> bool {
+        let output = self.unreported.as_ref().and_then(|unreported| unreported.output.as_ref());
+        let both = output.zip(self.reported_output.as_ref());
+        self.has_samples && both.is_some_and(|(output, (_, reported))| output.exit_code != reported.exit_code)
+    }
+
     fn is_output_due(&self, now: Moment) -> bool {
         let Some(output) = self.unreported.as_ref().and_then(|unreported| unreported.output.as_ref()) else {
             return false;
@@ -123,13 +132,17 @@ impl CheckLog {
     /// Takes the report to send now, if there is a new result.
     pub(super) fn take(&mut self, counter: &Name, now: Moment) -> Option<CheckReport> {
         let changes_side = self.urgency(now) == Urgency::Now;
-        let with_output = changes_side || self.is_output_due(now);
+        let with_output = changes_side || self.is_exit_code_new || self.is_output_due(now);
+        let has_plugin_changed = self.has_plugin_changed();
         let unreported = self.unreported.take()?;
         let output = unreported.output.filter(|_| with_output);
         if let Some(output) = &output {
+            let is_first_alert = self.reported_output.is_none() && output.exit_code != Some(0);
+            self.is_exit_code_new = has_plugin_changed || is_first_alert;
             self.reported_output = Some((now, output.clone()));
         }
-        self.is_settled = matches!(self.reported, Some((_, None))) && unreported.failure.is_none();
+        self.is_settled =
+            matches!(self.reported, Some((_, None))) && unreported.failure.is_none() && !has_plugin_changed;
         self.reported = Some((now, unreported.failure.clone()));
         Some(CheckReport {
             counter: counter.clone(),
@@ -206,6 +219,25 @@ mod tests {
         log.observe(Timestamp(3000), &well("1"));
         assert_eq!(log.urgency(seconds(2)), Urgency::Now);
         assert_eq!(log.failing(), None);
+    }
+
+    #[test]
+    fn a_new_state_of_a_plugin_is_told_at_once_and_once_more() {
+        let mut log = CheckLog::default();
+        for (second, code) in [(0, 0), (200, 2), (400, 1), (600, 0)] {
+            let output = CheckOutput { exit_code: Some(code), ..output("the same text") };
+            let mut told = Vec::new();
+            for second in [second, second + 60, second + 120] {
+                log.observe(Timestamp(0), &ReadResult { output: Some(output.clone()), ..well("") });
+                let urgency = log.urgency(seconds(second));
+                told.push((urgency, log.take(&counter(), seconds(second)).unwrap().output.is_some()));
+            }
+            assert_eq!(
+                told,
+                [(Urgency::Now, true), (Urgency::Due, second > 0), (Urgency::Due, false)],
+                "{code}"
+            );
+        }
     }
 
     #[test]

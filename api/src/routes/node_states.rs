@@ -1,5 +1,6 @@
 //! The health of all nodes, judged by the last reading of each of their counters.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use rscaler_raft::model::{CheckStatus, CounterSource, FailureKind, Kind, Name};
@@ -11,7 +12,7 @@ use super::reply;
 use super::resources::cursor;
 use crate::access::Access;
 use crate::request::Request;
-use crate::types::{CheckFailure, List, NodeState};
+use crate::types::{CheckFailure, List, NodeState, PluginAlert};
 
 /// Successful readings are reported at least this often.
 const REPORTED_WITHIN: Duration = Duration::from_secs(90);
@@ -64,9 +65,17 @@ fn stand(state: &State, name: Name) -> Option<NodeState> {
     let failures: Vec<CheckFailure> =
         checks.iter().filter_map(|status| CheckFailure::of(status, now)).collect();
     let refused = failures.iter().find(|failure| failure.is_of_host());
+    let alert = |(counter, status): (&Name, &Arc<CheckStatus>)| {
+        Some((counter.clone(), PluginAlert::of(state, counter, status)?))
+    };
+    let alerts: Vec<(Name, PluginAlert)> = state.checks_of(&name).filter_map(alert).collect();
+    let worst = alerts.iter().min_by_key(|(_, alert)| alert.rank()).map(|(counter, alert)| CheckFailure {
+        code: "plugin".to_string(),
+        detail: format!("{counter} is {}: {}", alert.state, alert.text),
+    });
     let stands = match refused {
         _ if failures.is_empty() && !is_read(state, &name, &checks) => "not-read",
-        _ if failures.is_empty() => "ok",
+        _ if failures.is_empty() && alerts.is_empty() => "ok",
         Some(_) if failures.len() == checks.len() => "unreachable",
         _ => "failing",
     };
@@ -77,8 +86,9 @@ fn stand(state: &State, name: Name) -> Option<NodeState> {
         state: stands.to_string(),
         counters: checks.len() as u32,
         failing: failures.len() as u32,
+        plugin_alerts: (!alerts.is_empty()).then_some(alerts.len() as u32),
         last_contact: answered.chain(samples).max().map(Into::into),
-        failure: refused.or(failures.first()).cloned(),
+        failure: refused.or(failures.first()).cloned().or(worst.filter(|_| stands == "failing")),
         node: name,
     })
 }

@@ -12,7 +12,7 @@ use super::resources::cursor;
 use crate::access::Access;
 use crate::error::Problem;
 use crate::request::{Request, missing};
-use crate::types::{Check, FieldError, HostKeys, List, Time};
+use crate::types::{Check, FieldError, HostKeys, List, PluginAlert, Time};
 
 /// Maximum number of readings that a search looks at for one page.
 const SEARCHED_MAX: usize = 50_000;
@@ -39,7 +39,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::get("/api/v1/checks", Access::VIEWER.somewhere(), "Searches the last readings of all nodes", search)
             .pages()
             .query("search", "Only readings whose output or failure message contains this text.")
-            .query("failing", "`true`: only readings that failed.")
+            .query("failing", "`true`: only readings that failed, and Nagios plugins that report a problem.")
             .query("cluster", "Only on nodes of this cluster.")
             .query("node", "Only on this node.")
             .query("counter", "Only of this counter.")
@@ -130,7 +130,7 @@ async fn checks(request: Request) -> Answer {
 fn shown(state: &State, node: Name, counter: Name, status: &CheckStatus) -> Check {
     let newest = newest_sample(state, &counter, &node).map(Time);
     let collector = collector(state, &node);
-    let mut check = Check::new(node, counter, status, state.clock().wall, collector);
+    let mut check = Check::new(node, counter, status, state, collector);
     if check.ok {
         check.last = check.last.max(newest);
     }
@@ -179,7 +179,9 @@ async fn search(request: Request) -> Answer {
     let caller = request.caller()?;
     let is_wanted = |state: &State, node: &Name, of: &Name, status: &CheckStatus| {
         counter.as_ref().is_none_or(|wanted| of == wanted)
-            && (!failing || has_failed(status, state.clock().wall))
+            && (!failing
+                || has_failed(status, state.clock().wall)
+                || PluginAlert::of(state, of, status).is_some())
             && state.is_measured(node, of)
             && cluster
                 .as_ref()

@@ -1,4 +1,5 @@
 use rscaler_raft::model::{self, FailureKind, Name};
+use rscaler_raft::state::State;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -23,6 +24,9 @@ pub struct Check {
     /// If only a part of the output could be parsed: what was wrong with the rest.
     #[serde(default)]
     pub warning: Option<String>,
+    /// What a Nagios plugin reports, if its state is not OK. The reading has still produced samples, so `ok` is true.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plugin: Option<PluginAlert>,
     /// How many readings have failed since the last one that succeeded.
     pub failures_in_row: u32,
     /// How many readings have failed since the counter was first collected on this node.
@@ -42,10 +46,20 @@ pub struct CheckFailure {
     /// `parse` expects; `too-much-output`: the output is longer than what is read; `configuration`: a secret or file
     /// that the counter refers to is missing. For JVMs also `jvm-unreachable`; `jvm-authentication`; `no-java`: no
     /// suitable peer has a Java runtime; `missing`: the JVM has no such MBean, attribute or key; `threw`: the MBean
-    /// threw an exception. `too-many-series`: a quota is full, so some series of this counter were not created.
+    /// threw an exception. `too-many-series`: a quota is full, so some series of this counter were not created. Only in the
+    /// state of a node, `plugin`: a Nagios plugin reports a problem.
     pub code: String,
     /// The reason, for people.
     pub detail: String,
+}
+
+/// A problem that a Nagios plugin reports.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct PluginAlert {
+    /// `warning`, `critical` or `unknown`, for the exit codes 1, 2 and 3.
+    pub state: String,
+    /// The first line that the plugin printed, without its performance data.
+    pub text: String,
 }
 
 /// The output of a script: the first 4 KiB of each stream. Bytes that are not valid UTF-8 are replaced.
@@ -81,6 +95,7 @@ impl Check {
             last: None,
             failure: None,
             warning: None,
+            plugin: None,
             failures_in_row: 0,
             failures_total: 0,
             output: None,
@@ -92,10 +107,11 @@ impl Check {
         node: Name,
         counter: Name,
         status: &model::CheckStatus,
-        now: model::Timestamp,
+        state: &State,
         collector: Option<u64>,
     ) -> Check {
-        let failure = CheckFailure::of(status, now);
+        let failure = CheckFailure::of(status, state.clock().wall);
+        let plugin = PluginAlert::of(state, &counter, status);
         let warning = match &status.failure {
             Some((FailureKind::Partly, detail)) => Some(detail.clone()),
             _ => None,
@@ -107,6 +123,7 @@ impl Check {
             last: Some(status.last.into()),
             failure,
             warning,
+            plugin,
             failures_in_row: status.failures_in_row,
             failures_total: status.failures_total,
             output: status.output.as_ref().map(|output| CheckOutput {
@@ -138,6 +155,32 @@ impl CheckFailure {
     /// Whether the cause is the host itself, so that no counter can be read on it.
     pub(crate) fn is_of_host(&self) -> bool {
         matches!(self.code.as_str(), "unreachable" | "host-key" | "authentication")
+    }
+}
+
+impl PluginAlert {
+    /// The alert of the last reading of a counter, if the counter is a plugin, could be read, and is not OK.
+    pub(crate) fn of(state: &State, counter: &Name, status: &model::CheckStatus) -> Option<PluginAlert> {
+        let is_read = matches!(status.failure, None | Some((FailureKind::Partly, _)));
+        let output = status.output.as_ref().filter(|_| is_read)?;
+        let named = match output.exit_code? {
+            1 => "warning",
+            2 => "critical",
+            3 => "unknown",
+            _ => return None,
+        };
+        let source = &state.counter(counter)?.source;
+        if !matches!(source, model::CounterSource::Ssh(script) if script.parse == model::Parse::Nagios) {
+            return None;
+        }
+        let stdout = String::from_utf8_lossy(&output.stdout);
+        let text = stdout.trim_start().split(['|', '\n']).next().unwrap_or_default().trim_end();
+        Some(PluginAlert { state: named.to_string(), text: text.to_string() })
+    }
+
+    /// Sorts the worst alert first.
+    pub(crate) fn rank(&self) -> Option<usize> {
+        ["critical", "warning", "unknown"].iter().position(|state| *state == self.state)
     }
 }
 

@@ -61,7 +61,7 @@ mod watch;
 
 pub use action::*;
 pub use apply::{Applied, ApplyAnswer, ApplyOptions, Difference};
-pub use check::{Check, CheckFailure, CheckOutput, HostKeys};
+pub use check::{Check, CheckFailure, CheckOutput, HostKeys, PluginAlert};
 pub use cluster::Cluster;
 pub use connection_test::{ConnectionQuestion, ConnectionStage, ConnectionStep, ConnectionTest};
 pub use counter::{Counter, CounterOptions, CounterSource, JmxCounter, Parse, PushCounter, SshCounter};

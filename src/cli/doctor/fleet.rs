@@ -118,15 +118,18 @@ async fn check_readings(client: &Client) -> Result<Vec<Finding>, Error> {
     }
     let mut by_cause: BTreeMap<&str, Vec<&Check>> = BTreeMap::new();
     for check in &failing {
-        by_cause
-            .entry(check.failure.as_ref().map_or("in part", |failure| &failure.code))
-            .or_default()
-            .push(check);
+        let cause = match (&check.failure, &check.plugin) {
+            (Some(failure), _) => failure.code.as_str(),
+            (None, Some(plugin)) => plugin.state.as_str(),
+            (None, None) => "in part",
+        };
+        by_cause.entry(cause).or_default().push(check);
     }
     let more = if failing.len() == FAILING_MAX { " or more" } else { "" };
     let finding = |(cause, checks): (&str, Vec<&Check>)| {
-        let Check { node, counter, failure, warning, .. } = checks[0];
-        let detail = failure.as_ref().map(|failure| &failure.detail).or(warning.as_ref());
+        let Check { node, counter, failure, plugin, warning, .. } = checks[0];
+        let text = plugin.as_ref().map(|plugin| &plugin.text);
+        let detail = failure.as_ref().map(|failure| &failure.detail).or(text).or(warning.as_ref());
         let detail = shortened(detail.map_or("", String::as_str), REASON_CHARS_MAX);
         let advice = match cause {
             "unreachable" | "authentication" => {

@@ -9,6 +9,7 @@
 mod error;
 mod readings;
 mod text;
+mod units;
 
 mod json;
 mod nagios;
@@ -23,6 +24,7 @@ mod parse_test;
 use std::fmt;
 
 pub(crate) use self::error::{ParseError, PatternError};
+pub(super) use self::nagios::is_of_plugin;
 pub(crate) use self::readings::{Parsed, Reading, Warnings};
 pub(super) use self::text::instance_name;
 
@@ -103,6 +105,9 @@ pub(crate) fn parse(form: &Parse, output: &Printed<'_>) -> Result<Parsed, ParseE
     if output.stdout.len() > OUTPUT_BYTES_MAX {
         return Err(ParseError::TooLarge { bytes: output.stdout.len(), bytes_max: OUTPUT_BYTES_MAX });
     }
+    // Windows programs begin their output with a byte order mark, which would become a part of the first name.
+    let output =
+        &Printed { stdout: output.stdout.strip_prefix(b"\xef\xbb\xbf").unwrap_or(output.stdout), ..*output };
     if let Parse::Nagios = form {
         return nagios::parse(output);
     }

@@ -18,7 +18,8 @@
 use std::borrow::Cow;
 
 use super::readings::Readings;
-use super::text::finite;
+use super::text::{excerpt, finite};
+use super::units::{self, Unit};
 use super::{ParseError, Parsed, Printed};
 
 /// The instance for the exit code: 0 ok, 1 warning, 2 critical, 3 unknown.
@@ -43,6 +44,25 @@ pub(super) fn parse(output: &Printed<'_>) -> Result<Parsed, ParseError> {
     readings.finish(|| ParseError::Empty)
 }
 
+/// Whether an output has performance data, or names the state that its exit code means. A login that refuses to run anything
+/// also prints a line and exits with 1, but does neither.
+pub(in crate::collectors) fn is_of_plugin(output: &Printed<'_>) -> bool {
+    let states: &[&str] = match output.exit_code {
+        Some(0) => &["OK"],
+        Some(1) => &["WARNING", "WARN"],
+        Some(2) => &["CRITICAL", "CRIT"],
+        _ => &["UNKNOWN"],
+    };
+    let text = String::from_utf8_lossy(output.stdout);
+    let first = text.trim_start().lines().next().unwrap_or_default();
+    let names_state = first
+        .split(|c: char| !c.is_alphabetic())
+        .any(|word| states.iter().any(|state| word.eq_ignore_ascii_case(state)));
+    // sshd and PAM say `WARNING: Your password has expired.`
+    (names_state && !first.contains("Your password"))
+        || performance_data(output.stdout).any(|data| data.contains(&b'='))
+}
+
 /// The parts of the output that are performance data, split into lines.
 fn performance_data(stdout: &[u8]) -> impl Iterator<Item = &[u8]> {
     let (first, rest) = split_once(stdout, b'\n').unwrap_or((stdout, b""));
@@ -61,15 +81,19 @@ fn items(line: &str, readings: &mut Readings) {
     let mut rest = line.trim_start();
     while !rest.is_empty() {
         let after = match item(rest) {
-            Ok((label, value, after)) => {
+            Ok((Item { label, value, doubt }, after)) => {
                 if let Some(value) = value {
                     readings.push(Some(&label), value);
+                }
+                if let Some(doubt) = doubt {
+                    let item = &rest[..rest.len() - after.len()];
+                    readings.warn(|| format!("{doubt}: \"{}\"", excerpt(item.as_bytes())));
                 }
                 after
             }
             Err(reason) => {
                 let (bad, after) = word(rest);
-                readings.warn(|| format!("{reason}: \"{}\"", super::text::excerpt(bad.as_bytes())));
+                readings.warn(|| format!("{reason}: \"{}\"", excerpt(bad.as_bytes())));
                 after
             }
         };
@@ -77,8 +101,16 @@ fn items(line: &str, readings: &mut Readings) {
     }
 }
 
-/// Reads an item at the start of `text`. Returns its label, its value (`None` for `U`) and the rest of the text.
-fn item(text: &str) -> Result<(Cow<'_, str>, Option<f64>, &str), &'static str> {
+struct Item<'a> {
+    label: Cow<'a, str>,
+    /// `None` for `U`.
+    value: Option<f64>,
+    /// Why the value may not be what the plugin meant.
+    doubt: Option<&'static str>,
+}
+
+/// Reads an item at the start of `text`. Returns it and the rest of the text.
+fn item(text: &str) -> Result<(Item<'_>, &str), &'static str> {
     let (label, rest) = if let Some(quoted) = text.strip_prefix('\'') {
         let (label, rest) = quoted_label(quoted).ok_or("the label's quote is not closed")?;
         (label, rest.strip_prefix('=').ok_or("expected = after the label")?)
@@ -91,9 +123,13 @@ fn item(text: &str) -> Result<(Cow<'_, str>, Option<f64>, &str), &'static str> {
         return Err("the label is empty");
     }
     let (fields, after) = word(rest);
-    let quantity = fields.split(';').next().unwrap_or_default();
+    // Some plugins put a comma between their items.
+    let fields = fields.trim_end_matches(',');
+    let (quantity, thresholds) = fields.split_once(';').unwrap_or((fields, ""));
+    let joined =
+        thresholds.contains('=').then_some("only the first item is read, because no space follows it");
     if quantity == "U" {
-        return Ok((label, None, after));
+        return Ok((Item { label, value: None, doubt: joined }, after));
     }
     // A unit begins with a letter or a sign that is not part of a number. An `e` belongs to the number if it
     // begins an exponent.
@@ -103,14 +139,27 @@ fn item(text: &str) -> Result<(Cow<'_, str>, Option<f64>, &str), &'static str> {
         .map_or(quantity.len(), |(i, _)| i);
     let (number, unit) = quantity.split_at(unit_at);
     let value = finite(number).ok_or("the value is not a number")?;
-    if unit.starts_with([',', '=']) {
-        return Err("the value is not a number");
+    if number == fields && continues_value(after) {
+        return Err("the value has a space in it");
     }
-    let scaled = value * factor(unit);
+    let (scaled, doubt) = match units::read(unit) {
+        Unit::Times(factor) => (value * factor, joined),
+        Unit::Unknown => (value, Some("the unit is not known, so the value is stored as printed")),
+        Unit::Ambiguous => return Err("the unit is ambiguous; write it like KB, MB, Mbit, s or min"),
+        Unit::Invalid => return Err("the value is not a number"),
+    };
     if !scaled.is_finite() {
         return Err("the value is out of range");
     }
-    Ok((label, Some(scaled), after))
+    Ok((Item { label, value: Some(scaled), doubt }, after))
+}
+
+/// Whether the text after a bare number belongs to it, as in `1 000` and `2048 kB`.
+fn continues_value(after: &str) -> bool {
+    let (next, _) = word(after.trim_start());
+    let first = next.split([';', ',']).next().unwrap_or_default();
+    let is_scale = matches!(units::read(first), Unit::Times(factor) if factor != 1.0);
+    !next.contains('=') && (is_scale || first.starts_with(|c: char| c.is_ascii_digit()))
 }
 
 /// The label up to its closing quote, and the text after the quote.
@@ -136,23 +185,6 @@ fn is_exponent(quantity: &str, at: usize) -> bool {
     let Some(exponent) = after.strip_prefix(['e', 'E']) else { return false };
     before.ends_with(|c: char| c.is_ascii_digit())
         && exponent.trim_start_matches(['+', '-']).starts_with(|c: char| c.is_ascii_digit())
-}
-
-/// The factor that converts `unit` to seconds or bytes. It is 1 for `%`, `c` (a counter) and units that the guidelines don't
-/// define. A kilobyte has 1,024 bytes, as in the plugins.
-fn factor(unit: &str) -> f64 {
-    const KIB: f64 = 1024.0;
-    match unit {
-        "ms" => 1e-3,
-        "us" | "µs" | "μs" => 1e-6,
-        "ns" => 1e-9,
-        "KB" | "kB" | "KiB" => KIB,
-        "MB" | "MiB" => KIB * KIB,
-        "GB" | "GiB" => KIB * KIB * KIB,
-        "TB" | "TiB" => KIB * KIB * KIB * KIB,
-        "PB" | "PiB" => KIB * KIB * KIB * KIB * KIB,
-        _ => 1.0,
-    }
 }
 
 /// Splits `text` at the first white space.
@@ -199,6 +231,7 @@ mod tests {
             ("quoted label", "'home dir'=5", vec![("home dir", 5.0)]),
             ("quote in a label", "'it''s'=5", vec![("it's", 5.0)]),
             ("equals in a quoted label", "'a=b'=5", vec![("a=b", 5.0)]),
+            ("commas between", "a=2kB, b=2kB;1;2, c=3, d=U,", vec![("a", 2048.0), ("b", 2048.0), ("c", 3.0)]),
             ("several", "a=1 b=2\tc=3", vec![("a", 1.0), ("b", 2.0), ("c", 3.0)]),
             ("pipe in the data", "a=1 'x|y'=2", vec![("a", 1.0), ("x|y", 2.0)]),
         ] {
@@ -239,6 +272,49 @@ mod tests {
     #[test]
     fn a_plugin_that_prints_nothing_is_an_error() {
         assert_eq!(parse(&Printed { stdout: b" \n", exit_code: Some(0) }).unwrap_err(), ParseError::Empty);
+    }
+
+    #[test]
+    fn no_doubtful_value_is_stored_without_a_warning() {
+        for (item, stored) in [
+            ("a=2K", None),
+            ("a=2mb", None),
+            ("a=0x1F", None),
+            ("a=1,000", None),
+            ("a=1_000", None),
+            ("a=1 000", None),
+            ("a=2 kB;1", None),
+            ("a=1.2.3", None),
+            ("a=12:30", None),
+            ("a=1h30m", None),
+            ("a=3/4", None),
+            ("a=2kB,b=2kB", None),
+            ("a=1;2;3,b=2", Some(("a", 1.0))),
+            ("a=5widgets", Some(("a", 5.0))),
+        ] {
+            let parsed = run(&format!("OK | {item}"), 0);
+            assert_eq!(named(&parsed), stored.as_slice(), "{item}");
+            assert!(parsed.warnings.shown[0].contains("\"a="), "{item}: {:?}", parsed.warnings);
+        }
+    }
+
+    #[test]
+    fn what_a_login_prints_is_not_taken_for_a_plugin() {
+        for (stdout, code, expected) in [
+            ("This account is currently not available.", 1, false),
+            ("This service allows sftp connections only.", 1, false),
+            ("WARNING: Your password has expired.", 1, false),
+            ("WARNING: authorized use only", 0, false),
+            ("DISK WARNING - 9% free", 1, true),
+            ("\nCritical: no answer", 2, true),
+            ("9% free | free=9%", 1, true),
+        ] {
+            assert_eq!(
+                is_of_plugin(&Printed { stdout: stdout.as_bytes(), exit_code: Some(code) }),
+                expected,
+                "{stdout}"
+            );
+        }
     }
 
     #[test]

@@ -16,7 +16,15 @@ pub(super) fn parse(stdout: &[u8]) -> Result<Parsed, ParseError> {
             continue;
         };
         match pair(text) {
-            Ok((name, value)) => readings.push(Some(name), value),
+            Ok((name, value)) => {
+                if has_value(name) {
+                    let shown = || excerpt(name.as_bytes());
+                    readings.warn(|| {
+                        format!("line {number}: \"{}\" is taken as a name; print one pair a line", shown())
+                    });
+                }
+                readings.push(Some(name), value);
+            }
             Err(reason) => readings.bad_line(number, line, reason),
         }
     }
@@ -24,6 +32,12 @@ pub(super) fn parse(stdout: &[u8]) -> Result<Parsed, ParseError> {
         what: "there are only comments",
         output: excerpt(stdout.trim_ascii()),
     })
+}
+
+/// Whether a name seems to contain a pair itself, as in the lines `a=1 b=2` and `a=1 000`.
+fn has_value(name: &str) -> bool {
+    let mut values = name.split_whitespace().filter_map(|word| word.split_once('='));
+    values.any(|(_, value)| finite(value.trim_end_matches([',', ';'])).is_some())
 }
 
 /// Splits at the last `=` if a number follows it, so that a name may contain `=`. Otherwise splits at white space; a name in
@@ -92,6 +106,15 @@ mod tests {
                 "line 7: not UTF-8: \"\\xff=1\"",
             ]
         );
+    }
+
+    #[test]
+    fn a_name_that_contains_a_pair_is_a_warning() {
+        for (line, warnings) in
+            [("a=1 b=2", 1), ("a=1, b=2", 1), ("a=1 000", 1), ("cmd=ls=3", 0), ("a{b=\"1\"} 2", 0)]
+        {
+            assert_eq!(parse(line.as_bytes()).unwrap().warnings.shown.len(), warnings, "{line}");
+        }
     }
 
     #[test]

@@ -157,6 +157,35 @@ fn a_failed_script_yields_nothing_but_from_a_plugin() {
 }
 
 #[test]
+fn a_byte_order_mark_is_no_part_of_the_output() {
+    for form in forms() {
+        for stdout in ["1", "a=1", "a 1", "{\"a\": 1}"] {
+            let read =
+                |stdout: &str| parse(&form, &Printed { stdout: stdout.as_bytes(), exit_code: Some(0) });
+            assert_eq!(read(&format!("\u{feff}{stdout}")), read(stdout), "{form}");
+        }
+    }
+}
+
+#[test]
+fn a_text_that_only_looks_like_a_number_is_one_in_no_form() {
+    for text in
+        ["1d", "10f", "0x1F", "0x1p3", "1,000", "1_000", "1.2.3", "12:30", "2026-01-02", "5%", "1e999"]
+    {
+        for (form, stdout) in [
+            (Parse::Number, text.to_string()),
+            (Parse::Pairs, format!("a={text}")),
+            (Parse::Json, format!("{{\"a\": \"{text}\"}}")),
+            (Parse::Prometheus, format!("a {text}")),
+            (Parse::pattern(r"(?<value>\S+)").unwrap(), text.to_string()),
+        ] {
+            let parsed = parse(&form, &Printed { stdout: stdout.as_bytes(), exit_code: Some(0) });
+            assert!(parsed.is_err(), "{form}: {text}: {parsed:?}");
+        }
+    }
+}
+
+#[test]
 fn silence_is_an_error_of_its_own() {
     for form in forms() {
         let error = parse(&form, &Printed { stdout: b" \n\t\n", exit_code: Some(0) }).unwrap_err();

@@ -6,7 +6,7 @@
 //!
 //! For example, `(?m)^(?<instance>sd\w): (?<value>\d+) reads, (?<writes>\d+) writes$` reads `sda` and `sda.writes`.
 
-use ::regex::{Captures, Regex, RegexBuilder};
+use ::regex::{Captures, Match, Regex, RegexBuilder};
 
 use super::readings::Readings;
 use super::text::{excerpt, finite};
@@ -48,7 +48,7 @@ pub(super) fn parse(regex: &Regex, stdout: &[u8]) -> Result<Parsed, ParseError> 
             readings.warn(|| format!("matches after the first {MATCHES_MAX} were not looked at"));
             break;
         }
-        read(regex, &captures, &mut readings);
+        read(regex, &text, &captures, &mut readings);
     }
     readings.finish(|| ParseError::NoValue {
         what: if matched {
@@ -60,7 +60,7 @@ pub(super) fn parse(regex: &Regex, stdout: &[u8]) -> Result<Parsed, ParseError> 
     })
 }
 
-fn read(regex: &Regex, captures: &Captures<'_>, readings: &mut Readings) {
+fn read(regex: &Regex, text: &str, captures: &Captures<'_>, readings: &mut Readings) {
     let prefix = captures.name(INSTANCE).map(|m| m.as_str().trim()).filter(|name| !name.is_empty());
     for name in regex.capture_names().flatten().filter(|name| *name != INSTANCE) {
         // The group belongs to an alternative that did not match. That is not an error.
@@ -74,6 +74,11 @@ fn read(regex: &Regex, captures: &Captures<'_>, readings: &mut Readings) {
                 .warn(|| format!("\"{name}\" is not a number: \"{}\"", excerpt(capture.as_str().as_bytes())));
             continue;
         };
+        if captures.get(0).is_some_and(|whole| is_cut(text, whole, capture)) {
+            readings.warn(|| {
+                format!("\"{name}\" is only a part of a number: \"{}\"", excerpt(capture.as_str().as_bytes()))
+            });
+        }
         match prefix {
             Some(prefix) if name == VALUE => readings.push(Some(prefix), value),
             Some(prefix) => readings.push(Some(&format!("{prefix}.{name}")), value),
@@ -81,6 +86,16 @@ fn read(regex: &Regex, captures: &Captures<'_>, readings: &mut Readings) {
             None => readings.push(Some(name), value),
         }
     }
+}
+
+/// Whether a match begins or ends within a number, as `\d+` does in `1,000`, `0.5` and `-5`. If the pattern matches the
+/// separator too, it is meant as one.
+fn is_cut(text: &str, whole: Match<'_>, capture: Match<'_>) -> bool {
+    let (before, after) = (&text.as_bytes()[..capture.start()], &text.as_bytes()[capture.end()..]);
+    let lacks_start =
+        matches!(before, [.., b'0'..=b'9', b'.' | b','] | [.., b' ' | b'\n' | b'=', b'-'] | [b'-']);
+    let lacks_end = matches!(after, [b'.' | b',', b'0'..=b'9', ..]);
+    (lacks_start && whole.start() == capture.start()) || (lacks_end && whole.end() == capture.end())
 }
 
 #[cfg(test)]
@@ -134,6 +149,20 @@ mod tests {
         let parsed = run(r"(?<instance>\w+)=(?<value>\w+)", "a=1 b=x");
         assert_eq!(named(&parsed), [("a", 1.0)]);
         assert_eq!(parsed.warnings.shown, ["\"value\" is not a number: \"x\""]);
+    }
+
+    #[test]
+    fn a_capture_that_is_a_part_of_a_number_is_a_warning() {
+        for (pattern, stdout, warnings) in [
+            (r"total (?<value>\d+)", "total 1,000", 1),
+            (r"load (?<value>[\d.]+)", "load 0,52", 1),
+            (r"(?<value>\d+) ms", "0.5 ms", 1),
+            (r"(?<value>\d+) C", "it is -5 C", 1),
+            (r"^(?<value>\d+),", "1,2,3", 0),
+            (r"total (?<value>\d+)", "total 1, and more", 0),
+        ] {
+            assert_eq!(run(pattern, stdout).warnings.shown.len(), warnings, "{pattern}");
+        }
     }
 
     #[test]

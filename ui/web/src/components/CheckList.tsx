@@ -46,14 +46,16 @@ function Place({ check: { node, counter } }: { check: Check }) {
   );
 }
 
-function Result({ check: { ok, warning, failure, failures_in_row, failures_total } }: { check: Check }) {
+function Result({ check }: { check: Check }) {
+  const { ok, warning, failure, plugin, failures_in_row, failures_total } = check;
   return (
     <>
       <Badge
         bare
-        state={!ok ? "failed" : warning ? "pending" : "succeeded"}
-        text={!ok ? failureText(failure?.code ?? "") : warning ? "in part" : "fine"}
+        state={!ok ? "failed" : (plugin?.state ?? (warning ? "pending" : "succeeded"))}
+        text={!ok ? failureText(failure?.code ?? "") : (plugin?.state ?? (warning ? "in part" : "fine"))}
       />
+      {plugin && <div className="desc">{plugin.text}</div>}
       {!ok && failure && (
         <div className="desc">
           <Words text={failure.detail} />

@@ -35,6 +35,20 @@ function texts(given: Partial<Known>): string[] {
   return concerns.map(({ what, state, cause }) => `${what} ${state}: ${cause}`);
 }
 
+it("lists plugins that report a problem, the critical ones first", () => {
+  const check = (node: string, counter: string, state: string, text: string) =>
+    ({ node, counter, ok: true, plugin: { state, text } }) as Schemas["Check"];
+  const checks = [
+    check("web01", "load", "warning", "load 3"),
+    check("web01", "disk", "critical", "1% free"),
+    check("web02", "disk", "critical", "2% free"),
+  ];
+  expect(texts({ checks })).toEqual([
+    "disk critical: on web01, web02; web01 says: 1% free",
+    "load warning: on web01: load 3",
+  ]);
+});
+
 it("puts what fires before what may yet fire, and says why", () => {
   const states = [
     trigger("calm", "ok", "web01"),

@@ -40,7 +40,7 @@ export interface Known {
   states: readonly TriggerState[];
   triggers: readonly Trigger[];
   hosts: readonly NodeState[];
-  /** Readings that failed. */
+  /** Readings that failed, and plugins that report a problem. */
   checks: readonly Check[];
   windows: readonly Window[];
   /** For windows that mute hosts by their labels. */
@@ -64,7 +64,7 @@ export const CONCERN_MS = 86_400_000;
 
 /**
  * All that is not as it should be, the worst first: triggers that fire, runs that wait for a person, hosts and peers that do not
- * answer, counters that cannot be read, clusters that cannot grow, runs that failed, paused renewals.
+ * answer, plugins that report a problem, counters that cannot be read, clusters that cannot grow, runs that failed, paused renewals.
  * Concerns that are muted come last.
  */
 export function concernsOf(known: Known): Concern[] {
@@ -80,6 +80,7 @@ export function concernsOf(known: Known): Concern[] {
     ...known.held.map(ofHeld),
     ...ofHosts(away),
     ...peers.flatMap(ofPeer),
+    ...ofPlugins(checks),
     ...ofChecks(failing),
     ...known.scalings.flatMap(ofLack),
     ...undelivered(runs, now),
@@ -182,6 +183,27 @@ function ofHost(host: NodeState): Concern {
     since: host.last_contact ?? null,
     act: "Open",
   };
+}
+
+/** Nagios plugins that report a problem, the worst first, each with all hosts on which its state is the same. */
+function ofPlugins(checks: readonly Check[]): Concern[] {
+  return ["critical", "warning", "unknown"].flatMap((state) => {
+    const alerts = checks.filter(({ plugin }) => plugin?.state === state);
+    return [...new Set(alerts.map(({ counter }) => counter))].map((counter) => {
+      const same = alerts.filter((check) => check.counter === counter);
+      const [first] = same;
+      const text = same.every(({ plugin }) => plugin?.text === first?.plugin?.text) ? ":" : `; ${first?.node} says:`;
+      return {
+        id: JSON.stringify(["plugin", counter, state]),
+        what: counter,
+        to: "/outputs?failing=true",
+        state,
+        cause: `on ${listText(same.map(({ node }) => node))}${text} ${first?.plugin?.text}`,
+        since: null,
+        act: "See checks",
+      };
+    });
+  });
 }
 
 /** Counters that cannot be read, each with all hosts on which the reason is the same. */

@@ -10,6 +10,7 @@ it("says what is wrong with a node", () => {
   const away = stand("unreachable", { failing: 5, failure: { code: "authentication", detail: "no" } });
   expect(standText(away)).toBe("the host refuses the log-in");
   expect(standText(stand("failing", { failing: 2 }))).toBe("2 of 5 counters cannot be read");
+  expect(standText(stand("failing", { plugin_alerts: 1 }))).toBe("1 plugin reports a problem");
 });
 
 it("lists hosts that need somebody first, and finds them by any of their words and labels", () => {

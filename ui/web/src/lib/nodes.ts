@@ -14,12 +14,17 @@ export function severity({ states: [worst = ""] }: Health): number | null {
 }
 
 /** The state of a node in words. */
-export function standText({ state, failure, counters, failing }: NodeState): string {
+export function standText({ state, failure, counters, failing, plugin_alerts: alerts }: NodeState): string {
   switch (state) {
     case "unreachable":
       return failureText(failure?.code ?? state);
     case "failing":
-      return `${failing} of ${plural(counters, "counter")} cannot be read`;
+      return [
+        failing > 0 && `${failing} of ${plural(counters, "counter")} cannot be read`,
+        alerts && `${plural(alerts, "plugin")} ${alerts === 1 ? "reports" : "report"} a problem`,
+      ]
+        .filter(Boolean)
+        .join(", ");
     case "not-read":
       return "not read";
     default:
