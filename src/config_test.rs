@@ -33,6 +33,14 @@ fn flags_win_over_the_environment_and_that_over_the_file() {
 }
 
 #[test]
+fn settings_are_read_as_people_type_them() {
+    let mut layers = Layers::default();
+    layers.add_yaml("data_dir: /x\ngrace: 1 min 30 s\nallow_unconfined: yes\nlabels:\n", "peer.yaml");
+    let config = layers.read().unwrap();
+    assert_eq!((config.grace, config.allow_unconfined), (Duration::from_secs(90), true));
+}
+
+#[test]
 fn every_mistake_is_told_at_once_with_its_place() {
     let mut layers = Layers::default();
     layers.add_yaml("datadir: /x\ngrace: soon\nlog: {a: b}\n", "peer.yaml");

@@ -5,9 +5,13 @@
 //!
 //! Peers may know different rules for time zones, so only the leader computes the times that enter the log.
 
+mod spelling;
+
 use cronexpr::Crontab;
 use jiff::tz::{AmbiguousOffset, TimeZone};
 use rscaler_raft::model::{Times, Timestamp};
+
+pub(crate) use spelling::normalize;
 
 /// The times of a line of a crontab.
 pub struct Cron {

@@ -9,6 +9,7 @@
 pub mod client;
 pub mod context;
 pub mod cron;
+pub mod documents;
 pub mod error;
 #[cfg(any(test, feature = "fuzz"))]
 #[doc(hidden)]

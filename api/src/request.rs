@@ -21,6 +21,7 @@ use crate::access::{ADMINISTER, Access, Permit};
 use crate::auth::{self, Caller};
 use crate::bodies::{BodyRoom, Client};
 use crate::context::Context;
+use crate::documents::{self, Node};
 use crate::error::Problem;
 pub(crate) use crate::query::{Query, unescape};
 use crate::shared::Shared;
@@ -327,6 +328,11 @@ impl Request {
         also: Option<&str>,
     ) -> Result<serde_json::Value, Problem> {
         json_of(&self.json_body(bytes_max, also).await?)
+    }
+
+    /// Like [`Request::json_value`], for a configuration document.
+    pub(crate) async fn document(&mut self, bytes_max: usize, also: Option<&str>) -> Result<Node, Problem> {
+        Ok(documents::parse_json_body(&self.json_body(bytes_max, also).await?)?)
     }
 
     /// Reads a JSON body without parsing it.

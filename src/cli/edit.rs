@@ -10,7 +10,8 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use rscaler_api::client::Client;
-use rscaler_api::types::{Kind, Name, UniqueFields};
+use rscaler_api::documents;
+use rscaler_api::types::{Kind, Name};
 use serde_json::Value;
 
 use super::complete;
@@ -41,14 +42,17 @@ const INTRODUCTION: &str = "Save and leave to change it; leave it as it is to ch
 pub(crate) async fn edit(client: &Client, args: EditArgs) -> Done {
     let (kind, name) = (args.kind, args.name.as_str());
     let (mut present, mut version) = read(client, kind, name).await?;
-    let before = parsed(&present)?;
+    let before = parsed(kind, &present)?;
     let file = Draft::new(kind, name)?;
     let mut notes = vec![INTRODUCTION.to_string()];
     let mut text = present.clone();
     loop {
         std::fs::write(&file.path, with_notes(&notes, &text))?;
         let edited = match run_editor(&file.path) {
-            Ok(()) => without_notes(&std::fs::read_to_string(&file.path)?),
+            Ok(()) => match documents::decode(&std::fs::read(&file.path)?) {
+                Ok(edited) => without_notes(&edited),
+                Err(error) => return Err(file.kept_where(true, Failure::Failed(error.to_string()))),
+            },
             Err(failure) => return Err(file.kept_where(text != present, failure)),
         };
         let again = notes.len() > 1;
@@ -62,7 +66,7 @@ pub(crate) async fn edit(client: &Client, args: EditArgs) -> Done {
             );
         }
         text = edited;
-        let put = match parsed(&text) {
+        let put = match parsed(kind, &text) {
             Ok(body) if body == before => {
                 eprintln!("nothing was changed");
                 return Ok(());
@@ -93,7 +97,7 @@ pub(crate) async fn edit(client: &Client, args: EditArgs) -> Done {
         eprintln!("rscaler: {why}");
         if !ask_again()? {
             let said = Failure::Failed("nothing was changed".to_string());
-            let advice = if failure.is_version_moved() { EDIT_AGAIN } else { advice(&before, &text) };
+            let advice = if failure.is_version_moved() { EDIT_AGAIN } else { advice(kind, &before, &text) };
             return Err(file.kept_with(true, said, advice));
         }
     }
@@ -104,23 +108,24 @@ async fn read(client: &Client, kind: Kind, name: &str) -> Result<(String, Option
     let mut object: Value = client.get(kind, name).await?;
     let version = object["version"].as_u64();
     if let Some(fields) = object.as_object_mut() {
-        for made in ["version", "created", "updated", "bytes", "sha256"] {
+        for made in kind::COMPUTED {
             fields.remove(made);
         }
     }
     Ok((output::yaml(&document(kind, &object))?, version))
 }
 
-fn parsed(text: &str) -> Result<Value, Failure> {
-    let UniqueFields(document) = serde_norway::from_str(text)
-        .map_err(|error| Failure::Failed(format!("this is not YAML: {error}")))?;
-    Ok(document)
+fn parsed(kind: Kind, text: &str) -> Result<Value, Failure> {
+    match documents::parse(text).map_err(|error| Failure::Failed(error.to_string()))?.as_slice() {
+        [document] => Ok(document.to_document_of(kind)),
+        all => Err(Failure::Failed(format!("one document is needed, not {}", all.len()))),
+    }
 }
 
 /// What to do with an edit that was refused.
-fn advice(before: &Value, text: &str) -> &'static str {
+fn advice(kind: Kind, before: &Value, text: &str) -> &'static str {
     let is_same = |after: Value| ["kind", "name"].iter().all(|field| after[*field] == before[*field]);
-    if parsed(text).map_or(true, is_same) { APPLY } else { KEEP_NAME }
+    if parsed(kind, text).map_or(true, is_same) { APPLY } else { KEEP_NAME }
 }
 
 fn with_notes(notes: &[String], text: &str) -> String {
@@ -232,14 +237,14 @@ mod tests {
 
     #[test]
     fn text_with_another_name_is_not_recommended_to_apply() {
-        let before = parsed("kind: cluster\nname: tidy").unwrap();
+        let before = parsed(Kind::Cluster, "kind: cluster\nname: tidy").unwrap();
         for (text, expected) in [
             ("kind: cluster\nname: tidy\nlabels: 2 minutes", APPLY),
             ("kind: [", APPLY),
             ("kind: cluster\nname: tidy9", KEEP_NAME),
             ("kind: node\nname: tidy", KEEP_NAME),
         ] {
-            assert_eq!(advice(&before, text), expected, "{text}");
+            assert_eq!(advice(Kind::Cluster, &before, text), expected, "{text}");
         }
     }
 

@@ -1,7 +1,7 @@
 //! Kinds of configuration objects: their names on the command line, the columns of their tables, and their documents.
 
 use clap::ValueEnum;
-use clap::builder::{EnumValueParser, PossibleValue, TypedValueParser};
+use clap::builder::{EnumValueParser, PossibleValue, PossibleValuesParser, TypedValueParser};
 use rscaler_api::types::Kind;
 use serde_json::Value;
 
@@ -9,6 +9,9 @@ use super::output::{Column, ago, cell, coloured, field, moment, printable, short
 
 /// The most characters of a reason in the table of nodes.
 const REASON_SHOWN_MAX: usize = 48;
+
+/// The fields that the control plane sets.
+pub(crate) const COMPUTED: [&str; 5] = ["bytes", "sha256", "version", "created", "updated"];
 
 /// A kind as an argument: its name in the plural, in the singular, or a short form.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -41,6 +44,20 @@ pub(crate) fn of(word: &str) -> Option<Kind> {
 /// Reads the argument that names a kind.
 pub(crate) fn parser() -> impl TypedValueParser<Value = Kind> {
     EnumValueParser::<KindArg>::new().map(|KindArg(kind)| kind)
+}
+
+/// One kind, or all of them.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Kinds {
+    One(Kind),
+    All,
+}
+
+/// Reads an argument that names a kind, or is `all`.
+pub(crate) fn parser_with_all() -> impl TypedValueParser<Value = Kinds> {
+    let kinds = KindArg::value_variants().iter().filter_map(KindArg::to_possible_value);
+    PossibleValuesParser::new(kinds.chain([PossibleValue::new("all")]))
+        .map(|word| of(&word).map_or(Kinds::All, Kinds::One))
 }
 
 /// The columns of a table of objects of this kind.
@@ -186,12 +203,12 @@ pub(crate) fn condition(trigger: &Value) -> String {
 /// The document of an object: its kind, then its fields in the order in which people write them.
 pub(crate) fn document(kind: Kind, object: &Value) -> serde_norway::Mapping {
     const FIRST: [&str; 3] = ["name", "description", "labels"];
-    const LAST: [&str; 5] = ["bytes", "sha256", "version", "created", "updated"];
     let mut document = serde_norway::Mapping::new();
     document.insert("kind".into(), kind.as_str().into());
     let Some(fields) = object.as_object() else { return document };
-    let between = fields.keys().map(String::as_str).filter(|key| !FIRST.contains(key) && !LAST.contains(key));
-    for key in FIRST.into_iter().chain(between).chain(LAST) {
+    let between =
+        fields.keys().map(String::as_str).filter(|key| !FIRST.contains(key) && !COMPUTED.contains(key));
+    for key in FIRST.into_iter().chain(between).chain(COMPUTED) {
         if let Some(value) = fields.get(key)
             && let Ok(value) = serde_norway::to_value(value)
         {

@@ -4,14 +4,15 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 
 use clap::Args;
-use rscaler_api::client::{Client, ITEMS_MAX};
+use rscaler_api::client::{Client, Error, ITEMS_MAX};
 use rscaler_api::types::{ApplyOptions, Difference, Kind, Name};
 use serde_json::{Value, json};
 
 use super::complete;
 use super::confirm;
+use super::export;
 use super::failure::{Done, Failure, field_of};
-use super::kind::{self, document};
+use super::kind::{self, Kinds, document};
 use super::output::{self, Format, cell, field, shortened};
 use super::sort;
 use super::sources::Sources;
@@ -38,9 +39,9 @@ pub(crate) struct ApplyArgs {
 
 #[derive(Args, Debug)]
 pub(crate) struct GetArgs {
-    /// The kind of the objects
-    #[arg(value_parser = kind::parser())]
-    kind: Kind,
+    /// The kind of the objects, or `all`: with `-o yaml`, that exports the configuration
+    #[arg(value_parser = kind::parser_with_all())]
+    kind: Kinds,
     /// The name of one object. Default: all objects of the kind
     #[arg(value_parser = values::name, add = complete::names_of_kind())]
     name: Option<Name>,
@@ -74,9 +75,9 @@ pub(crate) async fn apply(client: &Client, format: Format, args: ApplyArgs) -> D
         eprintln!("there are no documents: nothing was changed");
         return Ok(());
     }
-    let documents = sources.joined();
+    let documents = sources.documents();
     let apply = async |options| {
-        client.apply(documents.clone(), &options).await.map_err(|error| sources.explain(error.into()))
+        client.apply_values(&documents, &options).await.map_err(|error| sources.explain(error.into()))
     };
     if args.prune && !args.dry_run {
         let plan = apply(ApplyOptions { dry_run: true, prune: true, selector: None }).await?;
@@ -132,16 +133,23 @@ fn describe(difference: &Difference) -> String {
 
 /// Runs `rscaler get`. JSON and YAML are documents that `apply` takes.
 pub(crate) async fn get(client: &Client, format: Format, args: GetArgs) -> Done {
+    let kind = match args.kind {
+        Kinds::One(kind) => kind,
+        Kinds::All if args.name.is_some() || args.sort.is_some() => {
+            return Err(Failure::Usage("a name and --sort go with one kind, not with `all`".to_string()));
+        }
+        Kinds::All => return get_all(client, format, args.label.as_deref()).await,
+    };
     if let Some(name) = &args.name {
-        let object = client.get(args.kind, name.as_str()).await?;
+        let object = client.get(kind, name.as_str()).await?;
         return match format {
-            Format::Json => output::object(format, &with_kind(args.kind, object)),
-            Format::Table | Format::Yaml => output::documents(&[document(args.kind, &object)]),
+            Format::Json => output::object(format, &with_kind(kind, object)),
+            Format::Table | Format::Yaml => output::documents(&[document(kind, &object)]),
         };
     }
-    let column = args.sort.as_deref().map(|title| sort::column(args.kind, title)).transpose()?;
-    let mut items: Vec<Value> = client.list(args.kind, args.label.as_deref(), ITEMS_MAX).await?;
-    let needs_states = args.kind == Kind::Node && (format == Format::Table || column.is_some());
+    let column = args.sort.as_deref().map(|title| sort::column(kind, title)).transpose()?;
+    let mut items: Vec<Value> = client.list(kind, args.label.as_deref(), ITEMS_MAX).await?;
+    let needs_states = kind == Kind::Node && (format == Format::Table || column.is_some());
     if needs_states {
         add_states(client, &mut items).await?;
     }
@@ -149,23 +157,49 @@ pub(crate) async fn get(client: &Client, format: Format, args: GetArgs) -> Done 
         sort::by(column, &mut items);
     }
     if format == Format::Table {
-        return output::items(format, &items, kind::columns(args.kind));
+        return output::items(format, &items, kind::columns(kind));
     }
     if needs_states {
         remove_states(&mut items);
     }
-    if args.kind == Kind::File {
+    if kind == Kind::File {
         // A list of files is without their contents.
         for item in &mut items {
             *item = client.get(Kind::File, &field(item, "name")).await?;
         }
     }
     if format == Format::Json {
-        let items: Vec<Value> = items.into_iter().map(|item| with_kind(args.kind, item)).collect();
+        let items: Vec<Value> = items.into_iter().map(|item| with_kind(kind, item)).collect();
         return output::items(format, &items, &[]);
     }
-    let documents: Vec<_> = items.iter().map(|item| document(args.kind, item)).collect();
+    let documents: Vec<_> = items.iter().map(|item| document(kind, item)).collect();
     output::documents(&documents)
+}
+
+/// Runs `rscaler get all`: a table for each kind that has objects, or an export.
+async fn get_all(client: &Client, format: Format, selector: Option<&str>) -> Done {
+    let mut lists = Vec::new();
+    for kind in Kind::ALL {
+        match client.list::<Value>(kind, selector, ITEMS_MAX).await {
+            Ok(items) => lists.push((kind, items)),
+            Err(Error::Problem(problem)) if problem.status == 403 && kind.is_of_access() => {
+                eprintln!("left out: {}, which you may not read", kind.plural());
+            }
+            Err(error) => return Err(error.into()),
+        }
+    }
+    if format != Format::Table {
+        return export::print(client, format, lists).await;
+    }
+    for (kind, mut items) in lists.into_iter().filter(|(_, items)| !items.is_empty()) {
+        if kind == Kind::Node {
+            add_states(client, &mut items).await?;
+        }
+        output::say(&format!("{}:", kind.plural()))?;
+        output::items(format, &items, kind::columns(kind))?;
+        output::say("")?;
+    }
+    Ok(())
 }
 
 /// Adds its state to the document of each node.
@@ -188,7 +222,7 @@ fn remove_states(nodes: &mut [Value]) {
     }
 }
 
-fn with_kind(kind: Kind, mut object: Value) -> Value {
+pub(super) fn with_kind(kind: Kind, mut object: Value) -> Value {
     if let Some(fields) = object.as_object_mut() {
         fields.insert("kind".to_string(), kind.as_str().into());
     }

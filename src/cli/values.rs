@@ -82,7 +82,7 @@ mod tests {
         for (refused, says) in [
             (name("Web 01").err(), "such as web-01"),
             (actor("ada").err(), "user/NAME"),
-            (duration("1week").err(), "such as 90s, 5m, 1h30m or 7d"),
+            (duration("1month").err(), "such as 90s, 5m, 1h30m or 7d"),
             (expiry("soon").err(), "such as 90d, or a time"),
             (count("0").err(), "from 1 on"),
             (count("many").err(), "from 1 on"),

@@ -7,6 +7,8 @@ use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use rscaler_api::documents::{decode, parse_flag};
+use rscaler_api::types::Span;
 use rscaler_raft::consensus::Timers;
 use rscaler_raft::identity::is_taken;
 use rscaler_raft::model::Capabilities;
@@ -67,6 +69,7 @@ impl Layers {
         };
         for (name, value) in entries {
             let text = match value {
+                serde_norway::Value::Null if SETTINGS.iter().any(|(known, _)| *known == name) => continue,
                 serde_norway::Value::String(text) => text,
                 serde_norway::Value::Bool(flag) => flag.to_string(),
                 serde_norway::Value::Number(number) => number.to_string(),
@@ -226,7 +229,7 @@ impl Layers {
     }
 
     fn within(&mut self, name: &'static str, min: Duration, max: Duration) -> Option<Duration> {
-        self.parse(name, |text| match duration(text) {
+        self.parse(name, |text| match text.parse::<Span>().ok().map(Duration::from) {
             Some(time) if (min..=max).contains(&time) => Ok(time),
             Some(_) => Err(format!("`{text}` is not between {min:?} and {max:?}")),
             None => Err(format!("`{text}` is not a duration: use a number with ms, s, m or h, such as 90s")),
@@ -320,7 +323,7 @@ fn read_file(path: &Path) -> std::io::Result<String> {
             "it has {bytes} bytes, at most {FILE_BYTES_MAX} are read"
         )));
     }
-    std::fs::read_to_string(path)
+    Ok(decode(&std::fs::read(path)?).map_err(std::io::Error::other)?.into_owned())
 }
 
 /// The known setting whose name is most similar to `name`, if there is a similar one.
@@ -336,7 +339,7 @@ fn nearest(name: &str) -> Option<&'static str> {
 }
 
 fn boolean(text: &str) -> Result<bool, String> {
-    text.parse().map_err(|_| format!("`{text}` is neither true nor false"))
+    parse_flag(text).ok_or_else(|| format!("`{text}` is neither true nor false"))
 }
 
 /// Parses `none` or the path of a Python interpreter.
@@ -398,18 +401,4 @@ fn machine_name() -> String {
         text.trim().to_lowercase().chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '-' }).collect();
     let name = name.trim_matches('-');
     peer_name(&name[..name.len().min(63)]).unwrap_or_else(|_| "peer".to_string())
-}
-
-/// Parses a duration such as `90s`, `5m`, `250ms` or `1h`.
-fn duration(text: &str) -> Option<Duration> {
-    let digits = text.find(|c: char| !c.is_ascii_digit())?;
-    let number: u64 = text[..digits].parse().ok()?;
-    let unit_ms: u64 = match &text[digits..] {
-        "ms" => 1,
-        "s" => 1000,
-        "m" => 60_000,
-        "h" => 3_600_000,
-        _ => return None,
-    };
-    number.checked_mul(unit_ms).map(Duration::from_millis)
 }

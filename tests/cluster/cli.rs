@@ -137,10 +137,10 @@ async fn an_edit_is_taken_or_kept_in_a_file() {
     assert_eq!(changed.status.code(), Some(0), "{}", stderr(&changed));
     assert!(plane.cli_ok(&["get", "cluster", "web"]).contains("description: of the shop"));
 
-    let broken = edit(&plane, "echo 'description: [' >> \"$1\"");
+    let broken = edit(&plane, "echo 'labels: [' >> \"$1\"");
     assert_eq!(broken.status.code(), Some(1));
     assert!(stderr(&broken).contains("not YAML"), "{}", stderr(&broken));
-    assert!(kept(&stderr(&broken)).contains("description: ["));
+    assert!(kept(&stderr(&broken)).contains("labels: ["));
 
     let unknown = edit(&plane, "echo 'colour: red' >> \"$1\"");
     assert_eq!(unknown.status.code(), Some(1));

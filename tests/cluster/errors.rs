@@ -48,7 +48,7 @@ async fn the_cli_says_what_is_wrong_and_exits_as_documented() {
         (vec!["get", "nodes", "--sort", "colour"], 2, "last-contact"),
         (vec!["frobnicate"], 2, "frobnicate"),
         (vec!["run", "--node", "nothing", "--", "true"], 1, "nothing"),
-        (vec!["query", "load1", "--cluster", "web", "--since", "1week"], 2, "such as 90s, 5m, 1h30m or 7d"),
+        (vec!["query", "load1", "--cluster", "web", "--since", "1month"], 2, "such as 90s, 5m, 1h30m or 7d"),
         // Standard input is empty.
         (vec!["secret", "set", "key"], 2, "rscaler secret set key < FILE"),
     ] {

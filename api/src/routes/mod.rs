@@ -79,7 +79,7 @@ mod usage;
 mod watch;
 
 use endpoint::Endpoint;
-pub(crate) use resources::describe_kinds;
+pub(crate) use resources::{describe_kinds, shape_of};
 #[allow(deprecated)]
 pub use resources::hash_password;
 pub(crate) use router::filter;

@@ -15,6 +15,7 @@ use super::endpoint::Answer;
 use super::{reply, samples};
 use crate::access::{About, VIEW};
 use crate::context::Context;
+use crate::documents;
 use crate::error::Problem;
 use crate::fair::FairPermit;
 use crate::request::{Request, missing};
@@ -181,6 +182,7 @@ fn other_definition(
             .map(|error| FieldError::new(format!("/trigger{}", error.pointer), error.detail));
         Problem::invalid(under.collect())
     };
+    let document = documents::parse_json_body(document.to_string().as_bytes())?.to_document_of(Kind::Trigger);
     let draft = read_document::<Trigger>(document).map_err(under)?;
     let trigger = model::Trigger::try_from(draft.spec).map_err(under)?;
     let change = Change::Put {

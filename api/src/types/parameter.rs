@@ -19,7 +19,7 @@ pub struct Parameter {
     /// What people are shown when they are asked for it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub description: String,
-    /// The value if none is given. Write numbers in quotes.
+    /// The value if none is given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub default: Option<String>,
     /// If there are any, the value must be one of them.

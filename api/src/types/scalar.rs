@@ -11,7 +11,8 @@ use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
 use utoipa::openapi::{RefOr, SchemaFormat};
 use utoipa::{PartialSchema, ToSchema};
 
-/// A duration with units: `"90s"`, `"5m"`, `"1h30m"`, `"250ms"`, `"90d"`.
+/// A duration with units: `"90s"`, `"5m"`, `"1h30m"`, `"250ms"`, `"90d"`. It may also be written as `"5 min"`, `"1m 30s"` or
+/// `"1.5 hours"`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Hash)]
 pub struct Span(pub Duration);
 
@@ -20,9 +21,15 @@ pub struct Span(pub Duration);
 #[error("`{0}` is not a duration: write it with units, such as \"90s\", \"5m\", \"1h30m\" or \"7d\"")]
 pub struct InvalidSpan(String);
 
-/// Units with their length in ms, longest first.
-const UNITS: [(&str, u64); 6] =
-    [("w", 7 * 86_400_000), ("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1000), ("ms", 1)];
+/// Units with their length in ms and their other names, longest first. Months and years have no fixed length.
+const UNITS: [(&str, u64, &[&str]); 6] = [
+    ("w", 7 * 86_400_000, &["wk", "wks", "week", "weeks"]),
+    ("d", 86_400_000, &["day", "days"]),
+    ("h", 3_600_000, &["hr", "hrs", "hour", "hours"]),
+    ("m", 60_000, &["min", "mins", "minute", "minutes"]),
+    ("s", 1000, &["sec", "secs", "second", "seconds"]),
+    ("ms", 1, &["msec", "msecs", "millis", "millisecond", "milliseconds"]),
+];
 
 impl Span {
     /// Creates a duration of whole seconds.
@@ -46,23 +53,43 @@ impl FromStr for Span {
         let mut total_ms = 0u64;
         let mut before = u64::MAX;
         while !rest.is_empty() {
-            let digits = rest.bytes().take_while(u8::is_ascii_digit).count();
-            let (number, tail) = rest.split_at(digits);
-            let letters = tail.bytes().take_while(u8::is_ascii_alphabetic).count();
-            let (unit, tail) = tail.split_at(letters);
-            let (_, unit_ms) = UNITS.iter().find(|(name, _)| *name == unit).ok_or_else(invalid)?;
+            let (number, tail) = split_while(rest, |byte| byte.is_ascii_digit() || *byte == b'.');
+            let (unit, tail) = split_while(tail.trim_start(), u8::is_ascii_alphabetic);
+            let unit_ms = unit_ms(unit).ok_or_else(invalid)?;
             // Units must get smaller, and each may be used once: `1h30m`, not `30m1h`.
-            if *unit_ms >= before {
+            if unit_ms >= before {
                 return Err(invalid());
             }
-            before = *unit_ms;
-            let number: u64 = number.parse().map_err(|_| invalid())?;
-            let part = number.checked_mul(*unit_ms).ok_or_else(invalid)?;
-            total_ms = total_ms.checked_add(part).ok_or_else(invalid)?;
-            rest = tail;
+            before = unit_ms;
+            total_ms =
+                times(number, unit_ms).and_then(|part| total_ms.checked_add(part)).ok_or_else(invalid)?;
+            rest = tail.strip_prefix(',').unwrap_or(tail).trim_start();
+            rest = rest.strip_prefix("and ").unwrap_or(rest);
         }
         Ok(Span(Duration::from_millis(total_ms)))
     }
+}
+
+fn split_while(text: &str, is_ascii_part: fn(&u8) -> bool) -> (&str, &str) {
+    text.split_at(text.bytes().take_while(is_ascii_part).count())
+}
+
+fn unit_ms(unit: &str) -> Option<u64> {
+    // To many tools, this is a month.
+    if unit == "M" {
+        return None;
+    }
+    let unit = unit.to_ascii_lowercase();
+    let found = UNITS.iter().find(|(short, _, names)| *short == unit || names.contains(&unit.as_str()));
+    found.map(|(_, ms, _)| *ms)
+}
+
+/// A decimal number of units in ms. `None` unless that is a whole number.
+fn times(number: &str, unit_ms: u64) -> Option<u64> {
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let scale = 10u128.checked_pow(fraction.len().try_into().ok()?)?;
+    let scaled = format!("{whole}{fraction}").parse::<u128>().ok()?.checked_mul(unit_ms.into())?;
+    u64::try_from(scaled / scale).ok().filter(|_| scaled.is_multiple_of(scale))
 }
 
 impl fmt::Display for Span {
@@ -75,7 +102,7 @@ impl fmt::Display for Span {
         if left_ms < 120_000 && left_ms != 60_000 && left_ms.is_multiple_of(1000) {
             return write!(f, "{}s", left_ms / 1000);
         }
-        for (unit, unit_ms) in UNITS.iter().skip(1) {
+        for (unit, unit_ms, _) in UNITS.iter().skip(1) {
             if left_ms >= *unit_ms {
                 write!(f, "{}{unit}", left_ms / unit_ms)?;
                 left_ms %= unit_ms;
@@ -447,12 +474,24 @@ mod tests {
             ("0s", 0),
             ("0", 0),
             (" 1m500ms ", 60_500),
+            ("5 m", 300_000),
+            ("5min", 300_000),
+            ("5 min", 300_000),
+            ("5\u{a0}Minutes", 300_000),
+            ("1m 30s", 90_000),
+            ("1 hour, 2 mins and 3 sec", 3_723_000),
+            ("1H", 3_600_000),
+            ("1.5h", 5_400_000),
+            ("0.5 days", 43_200_000),
+            (".25s", 250),
+            ("2 weeks", 14 * 86_400_000),
         ] {
             assert_eq!(text.parse::<Span>().unwrap().0.as_millis(), ms, "{text}");
         }
-        for bad in
-            ["", "5", "m", "5 m", "-5m", "1.5h", "30m1h", "1m1m", "5min", "99999999999999999999s", "5µs"]
-        {
+        let wrong =
+            ["", "5", "m", "-5m", "30m1h", "1m1m", "99999999999999999999s", "5µs", "0.5ms", "1.2.3s", ".s"];
+        let ambiguous = ["5M", "1 month", "1y", "1h30", "1:30", "1,500s", "1 500s", "1h and"];
+        for bad in wrong.into_iter().chain(ambiguous) {
             assert!(bad.parse::<Span>().is_err(), "{bad}");
         }
         assert!("5w5w".parse::<Span>().is_err());

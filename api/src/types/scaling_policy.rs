@@ -8,7 +8,7 @@ use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
 use super::{Aggregate, Document, FieldError, Fields, Filter, Operator, Span};
-use crate::cron::Cron;
+use crate::cron::{Cron, normalize};
 
 /// Keeps the number of a cluster's nodes between two bounds, as its rules ask for. It grows if any rule wants more nodes, and
 /// shrinks only if all rules are content with fewer. Each cluster has at most one policy.
@@ -292,6 +292,7 @@ impl ScalingRule {
             }
             ScalingRule::Forecast { ahead, act } => model::ScalingRule::Forecast { ahead: ahead.into(), act },
             ScalingRule::Schedule { cron, time_zone, min, max, desired } => {
+                let cron = normalize(&cron).map_err(|why| ("cron", why))?;
                 Cron::new(&cron, &time_zone)?;
                 model::ScalingRule::Schedule { cron, time_zone, min, max, desired }
             }

@@ -4,14 +4,14 @@ use utoipa::ToSchema;
 
 use super::variants::same_variants;
 use super::{Document, FieldError, Fields, RunState, Span, Step, Time};
-use crate::cron::Calendar;
+use crate::cron::{Calendar, normalize};
 
 /// Runs actions at certain times. Give `cron` or `every`.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Schedule {
-    /// The five fields of a crontab: minute, hour, day of the month, month, day of the week. If daylight saving skips a fixed time, it
-    /// runs right after the change; if it repeats one, it runs once.
+    /// The five fields of a crontab: minute, hour, day of the month, month, day of the week. Or a nickname, such as `@daily`.
+    /// If daylight saving skips a fixed time, it runs right after the change; if it repeats one, it runs once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = "0 3 * * *")]
     pub cron: Option<String>,
@@ -87,6 +87,7 @@ impl Document for Schedule {
         let wrong = |field: &str, detail: &str| Err(vec![FieldError::new(format!("/{field}"), detail)]);
         let times = match (self.cron, self.time_zone, self.every) {
             (Some(cron), zone, None) => {
+                let cron = normalize(&cron).map_err(|why| vec![FieldError::new("/cron", why)])?;
                 Times::Cron { cron, time_zone: zone.unwrap_or_else(|| "UTC".to_string()) }
             }
             (None, None, Some(every)) => Times::Every(every.into()),

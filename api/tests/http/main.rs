@@ -8,6 +8,7 @@ mod client;
 mod consensus;
 mod credentials;
 mod description;
+mod documents;
 mod grants;
 mod limits;
 mod mistakes;

@@ -32,7 +32,7 @@ async fn a_wrong_field_is_pointed_at() {
         ("nodes", json!({"name": "x", "cluster": "web", "hostname": "h", "port": 0}), "/port", "1 to 65535"),
         (
             "nodes",
-            json!({"name": "x", "cluster": "web", "hostname": "h", "port": "22"}),
+            json!({"name": "x", "cluster": "web", "hostname": "h", "port": "ssh"}),
             "/port",
             "give a port, 1 to 65535",
         ),
@@ -226,7 +226,7 @@ async fn a_wrong_field_is_pointed_at() {
         ),
         (
             "triggers",
-            json!({"name": "x", "cluster": "web", "when": [{"counter": "load1", "op": ">", "threshold": "4"}],
+            json!({"name": "x", "cluster": "web", "when": [{"counter": "load1", "op": ">", "threshold": "4,5"}],
                 "steps": [{"action": "tidy", "target": "cluster"}]}),
             "/when/0/threshold",
             "give a number",

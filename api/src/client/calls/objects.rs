@@ -80,6 +80,15 @@ impl Client {
             .await
     }
 
+    /// Like [`Client::apply`], for documents that are already parsed.
+    pub async fn apply_values(
+        &self,
+        documents: &[Value],
+        options: &ApplyOptions,
+    ) -> Result<ApplyAnswer, Error> {
+        self.fetch(Call::post("/api/v1/apply").json(&documents)?.filter(options)?).await
+    }
+
     /// The OpenAPI description of the peer's API, with the fields of every kind.
     pub async fn openapi(&self) -> Result<Value, Error> {
         self.fetch(Call::get("/api/openapi.json")).await

@@ -4,19 +4,16 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use rscaler_raft::model::{Kind, Name};
-use serde::Deserialize;
 use serde_json::Value;
 use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{ArrayBuilder, ObjectBuilder, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
+use crate::documents::{self, Node};
 use crate::error::Problem;
-use crate::types::{FieldError, NAME_PATTERN, UniqueFields};
+use crate::types::{FieldError, NAME_PATTERN};
 
 const DOCUMENTS_MAX: usize = 10_000;
-/// Maximum number of values in a body. Each takes some hundred bytes of memory while the body is parsed, even if its
-/// text is short.
-const VALUES_MAX: usize = 1_000_000;
 const YAML: [&str; 4] = ["application/yaml", "application/x-yaml", "text/yaml", "text/x-yaml"];
 
 /// The OpenAPI schema of such bodies.
@@ -69,49 +66,15 @@ fn parse(media: Option<&str>, body: &Bytes) -> Result<Vec<Value>, Problem> {
             )));
         }
     };
-    if values_at_most(body) > VALUES_MAX {
-        return Err(Problem::too_large(format!(
-            "the body has more than {VALUES_MAX} commas, colons and lines: send it in parts, and large files by \
-             PUT /api/v1/files/NAME/content"
-        )));
-    }
-    let mut documents = Vec::new();
-    if yaml {
-        let text = std::str::from_utf8(body)
-            .map_err(|error| Problem::malformed(format!("this is not UTF-8: {error}")))?;
-        for (position, document) in serde_norway::Deserializer::from_str(text).enumerate() {
-            let UniqueFields(value) = UniqueFields::deserialize(document).map_err(|error| {
-                Problem::malformed(format!("document {} is not YAML: {error}", position + 1))
-            })?;
-            match value {
-                Value::Null => {}
-                Value::Array(items) => documents.extend(items),
-                value => documents.push(value),
-            }
-        }
-    } else {
-        for value in serde_json::Deserializer::from_slice(body).into_iter::<UniqueFields>() {
-            let UniqueFields(value) =
-                value.map_err(|error| Problem::malformed(format!("this is not JSON: {error}")))?;
-            match value {
-                Value::Array(items) => documents.extend(items),
-                value => documents.push(value),
-            }
-        }
-    }
+    let text = documents::decode(body)?;
+    let documents = if yaml { documents::parse(&text)? } else { documents::parse_json(&text)? };
     if documents.is_empty() {
         return Err(Problem::malformed("there is no document in the body"));
     }
     if documents.len() > DOCUMENTS_MAX {
         return Err(Problem::too_large(format!("at most {DOCUMENTS_MAX} documents at once")));
     }
-    Ok(documents)
-}
-
-/// An upper limit for the number of values in a body. It counts the characters that separate values. Those within texts
-/// are counted as well, because nothing has been parsed yet.
-fn values_at_most(body: &[u8]) -> usize {
-    body.iter().filter(|byte| matches!(byte, b',' | b':' | b'\n' | b'[' | b'{' | b'?')).count()
+    Ok(documents.iter().map(Node::to_document).collect())
 }
 
 /// Determines the kind and name of each document.
@@ -155,7 +118,7 @@ fn identify(documents: Vec<Value>) -> Result<Vec<Wanted>, Problem> {
                     let detail = if said.is_string() {
                         error.to_string()
                     } else {
-                        "a name is text: put it in quotes".to_string()
+                        "a name is text, such as web-01".to_string()
                     };
                     fail("/name", detail);
                     continue;
@@ -210,26 +173,10 @@ mod tests {
     }
 
     #[test]
-    fn a_body_of_a_million_values_is_refused_before_it_is_read() {
-        for (media, body) in [
-            ("application/yaml", format!("[{}]", "a,".repeat(VALUES_MAX))),
-            ("application/yaml", "- \n".repeat(VALUES_MAX + 1)),
-            ("application/json", format!("[{}0]", "0,".repeat(VALUES_MAX))),
-        ] {
-            let problem = parse(Some(media), &Bytes::from(body)).unwrap_err();
-            assert_eq!(problem.status, 413, "{}", problem.detail);
-        }
-    }
-
-    #[test]
-    fn yaml_that_unfolds_without_end_is_refused() {
-        let mut bomb = String::from("a0: &a0 [x, x, x, x, x, x, x, x, x, x]\n");
-        for level in 1..9 {
-            let before = level - 1;
-            let many = vec![format!("*a{before}"); 10].join(", ");
-            bomb.push_str(&format!("a{level}: &a{level} [{many}]\n"));
-        }
-        assert_eq!(parse(None, &Bytes::from(bomb)).unwrap_err().status, 400);
+    fn a_body_of_a_million_values_is_too_large() {
+        let body = format!("[{}0]", "0,".repeat(1_000_000));
+        let problem = parse(Some("application/json"), &Bytes::from(body)).unwrap_err();
+        assert_eq!(problem.status, 413, "{}", problem.detail);
     }
 
     proptest! {

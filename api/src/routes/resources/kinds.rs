@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use utoipa::ToSchema;
 
 use super::Detail;
+use crate::documents::Shape;
 use crate::error::Problem;
 use crate::routes::endpoint::Endpoint;
 use crate::types::{
@@ -23,6 +24,7 @@ pub(super) struct DocumentType {
     pub(super) render: fn(&Name, &Object, Detail) -> Result<Value, Problem>,
     /// The name of its schema in the OpenAPI description.
     schema: fn() -> Cow<'static, str>,
+    shape: fn() -> Shape,
     group: Group,
     /// What one object is called within a sentence.
     one: &'static str,
@@ -75,11 +77,17 @@ impl DocumentType {
             read: read::<T>,
             render: render::<T>,
             schema: <T as ToSchema>::name,
+            shape: Shape::of::<Resource<T>>,
             group,
             one,
             title,
         }
     }
+}
+
+/// What the fields of a kind take.
+pub(crate) fn shape_of(kind: Kind) -> Shape {
+    (DocumentType::of(kind).shape)()
 }
 
 /// All kinds by group, for `x-kinds` in the OpenAPI description. The web UI generates its table of kinds from this.

@@ -26,7 +26,7 @@ use convert::{Detail, render};
 pub(crate) use difference::revised_fields;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use fuzz::fuzz_documents;
-pub(crate) use kinds::describe_kinds;
+pub(crate) use kinds::{describe_kinds, shape_of};
 pub(crate) use token::{derive_secret, token_text};
 #[allow(deprecated)]
 pub use user::hash_password;

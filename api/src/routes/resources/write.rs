@@ -11,7 +11,7 @@ use warp::reply::Response;
 use super::convert::{self, Prepared};
 use super::{Detail, reply, ssh_keys};
 use crate::error::Problem;
-use crate::request::{Guard, Request, json_of, labels, missing};
+use crate::request::{Guard, Request, labels, missing};
 use crate::routes::endpoint::Answer;
 use crate::types::{Draft, FieldError, Fields};
 
@@ -25,8 +25,8 @@ fn bytes_max(kind: Kind, request: &Request) -> usize {
 
 pub(super) async fn create(kind: Kind, mut request: Request) -> Answer {
     request.query()?.finish()?;
-    let body = request.json_value(bytes_max(kind, &request), None).await?;
-    let draft = convert::read(kind, body).map_err(Problem::invalid)?;
+    let body = request.document(bytes_max(kind, &request), None).await?;
+    let draft = convert::read(kind, body.to_document_of(kind)).map_err(Problem::invalid)?;
     let name = draft.name.clone().ok_or_else(|| Problem::field("/name", "this field is needed"))?;
     let seed = request.seed(0)?;
     let prepared = convert::prepare(&request.ctx, kind, &name, draft.spec, None, seed, &[]).await?;
@@ -41,11 +41,10 @@ pub(super) async fn put(kind: Kind, mut request: Request) -> Answer {
     request.query()?.finish()?;
     let name = request.name(0, kind)?;
     let guard = request.guard()?;
-    let body = request.json_bytes(bytes_max(kind, &request)).await?;
+    let body = request.document(bytes_max(kind, &request), None).await?;
     let mut tried = 0;
     loop {
-        // A second try is rare, so it parses the body again, and the first one needs no copy.
-        let draft = read_named(kind, &name, json_of(&body)?)?;
+        let draft = read_named(kind, &name, body.to_document_of(kind))?;
         let existing = present(&request, kind, &name)?;
         match replace(&request, kind, &name, draft, existing, guard, tried).await {
             Err(problem) if problem.is_version_moved() && guard == Guard::None && tried + 1 < TRIES_MAX => {
@@ -72,14 +71,15 @@ pub(super) async fn patch(kind: Kind, mut request: Request) -> Answer {
             "a patch changes an existing object: If-None-Match cannot be used here",
         ));
     }
-    let patch = request.json_value(bytes_max(kind, &request), Some("application/merge-patch+json")).await?;
-    if !patch.is_object() {
-        return Err(Problem::field("", "a merge patch is an object"));
-    }
+    let body = request.document(bytes_max(kind, &request), Some("application/merge-patch+json")).await?;
     let mut tried = 0;
     loop {
         let existing = present(&request, kind, &name)?.ok_or_else(|| missing(kind, &name))?;
         let mut document = convert::render(&name, &existing, Detail::Whole)?;
+        let patch = body.to_patch(kind, &document);
+        if !patch.is_object() {
+            return Err(Problem::field("", "a merge patch is an object"));
+        }
         patch_file(&patch, &mut document);
         merge(&mut document, &patch);
         let draft = read_named(kind, &name, document)?;

@@ -1,7 +1,9 @@
 /** A document that is edited as text. The text is kept even while it is not valid YAML. */
 
+import { fittedToFields, valuesAsTyped } from "./asTyped";
 import { placeText } from "./fieldNames";
 import { fromPointer } from "./pointer";
+import type { Field } from "./schema";
 
 type Yaml = typeof import("yaml");
 type Value = Record<string, unknown>;
@@ -20,18 +22,20 @@ export interface Mistake {
 }
 
 /** The value of a text, or the mistakes in it. */
-export function parse(yaml: Yaml, text: string): { value: Value } | { mistakes: Mistake[] } {
-  const document = yaml.parseDocument(text);
-  if (document.errors.length > 0) {
+export function parse(yaml: Yaml, text: string, fields: Field[] = []): { value: Value } | { mistakes: Mistake[] } {
+  const document = yaml.parseDocument(text, { merge: true });
+  // YAML reserves `@`, but has no use for it, so `cron: @daily` is clear.
+  const errors = document.errors.filter(({ code, pos }) => code !== "BAD_SCALAR_START" || text[pos[0]] !== "@");
+  if (errors.length > 0) {
     return {
-      mistakes: document.errors.map(({ pos, message }) => ({ at: pos[0], text: message.split("\n")[0] ?? "" })),
+      mistakes: errors.map(({ pos, message }) => ({ at: pos[0], text: message.split("\n")[0] ?? "" })),
     };
   }
   try {
-    const read: unknown = document.toJS();
+    const read = valuesAsTyped(yaml, document);
     if (read !== null && typeof read === "object" && !Array.isArray(read)) {
       const { kind: _kind, ...value } = read as Value;
-      return { value };
+      return { value: fittedToFields(value, fields) };
     }
     return { mistakes: [{ at: 0, text: "This is not a document: it has no fields such as `name: web`." }] };
   } catch (error) {
@@ -61,8 +65,8 @@ export function mistakesIn(yaml: Yaml, text: string, refused: ReadonlyMap<string
 }
 
 /** The draft for a typed text that replaces the value `before`. */
-export function typed(yaml: Yaml, text: string, before: Value): Draft {
-  const read = parse(yaml, text);
+export function typed(yaml: Yaml, text: string, before: Value, fields: Field[] = []): Draft {
+  const read = parse(yaml, text, fields);
   return "value" in read ? { text, value: read.value, isWhole: true } : { text, value: before, isWhole: false };
 }
 

@@ -37,7 +37,7 @@ export function YamlEditor({ edited, form }: { edited: Edited; form: ObjectFormS
         value={shown}
         readOnly={!mayChange}
         mistakes={mistakes}
-        onChange={(text) => type(typed(yaml, text, value))}
+        onChange={(text) => type(typed(yaml, text, value, edited.fields))}
       />
       {save.error && !isConflict && refused.size === 0 && <Trouble error={save.error} />}
       <NotSaved errors={form.unsaved} fields={edited.fields} />

@@ -1,0 +1,139 @@
+//! Rewrites the ways in which people write the times of a crontab into the one that [`Cron`](super::Cron) reads. Only that is
+//! stored, so that a leader of any release can compute the times.
+
+const NICKNAMES: [(&str, &str); 7] = [
+    ("@hourly", "0 * * * *"),
+    ("@daily", "0 0 * * *"),
+    ("@midnight", "0 0 * * *"),
+    ("@weekly", "0 0 * * 0"),
+    ("@monthly", "0 0 1 * *"),
+    ("@yearly", "0 0 1 1 *"),
+    ("@annually", "0 0 1 1 *"),
+];
+const MONTHS: &str = "january february march april may june july august september october november december";
+const WEEKDAYS: &str = "sunday monday tuesday wednesday thursday friday saturday";
+/// Far more than any crontab needs. It bounds the work here; longer texts are refused later.
+const BYTES_MAX: usize = 1024;
+
+/// A field of a crontab, whose values go round.
+struct Field {
+    first: usize,
+    count: usize,
+    /// The names of the values, with spaces between them.
+    names: &'static str,
+}
+
+const FIELDS: [Field; 5] = [
+    Field { first: 0, count: 60, names: "" },
+    Field { first: 0, count: 24, names: "" },
+    Field { first: 1, count: 31, names: "" },
+    Field { first: 1, count: 12, names: MONTHS },
+    Field { first: 0, count: 7, names: WEEKDAYS },
+];
+
+/// Writes out nicknames and ranges that wrap, and shortens names to three letters. Any other text is returned as it is.
+///
+/// # Errors
+/// A nickname is not known.
+pub(crate) fn normalize(times: &str) -> Result<String, String> {
+    if times.trim_start().starts_with('@') {
+        let found = NICKNAMES.iter().find(|(nickname, _)| nickname.eq_ignore_ascii_case(times.trim()));
+        return found.map(|(_, fields)| (*fields).to_string()).ok_or_else(|| {
+            let nicknames = NICKNAMES.map(|(nickname, _)| nickname).join(", ");
+            format!("give five fields, such as `0 7 * * 1-5`, or one of {nicknames}")
+        });
+    }
+    let given: Vec<&str> = times.split_whitespace().take(FIELDS.len() + 1).collect();
+    if given.len() != FIELDS.len() || times.len() > BYTES_MAX {
+        return Ok(times.to_string());
+    }
+    let fields: Vec<String> = FIELDS.iter().zip(&given).map(|(field, text)| field.normalize(text)).collect();
+    Ok(if fields == given { times.to_string() } else { fields.join(" ") })
+}
+
+impl Field {
+    fn normalize(&self, list: &str) -> String {
+        let items = list.split(',').map(|item| {
+            let item: String = item.split_inclusive(['-', '/', '#']).map(|part| self.shorten(part)).collect();
+            self.unwrap_range(&item).unwrap_or(item)
+        });
+        items.collect::<Vec<_>>().join(",")
+    }
+
+    /// `Monday-` becomes `Mon-`, and `thurs` becomes `thu`.
+    fn shorten(&self, part: &str) -> String {
+        let (word, rest) = part.split_at(part.bytes().take_while(u8::is_ascii_alphabetic).count());
+        // `friL` and `JUL` are left alone: no name begins with the first, and the second is short.
+        if self.position(word).is_some() { format!("{}{rest}", &word[..3]) } else { part.to_string() }
+    }
+
+    /// The position of the name that begins with `word`, of which three letters are needed.
+    fn position(&self, word: &str) -> Option<usize> {
+        let word = word.to_ascii_lowercase();
+        self.names.split(' ').position(|name| word.len() >= 3 && name.starts_with(&word))
+    }
+
+    /// The position of a name or a number. Sunday is also 7, which is one round further.
+    fn value(&self, text: &str) -> Option<usize> {
+        let end = self.count + usize::from(self.names == WEEKDAYS);
+        let number = || text.parse::<usize>().ok()?.checked_sub(self.first);
+        self.position(text).or_else(number).filter(|value| *value < end)
+    }
+
+    /// The values of a range such as `fri-mon` or `22-4/2`. `None` for any other item.
+    fn unwrap_range(&self, item: &str) -> Option<String> {
+        let (range, step) = item.split_once('/').unwrap_or((item, "1"));
+        let (from, to) = range.split_once('-')?;
+        let (start, end, step) = (self.value(from)?, self.value(to)?, step.parse::<usize>().ok()?);
+        // Months differ in length, so it is not clear where a step across their end lands.
+        if start <= end || step == 0 || (step > 1 && self.count == 31) {
+            return None;
+        }
+        let show = |value: usize| match self.names.split(' ').nth(value) {
+            Some(name) if self.position(from).is_some() => name[..3].to_string(),
+            _ => (value + self.first).to_string(),
+        };
+        let values = (start..=end + self.count).step_by(step).map(|value| show(value % self.count));
+        Some(values.collect::<Vec<_>>().join(","))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cron::Cron;
+
+    #[test]
+    fn times_are_stored_as_every_release_reads_them() {
+        for (typed, stored) in NICKNAMES.into_iter().chain([
+            (" @Daily ", "0 0 * * *"),
+            ("0 3 * * sat-sun", "0 3 * * sat,sun"),
+            ("0 3 * * FRI-MON,wed", "0 3 * * fri,sat,sun,mon,wed"),
+            ("0 3 * * mon-sun/2", "0 3 * * mon,wed,fri,sun"),
+            ("0 3 * * 6-0", "0 3 * * 6,0"),
+            ("0 3 * * 7-2", "0 3 * * 0,1,2"),
+            ("0 3 1 nov-feb *", "0 3 1 nov,dec,jan,feb *"),
+            ("0 3 30-2 12-1 *", "0 3 30,31,1,2 12,1 *"),
+            ("58-1 22-4/2 * * *", "58,59,0,1 22,0,2,4 * * *"),
+            ("0 3 * January,sept Monday-Thurs", "0 3 * Jan,sep Mon-Thu"),
+            ("0 3 * * Saturday-Sunday", "0 3 * * sat,sun"),
+            ("0 3 * * tuesday#2", "0 3 * * tue#2"),
+            ("0  3 L JUL friL", "0  3 L JUL friL"),
+            ("*/5 9-17 * * 0-7", "*/5 9-17 * * 0-7"),
+            ("0 3 * * sun-sun", "0 3 * * sun-sun"),
+        ]) {
+            assert_eq!(normalize(typed).as_deref(), Ok(stored), "{typed}");
+            assert!(Cron::new(stored, "UTC").is_ok(), "{stored}");
+        }
+    }
+
+    #[test]
+    fn unclear_times_are_refused() {
+        for typed in ["@reboot", "@every 5m", "@daily 3"] {
+            assert!(normalize(typed).is_err_and(|why| why.contains("@hourly")), "{typed}");
+        }
+        for typed in ["0 3 28-4/2 * *", "0 24-2 * * *", "0 3 * * sa-su", "0 3 * * sat-sun/0", "0 0 3 * * *"] {
+            assert!(normalize(typed).is_ok_and(|stored| Cron::new(&stored, "UTC").is_err()), "{typed}");
+        }
+    }
+}
