@@ -16,6 +16,7 @@ mod drain;
 mod ec2;
 mod edit;
 mod events;
+mod export;
 mod failure;
 mod files;
 mod follow;
@@ -96,7 +97,7 @@ enum Command {
     Demo(DemoArgs),
     /// Create or change objects from YAML or JSON documents, all of them or none
     Apply(objects::ApplyArgs),
-    /// Show one object, or all of a kind
+    /// Show one object, all of a kind, or all of every kind
     Get(objects::GetArgs),
     /// Delete objects
     Delete(objects::DeleteArgs),
@@ -118,7 +119,7 @@ enum Command {
     Files(files::FilesCommand),
     /// Show the last reading of each counter, and why it failed
     Checks(checks::ChecksArgs),
-    /// Try to log in to a node, and show which step fails
+    /// Try to log in to a node, and show which step fails. If it works, all peers log in anew
     TestConnection(test_connection::TestConnectionArgs),
     /// Open a terminal on a node, or run a command there, with OpenSSH but without a key of your own
     Ssh(ssh::SshArgs),

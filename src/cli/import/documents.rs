@@ -1,6 +1,6 @@
 //! Collects the documents of an import, and what the user has to know about them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rscaler_api::types::{Document, Fields, Kind, Name, read_document};
 use rscaler_raft::model::{Credential, ValidationErrors};
@@ -30,24 +30,32 @@ pub(super) struct Import {
     /// What works differently in rscaler.
     pub(super) differences: Vec<String>,
     names: BTreeSet<(Kind, Name)>,
+    /// The last number that was appended to each name. Thousands of objects may want the same one.
+    numbers: BTreeMap<(Kind, String), usize>,
 }
 
 impl Import {
     /// Adds a document, unless the control plane would refuse it. Fields that are null are removed.
     ///
     /// Returns the name of the new object, or `None` if it was left out.
-    pub(super) fn add<T: Document>(&mut self, wanted: &str, mut fields: Value) -> Option<Name> {
+    pub(super) fn add<T: Document>(&mut self, wanted: &str, fields: Value) -> Option<Name> {
         let name = self.name(T::KIND, wanted);
+        if let Err(why) = self.add_as::<T>(&name, fields) {
+            self.leave_out(T::KIND, wanted, why);
+            return None;
+        }
+        Some(name)
+    }
+
+    /// Like [`Import::add`], with a name that was reserved before. The error says why the control plane would refuse it.
+    pub(super) fn add_as<T: Document>(&mut self, name: &Name, mut fields: Value) -> Result<(), String> {
         fields["name"] = json!(name);
         if let Some(fields) = fields.as_object_mut() {
             fields.retain(|_, value| !value.is_null());
         }
-        if let Err(why) = check::<T>(&fields) {
-            self.leave_out(T::KIND, wanted, why);
-            return None;
-        }
+        check::<T>(&fields)?;
         self.documents.push(kind::document(T::KIND, &fields));
-        Some(name)
+        Ok(())
     }
 
     /// Says that an object was left out.
@@ -55,8 +63,22 @@ impl Import {
         self.left_out.push(format!("{kind} {name}: {why}"));
     }
 
-    /// A free name for an object, as close as possible to the wanted one.
+    /// Like [`Import::reserve`], and tells the user if the name differs in more than its case.
     pub(super) fn name(&mut self, kind: Kind, wanted: &str) -> Name {
+        let name = self.reserve(kind, wanted);
+        self.tell_name(kind, wanted, &name);
+        name
+    }
+
+    /// Tells the user if the name of an object differs from the wanted one in more than its case.
+    pub(super) fn tell_name(&mut self, kind: Kind, wanted: &str, name: &Name) {
+        if !name.as_str().eq_ignore_ascii_case(wanted) {
+            self.differences.push(format!("{kind} {wanted} is now named {name}"));
+        }
+    }
+
+    /// Takes a free name for an object, as close as possible to the wanted one.
+    pub(super) fn reserve(&mut self, kind: Kind, wanted: &str) -> Name {
         let is_valid = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
         let lower = wanted.to_ascii_lowercase();
         let valid = lower.replace(|c: char| !is_valid(c), "-");
@@ -69,16 +91,11 @@ impl Import {
             let length = valid.len().min(Name::BYTES_MAX - suffix.len());
             Name::new(&format!("{}{suffix}", &valid[..length])).expect("it has only valid characters")
         };
-        let mut number = 1;
-        while self.names.contains(&(kind, numbered(number))) {
-            number += 1;
+        let number = self.numbers.entry((kind, valid.to_string())).or_insert(1);
+        while !self.names.insert((kind, numbered(*number))) {
+            *number += 1;
         }
-        let name = numbered(number);
-        self.names.insert((kind, name.clone()));
-        if name.as_str() != lower {
-            self.differences.push(format!("{kind} {wanted} is now named {name}"));
-        }
-        name
+        numbered(*number)
     }
 
     /// Prints the documents, and on standard error what the user has to know about them.
@@ -111,7 +128,7 @@ impl Import {
 }
 
 /// Checks a document like the control plane does, except for what depends on other objects.
-fn check<T: Document>(document: &Value) -> Result<(), String> {
+pub(super) fn check<T: Document>(document: &Value) -> Result<(), String> {
     let fields = read_document::<T>(document.clone()).and_then(|draft| draft.spec.convert());
     let fields = fields
         .map_err(|errors| told(errors.iter().map(|error| (error.pointer.as_str(), error.detail.as_str()))))?;

@@ -1,0 +1,123 @@
+//! Addresses as people write them: `ops@web01:2222`, `[fd00::1]:22`, `web[01:20].example.org`.
+//!
+//! No error quotes the text, because it may contain a password.
+
+use std::net::{IpAddr, Ipv6Addr};
+
+use super::host::HOSTS_MAX;
+
+/// The longest name with ranges.
+const PATTERN_BYTES_MAX: usize = 512;
+/// The order of letters in a range, as in Ansible.
+const LETTERS: &str = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+const RANGE_FORM: &str = "write a range like `[01:20]`, `[a:f]` or, with a step, `[0:20:5]`";
+
+/// A host, and the user and the port that were written with it.
+#[derive(Clone)]
+pub(super) struct Address {
+    pub(super) user: Option<String>,
+    /// It may contain ranges.
+    pub(super) host: String,
+    pub(super) port: Option<u16>,
+}
+
+/// Reads `[ssh://][user@]host[:port]`.
+pub(super) fn parse(text: &str) -> Result<Address, String> {
+    let text = match text.split_once("://") {
+        None => text,
+        Some((scheme, rest)) if scheme.eq_ignore_ascii_case("ssh") => rest.trim_end_matches('/'),
+        Some(_) => return Err("only URLs with `ssh://` name a host".to_string()),
+    };
+    let (user, rest) = text.rsplit_once('@').map_or((None, text), |(user, rest)| (Some(user), rest));
+    if user.is_some_and(|user| user.contains(':')) {
+        return Err("the address contains a password: write `user@host`".to_string());
+    }
+    let (host, port) = split_port(rest)?;
+    if host.is_empty() || has_bare_colon(host) && !is_ip(host) && !host.contains('[') {
+        return Err("write an address like `web01`, `ops@10.0.0.1:2222` or `[fd00::1]:22`".to_string());
+    }
+    Ok(Address { user: user.map(str::to_string), host: host.to_string(), port })
+}
+
+/// Separates `host:port`. The colons of an IPv6 address and of a range are not taken for that of a port.
+pub(super) fn split_port(text: &str) -> Result<(&str, Option<u16>), String> {
+    fn inside_brackets(text: &str) -> Option<&str> {
+        // In `[a:b]-web[1:3]`, the first bracket and the last one are no pair.
+        let inner = text.strip_prefix('[')?.strip_suffix(']')?;
+        (inner.find('[') <= inner.find(']')).then_some(inner)
+    }
+    if let Some((host, digits)) = text.rsplit_once(':')
+        && digits.bytes().all(|byte| byte.is_ascii_digit())
+        && !digits.is_empty()
+        && let Some(host) = inside_brackets(host).or((!has_bare_colon(host)).then_some(host))
+    {
+        return Ok((host, Some(port(digits)?)));
+    }
+    Ok((inside_brackets(text).filter(|inner| is_ip(inner)).unwrap_or(text), None))
+}
+
+pub(super) fn port(text: &str) -> Result<u16, String> {
+    let port = text.trim().parse::<u16>().ok().filter(|port| *port != 0);
+    port.ok_or_else(|| "the port is not a number from 1 to 65535".to_string())
+}
+
+/// Whether it is an IP address. One of IPv6 may have a zone.
+pub(super) fn is_ip(text: &str) -> bool {
+    match text.split_once('%') {
+        Some((address, _)) => address.parse::<Ipv6Addr>().is_ok(),
+        None => text.parse::<IpAddr>().is_ok(),
+    }
+}
+
+/// Whether there is a colon outside of brackets.
+fn has_bare_colon(text: &str) -> bool {
+    text.split(']').any(|part| part.split('[').next().is_some_and(|outside| outside.contains(':')))
+}
+
+/// All names that a name with Ansible's ranges stands for.
+pub(super) fn expand(pattern: &str) -> Result<Vec<String>, String> {
+    if pattern.len() > PATTERN_BYTES_MAX {
+        return Err(format!("the name of a host is longer than {PATTERN_BYTES_MAX} bytes"));
+    }
+    let mut names = vec![String::new()];
+    let mut rest = pattern;
+    while let Some((head, after)) = rest.split_once('[') {
+        let (range, tail) = after.split_once(']').ok_or(RANGE_FORM)?;
+        let values = values(range, HOSTS_MAX / names.len())?;
+        let longer =
+            names.iter().flat_map(|name| values.iter().map(move |value| format!("{name}{head}{value}")));
+        names = longer.collect();
+        rest = tail;
+    }
+    Ok(names.into_iter().map(|name| name + rest).collect())
+}
+
+/// The values of `first:last` or `first:last:step`: at least one, and at most `max`.
+fn values(range: &str, max: usize) -> Result<Vec<String>, String> {
+    let (first, last, step) = match range.split(':').collect::<Vec<_>>()[..] {
+        [first, last] => (first, last, 1),
+        [first, last, step] => {
+            (first, last, step.parse::<usize>().ok().filter(|step| *step > 0).ok_or(RANGE_FORM)?)
+        }
+        _ => return Err(RANGE_FORM.to_string()),
+    };
+    let letter = |text: &str| LETTERS.find(text).filter(|_| text.len() == 1);
+    let values: Vec<String> = if let (Some(first), Some(last)) = (letter(first), letter(last)) {
+        LETTERS.chars().take(last + 1).skip(first).step_by(step).map(String::from).collect()
+    } else {
+        let width = if first.len() > 1 && first.starts_with('0') { first.len() } else { 0 };
+        if width > 0 && last.len() != width {
+            return Err(
+                "a range with leading zeros needs as many digits at both ends: `[001:100]`".to_string()
+            );
+        }
+        let number = |text: &str| text.parse::<u64>().map_err(|_| RANGE_FORM);
+        let first = if first.is_empty() { 0 } else { number(first)? };
+        (first..=number(last)?).step_by(step).take(max + 1).map(|value| format!("{value:0width$}")).collect()
+    };
+    match values.len() {
+        0 => Err("the range ends before it begins".to_string()),
+        count if count > max => Err(format!("the range has more than {HOSTS_MAX} hosts")),
+        _ => Ok(values),
+    }
+}

@@ -1,0 +1,168 @@
+//! Static inventories of Ansible. The rules are those of ansible-core 2.19: its inventory plugins `ini` and `yaml`, and its
+//! vars plugin `host_group_vars`.
+
+mod connection;
+mod ini;
+mod inventory;
+mod scope;
+mod sources;
+mod tree;
+mod yaml;
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use self::inventory::{ALL, Inventory, Member, Membership, UNGROUPED};
+use self::scope::Scope;
+use self::sources::{Found, Sources};
+use super::host::{GROUP_LABEL, Host, link_jumps};
+use super::notes::Notes;
+
+/// The most variables that are tried as labels by default.
+const LABEL_VARIABLES_MAX: usize = 256;
+
+/// The hosts of inventories. `labels` are the variables that become labels; by default those that the inventories set.
+pub(super) fn read(
+    paths: &[PathBuf],
+    playbook_dir: Option<&Path>,
+    labels: Option<&[String]>,
+    notes: &mut Notes,
+) -> Result<Vec<Host>, String> {
+    if let Some(directory) = playbook_dir.filter(|directory| !directory.is_dir()) {
+        return Err(format!("{} is not a directory", directory.display()));
+    }
+    let mut sources = Sources::default();
+    let mut inventory = Inventory::new();
+    for path in paths {
+        sources.read(path, 0, &mut inventory, notes)?;
+    }
+    let files = paths.iter().filter(|path| path.as_os_str() != "-");
+    let beside = files.filter_map(|path| if path.is_dir() { Some(path.as_path()) } else { path.parent() });
+    let directories: Vec<&Path> = beside.chain(playbook_dir).collect();
+    let existing = |name: &str| directories.iter().map(|it| it.join(name)).filter(|it| it.is_dir()).collect();
+    let labels = match labels {
+        Some(names) => names.iter().map(|name| name.trim()).filter(|name| !name.is_empty()).collect(),
+        None => {
+            let names = inventory.variable_names().into_iter();
+            names.filter(|name| !is_setting(name)).take(LABEL_VARIABLES_MAX).collect()
+        }
+    };
+    let mut importer = Importer {
+        sources,
+        group_vars: existing("group_vars"),
+        host_vars: existing("host_vars"),
+        labels,
+        seen: BTreeSet::new(),
+        names: BTreeSet::new(),
+        notes,
+    };
+    let mut hosts = Vec::new();
+    for (member, membership) in inventory.hosts.iter().zip(inventory.memberships()?) {
+        hosts.extend(importer.host(member, &membership)?);
+    }
+    importer.note_unused();
+    Ok(link_jumps(&hosts, notes))
+}
+
+/// Whether a variable is meant for Ansible itself. One in capitals has no effect there, and should not pass as a label.
+fn is_setting(name: &str) -> bool {
+    name.to_lowercase().starts_with("ansible_")
+}
+
+struct Importer<'a> {
+    sources: Sources,
+    group_vars: Vec<PathBuf>,
+    host_vars: Vec<PathBuf>,
+    /// The variables that become labels.
+    labels: BTreeSet<&'a str>,
+    /// The groups whose variables are in `names`.
+    seen: BTreeSet<String>,
+    /// The variables that any host has.
+    names: BTreeSet<Rc<str>>,
+    notes: &'a mut Notes,
+}
+
+impl Importer<'_> {
+    /// `None` if the host is left out.
+    fn host(&mut self, member: &Member, membership: &Membership<'_>) -> Result<Option<Host>, String> {
+        let groups = &membership.groups;
+        // Ansible reads `all` in all directories before any other group.
+        let mut of_groups = Vec::new();
+        for some in [&groups[..1], &groups[1..]] {
+            for directory in &self.group_vars {
+                for (name, _) in some {
+                    of_groups.push((*name, self.sources.variables(directory, name, self.notes)?));
+                }
+            }
+        }
+        let of_host = self
+            .host_vars
+            .iter()
+            .map(|directory| self.sources.variables(directory, &member.name, self.notes));
+        let of_host: Vec<Rc<Found>> = of_host.collect::<Result<_, _>>()?;
+
+        let shared =
+            groups.iter().copied().chain(of_groups.iter().map(|(name, found)| (*name, &found.variables)));
+        let own = [&member.variables].into_iter().chain(of_host.iter().map(|found| &found.variables));
+        let unseen =
+            shared.clone().filter(|(name, _)| !self.seen.contains(*name)).map(|(_, variables)| variables);
+        self.names.extend(unseen.chain(own.clone()).flat_map(|variables| variables.keys().cloned()));
+        self.seen.extend(groups.iter().map(|(name, _)| name.to_string()));
+
+        let found = of_groups.iter().map(|(_, found)| found).chain(&of_host);
+        let scope = Scope {
+            host: &member.name,
+            layers: shared.map(|(_, variables)| variables).chain(own).collect(),
+            vaults: found.flat_map(|found| &found.vaults).map(String::as_str).collect(),
+        };
+        match connection::host(&scope, self.notes) {
+            Ok(host) => Ok(Some(self.with_groups_and_labels(host, membership, &scope))),
+            Err(why) => {
+                self.notes.leave_out(&member.name, &why);
+                Ok(None)
+            }
+        }
+    }
+
+    fn with_groups_and_labels(
+        &mut self,
+        mut host: Host,
+        membership: &Membership<'_>,
+        scope: &Scope<'_>,
+    ) -> Host {
+        host.cluster = membership.innermost.first().map(|name| name.to_string());
+        if membership.innermost.len() > 1 {
+            let text = format!(
+                "it is in several groups, and has a label `{GROUP_LABEL}NAME` for each; a node has one cluster"
+            );
+            self.notes.remark(&host.name, &text);
+        }
+        let groups = membership.groups.iter().filter(|(name, _)| ![ALL, UNGROUPED].contains(name));
+        host.labels.extend(groups.map(|(name, _)| (format!("{GROUP_LABEL}{name}"), "true".to_string())));
+        for &name in &self.labels {
+            let Some(setting) = scope.get(&[name]) else { continue };
+            match setting.label() {
+                Ok(value) => host.labels.push((name.to_string(), value)),
+                Err(why) => self.notes.leave_out(&format!("label {name}"), why),
+            }
+        }
+        host
+    }
+
+    /// Names the variables that had no effect.
+    fn note_unused(self) {
+        let is_used = |name: &str| self.labels.contains(name) || connection::is_read(name);
+        for name in self.names.iter().filter(|name| !is_used(name)) {
+            let why = if is_setting(name) {
+                "this setting of Ansible is not imported"
+            } else {
+                "this variable is no label; --labels names those that should be"
+            };
+            self.notes.leave_out(name, why);
+        }
+        for name in self.labels.iter().filter(|name| !self.names.contains(**name)) {
+            self.notes.leave_out(&format!("label {name}"), "no host has this variable");
+        }
+    }
+}

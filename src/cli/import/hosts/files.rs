@@ -1,0 +1,108 @@
+//! Reads text files as editors and spreadsheets save them, within limits for a whole import.
+
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+use rscaler_api::documents::decode;
+
+use super::notes::Notes;
+
+/// The most bytes of all files of an import. A file that is included twice counts twice.
+const BYTES_MAX: usize = 32 << 20;
+/// The most files and directories that an import reads.
+const FILES_MAX: usize = 100_000;
+/// The characters of the bytes 0x80 to 0x9f in Windows-1252. All other bytes are their own code points.
+const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
+
+/// A file whose lines end with `\n`.
+pub(super) struct File {
+    /// Its path, for messages.
+    pub(super) name: String,
+    pub(super) text: String,
+}
+
+impl File {
+    /// Its lines without surrounding blanks, each after its place: `hosts.ini:3`.
+    pub(super) fn lines(&self) -> impl Iterator<Item = (String, &str)> {
+        let lines = (1..).zip(self.text.lines().map(str::trim));
+        lines.filter(|(_, line)| !line.is_empty()).map(|(number, line)| (self.place(number), line))
+    }
+
+    pub(super) fn place(&self, line: usize) -> String {
+        format!("{}:{line}", self.name)
+    }
+}
+
+/// Counts what an import has read.
+#[derive(Default)]
+pub(super) struct Reader {
+    bytes: usize,
+    files: usize,
+}
+
+impl Reader {
+    /// Reads a file; `-` is standard input.
+    pub(super) fn read(&mut self, path: &Path, notes: &mut Notes) -> Result<File, String> {
+        self.count(path)?;
+        // One byte more than is allowed, so that a larger file is refused and not cut.
+        let limit = (BYTES_MAX - self.bytes) as u64 + 1;
+        let mut bytes = Vec::new();
+        let (name, read) = if path.as_os_str() == "-" {
+            ("standard input".to_string(), std::io::stdin().take(limit).read_to_end(&mut bytes))
+        } else {
+            let read = std::fs::File::open(path).and_then(|file| file.take(limit).read_to_end(&mut bytes));
+            (path.display().to_string(), read)
+        };
+        self.bytes += read.map_err(|error| format!("cannot read {name}: {error}"))?;
+        if self.bytes > BYTES_MAX {
+            return Err(format!("{name}: an import reads at most {} MiB in all", BYTES_MAX >> 20));
+        }
+        if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
+            return Err(format!("{name} is a workbook or an archive: save the sheet as CSV"));
+        }
+        // A byte order mark would become three letters in Windows-1252.
+        let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&bytes);
+        let text = decode(bytes).unwrap_or_else(|_| {
+            notes.remark(&name, "it is not UTF-8, and was read as Windows-1252");
+            bytes.iter().copied().map(windows_1252).collect::<String>().into()
+        });
+        if text.contains('\0') {
+            return Err(format!("{name} is not text: save it as UTF-8"));
+        }
+        // Files that were joined have byte order marks in the middle. DOS ends a file with Ctrl-Z.
+        let text =
+            text.replace("\r\n", "\n").replace('\r', "\n").replace(['\u{feff}', '\u{200b}', '\x1a'], "");
+        if ["-----BEGIN ", "PuTTY-User-Key-File"].iter().any(|start| text.trim_start().starts_with(start)) {
+            return Err(format!("{name} is a key, not a file with hosts"));
+        }
+        Ok(File { name, text })
+    }
+
+    /// The entries of a directory that are not hidden, in the order of their names.
+    pub(super) fn list(&mut self, directory: &Path) -> Result<Vec<PathBuf>, String> {
+        let cannot_read = |error: std::io::Error| format!("cannot read {}: {error}", directory.display());
+        let mut paths = Vec::new();
+        for entry in std::fs::read_dir(directory).map_err(cannot_read)? {
+            self.count(directory)?;
+            let entry = entry.map_err(cannot_read)?;
+            if !entry.file_name().as_encoded_bytes().starts_with(b".") {
+                paths.push(entry.path());
+            }
+        }
+        paths.sort();
+        Ok(paths)
+    }
+
+    fn count(&mut self, path: &Path) -> Result<(), String> {
+        self.files += 1;
+        if self.files > FILES_MAX {
+            return Err(format!("{}: an import looks at no more than {FILES_MAX} files", path.display()));
+        }
+        Ok(())
+    }
+}
+
+fn windows_1252(byte: u8) -> char {
+    let special = byte.checked_sub(0x80).and_then(|index| WINDOWS_1252.chars().nth(index.into()));
+    special.unwrap_or(byte.into())
+}

@@ -1,0 +1,157 @@
+//! A host as any of the formats describes it.
+
+use std::collections::BTreeMap;
+
+use clap::ValueEnum;
+
+use super::address::Address;
+use super::notes::Notes;
+use super::secrets::Secret;
+
+/// The most hosts of one import.
+pub(super) const HOSTS_MAX: usize = 15_000;
+/// The most jump hosts in a row that the control plane accepts.
+pub(super) const JUMPS_MAX: usize = 8;
+/// Why a host with more jump hosts is left out.
+pub(super) const TOO_MANY_JUMPS: &str = "its jump hosts form a loop, or there are more than 8 in a row";
+/// How the labels begin that say in which groups a host is.
+pub(super) const GROUP_LABEL: &str = "group.";
+const SSH_PORT: u16 = 22;
+
+/// What a file says about a host. Nothing is checked yet, and no default is filled in.
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Host {
+    pub(super) name: String,
+    pub(super) hostname: String,
+    pub(super) port: Option<u16>,
+    pub(super) login: Login,
+    pub(super) cluster: Option<String>,
+    /// If there are too many, the first ones are kept.
+    pub(super) labels: Vec<(String, String)>,
+    pub(super) description: Option<String>,
+}
+
+/// How to log in to a host.
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Login {
+    /// An SSH profile that exists already, and replaces all other fields.
+    pub(super) profile: Option<String>,
+    pub(super) user: Option<String>,
+    pub(super) key: Option<Secret>,
+    pub(super) certificate: Option<Secret>,
+    pub(super) passphrase: Option<Secret>,
+    pub(super) password: Option<Secret>,
+    pub(super) sudo_password: Option<Secret>,
+    pub(super) host_key: Option<HostKey>,
+    pub(super) legacy_algorithms: Vec<&'static str>,
+    pub(super) jump: Option<Box<Host>>,
+}
+
+/// Which host keys are trusted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
+pub(super) enum HostKey {
+    /// Only those that were recorded with `rscaler host-keys set`
+    Strict,
+    /// Also the one that a host shows at the first connection
+    AcceptNew,
+}
+
+impl HostKey {
+    /// The closest to a value of OpenSSH's `StrictHostKeyChecking`.
+    pub(super) fn of_openssh(checking: &str) -> HostKey {
+        let is_strict = ["yes", "true"].iter().any(|word| checking.eq_ignore_ascii_case(word));
+        if is_strict { HostKey::Strict } else { HostKey::AcceptNew }
+    }
+}
+
+/// Hosts with the same route are one host under several names.
+pub(super) type Route<'a> = (&'a str, u16, &'a Login);
+
+impl Host {
+    pub(super) fn port_or_default(&self) -> u16 {
+        self.port.unwrap_or(SSH_PORT)
+    }
+
+    pub(super) fn route(&self) -> Route<'_> {
+        (&self.hostname, self.port_or_default(), &self.login)
+    }
+
+    /// Makes `hops` its jump hosts, the outermost first.
+    pub(super) fn jump_through(&mut self, hops: Vec<Host>) {
+        self.login.jump = hops.into_iter().fold(None, |outer, mut hop| {
+            hop.login.jump = outer;
+            Some(Box::new(hop))
+        });
+    }
+
+    /// Whether `hop` can mean this host, because it says nothing else about it.
+    fn agrees_with(&self, hop: &Host) -> bool {
+        hop.port.is_none_or(|port| port == self.port_or_default())
+            && (hop.login.user.is_none() || hop.login.user == self.login.user)
+            && (hop.login.key.is_none() || hop.login.key == self.login.key)
+            && hop.login.jump.is_none()
+    }
+}
+
+impl From<Address> for Host {
+    fn from(Address { user, host, port }: Address) -> Host {
+        let login = Login { user, ..Login::default() };
+        Host { name: host.clone(), hostname: host, port, login, ..Host::default() }
+    }
+}
+
+/// Fails if an import has too many hosts. `place` is where it got the last one.
+pub(super) fn check_count(hosts: usize, place: &str) -> Result<(), String> {
+    if hosts > HOSTS_MAX {
+        return Err(format!("{place}: an import takes at most {HOSTS_MAX} hosts: split the file"));
+    }
+    Ok(())
+}
+
+/// Keeps the first of the hosts that have the same name and port.
+pub(super) fn without_repeated(hosts: Vec<(String, Host)>, notes: &mut Notes) -> Vec<Host> {
+    let mut places = BTreeMap::new();
+    let mut kept = Vec::new();
+    for (place, host) in hosts {
+        let key = (host.name.to_lowercase(), host.port_or_default());
+        if let Some(first) = places.get(&key) {
+            notes.leave_out(&place, &format!("{} is listed already, at {first}", host.name));
+        } else {
+            places.insert(key, place);
+            kept.push(host);
+        }
+    }
+    kept
+}
+
+/// Replaces each jump host by the listed host with this name or address, if there is one.
+pub(super) fn link_jumps(hosts: &[Host], notes: &mut Notes) -> Vec<Host> {
+    let mut listed: BTreeMap<String, &Host> = BTreeMap::new();
+    let by_name = hosts.iter().map(|host| (&host.name, host));
+    for (name, host) in by_name.chain(hosts.iter().map(|host| (&host.hostname, host))) {
+        listed.entry(name.to_lowercase()).or_insert(host);
+    }
+    let link = |host: &Host| {
+        let linked = linked(host, &listed, 0);
+        if linked.is_none() {
+            notes.leave_out(&host.name, TOO_MANY_JUMPS);
+        }
+        linked
+    };
+    hosts.iter().filter_map(link).collect()
+}
+
+fn linked(host: &Host, listed: &BTreeMap<String, &Host>, depth: usize) -> Option<Host> {
+    if depth > JUMPS_MAX {
+        return None;
+    }
+    let mut linked = host.clone();
+    if let Some(hop) = linked.login.jump.take() {
+        let named = listed.get(&hop.hostname.to_lowercase()).copied().filter(|named| named.agrees_with(&hop));
+        // A setting for all hosts also sends the jump host through itself.
+        if named != Some(host) {
+            linked.login.jump = Some(Box::new(self::linked(named.unwrap_or(&hop), listed, depth + 1)?));
+        }
+    }
+    Some(linked)
+}

@@ -1,0 +1,51 @@
+//! Lists with a host on each line, and files like `/etc/hosts`.
+
+use super::address::{self, Address, is_ip};
+use super::files::File;
+use super::host::{Host, check_count};
+use super::notes::Notes;
+
+/// The names that `/etc/hosts` has on every machine.
+const OWN_NAMES: [&str; 3] = ["localhost", "ip6-", "broadcasthost"];
+
+/// The hosts of a list, each after its place in the file.
+pub(super) fn read(file: &File, notes: &mut Notes) -> Result<Vec<(String, Host)>, String> {
+    let mut hosts = Vec::new();
+    for (place, line) in file.lines() {
+        // A spreadsheet fills short rows with separators, and may quote every cell.
+        let line = line.trim_end_matches([',', ';']).trim_matches('"').split('#').next().unwrap_or_default();
+        if line.starts_with(';') {
+            notes.leave_out(&place, "it begins with `;`");
+            continue;
+        }
+        if line.contains([',', ';', '|']) {
+            return Err(format!(
+                "{place} has several columns, but there is no header with `name`, `hostname` or `ip`: add one, or name \
+                 the columns, such as `--columns name,hostname`"
+            ));
+        }
+        match hosts_of(line) {
+            Ok(found) => hosts.extend(found.into_iter().map(|host| (place.clone(), host))),
+            Err(why) => notes.leave_out(&place, &why),
+        }
+        check_count(hosts.len(), &place)?;
+    }
+    Ok(hosts)
+}
+
+fn hosts_of(line: &str) -> Result<Vec<Host>, String> {
+    let (name, ip) = match line.split_whitespace().collect::<Vec<_>>()[..] {
+        [] => return Ok(Vec::new()),
+        [one] => {
+            let address = address::parse(one)?;
+            let hosts = address::expand(&address.host)?.into_iter();
+            return Ok(hosts.map(|host| Address { host, ..address.clone() }.into()).collect());
+        }
+        [ip, name, ..] | [name, ip] if is_ip(ip) && !is_ip(name) => (name, ip),
+        _ => return Err("a line has one address, or an IP address and a name as in /etc/hosts".to_string()),
+    };
+    if OWN_NAMES.iter().any(|own| name.starts_with(own)) {
+        return Err("every machine has this name for itself".to_string());
+    }
+    Ok(vec![Host { name: name.to_string(), hostname: ip.to_string(), ..Host::default() }])
+}

@@ -1,0 +1,98 @@
+//! Keys and passwords, and how to tell that a variable or a column may hold one.
+
+use rscaler_api::types::Name;
+
+/// A name that contains one of these probably stands for a secret.
+const SECRET_PARTS: [&str; 14] = [
+    "pass",
+    "pwd",
+    "secret",
+    "token",
+    "key",
+    "credential",
+    "vault",
+    "community",
+    "webhook",
+    "kennwort",
+    "contrase",
+    "senha",
+    "wachtwoord",
+    "hasło",
+];
+/// These only count as whole words: `pin` is also in `mapping`.
+const SECRET_WORDS: [&str; 12] =
+    ["pw", "pin", "psk", "auth", "salt", "hash", "dsn", "cred", "creds", "license", "otp", "mdp"];
+/// A run of so many letters and digits may be a token.
+const TOKEN_CHARS_MIN: usize = 20;
+/// Every private key in Base64 is longer.
+const PATH_BYTES_MAX: usize = 150;
+
+/// A key or a password that the user has to store. It has no `Debug`, so that no message can contain it.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Secret {
+    /// It is in the file with this path.
+    File(String),
+    /// It has to be typed.
+    Typed {
+        /// Hosts with the same text share one secret. It may be the password itself.
+        identity: String,
+        /// Where the user finds it.
+        origin: String,
+    },
+    /// Like [`Secret::Typed`], for a key. It has several lines, so it has to come from a file.
+    UnknownFile { identity: String, origin: String },
+}
+
+impl Secret {
+    /// What two secrets have in common if they are the same.
+    pub(super) fn without_origin(&self) -> Secret {
+        let mut secret = self.clone();
+        if let Secret::Typed { origin, .. } | Secret::UnknownFile { origin, .. } = &mut secret {
+            origin.clear();
+        }
+        secret
+    }
+
+    /// The line for a shell that stores it.
+    pub(super) fn command(&self, name: &Name) -> String {
+        let command = match self {
+            Secret::File(path) => {
+                // In quotes, a shell would not replace the tilde.
+                let (home, rest) = path.strip_prefix("~/").map_or(("", path.as_str()), |rest| ("~/", rest));
+                format!("rscaler secret set {name} < {home}{}", shlex::try_quote(rest).unwrap_or_default())
+            }
+            Secret::Typed { origin, .. } => format!("rscaler secret set {name}   # asks for {origin}"),
+            Secret::UnknownFile { origin, .. } => format!("rscaler secret set {name} < FILE   # {origin}"),
+        };
+        command.replace('\n', " ")
+    }
+}
+
+/// Whether the text that a file has for a key is its path, and not the key itself.
+pub(super) fn is_key_path(text: &str) -> bool {
+    text.len() <= PATH_BYTES_MAX && !text.contains('\n') && !text.contains("PRIVATE KEY")
+}
+
+/// Whether the name of a variable or a column suggests a secret.
+pub(super) fn is_secret_name(name: &str) -> bool {
+    let name = name.to_lowercase();
+    SECRET_PARTS.iter().any(|part| name.contains(part))
+        || name.split(|c: char| !c.is_alphabetic()).any(|word| SECRET_WORDS.contains(&word))
+}
+
+/// Whether a text looks like a key, a token or a password hash, or contains a password.
+pub(super) fn is_secret_value(value: &str) -> bool {
+    let is_token = |run: &str| {
+        let kinds = [char::is_ascii_lowercase, char::is_ascii_uppercase, char::is_ascii_digit];
+        run.len() >= TOKEN_CHARS_MIN && kinds.iter().all(|is_kind| run.chars().any(|c| is_kind(&c)))
+    };
+    let has_login =
+        |word: &str| word.rsplit_once('@').is_some_and(|(user, _)| user.replace("://", "").contains(':'));
+    let is_assigned =
+        |(at, _): (usize, &str)| value[..at].split_whitespace().next_back().is_some_and(is_secret_name);
+    value.contains("-----BEGIN")
+        || value.starts_with('$') && value.matches('$').count() >= 3
+        || value.split(|c: char| !c.is_ascii_alphanumeric() && c != '+').any(is_token)
+        || value.split_whitespace().any(has_login)
+        || value.match_indices(['=', ':']).any(is_assigned)
+}

@@ -1,0 +1,172 @@
+//! The configuration of OpenSSH's client, as ssh_config(5) describes it. Each name in a `Host` line is a host.
+
+mod options;
+mod parse;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use self::options::{Lookup, Options};
+use super::host::{Host, HostKey, JUMPS_MAX, TOO_MANY_JUMPS};
+use super::notes::Notes;
+use super::secrets::Secret;
+use super::{address, algorithms, local, proxy};
+
+/// Services that take SSH, but run no commands.
+const GIT_SERVERS: [&str; 6] =
+    ["github.com", "ssh.github.com", "gitlab.com", "bitbucket.org", "codeberg.org", "ssh.dev.azure.com"];
+
+/// The hosts of a configuration. `user` is for those that name none.
+pub(super) fn read(
+    path: &Path,
+    user: Option<&str>,
+    local_user: Option<&str>,
+    notes: &mut Notes,
+) -> Result<Vec<Host>, String> {
+    let config = parse::parse(path, notes)?;
+    let local_user = local_user.unwrap_or_default();
+    let lookup = Lookup::new(&config, user.unwrap_or(local_user), local_user)?;
+    let mut hosts = Vec::new();
+    for alias in &config.aliases {
+        let wanted = Host { name: alias.clone(), ..Host::default() };
+        match resolve(&lookup, &wanted, &[], 0, notes) {
+            Ok(host)
+                if host.login.user.as_deref() == Some("git")
+                    || GIT_SERVERS.contains(&host.hostname.as_str()) =>
+            {
+                notes.leave_out(alias, "a Git server runs no commands");
+            }
+            Ok(host) => hosts.push(host),
+            Err(why) => notes.leave_out(alias, &why),
+        }
+    }
+    let mut names = BTreeMap::new();
+    let mut kept = Vec::new();
+    for host in &hosts {
+        let first = *names.entry(host.route()).or_insert(&host.name);
+        if *first == host.name {
+            kept.push(host.clone());
+        } else {
+            notes.leave_out(&host.name, &format!("it is another name of {first}"));
+        }
+    }
+    Ok(kept)
+}
+
+/// The host that `ssh` reaches with the name, user, port and key of `wanted`. `outer` are the jump hosts that are listed
+/// before it in a `ProxyJump`, and replace its own.
+fn resolve(
+    lookup: &Lookup<'_>,
+    wanted: &Host,
+    outer: &[Host],
+    depth: usize,
+    notes: &mut Notes,
+) -> Result<Host, String> {
+    if depth > JUMPS_MAX {
+        return Err(TOO_MANY_JUMPS.to_string());
+    }
+    let alias = wanted.name.as_str();
+    let mut options = Options::default();
+    if let Some(user) = &wanted.login.user {
+        options.set("user", user);
+    }
+    if let Some(Secret::File(path)) = &wanted.login.key {
+        options.set("identityfile", path);
+    }
+    let hostname = lookup.complete(alias, &mut options, notes)?;
+    if options.canonicalizes() && !address::is_ip(&hostname) {
+        notes.remark(
+            alias,
+            "CanonicalizeHostname is not followed, so the peers must find the host name as it is",
+        );
+    }
+    let port = wanted.port.or(options.get("port").map(address::port).transpose()?);
+    let mut host = Host { name: alias.to_string(), hostname: hostname.clone(), port, ..Host::default() };
+    let (port, id) = (host.port_or_default().to_string(), rustix::process::getuid().as_raw().to_string());
+    let home = local::path("~/");
+    let home = home.to_string_lossy();
+    let mut tokens = vec![
+        ('d', home.trim_end_matches('/')),
+        ('h', hostname.as_str()),
+        ('i', id.as_str()),
+        ('k', alias),
+        ('n', alias),
+        ('p', port.as_str()),
+        ('u', lookup.local_user),
+    ];
+    let user = options.get("user").map(|user| expand(user, &tokens)).transpose()?;
+    let remote_user = user.as_deref().unwrap_or(lookup.default_user);
+    tokens.push(('r', remote_user));
+    if uses_keys(&options) {
+        host.login.key = key(alias, &options, &tokens, notes)?;
+        let certificate = options.get("certificatefile").filter(|path| !path.eq_ignore_ascii_case("none"));
+        host.login.certificate = certificate.map(|path| expand(path, &tokens)).transpose()?.map(Secret::File);
+    } else {
+        let origin = format!("the password of {remote_user} on {hostname}");
+        host.login.password =
+            Some(Secret::Typed { identity: format!("{remote_user}@{hostname}:{port}"), origin });
+    }
+    let hops = match (options.get("proxycommand"), options.get("proxyjump")) {
+        _ if !outer.is_empty() => outer.to_vec(),
+        (Some(command), _) => proxy::of_command(&command.replace("%r", remote_user))?,
+        (None, Some(jump)) => proxy::of_jump(&expand(jump, &tokens)?)?,
+        (None, None) => Vec::new(),
+    };
+    if let Some((last, outer)) = hops.split_last() {
+        host.login.jump = Some(Box::new(resolve(lookup, last, outer, depth + 1, notes)?));
+    }
+    host.login.host_key = options.get("stricthostkeychecking").map(HostKey::of_openssh);
+    host.login.legacy_algorithms = algorithms::legacy(|option| options.get(option));
+    host.login.user = user;
+    Ok(host)
+}
+
+fn uses_keys(options: &Options) -> bool {
+    options
+        .get("pubkeyauthentication")
+        .is_none_or(|value| !["no", "false"].contains(&value.to_lowercase().as_str()))
+        && options.get("preferredauthentications").is_none_or(|methods| methods.contains("publickey"))
+}
+
+/// The first key of a host. OpenSSH tries all of them.
+fn key(
+    alias: &str,
+    options: &Options,
+    tokens: &[(char, &str)],
+    notes: &mut Notes,
+) -> Result<Option<Secret>, String> {
+    let mut keys = options.keys.iter().filter(|path| !path.eq_ignore_ascii_case("none"));
+    let Some(first) = keys.next() else { return Ok(None) };
+    if keys.any(|other| other != first) {
+        notes.remark(alias, "it has several keys, and its profile takes the first");
+    }
+    let path = expand(first, tokens)?;
+    // A public key stands for its private one in an agent.
+    Ok(Some(Secret::File(path.strip_suffix(".pub").unwrap_or(&path).to_string())))
+}
+
+/// Replaces tokens such as `%h`, and variables of the environment such as `${HOME}`.
+fn expand(text: &str, tokens: &[(char, &str)]) -> Result<String, String> {
+    let mut expanded = String::new();
+    let mut chars = text.chars();
+    while let Some(c) = chars.next() {
+        if c == '%' {
+            let token = chars.next().unwrap_or(' ');
+            let value = tokens
+                .iter()
+                .chain(&[('%', "%")])
+                .find(|(known, _)| *known == token)
+                .map(|(_, value)| *value);
+            expanded += value.ok_or_else(|| format!("the token `%{token}` in `{text}` can't be replaced"))?;
+        } else if c == '$'
+            && let Some((name, rest)) = chars.as_str().strip_prefix('{').and_then(|rest| rest.split_once('}'))
+        {
+            expanded +=
+                &std::env::var(name).map_err(|_| format!("the variable {name} in `{text}` is not set"))?;
+            chars = rest.chars();
+        } else {
+            expanded.push(c);
+        }
+    }
+    Ok(expanded)
+}

@@ -1,0 +1,170 @@
+//! CSV files as spreadsheets save them: a row for each host, under a header that names the columns.
+
+mod columns;
+mod rows;
+
+use self::columns::Column;
+use self::rows::{Row, Sheet};
+use super::files::File;
+use super::host::{Host, check_count};
+use super::notes::Notes;
+use super::secrets::{Secret, is_key_path};
+use super::{address, proxy};
+
+const COLUMNS_MAX: usize = 256;
+/// What people and programs write into a cell that has no value.
+const NO_VALUE: [&str; 6] = ["", "-", "n/a", "#n/a", "null", "\\n"];
+
+/// The hosts of a table, each after its place in the file. `None` if it has no header and no `titles` are given.
+pub(super) fn read(
+    file: &File,
+    titles: Option<&[String]>,
+    notes: &mut Notes,
+) -> Result<Option<Vec<(String, Host)>>, String> {
+    let found = match titles {
+        Some(titles) => Sheet::with_columns(file, titles.len()).map(|sheet| (sheet, 0)),
+        None => Sheet::with_header(file),
+    };
+    let Some((sheet, above)) = found else { return Ok(None) };
+    let mut rows = sheet.rows();
+    for row in rows.by_ref().take(above).filter(|row| !row.cells[0].starts_with('#')) {
+        notes.leave_out(&file.place(row.line), "it is above the header");
+    }
+    let titles = titles.map(<[String]>::to_vec).or_else(|| rows.next().map(|row| row.cells));
+    let header = Header::new(titles.unwrap_or_default()).map_err(|why| format!("{}: {why}", file.name))?;
+    notes.remark(&file.name, &header.explanation());
+    let mut hosts = Vec::new();
+    for row in rows {
+        let place = file.place(row.line);
+        if row.has_open_quote {
+            return Err(format!("{place}: a quote is not closed"));
+        }
+        match header.host(&row, &place, notes) {
+            Ok(host) => hosts.push((place.clone(), host)),
+            Err(why) => notes.leave_out(&place, &why),
+        }
+        check_count(hosts.len(), &place)?;
+    }
+    Ok(Some(hosts))
+}
+
+struct Header {
+    titles: Vec<String>,
+    /// Of several columns with the same meaning, all but the first are labels.
+    columns: Vec<Column>,
+    name: usize,
+    /// The first of these that has a value is the address. The others are labels.
+    addresses: Vec<usize>,
+}
+
+impl Header {
+    fn new(titles: Vec<String>) -> Result<Header, String> {
+        if titles.len() > COLUMNS_MAX {
+            return Err(format!("it has more than {COLUMNS_MAX} columns"));
+        }
+        let mut columns = Vec::new();
+        for (position, title) in titles.iter().enumerate() {
+            let column = Column::of(title);
+            let is_same = |earlier: &String| columns::plain(earlier) == columns::plain(title);
+            if column != Column::Label && titles[..position].iter().any(is_same) {
+                return Err(format!("two columns are named `{title}`: rename or delete one"));
+            }
+            columns.push(if columns.contains(&column) { Column::Label } else { column });
+        }
+        let mut addresses = columns::address_columns(&titles);
+        let name = columns::name_column(&titles).or(addresses.first().copied());
+        let name = name.ok_or("one column must be `name`, `hostname` or `ip`")?;
+        // A name is only an address if its title says so, or if there is no other.
+        addresses.retain(|position| *position != name);
+        if addresses.is_empty() || columns::is_address(&titles[name]) {
+            addresses.push(name);
+        }
+        Ok(Header { titles, columns, name, addresses })
+    }
+
+    fn explanation(&self) -> String {
+        let (name, address) = (&self.titles[self.name], &self.titles[self.addresses[0]]);
+        format!("names come from the column `{name}`, and addresses from `{address}`")
+    }
+
+    fn host(&self, row: &Row, place: &str, notes: &mut Notes) -> Result<Host, String> {
+        let cells = &row.cells;
+        let cell = |position: usize| {
+            let cell = cells.get(position)?.as_str();
+            (!NO_VALUE.iter().any(|none| cell.eq_ignore_ascii_case(none))).then_some(cell)
+        };
+        if cells[0].starts_with('#') {
+            return Err("it begins with `#`".to_string());
+        }
+        if cells.len() > self.titles.len() {
+            return Err(
+                "it has more cells than the header; a value that contains the separator needs quotes"
+                    .to_string(),
+            );
+        }
+        if cell(self.name).is_some_and(|name| columns::plain(name) == columns::plain(&self.titles[self.name]))
+        {
+            return Err("it repeats the header".to_string());
+        }
+        let found = self.addresses.iter().find_map(|position| Some((*position, cell(*position)?)));
+        let (address_at, text) = found.ok_or("it has no address")?;
+        let mut host = Host::from(address::parse(text)?);
+        if let Some(name) = cell(self.name).filter(|_| self.name != address_at) {
+            host.name = name.to_string();
+        }
+        for (position, (title, column)) in self.titles.iter().zip(&self.columns).enumerate() {
+            let Some(value) = cell(position).filter(|_| position != self.name && position != address_at)
+            else {
+                continue;
+            };
+            if columns::label_key(title).is_empty() {
+                notes.leave_out(&format!("column {}", position + 1), "it has no name");
+            } else {
+                fill_in(&mut host, *column, title, value, place)?;
+            }
+        }
+        Ok(host)
+    }
+}
+
+/// Gives a host the value of one cell.
+fn fill_in(host: &mut Host, column: Column, title: &str, value: &str, place: &str) -> Result<(), String> {
+    let (identity, origin) = (value.to_string(), format!("`{title}` of {place}"));
+    let differs = || format!("the column `{title}` differs from what is written in the address");
+    match column {
+        Column::Port => {
+            // A spreadsheet may show a whole number with decimals.
+            let whole = [".0", ",0", ".00", ",00"].iter().find_map(|zeros| value.strip_suffix(zeros));
+            let port = address::port(whole.unwrap_or(value))?;
+            if host.port.replace(port).is_some_and(|other| other != port) {
+                return Err(differs());
+            }
+        }
+        Column::User => {
+            if host.login.user.replace(value.to_string()).is_some_and(|other| other != value) {
+                return Err(differs());
+            }
+        }
+        Column::Cluster => host.cluster = Some(value.to_string()),
+        Column::Profile => host.login.profile = Some(value.to_string()),
+        Column::Key
+            if is_key_path(value) && (value.contains(['/', '\\', '.']) || value.starts_with("id_")) =>
+        {
+            host.login.key = Some(Secret::File(value.to_string()));
+        }
+        Column::Key => host.login.key = Some(Secret::UnknownFile { identity, origin }),
+        Column::Passphrase => host.login.passphrase = Some(Secret::Typed { identity, origin }),
+        Column::Password => host.login.password = Some(Secret::Typed { identity, origin }),
+        Column::SudoPassword => host.login.sudo_password = Some(Secret::Typed { identity, origin }),
+        Column::Jump => host.jump_through(proxy::of_jump(value)?),
+        Column::Description => host.description = Some(value.to_string()),
+        Column::Labels => {
+            for label in value.split([',', ';', '\n']).map(str::trim).filter(|label| !label.is_empty()) {
+                let (key, value) = label.split_once(['=', ':']).unwrap_or((label, "true"));
+                host.labels.push((columns::label_key(key), value.trim().to_string()));
+            }
+        }
+        Column::Host | Column::Label => host.labels.push((columns::label_key(title), value.to_string())),
+    }
+    Ok(())
+}
