@@ -79,9 +79,9 @@ mod usage;
 mod watch;
 
 use endpoint::Endpoint;
-pub(crate) use resources::{describe_kinds, shape_of};
 #[allow(deprecated)]
 pub use resources::hash_password;
+pub(crate) use resources::{describe_kinds, shape_of};
 pub(crate) use router::filter;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use {push::fuzz_pushed, puts::fuzz_puts, resources::fuzz_documents, samples::fuzz_queries};
