@@ -187,11 +187,8 @@ impl<'a> Dialogue<'a> {
         if self.stderr.trim_ascii().is_empty() { &self.stdout } else { &self.stderr }
     }
 
-    /// Whether sudo has said "sorry, you must have a tty to run sudo". Its translations have one of these two words.
     fn sudo_wants_terminal(&self) -> bool {
-        let said = String::from_utf8_lossy(&self.stderr).to_lowercase();
-        let mut from_sudo = said.lines().filter(|line| line.starts_with("sudo:"));
-        self.request.sudo.is_some() && from_sudo.any(|line| line.contains("tty") || line.contains("terminal"))
+        self.request.sudo.is_some() && demands_terminal(&String::from_utf8_lossy(&self.stderr))
     }
 
     fn start_error(&self, exit: Option<u32>) -> Error {
@@ -210,6 +207,13 @@ impl<'a> Dialogue<'a> {
     }
 }
 
+/// Whether sudo has said "sorry, you must have a tty to run sudo". Each translation of sudo 1.9.13 has one of these words.
+fn demands_terminal(said: &str) -> bool {
+    let said = said.to_lowercase();
+    let mut from_sudo = said.lines().filter(|line| line.starts_with("sudo:"));
+    from_sudo.any(|line| ["tty", "terminal", "конзол", "终端", "終端"].iter().any(|word| line.contains(word)))
+}
+
 /// Returns the rest of the line that starts with `nonce`, when the line is complete. Everything before it is ignored.
 pub(super) fn find_answer(bytes: &[u8], nonce: &[u8]) -> Option<String> {
     let rest = &bytes[find(bytes, nonce)? + nonce.len()..];
@@ -219,4 +223,17 @@ pub(super) fn find_answer(bytes: &[u8], nonce: &[u8]) -> Option<String> {
 
 fn find(bytes: &[u8], what: &[u8]) -> Option<usize> {
     bytes.windows(what.len()).position(|window| window == what)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::demands_terminal;
+
+    #[test]
+    fn the_demand_for_a_terminal_is_understood_in_other_languages() {
+        for word in ["tty", "Terminal", "конзолу", "终端", "終端"] {
+            assert!(demands_terminal(&format!("Welcome\nsudo: {word}\n")), "{word}");
+        }
+        assert!(!demands_terminal("stdin: is not a tty\nsudo: a password is required\n"));
+    }
 }
