@@ -27,7 +27,7 @@ async fn the_configuration_of_pyscaler_can_be_applied_and_its_fabfile_runs() {
 
     plane.apply("{kind: secret, name: id_rsa, value: a key}");
     let applied = plane.cli_ok(&["apply", "-f", fleet.to_str().unwrap()]);
-    assert_eq!(applied.lines().filter(|line| line.ends_with(" created")).count(), 26, "{applied}");
+    assert_eq!(applied.lines().filter(|line| line.ends_with(" created")).count(), 29, "{applied}");
     assert!(plane.cli_ok(&["get", "file", "deploy.py"]).contains("def fetch(version):"));
 
     let Some((host, user)) = Host::with_own_user(Setup::default(), "ALL=(ALL:ALL) NOPASSWD: ALL") else {

@@ -8,7 +8,7 @@ use rscaler_api::types::{self, Kind, Name, Span};
 use serde_json::{Value, json};
 
 use super::convert::{Names, Profiles, ReadFile, each};
-use super::fixture::{Fixture, Number};
+use super::fixture::{Email, Fixture, Number};
 use crate::cli::import::documents::Import;
 
 /// An instance may take that long until it can be used.
@@ -16,13 +16,23 @@ const LAUNCH_TIMEOUT_MIN: Span = Span::secs(15 * 60);
 /// Puppet may have to be installed first.
 const PUPPET_TIMEOUT_MIN: Span = Span::secs(5 * 60);
 
+/// What an email needs that is not in PyScaler's database.
+pub(super) struct Mail<'a> {
+    pub(super) host: Option<&'a str>,
+    pub(super) from: &'a str,
+}
+
 pub(super) fn convert(
     fixture: &Fixture,
     profiles: &Profiles,
+    mail: &Mail<'_>,
     read_file: &ReadFile<'_>,
     import: &mut Import,
 ) -> Names {
     let names = each(&fixture.actions, |id, action| {
+        if let Some(email) = fixture.emails.get(&id) {
+            return import.add::<types::Action>(&action.name, email_fields(email, mail));
+        }
         let mut fields = match fields(fixture, id, profiles, read_file, import) {
             Ok(fields) => fields,
             Err(why) => {
@@ -49,11 +59,37 @@ pub(super) fn convert(
     if names.keys().any(|id| fixture.distributed_scripts.contains_key(id)) {
         import.differences.push(
             "Fabric scripts must be valid Python 3 (`rscaler files tasks FILE` tells), and reach local files only if the action \
-             lists them in `files`"
+             lists them in `files`, or is in a project"
+                .to_string(),
+        );
+    }
+    if mail.host.is_none() && names.keys().any(|id| fixture.emails.contains_key(id)) {
+        import.differences.push(
+            "emails: the dump names no SMTP server, so they go to port 25 of the peer's machine. Name one with --smtp-host and \
+             --mail-from, or edit the actions; `rscaler actions test NAME` sends one"
                 .to_string(),
         );
     }
     names
+}
+
+fn email_fields(email: &Email, mail: &Mail<'_>) -> Value {
+    let to: Vec<&str> = email.address.split([',', ';']).map(str::trim).filter(|to| !to.is_empty()).collect();
+    // These are templates here, and were plain text in PyScaler.
+    let plain = |text: &str| {
+        let is_template = ["{{", "{%", "{#"].iter().any(|start| text.contains(start));
+        let text = if is_template { text.replace('{', "{{ '{' }}") } else { text.to_string() };
+        Some(text).filter(|text| !text.trim().is_empty())
+    };
+    json!({
+        "type": "email",
+        "host": mail.host.unwrap_or("localhost"),
+        "security": mail.host.is_none().then_some("none"),
+        "from": mail.from,
+        "to": to,
+        "subject": plain(&email.title),
+        "body": plain(&email.content),
+    })
 }
 
 /// The fields that depend on the type of the action. An error says why it is left out.
@@ -86,12 +122,7 @@ fn fields(
         let fields = json!({"type": "deploy-node", "ec2_profile": ec2_profile, "ssh_profile": ssh_profile, "jvms": jvms});
         return Ok(fields);
     }
-    Err(if fixture.emails.contains_key(&id) {
-        "rscaler can't send emails yet"
-    } else {
-        "the dump does not say what it does: include the whole app `actions`"
-    }
-    .to_string())
+    Err("the dump does not say what it does: include the whole app `actions`".to_string())
 }
 
 /// The tasks on a command line of `fab`.

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rscaler_api::types::{self, Kind, Name, Span};
 use serde_json::json;
 
-use super::actions;
+use super::actions::{self, Mail};
 use super::fixture::{Fixture, Number, Table};
 use super::triggers;
 use crate::cli::import::documents::Import;
@@ -24,7 +24,7 @@ pub(super) struct Profiles {
 pub(super) type ReadFile<'a> = dyn Fn(&str) -> Result<Vec<u8>, String> + 'a;
 
 /// Turns a whole fixture into documents.
-pub(super) fn convert(fixture: &Fixture, read_file: &ReadFile<'_>) -> Import {
+pub(super) fn convert(fixture: &Fixture, mail: &Mail<'_>, read_file: &ReadFile<'_>) -> Import {
     let mut import = Import::default();
     let clusters =
         each(&fixture.clusters, |_, cluster| import.add::<types::Cluster>(&cluster.name, json!({})));
@@ -34,7 +34,7 @@ pub(super) fn convert(fixture: &Fixture, read_file: &ReadFile<'_>) -> Import {
     nodes(fixture, &clusters, &ssh_profiles, &jvm_profiles, &mut import);
     let counters = counters(fixture, &clusters, &mut import);
     let profiles = Profiles { ssh: ssh_profiles, jvm: jvm_profiles, ec2: ec2_profiles };
-    let actions = actions::convert(fixture, &profiles, read_file, &mut import);
+    let actions = actions::convert(fixture, &profiles, mail, read_file, &mut import);
     triggers::convert(fixture, &clusters, &counters, &actions, &mut import);
     leave_out_others(fixture, &mut import);
     import

@@ -1,6 +1,7 @@
 #![allow(clippy::unwrap_used)]
 use serde_json::{Value, json};
 
+use super::actions::Mail;
 use super::convert::convert;
 use super::fixture::Fixture;
 use crate::cli::import::documents::Import;
@@ -9,7 +10,8 @@ use crate::cli::output;
 const DUMP: &str = include_str!("../../../../tests/fixtures/pyscaler/dump.json");
 
 fn import(dump: &str) -> Import {
-    convert(&Fixture::read(dump).unwrap(), &|path| Ok(format!("content of {path}\n").into_bytes()))
+    let mail = Mail { host: None, from: "pyscaler@localhost" };
+    convert(&Fixture::read(dump).unwrap(), &mail, &|path| Ok(format!("content of {path}\n").into_bytes()))
 }
 
 /// The document of this kind and name, without these.
@@ -58,6 +60,12 @@ fn each_kind_of_object_becomes_a_document() {
             json!({"type": "fabric", "fabfile": {"file": "deploy.py"}, "tasks": ["fetch:version=2.5 beta", "restart"],
                 "timeout": "10m", "parallelism": 1, "max_failures": "0%"}),
         ),
+        (
+            "action",
+            "tellops",
+            json!({"type": "email", "host": "localhost", "security": "none", "from": "pyscaler@localhost",
+                "to": ["ops@example.org"], "subject": "The shop is busy", "body": "Please look."}),
+        ),
         ("file", "deploy.py", json!({"content": "content of /opt/django/pyscaler/fabfiles/deploy.py\n"})),
         (
             "ec2-profile",
@@ -104,12 +112,20 @@ fn a_trigger_keeps_its_conditions_time_and_order_of_steps() {
         "steps": [
             {"action": "clearcache", "target": "cluster", "on_failure": "continue"},
             {"action": "deployshop", "target": "last-node", "on_failure": "continue"},
+            {"action": "tellops", "on_failure": "continue"},
         ],
     });
     assert_eq!(document(&import, "trigger", "shopbusy"), busy);
     let disabled = document(&import, "trigger", "noworkers");
     assert_eq!((&disabled["for"], &disabled["enabled"]), (&json!("0s"), &json!(false)));
     assert_eq!(disabled["when"][0], json!({"counter": "workers", "op": "==", "threshold": 0}));
+    let manual = document(&import, "trigger", "addshopnode");
+    assert_eq!((&manual["when"][0]["counter"], &manual["enabled"]), (&json!("by-hand"), &json!(false)));
+    let steps = json!([
+        {"action": "startnode", "target": "cluster", "on_failure": "continue"},
+        {"action": "basesystem", "target": "last-node", "on_failure": "continue"},
+    ]);
+    assert_eq!(manual["steps"], steps);
     let without_actions = document(&import, "trigger", "heapfull");
     assert_eq!(without_actions["steps"], json!([{"action": "record"}]));
     assert_eq!(document(&import, "action", "record"), json!({"type": "pause"}));
@@ -120,9 +136,6 @@ fn what_is_left_out_is_listed_with_its_reason() {
     let left_out = import(DUMP).left_out;
     let expected = [
         "ec2-profile ShopNode: its security groups shop: add their ids as `security_groups`",
-        "action tellOps: rscaler can't send emails yet",
-        "trigger ShopBusy: its step tellOps, which was left out",
-        "trigger AddShopNode: it has no counters, so people start it; do that with `rscaler run --cluster shop --action NAME`",
         "users (1): create them with `rscaler user create NAME`",
         "sites.site: these belong to Django and its other apps",
     ];

@@ -194,7 +194,14 @@ pub(super) struct OsConfiguration {
 }
 
 #[derive(Deserialize)]
-pub(super) struct Email {}
+pub(super) struct Email {
+    /// One or several, with commas between them.
+    pub(super) address: String,
+    #[serde(default)]
+    pub(super) title: String,
+    #[serde(default)]
+    pub(super) content: String,
+}
 
 /// Starts an instance for a new node.
 #[derive(Deserialize)]

@@ -13,6 +13,7 @@ use clap::Args;
 use rscaler_raft::model::File;
 use rustix::fs::{FileType, Mode};
 
+use self::actions::Mail;
 use self::fixture::Fixture;
 use super::documents::Titles;
 use crate::cli::failure::{Done, Failure};
@@ -31,6 +32,12 @@ pub(crate) struct PyscalerArgs {
     /// PyScaler's directory, or a copy of it, to read its Fabric scripts and Puppet manifests from
     #[arg(long, value_name = "DIR")]
     files: Option<PathBuf>,
+    /// The SMTP server for emails. Default: port 25 of the peer's machine, without encryption
+    #[arg(long, value_name = "HOST")]
+    smtp_host: Option<String>,
+    /// The sender of emails
+    #[arg(long, value_name = "ADDRESS", default_value = "pyscaler@localhost")]
+    mail_from: String,
 }
 
 pub(super) fn run(format: Format, args: &PyscalerArgs) -> Done {
@@ -41,7 +48,8 @@ pub(super) fn run(format: Format, args: &PyscalerArgs) -> Done {
     };
     let text = text.map_err(|error| Failure::Failed(format!("cannot read {shown}: {error}")))?;
     let fixture = Fixture::read(&text).map_err(|error| Failure::Failed(format!("{shown}: {error}")))?;
-    let import = convert::convert(&fixture, &|path| read_file(args.files.as_deref(), path));
+    let mail = Mail { host: args.smtp_host.as_deref(), from: &args.mail_from };
+    let import = convert::convert(&fixture, &mail, &|path| read_file(args.files.as_deref(), path));
     if import.documents.is_empty() {
         return Err(Failure::Failed(format!("{shown} has no objects of PyScaler")));
     }

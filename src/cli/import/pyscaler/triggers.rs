@@ -18,25 +18,32 @@ pub(super) fn convert(
     import: &mut Import,
 ) {
     let interval = fixture.reading_interval();
-    let mut pause = None;
+    let (mut pause, mut by_hand) = (None, None);
     let names = each(&fixture.triggers, |id, trigger| {
         let Some(cluster) = clusters.get(&trigger.cluster) else {
             import.leave_out(Kind::Trigger, &trigger.name, "its cluster is missing");
             return None;
         };
-        if trigger.counters.is_empty() {
-            let why = format!(
-                "it has no counters, so people start it; do that with `rscaler run --cluster {cluster} --action NAME`"
-            );
+        let mut conditions = conditions(fixture, trigger, counters, import);
+        let mut steps = steps(fixture, id, trigger, actions, import);
+        let is_manual = conditions.is_empty();
+        if is_manual && steps.is_empty() {
+            let why = if trigger.counters.is_empty() {
+                "it has neither counters nor steps"
+            } else {
+                "none of its counters is left"
+            };
             import.leave_out(Kind::Trigger, &trigger.name, why);
             return None;
         }
-        let conditions = conditions(fixture, trigger, counters, import);
-        if conditions.is_empty() {
-            import.leave_out(Kind::Trigger, &trigger.name, "none of its counters is left");
-            return None;
+        if is_manual {
+            // A trigger needs a condition. Nothing sends values to this counter.
+            let counter = by_hand.get_or_insert_with(|| {
+                let fields = json!({"type": "push", "clusters": clusters.values().collect::<Vec<_>>()});
+                import.add::<types::Counter>("by-hand", fields)
+            });
+            conditions.push(json!({"counter": counter, "op": ">", "threshold": 0}));
         }
-        let mut steps = steps(fixture, id, trigger, actions, import);
         // Nobody may expect that an import restarts servers.
         let acts = !steps.is_empty();
         if !acts {
@@ -53,7 +60,13 @@ pub(super) fn convert(
             "enabled": trigger.enabled && !acts,
             "steps": steps,
         });
-        import.add::<types::Trigger>(&trigger.name, fields)
+        let name = import.add::<types::Trigger>(&trigger.name, fields)?;
+        if is_manual {
+            import.differences.push(format!(
+                "trigger {name}: it has no counters, so it never fires. Start its steps with `rscaler trigger execute {name}`"
+            ));
+        }
+        Some(name)
     });
     if !names.is_empty() {
         import.differences.extend([
@@ -98,6 +111,10 @@ fn steps(
     let mut steps = Vec::new();
     for step in own {
         let action: Option<&Name> = actions.get(&step.action);
+        if action.is_some() && fixture.emails.contains_key(&step.action) {
+            steps.push(json!({"action": action, "on_failure": "continue"}));
+            continue;
+        }
         let target = match step.target.as_str() {
             "cluster" => Some("cluster"),
             "lastnode" => Some("last-node"),
