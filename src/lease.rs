@@ -1,8 +1,10 @@
 //! Tells whether this peer may act: the lease of its session, as collectors and executors see it.
 //!
 //! The session loop ([`crate::server::session`]) renews the lease; collectors and executors must obey it. Only this machine's
-//! clock decides whether the lease is valid, not a missing answer. So a peer that is cut off stops by itself before the others
-//! take over its work.
+//! clock decides whether the lease is valid, not a missing answer. So a peer that is cut off begins nothing new by the time the
+//! others take over its work.
+//!
+//! Work in progress needs only the *tenure*, which lasts through a stall until the session has really ended.
 
 use std::ops::Add;
 use std::sync::Arc;
@@ -14,6 +16,9 @@ use tokio::sync::watch;
 /// The part of a session's lifetime that the peer does not use. It allows for the steps of the replicated clock
 /// ([`crate::scheduler::tick`]) and for clocks that run at different speeds.
 pub(crate) const MARGIN_PERCENT: u32 = 20;
+
+/// How often an effect that waits for the lease looks at it.
+const LOOK_EVERY: Duration = Duration::from_millis(50);
 
 /// A time on a clock that also advances while the machine is suspended or the process is stopped.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -65,6 +70,7 @@ pub(crate) type Clock = fn() -> Moment;
 pub struct Keeper {
     clock: Clock,
     session: watch::Sender<Option<u64>>,
+    tenure: watch::Sender<Option<u64>>,
     until_nanos: Arc<AtomicU64>,
 }
 
@@ -73,6 +79,7 @@ pub struct Keeper {
 pub struct Lease {
     clock: Clock,
     session: watch::Receiver<Option<u64>>,
+    tenure: watch::Receiver<Option<u64>>,
     until_nanos: Arc<AtomicU64>,
 }
 
@@ -83,12 +90,29 @@ pub(crate) fn lease() -> (Keeper, Lease) {
 
 /// Like [`lease`], with another clock.
 pub fn lease_by(clock: Clock) -> (Keeper, Lease) {
-    let (session, seen) = watch::channel(None);
+    let (session, tenure) = (watch::Sender::new(None), watch::Sender::new(None));
     let until_nanos = Arc::new(AtomicU64::new(0));
-    (
-        Keeper { clock, session, until_nanos: Arc::clone(&until_nanos) },
-        Lease { clock, session: seen, until_nanos },
-    )
+    let lease = Lease {
+        clock,
+        session: session.subscribe(),
+        tenure: tenure.subscribe(),
+        until_nanos: Arc::clone(&until_nanos),
+    };
+    (Keeper { clock, session, tenure, until_nanos }, lease)
+}
+
+fn set(watched: &watch::Sender<Option<u64>>, session: Option<u64>) {
+    watched.send_if_modified(|now| std::mem::replace(now, session) != session);
+}
+
+/// Waits until `watched` differs from `known`. Never returns if the keeper is gone and there is known to be no session.
+async fn changed(watched: &mut watch::Receiver<Option<u64>>, known: Option<u64>) -> Option<u64> {
+    let changed = watched.wait_for(|now| *now != known).await.map(|now| *now);
+    match changed {
+        Ok(now) => now,
+        Err(_) if known.is_some() => None,
+        Err(_) => std::future::pending().await,
+    }
 }
 
 impl Keeper {
@@ -97,17 +121,20 @@ impl Keeper {
         // The order matters: otherwise a reader could see the new session with the old time and take it for lapsed. The
         // previous session was already released.
         self.until_nanos.store(until.nanos(), Ordering::SeqCst);
-        self.session.send_if_modified(|now| {
-            let is_new = *now != Some(session);
-            *now = Some(session);
-            is_new
-        });
+        set(&self.session, Some(session));
+        set(&self.tenure, Some(session));
     }
 
-    /// Ends the lease: no session may be used.
-    pub fn lapse(&self) {
+    /// Ends the lease, but not the tenure: nothing new may begin.
+    pub fn suspend(&self) {
         self.until_nanos.store(0, Ordering::SeqCst);
-        self.session.send_if_modified(|now| now.take().is_some());
+        set(&self.session, None);
+    }
+
+    /// Ends the lease and the tenure: all work stops.
+    pub fn lapse(&self) {
+        self.suspend();
+        set(&self.tenure, None);
     }
 
     /// The current time on the clock of this lease.
@@ -137,19 +164,53 @@ impl Lease {
     /// Waits until the session differs from `known`, and returns it. Cancel safe. Never returns if the keeper is gone and the
     /// caller already knows that there is no session.
     pub async fn changed_from(&mut self, known: Option<u64>) -> Option<u64> {
-        let changed = self.session.wait_for(|now| *now != known).await.map(|now| *now);
-        match changed {
-            Ok(now) => now,
-            Err(_) if known.is_some() => None,
-            Err(_) => std::future::pending().await,
-        }
+        changed(&mut self.session, known).await
     }
 
-    /// Waits until this peer may no longer act under `session`. Cancel safe.
-    pub async fn lapsed(&self, session: u64) {
-        let mut seen = self.session.clone();
-        // An error means that the keeper is gone, and the lease with it.
-        let _ = seen.wait_for(|now| *now != Some(session)).await;
+    /// The session whose work in progress may go on, with or without a valid lease.
+    pub fn tenure(&self) -> Option<u64> {
+        *self.tenure.borrow()
+    }
+
+    /// Like [`Lease::changed_from`], for the tenure.
+    pub async fn tenure_changed_from(&mut self, known: Option<u64>) -> Option<u64> {
+        changed(&mut self.tenure, known).await
+    }
+
+    /// The right to act under `session`.
+    pub fn permit(&self, session: u64) -> Permit {
+        Permit { lease: self.clone(), session }
+    }
+}
+
+/// A lease, for the work of one session. Cheap to clone.
+#[derive(Clone)]
+pub struct Permit {
+    lease: Lease,
+    session: u64,
+}
+
+impl Permit {
+    /// Waits until the lease is valid. False if it never will be, because the tenure is over. Cancel safe.
+    pub async fn granted(&self) -> bool {
+        // The lease runs out by the clock, without a message, and may be renewed before its keeper has noticed that.
+        while !self.lease.holds(self.session) {
+            if self.is_over() {
+                return false;
+            }
+            tokio::time::sleep(LOOK_EVERY).await;
+        }
+        true
+    }
+
+    /// Whether the tenure is over.
+    pub fn is_over(&self) -> bool {
+        self.lease.tenure() != Some(self.session) || self.lease.tenure.has_changed().is_err()
+    }
+
+    /// Waits until the tenure is over. Cancel safe.
+    pub async fn ended(&self) {
+        changed(&mut self.lease.tenure.clone(), Some(self.session)).await;
     }
 }
 
@@ -180,7 +241,7 @@ mod tests {
         assert_eq!(lease.changed_from(None).await, Some(7));
         let waiter = tokio::spawn({
             let lease = lease.clone();
-            async move { lease.lapsed(7).await }
+            async move { lease.permit(7).ended().await }
         });
         keeper.lapse();
         waiter.await.unwrap();
@@ -189,7 +250,21 @@ mod tests {
         assert_eq!(lease.changed_from(None).await, Some(8));
         drop(keeper);
         assert_eq!(lease.changed_from(Some(7)).await, Some(8));
-        lease.lapsed(8).await;
+        lease.permit(8).ended().await;
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_new_effect_waits_while_the_lease_is_suspended() {
+        let (keeper, lease) = lease();
+        keeper.hold(7, Moment::now() + LONG);
+        keeper.suspend();
+        let permit = lease.permit(7);
+        assert_eq!((lease.session(), lease.tenure()), (None, Some(7)));
+        assert!(tokio::time::timeout(LOOK_EVERY * 10, permit.granted()).await.is_err());
+        keeper.hold(7, Moment::now() + LONG);
+        assert!(permit.granted().await);
+        keeper.lapse();
+        assert!(!permit.granted().await);
     }
 
     #[test]

@@ -12,14 +12,16 @@
 //! - `jvm`: JMX, and the child process that embeds a JVM for it.
 //! - `providers`: where machines come from: EC2, and the demo.
 //! - `python`: finds Python, and prepares the packages that scripts need.
+//! - `pack`: packs a directory as a version of a project.
 //! - `confine`: limits what the programs that a peer starts can access.
 //! - `gateway`: gives programs and people SSH access to nodes, without keys.
 //! - `recordings`: recordings of what people do in terminals.
 //! - `demo`: three peers and simulated hosts in one terminal.
 //! - `diagnosis`: examines the machine of a peer, for `rscaler doctor`.
+//! - `steadiness`: notices repeated elections and lost sessions, and finds their likely cause.
 //! - `mask`: removes secrets from the output of nodes, JVMs and tasks.
 //! - `leftovers`: ends processes that a program has left behind.
-//! - `lease`: whether this peer may act.
+//! - `lease`: whether this peer may act. `awake`: timers that don't count a stall.
 //! - `metrics`: the metrics of this package.
 //! - `config`: the settings of a peer. `telemetry`: its log.
 //! - `prompt`: asks for secrets on the terminal.
@@ -34,6 +36,7 @@
 //! - A misbehaving node affects only its own readings and tasks.
 //! - Code waits for notices of commits; it does not poll the state for them.
 
+mod awake;
 mod cli;
 mod collectors;
 mod config;
@@ -51,6 +54,7 @@ mod lease;
 mod leftovers;
 mod mask;
 mod metrics;
+mod pack;
 mod prompt;
 #[cfg_attr(not(feature = "aws"), allow(dead_code, reason = "the demo has no errors and no waiting"))]
 mod providers;
@@ -59,6 +63,7 @@ mod recordings;
 mod scheduler;
 mod server;
 mod ssh;
+mod steadiness;
 mod telemetry;
 
 #[cfg(test)]

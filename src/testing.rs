@@ -64,6 +64,11 @@ impl World {
             stop,
             handle,
         };
+        world
+            .handle
+            .submit(Actor::System, Command::UseLevel(rscaler_raft::level::FEATURE_LEVEL))
+            .await
+            .unwrap();
         world.spawn(scheduler::run(world.handle.clone(), 1, scheduler::wall_clock));
         let renewing = world.handle.clone();
         world.spawn(async move {
@@ -123,7 +128,7 @@ impl World {
     pub(crate) async fn close_session(&self, draining: bool) {
         let close =
             Command::CloseSession { peer: self.handle.local(), epoch: self.session().epoch, draining };
-        self.handle.submit(Actor::System, close).await.unwrap();
+        self.handle.submit(Actor::Peer(self.handle.local()), close).await.unwrap();
     }
 
     fn session(&self) -> Arc<rscaler_raft::model::Session> {

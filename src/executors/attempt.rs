@@ -7,14 +7,15 @@ use std::time::Duration;
 use rscaler_raft::command::{Ending, EndingResult, Progress};
 use rscaler_raft::model::{ActionKind, OutputChunk, Task, TaskId};
 use tokio::sync::Semaphore;
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, instrument};
 
 use super::output::{Allowance, Batch, FIRST_LINGER, LINGER};
 use super::report::{Reporter, Reports, Verdict};
 use super::{Asker, Executor, OutputSink, Prompts, Work, ending};
-use crate::lease::Lease;
+use crate::awake;
+use crate::lease::Permit;
 use crate::metrics::Metrics;
 
 /// How long after its deadline an executor may take to end. This is shorter than the control plane waits (15 s), so that this
@@ -47,7 +48,7 @@ pub(super) struct AttemptRunner {
     pub(super) executor: Arc<dyn Executor<ActionKind>>,
     pub(super) reporter: Reporter,
     pub(super) prompts: Prompts,
-    pub(super) lease: Lease,
+    pub(super) permit: Permit,
     pub(super) signals: Signals,
     pub(super) places: Arc<Semaphore>,
     pub(super) metrics: Arc<Metrics>,
@@ -58,15 +59,14 @@ impl AttemptRunner {
         self.task.id
     }
 
-    /// Makes the attempt. If the task is revoked or the lease is over, it ends early and reports nothing.
+    /// Makes the attempt. If the task is revoked or the session is over, it ends early and reports nothing.
     #[instrument(name = "attempt", skip_all, fields(task = self.task.id.0, attempt = self.task.attempt))]
     pub(super) async fn run(self) {
         let _level = self.metrics.attempts_running.enter();
-        let (lease, revoke) = (self.lease.clone(), self.signals.revoke.clone());
         tokio::select! {
             biased;
-            () = revoke.cancelled() => self.metrics.attempts_revoked.add_one(),
-            () = lease.lapsed(self.session) => {
+            () = self.signals.revoke.cancelled() => self.metrics.attempts_revoked.add_one(),
+            () = self.permit.ended() => {
                 info!("stopped: this peer's session is over");
                 self.metrics.attempts_revoked.add_one();
             }
@@ -104,7 +104,7 @@ impl AttemptRunner {
         };
         if self.signals.cancel.is_cancelled() {
             return self
-                .finish(None, ending(EndingResult::Cancelled, None, "it was cancelled before it began"))
+                .finish(None, ending(EndingResult::Cancelled, None, self.task.why_cancelled_early()))
                 .await;
         }
         let Some(_place) = place.filter(|_| !self.signals.drain.is_cancelled()) else {
@@ -112,20 +112,18 @@ impl AttemptRunner {
                 .finish(None, ending(EndingResult::HandedBack, None, "the peer is about to stop"))
                 .await;
         };
-        // Measured from before the report. The control plane starts to count later, when it applies the report.
-        let begun = Instant::now();
         let verdict = self.report(Progress::Started).await;
         if verdict != Verdict::Taken {
             debug!(?verdict, "not begun");
             // Either the task no longer belongs to this peer; then the attempt is revoked. Or the task was cancelled first. The
             // state here may be behind, so the cancellation may not have arrived yet.
-            if timeout(CANCEL_TIMEOUT, self.signals.cancel.cancelled()).await.is_ok() {
-                let reason = "it was cancelled before it began";
+            if awake::timeout(CANCEL_TIMEOUT, self.signals.cancel.cancelled()).await.is_ok() {
+                let reason = self.task.why_cancelled_early();
                 self.finish(None, ending(EndingResult::Cancelled, None, reason)).await;
             }
             return;
         }
-        if !self.lease.holds(self.session) {
+        if !self.permit.granted().await {
             return;
         }
         let work = Work {
@@ -135,7 +133,8 @@ impl AttemptRunner {
             asker: self.asker(),
             reports: self.reports(),
             cancel: CancellationToken::new(),
-            deadline: begun + self.action.timeout,
+            deadline: Instant::now() + self.action.timeout,
+            permit: self.permit.clone(),
         };
         let ending = self.carry_out(&work).await;
         self.finish(Some(&work.output), ending).await;
@@ -179,7 +178,7 @@ impl AttemptRunner {
                     asked = Some(EndingResult::Cancelled);
                     end_by = end_by.min(Instant::now() + CANCEL_TIMEOUT);
                 }
-                () = sleep_until(end_by) => {
+                () = awake::sleep_until(end_by) => {
                     let result = asked.unwrap_or(EndingResult::TimedOut);
                     break ending(result, None, "it did not end in time when it was told to, and may still run");
                 }

@@ -106,7 +106,7 @@ impl Dispatcher {
                 if !is_draining {
                     // Scan once more, so that tasks that were just assigned are handed back now and not when the session ends.
                     is_draining = true;
-                    session = self.lease.session();
+                    session = self.lease.tenure();
                     self.rescan(session, drain, stop);
                 }
                 if self.attempts.is_empty() {
@@ -115,7 +115,7 @@ impl Dispatcher {
             }
             tokio::select! {
                 biased;
-                now = self.lease.changed_from(session) => {
+                now = self.lease.tenure_changed_from(session) => {
                     session = now;
                     self.rescan(session, drain, stop);
                 }
@@ -237,7 +237,7 @@ impl Dispatcher {
             session,
             reporter: self.reporter.clone(),
             prompts: self.prompts.clone(),
-            lease: self.lease.clone(),
+            permit: self.lease.permit(session),
             signals,
             places: Arc::clone(&self.places),
             metrics: Arc::clone(&self.metrics),

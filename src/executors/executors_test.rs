@@ -65,6 +65,20 @@ fn long(file: &Path, seconds: u32) -> String {
     format!("echo $$ >>{}; sleep {seconds}", file.display())
 }
 
+/// A script that writes its process id to `file`, waits until `go` exists, and then runs `rest`.
+fn waiting(file: &Path, go: &Path, rest: &str) -> String {
+    format!("echo $$ >>{}; until [ -e {} ]; do sleep 0.1; done; {rest}", file.display(), go.display())
+}
+
+/// Ends a dispatcher as `kill -9` ends its peer, and gives the peer a new session.
+async fn die(host: &Sshd, world: &World, dispatching: Dispatching) {
+    world.keeper.lapse();
+    dispatching.task.abort();
+    host.kill_connections();
+    world.replace_session(78).await;
+    world.hold();
+}
+
 fn pids(file: &Path) -> Vec<u32> {
     let text = std::fs::read_to_string(file).unwrap_or_default();
     text.lines().filter_map(|line| line.parse().ok()).collect()
@@ -230,26 +244,46 @@ async fn what_can_not_be_done_is_said_and_nothing_was_started() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn when_the_lease_is_over_the_command_is_ended_and_its_reports_are_refused() {
+async fn without_a_lease_a_command_goes_on_and_no_other_begins() {
     let (host, world, _dispatching) = world().await;
-    let file = host.dir().join("lapsed");
-    let task = world.run("web01", command(&long(&file, 900))).await;
-    let pid = until_begun(&world, task, &file).await;
+    let (file, other, go) = (host.dir().join("first"), host.dir().join("other"), host.dir().join("go"));
+    let task = world.run("web01", command(&waiting(&file, &go, "echo done; exit 3"))).await;
+    until_begun(&world, task, &file).await;
+
+    world.keeper.suspend();
+    let next = world.run("web01", command(&long(&other, 0))).await;
+    std::fs::write(go, "").unwrap();
+    let ended = world.ended(task).await;
+    assert_eq!((ended.state, ended.exit_code, ended.attempt), (TaskState::Failed, Some(3), 1));
+    assert_eq!(world.output(task, Stream::Stdout), "done\n");
+    assert!(pids(&other).is_empty());
+
+    world.hold();
+    assert_eq!(world.ended(next).await.state, TaskState::Succeeded);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn when_the_session_is_over_the_next_attempt_follows_the_command_and_late_reports_are_refused() {
+    let (host, world, _dispatching) = world().await;
+    let (file, go) = (host.dir().join("lapsed"), host.dir().join("go"));
+    let task = world.run("web01", command(&waiting(&file, &go, "exit 3"))).await;
+    until_begun(&world, task, &file).await;
     let before = world.task(task);
     let session = before.executor.unwrap().session;
 
     world.keeper.lapse();
-    until("the process is gone", || !is_alive(pid), || pid).await;
-    assert_eq!(world.task(task).state, TaskState::Running, "we say nothing any more");
-
     world.replace_session(77).await;
-    let ended = world.ended(task).await;
-    assert_eq!(ended.state, TaskState::Lost, "a command is not repeated by itself");
+    world.hold();
     let late = ending(EndingResult::Succeeded, Some(0), "");
     let report = TaskReport { task, attempt: before.attempt, session, progress: Progress::Finished(late) };
     let answer = world.handle.submit(Actor::System, Command::TaskReports(vec![report])).await.unwrap();
     assert_eq!(answer, Reply::Reports(vec![false]));
-    assert_eq!(world.task(task).state, TaskState::Lost);
+
+    until("the next attempt", || world.task(task).state == TaskState::Running, || world.task(task)).await;
+    std::fs::write(go, "").unwrap();
+    let ended = world.ended(task).await;
+    assert_eq!((ended.state, ended.exit_code, ended.attempt), (TaskState::Failed, Some(3), 2), "{ended:?}");
+    assert_eq!(pids(&file).len(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -309,43 +343,75 @@ async fn a_command_whose_connection_broke_is_ended_by_its_marker() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_later_attempt_waits_for_what_a_dead_executor_began_and_takes_its_result() {
-    let (host, world, dispatching) = world().await;
-    let file = host.dir().join("adopted");
-    let action = Action { on_executor_loss: OnExecutorLoss::Retry, ..command(&long(&file, 6)) };
-    let task = world.run("web01", action).await;
-    until_begun(&world, task, &file).await;
-    // The executor dies: its connection breaks first, so that it can't end the script.
-    host.kill_connections();
-    dispatching.task.abort();
-    world.keeper.lapse();
+async fn a_later_attempt_gets_what_the_command_of_a_dead_executor_prints_and_its_result() {
+    // More than a pipe holds, so that the script waits for the next attempt; and so little that it has ended before that one.
+    for (bytes, ends_alone) in [(300_000, false), (5, true)] {
+        let (host, world, dispatching) = world().await;
+        let [file, go, over] = ["adopted", "go", "over"].map(|name| host.dir().join(name));
+        let rest = format!("head -c {bytes} /dev/zero | tr '\\0' x; echo problem >&2; : >{}", over.display());
+        let task = world.run("web01", command(&waiting(&file, &go, &rest))).await;
+        let pid = until_begun(&world, task, &file).await;
+        die(&host, &world, dispatching).await;
+        std::fs::write(go, "").unwrap();
+        if ends_alone {
+            until("the script to end", || over.exists() && !is_alive(pid), || pid).await;
+        }
 
-    world.replace_session(78).await;
-    world.hold();
-    let _second = dispatch(&world);
-    let ended = world.ended(task).await;
-    assert_eq!((ended.state, ended.attempt), (TaskState::Succeeded, 2), "{:?}", ended.reason);
-    assert_eq!(pids(&file).len(), 1, "the script ran once");
+        let _second = dispatch(&world);
+        let ended = world.ended(task).await;
+        assert_eq!((ended.state, ended.attempt), (TaskState::Succeeded, 2), "{:?}", ended.reason);
+        assert_eq!(world.output(task, Stream::Stdout), "x".repeat(bytes));
+        assert_eq!(world.output(task, Stream::Stderr), "problem\n");
+        assert_eq!(pids(&file).len(), 1, "the script ran once");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_command_that_was_ended_with_its_lease_is_made_again_where_the_action_says_so() {
-    let (host, world, _dispatching) = world().await;
-    let file = host.dir().join("repeated");
-    let mut action = command(&format!(
-        "echo $$ >>{f}; if [ $(wc -l <{f}) = 1 ]; then sleep 900; fi; echo done",
-        f = file.display()
-    ));
-    action.retry.on = vec![RetryOn::Lost];
-    let task = world.run("web01", action).await;
-    let pid = until_begun(&world, task, &file).await;
-    world.keeper.lapse();
-    until("the process is gone", || !is_alive(pid), || pid).await;
-    world.replace_session(79).await;
-    world.hold();
-    let ended = world.ended(task).await;
-    assert_eq!((ended.state, ended.attempt), (TaskState::Succeeded, 2), "{:?}", ended.reason);
-    assert_eq!(pids(&file).len(), 2);
+async fn a_command_that_its_dead_executor_never_sent_is_started_unless_its_marker_could_be_elsewhere() {
+    for (stage, expected) in
+        [(None, TaskState::Succeeded), (Some(super::command::VOLATILE_MARKER), TaskState::Lost)]
+    {
+        let host = Sshd::start(Setup::default());
+        let world = World::start().await;
+        world.add_host("web01", &host).await;
+        let file = host.dir().join("ran");
+        let task = world.run("web01", command(&long(&file, 0))).await;
+        let session = world.task(task).executor.unwrap().session;
+        let progress = [Progress::Started].into_iter().chain(stage.map(|it| Progress::Reached(it.into())));
+        let reports = progress.map(|progress| TaskReport { task, attempt: 1, session, progress }).collect();
+        world.handle.submit(Actor::System, Command::TaskReports(reports)).await.unwrap();
+        world.replace_session(78).await;
+        world.hold();
+
+        let _second = dispatch(&world);
+        let ended = world.ended(task).await;
+        assert_eq!((ended.state, pids(&file).len()), (expected, usize::from(stage.is_none())), "{ended:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_command_that_died_with_its_executor_is_made_again_only_where_the_action_says_so() {
+    let retry = OnExecutorLoss::Retry;
+    let table = [
+        (OnExecutorLoss::Fail, vec![], TaskState::Failed, 1),
+        (OnExecutorLoss::Fail, vec![RetryOn::Lost], TaskState::Succeeded, 2),
+        (retry, vec![], TaskState::Succeeded, 2),
+    ];
+    for (on_executor_loss, on, state, times) in table {
+        let (host, world, dispatching) = world().await;
+        let (file, go) = (host.dir().join("repeated"), host.dir().join("go"));
+        let rest = format!("[ $(wc -l <{}) = 2 ] || kill -9 $$", file.display());
+        let mut action = Action { on_executor_loss, ..command(&waiting(&file, &go, &rest)) };
+        action.retry.on = on;
+        let task = world.run("web01", action).await;
+        until_begun(&world, task, &file).await;
+        die(&host, &world, dispatching).await;
+        std::fs::write(go, "").unwrap();
+
+        let _second = dispatch(&world);
+        let ended = world.ended(task).await;
+        assert_eq!((ended.state, ended.attempt, pids(&file).len()), (state, 2, times), "{:?}", ended.reason);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -168,7 +168,7 @@ impl ReportLoop {
         let bytes: usize = batch.iter().map(|item| item.bytes).sum();
         let patience = PATIENCE + Duration::from_secs((bytes >> 20) as u64);
         loop {
-            let session = self.lease.session();
+            let session = self.lease.tenure();
             if batch.iter().all(|item| Some(item.report.session) != session) {
                 return answer(batch, |_| Verdict::Lapsed);
             }

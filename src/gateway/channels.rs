@@ -48,7 +48,10 @@ impl Channels {
             biased;
             () = self.life.ended() => return,
             () = opening.abandoned() => return,
-            opened = node.open(&target) => opened,
+            opened = async {
+                self.life.permitted().await;
+                node.open(&target).await
+            } => opened,
         };
         match opened {
             Ok(channel) => match opening.accept().await {

@@ -9,12 +9,16 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
+use crate::lease::Permit;
+
 /// Tells all channels of a gateway when they must end, and knows when they were last used.
 pub(super) struct Life {
     closing: CancellationToken,
     why: OnceLock<String>,
     last_use: Mutex<Instant>,
     holds: TaskTracker,
+    /// What a new channel needs, if the gateway works for a task.
+    pub(super) permit: OnceLock<Permit>,
 }
 
 impl Life {
@@ -22,7 +26,13 @@ impl Life {
     pub(super) fn new(closing: CancellationToken) -> Life {
         let holds = TaskTracker::new();
         holds.close();
-        Life { closing, holds, why: OnceLock::new(), last_use: Mutex::new(Instant::now()) }
+        Life {
+            closing,
+            holds,
+            why: OnceLock::new(),
+            permit: OnceLock::new(),
+            last_use: Mutex::new(Instant::now()),
+        }
     }
 
     /// Ends everything. People read `why` in their terminals.
@@ -33,6 +43,15 @@ impl Life {
 
     pub(super) async fn ended(&self) {
         self.closing.cancelled().await;
+    }
+
+    /// Waits until a new channel may be opened. If that is never, the gateway is about to be closed.
+    pub(super) async fn permitted(&self) {
+        if let Some(permit) = self.permit.get()
+            && !permit.granted().await
+        {
+            std::future::pending::<()>().await;
+        }
     }
 
     /// Keeps the channels open at the nodes after the end, until the result is dropped. They pass nothing on in that time.

@@ -3,7 +3,10 @@
 //! Decisions are made when entries are applied. The leader only has to advance the replicated clock. The loops here have no
 //! input but the state and their own clock. [`crate::server::leadership`] starts and stops them with the term.
 
+mod dead_peers;
+mod levels;
 pub(crate) mod reseal;
+mod sample_limit;
 pub(crate) mod scaling_times;
 pub(crate) mod schedules;
 pub(crate) mod tick;
@@ -20,7 +23,10 @@ pub type WallClock = fn() -> Timestamp;
 pub(crate) async fn run(handle: Handle, term: u64, wall: WallClock) {
     tokio::join!(
         tick::run(handle.clone(), term, wall),
+        levels::run(handle.clone()),
+        dead_peers::run(handle.clone()),
         reseal::run(handle.clone()),
+        sample_limit::run(handle.clone()),
         scaling_times::run(handle.clone()),
         schedules::run(handle)
     );

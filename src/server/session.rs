@@ -2,26 +2,28 @@
 //! with a session.
 //!
 //! ```text
-//!            opened and renewed              renewed in time
-//!   none ------------------------> held <-------------------+
-//!     ^                             |  |                    |
-//!     | refused, or not renewed     |  +--------------------+
-//!     | in time by our own clock    |
-//!     +-----------------------------+--- drain: gets no new work --- stop: closed
+//!         opened and renewed          not renewed in time by our own clock
+//!   none --------------------> held --------------------------------------> stalled
+//!     ^                        |  ^------- the control plane still has it ----+ |
+//!     +-- stop: closed --------+                                                |
+//!     +-- the control plane has ended it, or can't be reached for too long -----+
 //! ```
 //!
-//! If a session expires by this peer's clock, the peer never uses it again, even if the control plane still knows it. Its work
-//! was already stopped, and only a new session (with a new boot id) tells the other peers this at once.
+//! While a session is stalled, the peer begins nothing new, but its work in progress goes on. It opens the session again with the
+//! same boot id, and the answer tells whether it is still the same one. If the peer gives up first, it stops its work and uses a
+//! new boot id, which tells the other peers so.
 
 use std::time::Duration;
 
-use rscaler_raft::command::{Command, Reply};
+use rscaler_raft::command::{Command, RejectionKind, Reply};
 use rscaler_raft::handle::{Handle, SubmitError};
 use rscaler_raft::model::{Actor, Capabilities};
+use rscaler_raft::state::{SESSION_TTL, STALL_GRACE};
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 
+use crate::awake;
 use crate::lease::{self, Keeper, Moment};
 use crate::scheduler::{WallClock, tick};
 
@@ -34,8 +36,10 @@ const RETRY_PAUSE: Duration = Duration::from_millis(100);
 const REFUSED_PAUSE: Duration = Duration::from_secs(1);
 /// The longest time until a suspension of the machine is noticed.
 const PULSE: Duration = Duration::from_millis(500);
-/// If the machine was suspended for longer than this, the session is given up, whatever its lease says.
-const SUSPENDED_MAX: Duration = Duration::from_secs(1);
+/// How long work goes on after the lease has run out. It must end before the control plane gives it to another peer.
+const STALL_MAX: Duration = STALL_GRACE.saturating_sub(Duration::from_secs(5));
+/// How long a peer asks for its session after a longer stall. If the others stood still too, they still have it.
+const ASK_MIN: Duration = Duration::from_secs(5);
 /// How long to try to close the session.
 const CLOSE_PATIENCE: Duration = Duration::from_secs(3);
 
@@ -62,11 +66,11 @@ pub struct Session {
     process: u64,
 }
 
-/// Why a session ended.
+/// Why a session is no longer held.
 enum End {
     Stopped,
-    /// The session was lost, for this reason.
-    Lost(String),
+    /// Its lease has run out, for this reason.
+    Lapsed(String),
 }
 
 impl Session {
@@ -79,30 +83,57 @@ impl Session {
     /// session and ends the loop.
     pub async fn run(self, drain: CancellationToken, stop: CancellationToken) {
         while !drain.is_cancelled() {
+            let boot = u128::from(self.process) << 64 | u128::from(rand::random::<u64>());
             let opened = tokio::select! {
                 biased;
                 () = stop.cancelled() => return,
                 () = drain.cancelled() => break,
-                opened = self.open() => opened,
+                opened = self.open(boot) => opened,
             };
-            match self.hold(opened, &drain, &stop).await {
-                End::Stopped => {
-                    self.keeper.lapse();
-                    self.close(opened, false).await;
-                    return;
-                }
-                End::Lost(why) => {
-                    self.keeper.lapse();
-                    warn!(session = opened, why, "the session is over, all work under it stops");
-                }
+            match opened {
+                Some(session) => self.keep(boot, session, &drain, &stop).await,
+                None => sleep(REFUSED_PAUSE).await,
             }
         }
         stop.cancelled().await;
     }
 
-    /// Opens a session with a new boot id.
-    async fn open(&self) -> u64 {
-        let boot = u128::from(self.process) << 64 | u128::from(rand::random::<u64>());
+    /// Holds the sessions of one boot id through stalls. Returns when the peer stops, or gives them up.
+    async fn keep(&self, boot: u128, mut session: u64, drain: &CancellationToken, stop: &CancellationToken) {
+        let mut valid_until = self.keeper.now();
+        while let End::Lapsed(why) = self.hold(session, &mut valid_until, drain, stop).await {
+            self.keeper.suspend();
+            let mut opened = None;
+            if self.handle.read(|state| state.outlasts_stalls()) {
+                warn!(session, why, "the lease has run out: nothing new begins until it is renewed");
+                opened = tokio::select! {
+                    biased;
+                    () = stop.cancelled() => break,
+                    opened = self.open(boot) => opened,
+                    () = self.give_up(valid_until) => None,
+                };
+            }
+            if opened != Some(session) {
+                self.keeper.lapse();
+                warn!(session, why, "the session is over, all work under it stops");
+            }
+            let Some(opened) = opened else { return };
+            session = opened;
+        }
+        self.keeper.lapse();
+        self.close(session, false).await;
+    }
+
+    /// Waits until another peer may soon get the work of a session whose lease was valid until this time.
+    async fn give_up(&self, valid_until: Moment) {
+        awake::sleep(ASK_MIN).await;
+        while self.keeper.now() < valid_until + STALL_MAX {
+            sleep(PULSE).await;
+        }
+    }
+
+    /// Opens a session, or resumes the one with this boot id. `None` if the control plane does not know this peer.
+    async fn open(&self, boot: u128) -> Option<u64> {
         loop {
             let command = Command::OpenSession {
                 peer: self.handle.local(),
@@ -114,11 +145,14 @@ impl Session {
             match self.submit(PATIENCE, command).await {
                 Ok(Reply::Session { epoch, .. }) => {
                     info!(session = epoch, "session opened");
-                    return epoch;
+                    return Some(epoch);
                 }
                 Ok(other) => warn!(?other, "an unexpected answer to the opening of a session"),
                 Err(SubmitError::Rejected(rejection)) => {
                     warn!(%rejection, "no session is opened for this peer");
+                    if rejection.kind == RejectionKind::NotFound {
+                        return None;
+                    }
                     sleep(REFUSED_PAUSE).await;
                 }
                 Err(SubmitError::Engine(error)) => {
@@ -129,26 +163,29 @@ impl Session {
         }
     }
 
-    async fn hold(&self, session: u64, drain: &CancellationToken, stop: &CancellationToken) -> End {
+    /// Renews a session, and notes in `valid_until` how long its lease lasts.
+    async fn hold(
+        &self,
+        session: u64,
+        valid_until: &mut Moment,
+        drain: &CancellationToken,
+        stop: &CancellationToken,
+    ) -> End {
         // The session may have been opened by an earlier attempt, and so be older than its answer. Only a renewal tells when
         // its lifetime begins.
-        let deadline = Instant::now() + rscaler_raft::state::SESSION_TTL * 2;
+        let deadline = Instant::now() + SESSION_TTL * 2;
         let mut has_begun = false;
         let mut next = Instant::now();
         let mut renewal = None;
         // Whether the last renewal succeeded, with the present leader.
         let mut is_steady = false;
         let mut leadership = self.handle.leadership();
-        let mut pulse = Pulse::new(self.keeper.now());
         let mut draining = std::pin::pin!(async {
             drain.cancelled().await;
             self.close(session, true).await;
             std::future::pending::<()>().await;
         });
         loop {
-            if let Some(gap) = pulse.suspended(self.keeper.now(), Instant::now()) {
-                return End::Lost(format!("the machine was suspended for {gap:?}"));
-            }
             let left = if has_begun {
                 self.keeper.left()
             } else {
@@ -156,7 +193,7 @@ impl Session {
             };
             if left.is_zero() {
                 let why = if has_begun { "it could not be renewed in time" } else { "it was never renewed" };
-                return End::Lost(why.to_string());
+                return End::Lapsed(why.to_string());
             }
             tokio::select! {
                 biased;
@@ -170,12 +207,13 @@ impl Session {
                     match answer {
                         Ok(Reply::Session { ttl_ms, .. }) => {
                             let ttl = Duration::from_millis(u64::from(ttl_ms));
-                            self.keeper.hold(session, sent + lease::usable(ttl));
+                            *valid_until = sent + lease::usable(ttl);
+                            self.keeper.hold(session, *valid_until);
                             (has_begun, is_steady) = (true, true);
                             next = Instant::now() + self.options.renew_every.saturating_sub(tick::LEAD);
                         }
-                        Ok(other) => return End::Lost(format!("an unexpected answer: {other:?}")),
-                        Err(SubmitError::Rejected(rejection)) => return End::Lost(rejection.message),
+                        Ok(other) => return End::Lapsed(format!("an unexpected answer: {other:?}")),
+                        Err(SubmitError::Rejected(rejection)) => return End::Lapsed(rejection.message),
                         Err(SubmitError::Engine(error)) => debug!(session, %error, "not renewed"),
                     }
                 }
@@ -232,26 +270,6 @@ impl Session {
     async fn submit(&self, patience: Duration, command: Command) -> Result<Reply, SubmitError> {
         let actor = Actor::Peer(self.handle.local());
         self.handle.submit_within(patience, None, actor, command).await
-    }
-}
-
-/// Finds out whether the machine was suspended, by comparing a clock that counts suspended time with one that does not.
-struct Pulse {
-    moment: Moment,
-    instant: Instant,
-}
-
-impl Pulse {
-    fn new(moment: Moment) -> Pulse {
-        Pulse { moment, instant: Instant::now() }
-    }
-
-    /// How long the machine was suspended since the last call, if that is too long.
-    fn suspended(&mut self, moment: Moment, instant: Instant) -> Option<Duration> {
-        let all = moment.since(self.moment);
-        let awake = instant.saturating_duration_since(self.instant);
-        (self.moment, self.instant) = (moment, instant);
-        Some(all.saturating_sub(awake)).filter(|gap| *gap > SUSPENDED_MAX)
     }
 }
 

@@ -92,12 +92,23 @@ async fn draining_takes_no_new_work_and_stopping_closes_the_session() {
     assert_eq!(running.lease.session(), None);
 }
 
-#[test]
-fn suspended_time_is_told_from_time_awake() {
-    let mut pulse = Pulse::new(Moment::now());
-    let (moment, instant) = (pulse.moment, pulse.instant);
-    let second = Duration::from_secs(1);
-    assert_eq!(pulse.suspended(moment + second * 5, instant + second * 5), None);
-    assert_eq!(pulse.suspended(moment + second * 9, instant + second * 6), Some(second * 3));
-    assert_eq!(pulse.suspended(moment + second * 10, instant + second * 7), None);
+#[tokio::test]
+async fn a_session_that_has_stalled_is_resumed_with_its_tenure() {
+    let mut running = start().await;
+    running
+        .handle
+        .submit(Actor::System, Command::UseLevel(rscaler_raft::level::FEATURE_LEVEL))
+        .await
+        .unwrap();
+    let session = running.lease.changed_from(None).await.unwrap();
+    let tenure = running.lease.permit(session);
+    let wall = crate::scheduler::wall_clock();
+    let is_stalled = |state: &rscaler_raft::state::State| state.stalled_sessions().count() == 1;
+    while !running.handle.read(is_stalled) {
+        let tick = Command::Tick { term: 1, first: false, delta_ms: 2_000, wall };
+        running.handle.submit(Actor::System, tick).await.unwrap();
+    }
+    until("it is live again", || known_epoch(&running.handle).is_some()).await;
+    assert_eq!(known_epoch(&running.handle), Some(session));
+    assert!(tenure.granted().await);
 }

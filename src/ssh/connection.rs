@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use russh::{ChannelOpenFailure, Disconnect};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::{Semaphore, oneshot, watch};
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, timeout_at};
 use tracing::debug;
 
 use super::channel::{Event, Place, Session, SessionCount};
@@ -17,6 +17,7 @@ use super::endpoint::Endpoint;
 use super::error::{Error, SAID_CHARS_MAX};
 use super::quote;
 use super::state::{Orphans, Shells, Spare, Tools};
+use crate::awake::timeout;
 
 /// How long the server may take to open a channel or to answer a request.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);

@@ -9,7 +9,6 @@ use std::time::Duration;
 use russh::client::Msg;
 use russh::{Channel, ChannelMsg, ChannelOpenFailure};
 use tokio::sync::oneshot;
-use tokio::time::timeout;
 
 use super::connection::{Connection, Inner};
 use super::endpoint::Endpoint;
@@ -17,6 +16,7 @@ use super::error::Error;
 use super::pool::Pool;
 use super::quote;
 use super::secret::Secret;
+use crate::awake::timeout;
 
 /// How long the server may take to open a channel. It may first have to connect to another host.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(30);

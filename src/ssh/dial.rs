@@ -13,7 +13,7 @@ use russh::keys::{PublicKey, PublicKeyOrCertificate};
 use tokio::io::{AsyncRead, AsyncWrite, BufReader};
 use tokio::net::TcpStream;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
@@ -26,6 +26,7 @@ use super::kill_switch::KillSwitch;
 use super::login::{UserKey, log_in};
 use super::options::Options;
 use super::{algorithms, handshake};
+use crate::awake::timeout;
 
 /// If there are more semaphores for hosts than this, those that are no longer used are removed.
 const HOSTS_SWEEP: usize = 1024;

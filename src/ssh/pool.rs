@@ -21,7 +21,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use rscaler_raft::backoff::{pause, varied_pause};
 use tokio::sync::watch;
-use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
+use tokio::time::{Instant, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
@@ -35,6 +35,7 @@ use super::options::Options;
 use super::reap::reap;
 use super::shell::{CheckLimits, CheckOutput};
 use super::state::{Marked, Orphans};
+use crate::awake::timeout;
 
 /// The maximum number of jump hosts in a row.
 const JUMPS_MAX: usize = 8;

@@ -263,7 +263,6 @@ script: |
   sleep 8
   echo done >> "$RSCALER_DIR/ran"
 timeout: 60s
-on_executor_loss: retry
 "#;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -296,13 +295,15 @@ async fn a_peer_that_stands_still_is_replaced_and_does_no_harm_when_it_goes_on()
         let began = Instant::now();
         writer.goes_on(20).await;
         println!("20 writes after {:?} of standing still", began.elapsed());
-        let taken = until("its task to be taken over", STARTING, || async {
+        // The follower comes back at once, and keeps its task. The leader stays away until it has lost it.
+        let taken = until("its task to be taken over", STARTING * 2, || async {
             let tasks = tasks_of(&plane, asked, run).await?;
             let now = tasks.into_iter().find(|now| now["id"] == task["id"]).unwrap_or_default();
-            if now["peer"] != json!(id) && now["attempt"] != task["attempt"] { Ok(now) } else { Err(now) }
+            let is_taken = now["peer"] != json!(id) && now["attempt"] != task["attempt"];
+            if is_taken || still != leader { Ok(now) } else { Err(now) }
         })
         .await;
-        println!("taken over by peer {} after {:?}", taken["peer"], began.elapsed());
+        println!("with peer {} after {:?}", taken["peer"], began.elapsed());
 
         plane.peers[still].signal(Signal::CONT);
         plane.ready(still).await;
@@ -315,12 +316,11 @@ async fn a_peer_that_stands_still_is_replaced_and_does_no_harm_when_it_goes_on()
         assert_eq!(ended["steps"][0]["failed"], 0, "{ended}");
         let last = tasks_of(&plane, asked, run).await.unwrap();
         let last = last.iter().find(|last| last["id"] == task["id"]).unwrap();
-        assert_eq!(last["attempt"], taken["attempt"], "it was taken over once: {last}");
+        assert_eq!(last["attempt"], taken["attempt"], "it was not taken over again: {last}");
         for host in &hosts {
-            // A peer that loses its session ends its scripts, and the next peer starts them again, because the action allows
-            // it. They must never run at the same time.
             let ran = host.read("ran");
             assert_eq!(times_said(host, "done"), round + 1, "each script ended well once: {ran:?}");
+            assert_eq!(times_said(host, "begun"), round + 1, "none began twice: {ran:?}");
             assert_eq!(times_said(host, "overlap"), 0, "{ran:?}");
         }
         let acknowledged = writer.stop().await;

@@ -98,11 +98,12 @@ impl Release {
             if task["state"] == "lost" { Ok(task) } else { Err(task) }
         })
         .await;
-        assert_eq!(
-            task["history"].as_array().unwrap().iter().filter(|it| it["started"].is_string()).count(),
-            1,
-            "{task}"
-        );
+        // A second attempt may have looked for its marker, on a host that is gone.
+        let history = task["history"].as_array().unwrap();
+        let begun: Vec<&Value> = history.iter().filter(|it| it["started"].is_string()).collect();
+        let has_looked =
+            |it: &&Value| it["reason"].as_str().unwrap().contains("unknown whether the script finished");
+        assert!(matches!(begun.len(), 1 | 2) && begun[1..].iter().all(has_looked), "{task}");
         plane.cli_ok(&["events", "verify"]);
 
         let admin = plane.token.clone();

@@ -6,9 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::codec::{self, FormatKind};
-#[cfg(doc)]
-use crate::command::Command;
-use crate::command::Proposal;
+use crate::command::{Command, Proposal};
 use crate::level::FEATURE_LEVEL;
 
 /// The [`Command::level`] and the [`Proposal`], encoded in an envelope ([`crate::codec`]). The bytes are shared, so that
@@ -51,13 +49,18 @@ impl Payload {
     /// [`codec::Error`]. On an unknown schema or level the peer has to stop, because it can't apply the entry.
     pub fn decode(&self) -> Result<Proposal, codec::Error> {
         let body = codec::open(FormatKind::Proposal, Self::SCHEMA, &self.0)?;
-        let decoded = codec::decode_plain(body).map(|(_, proposal): (u16, Proposal)| proposal);
-        decoded.map_err(|error| match self.level() {
-            Ok(found) if found > FEATURE_LEVEL => {
-                codec::Error::UnknownSchema { what: "Proposal".to_string(), found, known: FEATURE_LEVEL }
+        let too_new =
+            |found| codec::Error::UnknownSchema { what: "Proposal".to_string(), found, known: FEATURE_LEVEL };
+        match codec::decode_plain::<(u16, Proposal)>(body) {
+            // It can be read, but not what it turns on.
+            Ok((_, Proposal { command: Command::UseLevel(level), .. })) if level > FEATURE_LEVEL => {
+                Err(too_new(level))
             }
-            _ => error,
-        })
+            Ok((_, proposal)) => Ok(proposal),
+            Err(error) => {
+                Err(self.level().ok().filter(|level| *level > FEATURE_LEVEL).map_or(error, too_new))
+            }
+        }
     }
 }
 

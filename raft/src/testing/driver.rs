@@ -68,6 +68,12 @@ impl Driver {
         driver
     }
 
+    /// Turns on the newest behaviour. Without this, entries are applied as in the logs of earlier releases.
+    #[cfg(test)]
+    pub(crate) fn use_level(&mut self) {
+        self.apply(Command::UseLevel(FEATURE_LEVEL)).unwrap();
+    }
+
     pub(crate) fn admit(&mut self, peer: u64) {
         let token = (peer > 1).then_some([peer as u8; 32]);
         if let Some(hash) = token {

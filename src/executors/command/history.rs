@@ -58,6 +58,10 @@ impl History {
         &self.token
     }
 
+    pub(super) fn may_repeat(&self) -> bool {
+        self.may_repeat
+    }
+
     /// The marker number of this attempt's start number `start`. Starts are counted from 0.
     pub(super) fn epoch(&self, start: u64) -> u64 {
         self.attempt * STARTS + start.min(STARTS - 1)
@@ -113,10 +117,10 @@ fn last_settled(attempts: &[Attempt]) -> Option<u32> {
     settled
 }
 
-/// Whether this exit code means that the script was ended from outside: by the peer when its lease was over, by the node's time
+/// Whether this exit code means that the script was ended from outside: by its peer, by the node's time
 /// limit, or by SIGPIPE or SIGHUP when it went on printing after the connection was lost. Such a script did not finish, so its
 /// exit code is not a result.
-pub(super) fn was_ended(code: i32) -> bool {
+fn was_ended(code: i32) -> bool {
     matches!(code, 124 | 129 | 137 | 141 | 143)
 }
 

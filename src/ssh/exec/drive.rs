@@ -15,6 +15,7 @@ use super::super::connection::{Connection, Inner};
 use super::super::error::Error;
 use super::start::Ready;
 use super::{CommandEnd, Finished, OutputPiece, Request, Running, Sudo, script, spare, start};
+use crate::awake;
 
 /// How many bytes of output can wait for the caller. Further output is dropped and becomes a gap.
 const WAITING_BYTES_MAX: usize = 1024 * 1024;
@@ -138,7 +139,9 @@ impl Drive {
                     self.end(CommandEnd::Cancelled);
                 }
                 () = sleep_until(self.deadline) => {
-                    if let Some(result) = self.time_is_over() {
+                    if awake::is_late(self.deadline) {
+                        self.deadline = Instant::now() + awake::CATCH_UP;
+                    } else if let Some(result) = self.time_is_over() {
                         return result;
                     }
                 }

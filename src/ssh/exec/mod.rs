@@ -15,9 +15,10 @@
 //! data is sent over stdin: this avoids the length limit of command lines, and `ps` shows none of it. The outer shell outlives
 //! the script and writes its exit code into the marker, even if the connection is lost.
 //!
-//! The submodules: `script` has the shell code, `start` gets the node to "ready", `drive` does everything after that, `end`
-//! ends a command whose connection was lost, and `spare` opens a session in advance.
+//! The submodules: `script` has the shell code, `start` gets the node to "ready", `drive` does everything after that, `attach`
+//! reads the output of a command whose connection was lost, `end` ends it, and `spare` opens a session in advance.
 
+mod attach;
 mod drive;
 mod end;
 mod fence;
@@ -203,6 +204,11 @@ impl Running {
         self.cancel.cancel();
     }
 
+    /// Lets the command go on when this is dropped, until its time limit.
+    pub(crate) fn detach(&mut self) {
+        self.cancel = CancellationToken::new();
+    }
+
     /// Cancelling this token cancels the command. For callers that don't own the `Running`.
     pub fn canceller(&self) -> CancellationToken {
         self.cancel.clone()
@@ -237,7 +243,8 @@ impl Running {
         Ok((self.end().await?, stdout, stderr))
     }
 
-    async fn end(&mut self) -> Result<Finished, Error> {
+    /// Like [`Running::wait`], once all output is read.
+    pub(crate) async fn end(&mut self) -> Result<Finished, Error> {
         let gone = || Error::ConnectionLost {
             host: self.address.clone(),
             detail: "the peer is shutting down".into(),

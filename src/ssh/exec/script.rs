@@ -27,6 +27,16 @@ const SETSID: &str = "if setsid -w true; then set -- setsid -w; _t=${_t}s; fi </
 /// of the server, and ending it would end the connection.
 const PLAIN_SETSID: &str = r#"if command -v setsid >/dev/null; then set -- setsid "$@"; fi"#;
 
+/// Keeps the reading ends of stdout and stderr open; see [`super::attach`]. `$_k` says whether that worked.
+const KEEP_PIPES: &str = r#"_k=/proc/$$/fd
+[ -p $_k/1 ] && [ -r $_k/1 ] && [ -p $_k/2 ] && [ -r $_k/2 ] && command exec 8<$_k/1 9<$_k/2 || _k=
+"#;
+
+/// If the server's process is gone, keeps the last output in the pipes for ten minutes, or until somebody has read it.
+const KEEP_LAST_OUTPUT: &str = r#"if [ -n "$_k" ] && read -r _g </proc/$$/stat && set -- ${_g##*) } && [ "$2" != "$PPID" ]; then
+    cd /; exec sleep 600 </dev/null >/dev/null 2>&1
+  fi"#;
+
 /// Whether sudo gets a controlling terminal, which `requiretty` demands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Terminal {
@@ -98,7 +108,7 @@ _p={inner} _f=$_f _t="$_t$_v $_u" _i=$_i SHELL=/bin/sh script -qec "exec $* "'sh
     };
     let program = format!(
         r#"trap : HUP PIPE
-_f=; _v=
+_f=; _v=; _k=
 _u={user}
 {claim}_i=
 {place}set --
@@ -108,7 +118,8 @@ _c=$?
 if [ -n "$_f" ]; then
   _s=
   while read -r _w _x; do _s=$_w; done <"$_f"
-  if [ "$_s" = started ]; then printf 'finished %s\n' "$_c"; else printf 'aborted\n'; fi >>"$_f"
+  if [ "$_s" = started ]; then printf 'finished %s\n' "$_c"; else printf 'aborted\n'; _k=; fi >>"$_f"
+  {KEEP_LAST_OUTPUT}
 fi
 exit $_c
 "#
@@ -122,7 +133,8 @@ const NO_SCRIPT: &str = "'sudo wants a terminal (requiretty). Install the progra
 /// script, and waits for line 2. If that line is incomplete, it runs nothing. Its arguments: `$1` is the nonce, `$2` the
 /// marker, `$3` what the outer program found out about the node ([`Tools`], and `v` if the marker is in memory), `$4` the file for the script, if it needs one.
 /// `$n` is a newline; line 2 uses it.
-const INNER: &str = r#"n=${IFS#??}
+const INNER: &str = r#"exec 8<&- 9<&-
+n=${IFS#??}
 _t=$3; _f=$4
 if read -r _g </proc/$$/stat; then _g=${_g##*) }; set -- "$1" "$2" $_g; _g=$5; else _g=$(ps -o pgid= -p $$ | tr -d ' '); fi 2>/dev/null
 printf '%s ready %s %s\n' "$1" "$_g" "$_t"
@@ -222,7 +234,7 @@ for _o in "$HOME/.rscaler/{token}"@* "/var/tmp/rscaler-$_u/{token}"@* "/dev/shm/
   printf 'refused\n' >>"$_f"
   _no "$_b" "$_s"
 done
-"#
+{KEEP_PIPES}"#
     )
 }
 
@@ -248,6 +260,22 @@ for _o in "$HOME/.rscaler/$1"@* "/var/tmp/rscaler-$_u/$1"@* "/dev/shm/rscaler-$_
   printf '%s %s %s %s %s\n' "$_b" "$_s" "$_c" "$_alive" "$_g"
 done
 echo end
+"#;
+
+/// Prints what is in the pipes of the command with the marker `$1`, until they are closed. Then lets its outer shell go.
+pub(super) const ATTACH: &str = r#"_u=$(id -u); _pid=
+{ read -r _now </proc/sys/kernel/random/boot_id; } 2>/dev/null || exit 0
+for _o in "$HOME/.rscaler/$1" "/var/tmp/rscaler-$_u/$1" "/dev/shm/rscaler-$_u/$1"; do
+  [ -O "$_o" ] && read -r _w _pid _st _bt <"$_o" && break
+done
+_is_there() {
+  [ -n "$_pid" ] && [ "$_bt" = "$_now" ] && read -r _is </proc/$_pid/stat && set -- ${_is##*) } && [ "${20}" = "$_st" ]
+}
+{ _is_there && [ -p /proc/$_pid/fd/8 ] && command exec 3</proc/$_pid/fd/8 4</proc/$_pid/fd/9; } 2>/dev/null || exit 0
+cat <&4 >&2 &
+cat <&3 && wait $! || exit 1
+{ _is_there && kill "$_pid"; } 2>/dev/null
+exit 0
 "#;
 
 /// Sends signal `$1` to process group `$2`.

@@ -15,6 +15,7 @@ use super::super::state::Tools;
 use super::super::{line_endings, quote};
 use super::script::{self, Sweep, Terminal};
 use super::{Request, Running, Sudo, drive};
+use crate::awake;
 
 /// How many bytes the login may print before the script is ready.
 const NOISE_MAX: usize = 64 * 1024;
@@ -43,6 +44,7 @@ pub(super) fn begin(
     place: Option<OwnedSemaphorePermit>,
 ) -> Pin<Box<dyn Future<Output = Result<Running, Error>> + Send>> {
     Box::pin(async move {
+        let within = deadline.saturating_duration_since(Instant::now());
         let needs_terminal = request.sudo.is_some() && inner.sudo_needs_terminal.load(Ordering::SeqCst);
         let mut terminal = if needs_terminal { Terminal::Yes } else { Terminal::No };
         let mut spare = if place.is_some() { inner.spare.take().await } else { None };
@@ -52,7 +54,7 @@ pub(super) fn begin(
                 None => inner.open_when_free(&script::command(), deadline).await?,
             };
             let mut dialogue = Dialogue::new(&inner, &request, &session);
-            let ready = match timeout_at(deadline, dialogue.run(&mut session, terminal)).await {
+            let ready = match awake::timeout(within, dialogue.run(&mut session, terminal)).await {
                 Ok(Err(_)) if terminal == Terminal::No && dialogue.sudo_wants_terminal() => {
                     terminal = Terminal::AfterRefusal;
                     continue;

@@ -71,6 +71,21 @@ impl Task {
     pub const OUTPUT_BYTES_MAX: u64 = 4 << 20;
     /// The longest text that an executor keeps about how far a task has come.
     pub const STAGE_BYTES_MAX: usize = 4 << 10;
+    pub(crate) const CANCELLED_EARLY: &str = "it was cancelled before it began";
+
+    /// The attempt that was lost after it began, unless a later one has found out more.
+    pub fn lost_attempt(&self) -> Option<&Attempt> {
+        let last = self.history.iter().rfind(|attempt| attempt.started.is_some());
+        last.filter(|attempt| attempt.state == TaskState::Lost)
+    }
+
+    /// The reason of its end, if it is cancelled before its next attempt begins.
+    pub fn why_cancelled_early(&self) -> &'static str {
+        match self.lost_attempt() {
+            Some(_) => "it was cancelled, but what a lost attempt began may go on until its time limit",
+            None => Task::CANCELLED_EARLY,
+        }
+    }
 
     /// The peer that has it or had it last.
     pub fn peer(&self) -> Option<PeerId> {

@@ -263,7 +263,7 @@ impl State {
         // What happens from now on, and what ends here, bears the present time and not that of the backup.
         self.globals.clocks = PeerClocks::default();
         self.set_wall(founder.joined.max(self.globals.clock.wall));
-        for peer in self.sessions.iter().map(|(peer, _)| *peer).collect::<Vec<_>>() {
+        for peer in self.sessions().chain(self.stalled_sessions()).map(|(peer, _)| peer).collect::<Vec<_>>() {
             self.drop_peer_session(peer);
         }
         for peer in self.peers.iter().map(|(peer, _)| *peer).collect::<Vec<_>>() {

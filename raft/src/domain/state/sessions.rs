@@ -1,12 +1,13 @@
 //! Which peers are alive, and which of them collects which node.
 //!
-//! A peer that is alive has a session, and renews it again and again. If it does not, a tick ends the session. The same
-//! entry gives the peer's work to others: its tasks are lost or queued again, and its nodes are collected by other peers.
+//! A peer that is alive has a session, and renews it again and again. If it does not, a tick gives its nodes to other peers,
+//! and the session is stalled (`stalls.rs`). When a session ends, its tasks are lost or queued again.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::needs::able;
+use super::tasks::Loss;
 use super::{Notice, SESSION_TTL, State};
 use crate::command::{Outcome, Rejection, Reply};
 use crate::decide::spread::{self, Group};
@@ -37,9 +38,12 @@ impl State {
         }
         self.hear_clock(peer, wall, true);
         let ttl_ms = u32::try_from(SESSION_TTL.as_millis()).unwrap_or(u32::MAX);
-        if let Some(session) = self.sessions.get(&peer).map(Arc::clone) {
+        if let Some(session) = self.sessions.get(&peer).or(self.stalled.get(&peer)).map(Arc::clone) {
             if session.boot == boot {
-                // The peer repeats its request, because the first answer was lost.
+                // The peer's lease has run out, or the first answer was lost.
+                if self.outlasts_stalls() {
+                    self.resume_session(peer);
+                }
                 return Ok(Reply::Session { epoch: session.epoch, ttl_ms });
             }
             let why = if process_of(session.boot) == process_of(boot) {
@@ -47,7 +51,7 @@ impl State {
             } else {
                 "its process was started again"
             };
-            self.end_session(peer, why);
+            if self.outlasts_stalls() { self.lose_session(peer, why) } else { self.end_session(peer, why) }
         }
         self.globals.next_session += 1;
         self.globals_changed.set();
@@ -87,15 +91,21 @@ impl State {
         }
     }
 
-    pub(super) fn close_session(&mut self, peer: PeerId, epoch: u64, draining: bool) -> Outcome {
-        if self.sessions.get(&peer).is_none_or(|session| session.epoch != epoch) {
+    pub(super) fn close_session(&mut self, by: &Actor, peer: PeerId, epoch: u64, draining: bool) -> Outcome {
+        if !self.has_session(peer, epoch) {
             return Err(Rejection::stale(format!("session {epoch} of peer {peer} is over")));
         }
         if draining {
-            if let Some(session) = self.sessions.get_mut(&peer) {
+            if let Some(session) = self.sessions.get_mut(&peer).or(self.stalled.get_mut(&peer)) {
                 session.draining = true;
             }
             self.notify(Notice::Session(peer));
+        } else if self.outlasts_stalls() && *by != Actor::Peer(peer) {
+            // The leader has found that its process is gone. If it has come back meanwhile, that was an error.
+            if !self.stalled.contains(&peer) {
+                return Err(Rejection::stale(format!("peer {peer} answers again")));
+            }
+            self.lose_session(peer, "its process has ended");
         } else {
             self.end_session(peer, "it stopped");
             self.use_wanted_key();
@@ -105,8 +115,9 @@ impl State {
         Ok(Reply::Done)
     }
 
-    /// Ends sessions that were not renewed in time.
+    /// Stalls or ends the sessions that were not renewed in time.
     pub(super) fn expire_sessions(&mut self) {
+        self.expire_stalled_sessions();
         let now = self.globals.clock.elapsed;
         let over: Vec<PeerId> =
             self.sessions.iter().filter(|(_, s)| s.expires <= now).map(|(peer, _)| *peer).collect();
@@ -116,6 +127,10 @@ impl State {
         for peer in over {
             if !self.peers.contains(&peer) {
                 self.end_session(peer, "it was removed");
+                continue;
+            }
+            if self.outlasts_stalls() {
+                self.stall_session(peer);
                 continue;
             }
             let message = format!("{} is not heard of any more", self.peer_called(peer));
@@ -141,14 +156,22 @@ impl State {
         }
     }
 
-    fn end_session(&mut self, peer: PeerId, why: &str) {
-        let Some(session) = self.sessions.remove(&peer) else { return };
-        self.notify(Notice::Session(peer));
-        self.lose_tasks(session.epoch, &format!("{} was lost: {why}", self.peer_called(peer)));
+    pub(super) fn end_session(&mut self, peer: PeerId, why: &str) {
+        let loss = if self.outlasts_stalls() { Loss::Resumable } else { Loss::Final };
+        self.remove_session(peer, why, loss);
     }
 
+    fn remove_session(&mut self, peer: PeerId, why: &str, loss: Loss) {
+        let Some(session) = self.sessions.remove(&peer).or_else(|| self.stalled.remove(&peer)) else {
+            return;
+        };
+        self.notify(Notice::Session(peer));
+        self.lose_tasks(session.epoch, &format!("{} was lost: {why}", self.peer_called(peer)), loss);
+    }
+
+    /// Ends a session that was in a backup. What its tasks did is long past, so they are not resumed.
     pub(super) fn drop_peer_session(&mut self, peer: PeerId) {
-        self.end_session(peer, "it was removed");
+        self.remove_session(peer, "it was removed", Loss::Final);
         self.rebalance();
         self.dispatch();
     }
@@ -156,6 +179,9 @@ impl State {
     /// Gives no new work to a peer that is removed. The tasks that it runs go to other peers only when its session has
     /// expired, because it may not know yet that it was removed.
     pub(super) fn retire_session(&mut self, peer: PeerId) {
+        if self.stalled.contains(&peer) {
+            self.end_session(peer, "it was removed");
+        }
         if let Some(session) = self.sessions.get_mut(&peer) {
             session.draining = true;
         }

@@ -11,8 +11,8 @@ use super::{Notice, State};
 use crate::backoff;
 use crate::command::{Ending, EndingResult, Outcome, Progress, Rejection, Reply, TaskReport};
 use crate::model::{
-    Action, Actor, Attempt, EventKind, OnExecutorLoss, Origin, OutputChunk, OutputTotals, Question, RetryOn,
-    RunId, Stream, Task, TaskId, TaskState,
+    Action, Actor, Attempt, Elapsed, EventKind, OnExecutorLoss, Origin, OutputChunk, OutputTotals, Question,
+    RetryOn, RunId, Stream, Task, TaskId, TaskState,
 };
 use crate::planted::{Bug, is_planted};
 
@@ -30,6 +30,15 @@ const CHUNKS_KEPT_MAX: u64 = 8_192;
 /// many.
 const REASON_BYTES_MAX: usize = 1024;
 const EARLIER_REASON_BYTES_MAX: usize = 128;
+
+/// What follows if an attempt that has begun is lost, and the action does not allow running it again.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Loss {
+    /// The task is lost.
+    Final,
+    /// If its work goes on without its peer, another attempt finds out how it ends.
+    Resumable,
+}
 
 impl State {
     /// Takes a task from its executor, which then has room for another one. Returns the task as it was.
@@ -108,11 +117,7 @@ impl State {
         }
         task.state = TaskState::Running;
         task.started = Some(now);
-        let old = task.deadline.replace(deadline);
-        if let Some(old) = old {
-            self.indexes.deadlines.remove(&(old, id));
-        }
-        self.indexes.deadlines.insert((deadline, id));
+        self.move_deadline(id, deadline);
         self.notify(Notice::Task(id));
         true
     }
@@ -139,11 +144,18 @@ impl State {
         {
             task.added_node = Some(node.clone());
         }
-        self.end_attempt(id, state, ending.exit_code, reason);
+        self.end_attempt(id, state, ending.exit_code, reason, Loss::Final);
     }
 
     /// Ends an attempt. Then the task has either ended, or is queued again if the action's `retry` says so.
-    fn end_attempt(&mut self, id: TaskId, state: TaskState, exit_code: Option<i32>, reason: Option<String>) {
+    fn end_attempt(
+        &mut self,
+        id: TaskId,
+        state: TaskState,
+        exit_code: Option<i32>,
+        reason: Option<String>,
+        loss: Loss,
+    ) {
         let Some(was) = self.release(id) else { return };
         let Some(action) = self.action_of(id) else { return };
         let began = was.state == TaskState::Running;
@@ -181,7 +193,8 @@ impl State {
             TaskState::Lost => {
                 task.losses += 1;
                 let wanted = action.on_executor_loss == OnExecutorLoss::Retry
-                    || action.retry.on.contains(&RetryOn::Lost);
+                    || action.retry.on.contains(&RetryOn::Lost)
+                    || loss == Loss::Resumable && action.kind.content().is_resumable();
                 (wanted && task.losses <= Task::LOSSES_MAX).then_some(now.elapsed)
             }
             TaskState::Failed | TaskState::TimedOut => {
@@ -239,19 +252,43 @@ impl State {
         self.task_ended(run, step, id, state);
     }
 
+    /// The tasks that a session has, oldest first.
+    fn tasks_of_session(&self, session: u64) -> Vec<Arc<Task>> {
+        let held = self.indexes.deadlines.iter().filter_map(|(_, id)| self.tasks.get(id));
+        let mut tasks: Vec<Arc<Task>> =
+            held.filter(|task| task.executor.is_some_and(|e| e.session == session)).cloned().collect();
+        tasks.sort_unstable_by_key(|task| task.id);
+        tasks
+    }
+
     /// Ends the attempts of all tasks that a session had, because the session has ended.
-    pub(super) fn lose_tasks(&mut self, session: u64, why: &str) {
-        let held = self.indexes.deadlines.iter().map(|(_, id)| *id);
-        let mut lost: Vec<TaskId> = held
-            .filter(|id| self.tasks.get(id).and_then(|t| t.executor).is_some_and(|e| e.session == session))
-            .collect();
-        lost.sort_unstable();
-        for id in lost {
-            if self.tasks.get(&id).is_some_and(|task| task.state == TaskState::Running) {
-                self.note(id, &format!("{why}; the last second of its output may be missing"));
+    pub(super) fn lose_tasks(&mut self, session: u64, why: &str, loss: Loss) {
+        for task in self.tasks_of_session(session) {
+            if task.state == TaskState::Running {
+                self.note(task.id, &format!("{why}; the last second of its output may be missing"));
             }
-            self.end_attempt(id, TaskState::Lost, None, Some(why.to_string()));
+            self.end_attempt(task.id, TaskState::Lost, None, Some(why.to_string()), loss);
         }
+    }
+
+    /// Takes back the tasks that a stalled session has not begun. The others don't time out before `until`, since their executor
+    /// may know their results when it comes back.
+    pub(super) fn suspend_tasks(&mut self, session: u64, until: Elapsed, why: &str) {
+        for task in self.tasks_of_session(session) {
+            if task.state != TaskState::Running {
+                self.end_attempt(task.id, TaskState::Queued, None, Some(why.to_string()), Loss::Final);
+            } else if !task.cancel_requested && task.deadline < Some(until + END_GRACE) {
+                self.move_deadline(task.id, until + END_GRACE);
+            }
+        }
+    }
+
+    fn move_deadline(&mut self, id: TaskId, deadline: Elapsed) {
+        let Some(task) = self.tasks.get_mut(&id) else { return };
+        if let Some(old) = task.deadline.replace(deadline) {
+            self.indexes.deadlines.remove(&(old, id));
+        }
+        self.indexes.deadlines.insert((deadline, id));
     }
 
     /// Ends tasks that their executors should have ended by now, and takes back tasks that they should have begun by now.
@@ -272,7 +309,7 @@ impl State {
             } else {
                 (TaskState::TimedOut, "it exceeded its timeout, and its executor did not report that")
             };
-            self.end_attempt(id, state, None, Some(reason.to_string()));
+            self.end_attempt(id, state, None, Some(reason.to_string()), Loss::Final);
         }
     }
 
@@ -289,21 +326,19 @@ impl State {
 
     pub(super) fn request_cancel(&mut self, id: TaskId) {
         let deadline = self.globals.clock.elapsed + END_GRACE;
+        let outlasts_stalls = self.outlasts_stalls();
         let Some(task) = self.tasks.get_mut(&id) else { return };
         if task.cancel_requested || task.state.is_final() {
             return;
         }
         task.cancel_requested = true;
         if task.state == TaskState::Queued {
-            task.reason = Some("it was cancelled before it began".to_string());
+            let reason = if outlasts_stalls { task.why_cancelled_early() } else { Task::CANCELLED_EARLY };
+            task.reason = Some(reason.to_string());
             self.end_task(id, TaskState::Cancelled);
             return;
         }
-        let old = task.deadline.replace(deadline);
-        if let Some(old) = old {
-            self.indexes.deadlines.remove(&(old, id));
-        }
-        self.indexes.deadlines.insert((deadline, id));
+        self.move_deadline(id, deadline);
         self.notify(Notice::Task(id));
     }
 

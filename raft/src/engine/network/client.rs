@@ -9,8 +9,10 @@ mod connection;
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::io::ErrorKind;
 use std::marker::PhantomData;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use futures::FutureExt;
@@ -38,6 +40,11 @@ const DIAL_TIMEOUT: Duration = Duration::from_secs(3);
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
 const HANDSHAKE_BYTES_MAX: usize = 4 << 10;
+/// After how many refusals in a row a peer's process counts as gone. A peer that is very busy may close a single connection.
+const REFUSALS_MIN: u32 = 3;
+
+/// How the error of [`Wire::connect`] ends if the machine answers, but no process takes the connection.
+pub const HUNG_UP: &str = "the connection is refused";
 
 /// One of the connections to a peer.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -164,6 +171,8 @@ struct Shared {
     addr: RwLock<Arc<str>>,
     state: watch::Sender<State>,
     failures: Mutex<u32>,
+    /// How many of the last tries to connect were refused.
+    refusals: AtomicU32,
 }
 
 #[derive(Clone)]
@@ -205,6 +214,7 @@ impl Link {
                 addr: RwLock::new(addr.into()),
                 state: watch::Sender::new(State::Idle),
                 failures: Mutex::new(0),
+                refusals: AtomicU32::new(0),
             }),
         }
     }
@@ -225,6 +235,12 @@ impl Link {
     /// Whether there is a connection now.
     pub fn is_up(&self) -> bool {
         matches!(&*self.shared.state.borrow(), State::Up(connection) if !connection.is_closed())
+    }
+
+    /// Whether the peer's process is gone. The system of a process that merely stands still goes on accepting connections for it,
+    /// and a machine that is cut off says nothing.
+    pub fn is_refused(&self) -> bool {
+        self.shared.refusals.load(Ordering::Relaxed) >= REFUSALS_MIN
     }
 
     /// Sends a request and waits for the answer. Cancel safe: the answer is then dropped.
@@ -320,6 +336,11 @@ impl Link {
                 }
                 return;
             };
+            if dialled.as_ref().is_err_and(|reason| reason.ends_with(HUNG_UP)) {
+                shared.refusals.fetch_add(1, Ordering::Relaxed);
+            } else {
+                shared.refusals.store(0, Ordering::Relaxed);
+            }
             let state = match dialled {
                 Ok(connection) => {
                     *shared.failures.lock() = 0;
@@ -359,12 +380,20 @@ impl TlsWire {
     async fn dial(&self, target: PeerId, addr: &str) -> Result<Connected, String> {
         let describe =
             |what: &str, error: &dyn fmt::Display| format!("peer {target} at {addr}: {what}: {error}");
-        let tcp = TcpStream::connect(addr).await.map_err(|e| describe("no connection", &e))?;
+        // A proxy before a port at which nobody listens accepts the connection, and then closes it.
+        let failed = |what: &str, error: std::io::Error| match error.kind() {
+            ErrorKind::ConnectionRefused
+            | ErrorKind::ConnectionReset
+            | ErrorKind::BrokenPipe
+            | ErrorKind::UnexpectedEof => describe(what, &HUNG_UP),
+            _ => describe(what, &error),
+        };
+        let tcp = TcpStream::connect(addr).await.map_err(|e| failed("no connection", e))?;
         tcp.set_nodelay(true).map_err(|e| describe("no connection", &e))?;
         let mut stream = TlsConnector::from(self.tls.client())
             .connect(self.tls.name_of(target), tcp)
             .await
-            .map_err(|e| describe("no secure connection", &e))?;
+            .map_err(|e| failed("no secure connection", e))?;
         let certificate = stream
             .get_ref()
             .1

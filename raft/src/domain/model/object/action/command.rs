@@ -29,6 +29,10 @@ impl ActionContent for CommandAction {
         "command"
     }
 
+    fn is_resumable(&self) -> bool {
+        true
+    }
+
     fn level(&self) -> u16 {
         crate::level::FIRST
     }

@@ -32,6 +32,10 @@ impl ActionContent for CopyAction {
         true
     }
 
+    fn is_resumable(&self) -> bool {
+        true
+    }
+
     fn level(&self) -> u16 {
         crate::level::FIRST
     }

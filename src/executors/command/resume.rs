@@ -1,0 +1,263 @@
+//! Follows a script that runs without its connection, or has ended without it: one of this attempt, or of an earlier one.
+
+use std::time::Duration;
+
+use rscaler_raft::command::{Ending, EndingResult};
+use rscaler_raft::model::{Kind, Spec, Timestamp};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tracing::debug;
+
+use super::history::Next;
+use super::{GRACE, PROBE_EVERY, ScriptAttempt, VOLATILE_MARKER, cancelled, judge};
+use crate::awake;
+use crate::executors::ending;
+use crate::ssh::exec::CommandEnd;
+use crate::ssh::{Error, Marked, Probe, Urgency};
+
+/// How long after the deadline the executor still tries to find out the result.
+const SEARCH_OVERTIME: Duration = Duration::from_secs(6);
+/// How long it may take to end a script by way of its marker. This is shorter than the time that an executor has to end after
+/// it was cancelled.
+const END_PATIENCE: Duration = Duration::from_secs(9);
+/// The node's own time limit has certainly ended a script this long after the attempt's deadline.
+const NODE_OVERTIME: Duration = Duration::from_secs(60);
+/// How long to read output after the script has ended. A process that it left behind may keep its output open.
+const LAST_OUTPUT: Duration = Duration::from_secs(3);
+/// For how long a missing marker proves that nothing was started. Markers are kept far longer, but hosts are also set up anew.
+const PROOF_MAX: Duration = Duration::from_secs(3600);
+/// The exit code of `timeout`.
+const TIMED_OUT: i32 = 124;
+const BY_SIGHUP: i32 = 129;
+const BY_SIGPIPE: i32 = 141;
+
+impl ScriptAttempt<'_> {
+    /// Finds out what an earlier attempt has done. `None` if this one may start the script.
+    pub(super) async fn resume(&mut self) -> Option<Ending> {
+        let probe = match self.wait_for_end(None).await {
+            Ok(probe) => probe,
+            Err(ending) => return Some(ending),
+        };
+        if probe == Probe::NeverStarted && !self.history.may_repeat() && !self.trusts_missing_marker() {
+            let reason = "an earlier attempt may have been started, but the node has no record of it";
+            return Some(ending(EndingResult::Unknown, None, reason));
+        }
+        match self.history.after_fence(probe) {
+            Next::Start => None,
+            Next::Adopt(code) => {
+                self.work.output.note("an earlier attempt has run the script; its result is used");
+                Some(self.adopt(code))
+            }
+            Next::Wait | Next::GiveUp => {
+                let reason = "an earlier attempt was started, and the node does not know how it ended";
+                Some(ending(EndingResult::Unknown, None, reason))
+            }
+        }
+    }
+
+    /// Called if the connection was lost while the script ran. Finds out how it ended. `None` if it never started.
+    pub(super) async fn find_result(&self, epoch: u64) -> Option<Ending> {
+        match self.wait_for_end(Some(epoch)).await {
+            Ok(Probe::NeverStarted) => None,
+            Ok(Probe::Finished { epoch: at, code }) if at == epoch => {
+                self.work.output.note("the script finished on the node; output may be missing");
+                Some(self.adopt(code))
+            }
+            Ok(_) => {
+                let reason = "the connection was lost, and the node does not know how the script ended";
+                Some(ending(EndingResult::Unknown, None, reason))
+            }
+            Err(ending) => Some(ending),
+        }
+    }
+
+    /// The ending for an exit code from a marker.
+    fn adopt(&self, code: i32) -> Ending {
+        match code {
+            // With its exit code, a later attempt knows that this one is over.
+            TIMED_OUT if self.is_overdue() => {
+                Ending { exit_code: Some(code), ..judge(&CommandEnd::TimedOut, self.work) }
+            }
+            BY_SIGHUP | BY_SIGPIPE => {
+                let reason = format!("the connection was lost, which ended the script: exit code {code}");
+                ending(EndingResult::Failed, Some(code), reason)
+            }
+            _ => judge(&CommandEnd::Exited(code), self.work),
+        }
+    }
+
+    /// Whether the time limit has passed for the script: of this attempt, or of the lost one that it follows.
+    fn is_overdue(&self) -> bool {
+        let began = self.work.task.lost_attempt().and_then(|lost| lost.started);
+        let now = self.executor.handle.read(|state| state.clock().wall);
+        !self.has_time() || began.is_some_and(|at| now.since(at) >= self.work.action.timeout)
+    }
+
+    /// Whether a lost attempt has started nothing if the node has no marker of it.
+    fn trusts_missing_marker(&self) -> bool {
+        let task = &self.work.task;
+        let Some(began) = task.history.iter().find_map(|attempt| attempt.started) else { return true };
+        let is_older = |at: Timestamp| at <= began;
+        // With another address or user, the marker would be looked for in another place.
+        let is_same_place = self.executor.handle.read(|state| {
+            let node = state.object(Kind::Node, self.node)?;
+            let Spec::Node(spec) = &node.spec else { return None };
+            let profile = state.object(Kind::SshProfile, spec.ssh_profile.as_ref()?)?;
+            let is_recent = state.clock().wall.since(began) < PROOF_MAX;
+            Some(is_recent && is_older(node.meta.updated) && is_older(profile.meta.updated))
+        });
+        task.lost_attempt().is_none()
+            || is_same_place == Some(true) && task.stage.as_deref() != Some(VOLATILE_MARKER)
+    }
+
+    /// Forwards the output of a script of this task until none runs, and returns what the markers say then. `runs` is the marker
+    /// of the script, if it is known. The error is how the task ends if it is cancelled, or out of time.
+    async fn wait_for_end(&self, mut runs: Option<u64>) -> Result<Probe, Ending> {
+        let mut is_reachable = false;
+        let mut last = "the node could not be reached".to_string();
+        let tries_until = Instant::now() + SEARCH_OVERTIME;
+        let searching = async {
+            loop {
+                let mut answer = self.ask_marker().await;
+                is_reachable = answer.is_ok();
+                if let Ok(Probe::Running { epoch, .. } | Probe::Finished { epoch, .. }) = answer {
+                    runs = Some(epoch);
+                    answer = self.attach(epoch).await;
+                    is_reachable = answer.is_ok();
+                }
+                match answer {
+                    Ok(probe) => return Some(probe),
+                    Err(error) => last = error.to_string(),
+                }
+                if self.has_time() && self.is_overdue() && Instant::now() > tries_until {
+                    return None;
+                }
+                sleep(PROBE_EVERY).await;
+            }
+        };
+        let is_cancelled = tokio::select! {
+            biased;
+            probe = searching => match probe {
+                Some(probe) => return Ok(probe),
+                None => false,
+            },
+            () = self.work.cancel.cancelled() => true,
+            () = awake::sleep_until(self.work.deadline + SEARCH_OVERTIME) => false,
+        };
+        if is_cancelled && runs.is_none() {
+            runs = timeout(PROBE_EVERY * 2, self.ask_marker()).await.ok().and_then(|probe| {
+                is_reachable = probe.is_ok();
+                probe.ok()?.epoch()
+            });
+        }
+        Err(match runs {
+            Some(epoch) if is_cancelled && is_reachable => self.end_by_marker(epoch).await,
+            Some(epoch) if is_cancelled => self.end_when_back(epoch),
+            None if is_cancelled && is_reachable => cancelled(),
+            None if is_cancelled => {
+                ending(EndingResult::Cancelled, None, self.work.task.why_cancelled_early())
+            }
+            Some(epoch) if is_reachable => {
+                self.end_when_back(epoch);
+                ending(EndingResult::TimedOut, None, "it was still running at its time limit")
+            }
+            _ => {
+                // If it counted as lost, an action that may be repeated would wait for this node again and again.
+                let is_repeated = self.history.may_repeat() && self.work.task.lost_attempt().is_some();
+                let result = if is_repeated { EndingResult::TimedOut } else { EndingResult::Unknown };
+                let reason =
+                    format!("the connection was lost, and it is unknown whether the script finished: {last}");
+                ending(result, None, reason)
+            }
+        })
+    }
+
+    /// Forwards the output of the script with this marker, and returns what the markers say when it has ended.
+    async fn attach(&self, epoch: u64) -> Result<Probe, Error> {
+        let mut output = std::pin::pin!(self.forward_output(epoch));
+        let mut has_all = false;
+        loop {
+            // The end of the output is usually the end of the script, so the marker is read at once then.
+            if has_all {
+                sleep(PROBE_EVERY).await;
+            } else {
+                has_all = timeout(PROBE_EVERY, &mut output).await.is_ok();
+            }
+            let mut asking = std::pin::pin!(self.ask_marker());
+            let probe = loop {
+                tokio::select! {
+                    biased;
+                    probe = &mut asking => break probe?,
+                    () = &mut output, if !has_all => has_all = true,
+                }
+            };
+            if !matches!(probe, Probe::Running { .. }) {
+                if !has_all {
+                    let _ = timeout_at(Instant::now() + LAST_OUTPUT, output).await;
+                }
+                return Ok(probe);
+            }
+        }
+    }
+
+    /// Returns at the end of the output. A script whose output is not read would soon wait, so this connects again if necessary.
+    async fn forward_output(&self, epoch: u64) {
+        loop {
+            let forwarded = async {
+                let endpoint = self.endpoint();
+                let connection =
+                    self.executor.pool.connection(self.node.as_str(), &endpoint, Urgency::Now).await?;
+                let left = self.work.deadline.saturating_duration_since(Instant::now()) + SEARCH_OVERTIME;
+                let mut running = connection.attach(self.history.token(), epoch, left).await?;
+                while let Some(piece) = running.next().await {
+                    self.print(piece);
+                }
+                running.wait().await
+            };
+            match forwarded.await {
+                Ok(_) => return,
+                Err(error) => debug!(node = %self.node, %error, "the output of a command can't be read"),
+            }
+            sleep(PROBE_EVERY).await;
+        }
+    }
+
+    /// Ends the script with this marker on a node that can be reached.
+    async fn end_by_marker(&self, epoch: u64) -> Ending {
+        let command = self.marked(epoch);
+        let endpoint = self.endpoint();
+        let ended = self.executor.pool.end(self.node.as_str(), &endpoint, &command);
+        match timeout(END_PATIENCE, ended).await {
+            Ok(Ok(true)) => {
+                ending(EndingResult::Cancelled, None, "it was cancelled, and found and ended by its marker")
+            }
+            Ok(Ok(false)) => {
+                let reason = "it was cancelled, but still runs on the node after SIGKILL";
+                ending(EndingResult::Unknown, None, reason)
+            }
+            _ => self.end_when_back(epoch),
+        }
+    }
+
+    /// Ends the script as soon as the node can be reached, without waiting for that.
+    fn end_when_back(&self, epoch: u64) -> Ending {
+        self.executor.pool.end_when_back(self.node.as_str(), &self.endpoint(), self.marked(epoch));
+        let reason = "it was cancelled while the node can't be reached: the script may go on there until the connection \
+                      is back, or until its time limit";
+        ending(EndingResult::Cancelled, None, reason)
+    }
+
+    fn marked(&self, epoch: u64) -> Marked {
+        Marked {
+            token: self.history.token().to_string(),
+            epoch,
+            sudo: self.request.sudo.clone(),
+            grace: GRACE,
+            until: self.work.deadline + NODE_OVERTIME,
+        }
+    }
+
+    async fn ask_marker(&self) -> Result<Probe, Error> {
+        let token = self.history.token();
+        self.executor.pool.probe(self.node.as_str(), &self.endpoint(), token).await
+    }
+}
