@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use rscaler_api::client::{Client, Error, ITEMS_MAX, TaskFilter};
-use rscaler_api::types::{Output, Run, RunState, StepState, Stream, TaskOutput, TaskState, Transcript};
+use rscaler_api::types::{Output, Run, RunState, StepState, Stream, Task, TaskOutput, TaskState, Transcript};
 use serde_json::Value;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
 use super::failure::{Done, Failure};
-use super::output::{cell, printable_with_colours, value};
+use super::output::{printable_with_colours, value};
 use super::questions::Questions;
 
 /// How often to check whether more tasks have begun, or the run has ended. Most commands are short, so the first checks follow
@@ -52,7 +52,7 @@ pub(crate) async fn run(client: &Client, id: u64, names_nodes: bool) -> Result<R
         for task in tasks {
             let begun = !matches!(task.state, TaskState::Queued | TaskState::Assigned);
             if begun && followed.insert(task.id) {
-                let prefix = names_nodes.then(|| cell(&task.node));
+                let prefix = task.node.as_ref().filter(|_| names_nodes).map(ToString::to_string);
                 let (client, places) = (client.clone(), Arc::clone(&places));
                 readers.spawn(async move {
                     let _place = places.acquire_owned().await;
@@ -72,6 +72,11 @@ pub(crate) async fn run(client: &Client, id: u64, names_nodes: bool) -> Result<R
         }
         tokio::time::sleep(pauses.next().unwrap_or(LOOK_INTERVAL)).await;
     }
+}
+
+/// How messages name a task: by its node, if it has a single one. That of a playbook has many.
+pub(super) fn subject(task: &Task) -> String {
+    task.node.as_ref().map_or_else(|| format!("task {}", task.id), ToString::to_string)
 }
 
 /// Why a run waits for a person, and what continues it.
@@ -138,7 +143,7 @@ pub(crate) async fn with_output(client: &Client, run: &Run) -> Result<Value, Fai
             let bytes: Vec<u8> = chunks.flat_map(|chunk| chunk.bytes()).collect();
             shown[name] = String::from_utf8_lossy(&bytes).into();
         }
-        warn_of_gaps(&cell(&task.node), output.bytes);
+        warn_of_gaps(&subject(task), output.bytes);
         tasks.push(shown);
     }
     let mut shown = value(run)?;

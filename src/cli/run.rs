@@ -236,14 +236,18 @@ async fn verdict(client: &Client, run: &Run) -> Done {
     for task in &tasks {
         if task.state == TaskState::Succeeded {
             if let Some(warning) = &task.reason {
-                eprintln!("{}: {}", cell(&task.node), output::printable(warning));
+                eprintln!("{}: {}", follow::subject(task), output::printable(warning));
             }
             continue;
         }
         let code = task.exit_code.and_then(|code| u8::try_from(code).ok()).filter(|code| *code != 0);
         worst = worst.max(code.unwrap_or(1));
         let why = task.reason.as_deref().unwrap_or_default();
-        eprintln!("{}: {} {}", cell(&task.node), cell(&task.state), output::printable(why));
+        let (subject, state, why) = (follow::subject(task), cell(&task.state), output::printable(why));
+        match task.node {
+            Some(_) => eprintln!("{subject}: {state} {why}"),
+            None => eprintln!("{subject} {state}: {why}"),
+        }
     }
     if run.state != RunState::Succeeded {
         worst = worst.max(1);

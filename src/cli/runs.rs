@@ -348,8 +348,8 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
             }
             let tasks = client.tasks(&TaskFilter::of_run(id), ITEMS_MAX).await?;
             for task in tasks.iter().rev() {
-                let node = cell(&task.node);
-                let prefix = (tasks.len() > 1).then_some(node.as_str());
+                let subject = follow::subject(task);
+                let prefix = (tasks.len() > 1).then_some(subject.as_str());
                 follow::print_task(client, task.id, prefix).await?;
             }
             Ok(())
