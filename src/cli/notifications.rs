@@ -14,7 +14,7 @@ use super::{arguments, complete, run, values};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum ActionsCommand {
-    /// Send a test message with an action of type email or webhook
+    /// Send a test message with an action of type email or webhook, or look for mistakes in the script of another
     Test {
         /// The action
         #[arg(value_parser = values::name, add = complete::names(Kind::Action))]

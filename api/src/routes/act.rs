@@ -53,8 +53,11 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .describe(describe)
         .body::<RunRequest>()
         .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
-        Endpoint::post("/api/v1/actions/{name}/test", Access::OPERATOR, "Sends a test message with an action", test)
-            .describe("For actions of type email or webhook. The result of the run says whether the receiver has taken it.")
+        Endpoint::post("/api/v1/actions/{name}/test", Access::OPERATOR, "Tests an action", test)
+            .describe(
+                "An action of type email or webhook sends a test message, and the result of the run says whether the receiver has taken it. \
+                 One of type ansible, fabric or puppet is checked for mistakes on a peer, without contacting any node.",
+            )
             .body_as::<TestAction>(&["application/json"], Required::False)
             .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
         Endpoint::get(
@@ -107,10 +110,11 @@ async fn test(mut request: Request) -> Answer {
     request.query()?.finish()?;
     let name = existing(&request, Kind::Action).await?;
     let TestAction { with } = request.json_or_default().await?;
-    let is_message = |state: &State| {
-        Some(state.spec(Kind::Action, &name)?.get::<model::Action>()?.kind.content().is_message())
+    let can_be_tested = |state: &State| {
+        let content = state.spec(Kind::Action, &name)?.get::<model::Action>()?.kind.content();
+        Some(content.is_message() || matches!(content.type_name(), "ansible" | "fabric" | "puppet"))
     };
-    if request.ctx.handle().read(is_message) == Some(false) {
+    if request.ctx.handle().read(can_be_tested) == Some(false) {
         return Err(Problem::field("", format!("`{name}` sends no message: run it on a node instead")));
     }
     let body = RunRequest { action: Some(name), with, ..RunRequest::default() };
@@ -307,7 +311,7 @@ fn only_inline(body: &RunRequest) -> impl Iterator<Item = (&'static str, bool)> 
 }
 
 /// An action that is part of the request. The same rules apply to it as to a stored one.
-fn inline(request: &Request, kind: ActionKind, body: &RunRequest) -> Result<What, Problem> {
+pub(super) fn inline(request: &Request, kind: ActionKind, body: &RunRequest) -> Result<What, Problem> {
     let retry = crate::types::Retry::default();
     let action = Arc::new(model::Action {
         kind,

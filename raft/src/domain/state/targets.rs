@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::State;
 use crate::model::{
-    Action, ActionKind, DeployPart, Kind, Name, NodeSelector, Order, Run, RunStep, Target, Task,
+    Action, ActionKind, Cause, DeployPart, Kind, Name, NodeSelector, Order, Run, RunStep, Target, Task,
 };
 
 impl State {
@@ -16,7 +16,8 @@ impl State {
         run: &Run,
     ) -> Result<Vec<Option<Name>>, String> {
         let (order, action) = (&action.spread.order, action.kind.content());
-        if !action.needs_node() {
+        let has_script = matches!(action.type_name(), "ansible" | "fabric" | "puppet");
+        if !action.needs_node() || has_script && self.asks_for_test(target, run) {
             return Ok(vec![None]);
         }
         if let (true, Target::Named(node)) = (action.makes_node(), target) {
@@ -38,6 +39,21 @@ impl State {
         let run = self.run(task.run).ok_or("its run was deleted")?;
         let step = run.steps.get(task.step as usize).ok_or("its run has no such step")?;
         self.nodes_at(&step.target, run)
+    }
+
+    /// Whether a task only tests the script of its action, and acts on no node.
+    pub fn is_test(&self, task: &Task) -> bool {
+        let Some(run) = self.run(task.run) else { return false };
+        let Some(step) = run.steps.get(task.step as usize) else { return false };
+        let needs_node = self.plan(&step.plan).is_some_and(|action| action.kind.content().needs_node());
+        needs_node && self.asks_for_test(&step.target, run)
+    }
+
+    /// A person asks for a test by starting an action that needs nodes without any.
+    fn asks_for_test(&self, target: &Target, run: &Run) -> bool {
+        *target == Target::Nowhere
+            && matches!(run.cause, Cause::Person(_))
+            && self.level_in_log() >= crate::level::SCRIPT_TESTS
     }
 
     /// The node that the last step of a run that adds nodes has added. `None` if no earlier step adds nodes.
