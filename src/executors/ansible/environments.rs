@@ -21,7 +21,10 @@ pub(super) static RUNNER: Environment = Environment {
     name: "ansible-runner",
     requirements: "",
     package: None,
-    modules: modules!["__main__" "confinement" "connection" "inventory" "job" "playbook" "project" "questions" "report"],
+    modules: modules![
+        "__init__" "__main__" "confinement" "connection" "inventory" "job" "nodes" "playbook" "project" "questions" "report"
+        "requirements" "settings" "templates" "variables" "vault"
+    ],
     preparing: Mutex::const_new(()),
 };
 /// Ansible itself.

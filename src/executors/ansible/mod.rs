@@ -7,39 +7,49 @@
 //!  [`Gateway`] <-------- SSH ----------  ssh (OpenSSH) ---------------->  sshd
 //! ```
 //!
-//! A playbook has no keys and no access to the files of this peer. `python/rscaler_ansible` runs Ansible's own executor.
+//! A playbook has no keys and no access to the files of this peer. `python/rscaler_ansible` adapts the program
+//! `ansible-playbook` to that, and runs it.
 
 mod environments;
+mod job;
+mod requirements;
 
-use std::path::Path;
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
+use std::{env, io};
 
 use async_trait::async_trait;
 use rscaler_raft::command::{Ending, EndingResult};
 use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{AnsibleAction, Kind, Name, Stream, Value};
-use serde_json::{Map, json};
+use rscaler_raft::model::{AnsibleAction, Stream};
+use serde_json::json;
 use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::task::JoinSet;
-use tokio::time::{sleep, sleep_until, timeout};
+use tokio::time::sleep_until;
 
 use self::environments::{ANSIBLE, RUNNER};
+use self::job::Job;
 use super::control::{close_gateway, open_gateway, talk};
 use super::kept_files::keep_files;
-use super::variables::Variables;
 use super::workspace::Workspace;
-use super::{Executor, OutputSink, Work, archive, ending};
-use crate::confine::{Confinement, Process, Script};
-use crate::inventory::{self, Targets};
+use super::{Executor, OutputSink, Work, ending};
+use crate::awake::{sleep, timeout};
+use crate::confine::{self, Confinement, Process, Script};
+use crate::inventory::Targets;
 use crate::python::{Python, Runtime};
 use crate::ssh::Pool;
 
-/// On how many nodes Ansible works at the same time, if the action does not say it. Each takes a process of about 60 MB.
-const FORKS: u32 = 10;
-/// The directory for files that the playbook fetches from nodes to keep them.
-const FETCHED: &str = "work/fetched";
+/// The Python program of [`RUNNER`].
+const MODULE: &str = "rscaler_ansible";
+/// No buffers for output, no compiled modules in the project, and the encoding that Ansible demands.
+const PYTHON_OPTIONS: [&str; 2] = ["-uB", "-Xutf8"];
+/// The name of the playbook's own copy of its files.
+const TREE: &str = "tree";
+/// Without a project, this directory is for files that the playbook fetches from nodes to keep them.
+const FETCHED: &str = "fetched";
 /// How long the last output may take to arrive after the playbook has ended.
 const LAST_OUTPUT: Duration = Duration::from_secs(2);
 
@@ -58,15 +68,7 @@ impl AnsibleExecutor {
     }
 
     async fn run(&self, action: &AnsibleAction, work: &Work) -> Result<Ending, String> {
-        let python = self.python.clone().ok_or("this peer has no Python")?;
-        let output = work.output.clone();
-        // This goes on if the task ends, so that the next one finds the packages.
-        let preparing = tokio::spawn(async move {
-            python.check_version((3, 11), "Ansible").await?;
-            let runner = RUNNER.prepare(&python, |_| ()).await?;
-            Ok::<_, String>((runner, python.runtime_with(&ANSIBLE, |text| output.note(text)).await?))
-        });
-        let (runner, Runtime { interpreter, read }) = tokio::select! {
+        let Prepared { files, runner, runtime, installed } = tokio::select! {
             biased;
             () = work.cancel.cancelled() => {
                 return Ok(ending(EndingResult::Cancelled, None, "it was cancelled before the playbook began"));
@@ -75,34 +77,30 @@ impl AnsibleExecutor {
                 let reason = "the playbook did not begin: this peer was still preparing Ansible. Does pip reach its package index?";
                 return Ok(ending(EndingResult::TimedOut, None, reason));
             }
-            prepared = preparing => prepared.map_err(|error| error.to_string())??,
+            prepared = self.prepare(action, work) => prepared?,
         };
-        let (playbook, others) = (&action.playbook, &action.files);
-        let files = Workspace::create(&self.handle, playbook, "playbook.yml", others).await?;
-        let gateway =
-            open_gateway(files.path(), &self.targets, &self.pool).map_err(|error| error.to_string())?;
-        let ssh_config = gateway.write_ssh_config(&interpreter).map_err(|error| error.to_string())?;
-        let job = self.job(action, work, &files, &ssh_config.display().to_string())?;
+        let Runtime { interpreter, read } = runtime;
+        let failed = |error: io::Error| error.to_string();
+        let gateway = open_gateway(files.path(), &self.targets, &self.pool, &work.task).map_err(failed)?;
+        let ssh_config = gateway.write_ssh_config(&interpreter).map_err(failed)?;
+        let programs = gateway.write_programs(&interpreter, !action.network).map_err(failed)?;
 
         let [(_, socket), _] = gateway.env();
-        let own = [
-            files.files(),
-            runner.clone(),
-            socket.into(),
-            ssh_config.with_file_name("known_hosts"),
-            ssh_config,
-        ];
+        let known_hosts = ssh_config.with_file_name("known_hosts");
+        let own = [runner.clone(), socket.into(), known_hosts, ssh_config.clone(), programs.clone()];
         let confinement = Confinement {
-            read: own.into_iter().chain(read).collect(),
+            read: own.into_iter().chain(read).chain(installed.clone()).collect(),
             write: vec![files.work()],
             offline: !action.network,
         };
         let mut script = Script::new(&confinement, &interpreter);
-        script.command.arg("-uB").arg(runner.join("rscaler_ansible"));
-        script.command.envs(gateway.env()).current_dir(files.work());
+        script.command.args(PYTHON_OPTIONS).arg(runner.join(MODULE)).current_dir(files.work());
+        script.command.envs(gateway.env()).env("PATH", search_path(programs, &interpreter)?);
         let mut playbook = Playbook::start(script, &work.output)?;
         // The process writes nothing before it has got its job.
-        playbook.process.user.give(&files.work()).map_err(|error| error.to_string())?;
+        let tree = files.copy(TREE, playbook.process.user).await?;
+        let job = Job { action, work, tree: &tree, installed: installed.as_deref(), ssh_config: &ssh_config };
+        let job = job.describe(&self.handle, &self.targets)?;
         let mut result = tokio::select! {
             biased;
             () = work.cancel.cancelled() => Some(ending(EndingResult::Cancelled, None, "it was cancelled")),
@@ -112,68 +110,51 @@ impl AnsibleExecutor {
         };
         // First of all, this ends what the playbook does at the nodes.
         close_gateway(gateway, &self.targets, result.as_mut()).await;
-        playbook.end().await;
-        keep_files(files.path(), Path::new(FETCHED), work).await;
-        let unknown = || ending(EndingResult::Failed, None, "Ansible's process ended without a result");
-        Ok(result.unwrap_or_else(unknown))
-    }
-
-    /// What `python/rscaler_ansible/job.py` describes.
-    fn job(
-        &self,
-        action: &AnsibleAction,
-        work: &Work,
-        files: &Workspace,
-        ssh_config: &str,
-    ) -> Result<serde_json::Value, String> {
-        let nodes = self.handle.read(|state| state.nodes_of_task(&work.task))?;
-        let hosts = nodes.into_iter().map(|node| Ok((node.to_string(), self.host(&node, &work.output)?)));
-        let hosts: Map<String, serde_json::Value> = hosts.collect::<Result<_, String>>()?;
-        let text = |value: &Value| {
-            let text = inventory::text(&self.handle, value, |secret| work.output.hide(secret));
-            text.map_err(|error| error.to_string())
-        };
-        let variables = action.variables.iter().map(|(name, value)| Ok((name.clone(), json!(text(value)?))));
-        let variables: Map<String, serde_json::Value> = variables.collect::<Result<_, String>>()?;
-        let archives = action.files.iter().filter(|name| archive::directory_name(name.as_str()).is_some());
-        let forks = Some(work.action.spread.parallelism).filter(|most| *most > 0).unwrap_or(FORKS);
-        let of_run = Variables::of(&self.handle, work)?;
-        Ok(json!({
-            "parameters": of_run.parameters,
-            "environment": of_run.environment(),
-            "playbook": files.script,
-            "archives": archives.map(|name| files.files().join(name.as_str())).collect::<Vec<_>>(),
-            "ssh_config": ssh_config,
-            "hosts": hosts,
-            "check": action.check,
-            "diff": action.diff,
-            "tags": action.tags,
-            "skip_tags": action.skip_tags,
-            "variables": variables,
-            "vault_password": action.vault_password.as_ref().map(text).transpose()?,
-            "forks": forks,
-        }))
-    }
-
-    fn host(&self, node: &Name, output: &OutputSink) -> Result<serde_json::Value, String> {
-        let endpoint = self.targets.endpoint(node).map_err(|error| error.to_string())?;
-        let password = self.targets.sudo_password(node).map_err(|error| error.to_string())?;
-        if let Some(password) = &password {
-            output.hide(password.expose().as_bytes());
+        let exceeded = playbook.end().await;
+        if files.is_project() {
+            files.keep_changes(&tree, work).await;
+        } else if let Ok(below) = tree.directory.join(FETCHED).strip_prefix(files.path()) {
+            keep_files(files.path(), below, work).await;
         }
-        let known = self.handle.read(|state| {
-            let labels = state.object(Kind::Node, node).map(|object| object.meta.labels.clone());
-            state.node(node).cloned().zip(labels)
-        });
-        let (known, labels) = known.ok_or_else(|| format!("node `{node}` was deleted"))?;
-        Ok(json!({
-            "cluster": known.cluster,
-            "labels": labels,
-            "hostname": known.hostname,
-            "user": endpoint.user,
-            "sudo_password": password.as_ref().map(|password| password.expose()),
-        }))
+        let reason = exceeded.unwrap_or("Ansible's process ended without a result");
+        Ok(result.unwrap_or_else(|| ending(EndingResult::Failed, None, reason)))
     }
+
+    async fn prepare(&self, action: &AnsibleAction, work: &Work) -> Result<Prepared, String> {
+        let python = self.python.clone().ok_or("this peer has no Python")?;
+        let output = work.output.clone();
+        // This goes on if the task ends, so that the next one finds the packages.
+        let preparing = tokio::spawn(async move {
+            python.check_version((3, 11), "Ansible").await?;
+            let runner = RUNNER.prepare(&python, |_| ()).await?;
+            Ok::<_, String>((runner, python.runtime_with(&ANSIBLE, |text| output.note(text)).await?))
+        });
+        let files =
+            Workspace::of(&self.handle, work, &action.playbook, "playbook.yml", &action.files).await?;
+        files.notes.iter().for_each(|note| work.output.note(note));
+        let (runner, runtime) = preparing.await.map_err(|error| error.to_string())??;
+        // Other projects may use the result, so it does not depend on the Python packages of this one.
+        let installed = requirements::install(&files, &runner, &runtime, &work.output).await?;
+        let runtime = files.with_requirements(runtime, &work.output).await?;
+        Ok(Prepared { files, runner, runtime, installed })
+    }
+}
+
+/// What has to be on this peer before a playbook can start.
+struct Prepared {
+    files: Workspace,
+    /// The directory with [`MODULE`].
+    runner: PathBuf,
+    runtime: Runtime,
+    /// The directory with the roles and collections that the project requires.
+    installed: Option<PathBuf>,
+}
+
+/// The `PATH` of a playbook: the `programs` that lead to the gateway, those of its Python packages, and those of this peer.
+fn search_path(programs: PathBuf, interpreter: &Path) -> Result<OsString, String> {
+    let of_peer = env::var_os("PATH").unwrap_or_else(|| "/usr/bin:/bin".into());
+    let own = [programs].into_iter().chain(interpreter.parent().map(Path::to_path_buf));
+    env::join_paths(own.chain(env::split_paths(&of_peer))).map_err(|error| error.to_string())
 }
 
 /// Passes on what one task of the playbook did on one node.
@@ -220,10 +201,14 @@ impl Playbook {
         sleep(LAST_OUTPUT).await;
     }
 
-    /// Ends all its processes.
-    async fn end(mut self) {
+    /// Ends all its processes. If they were killed because they exceeded a limit, returns which one.
+    async fn end(mut self) -> Option<&'static str> {
         drop(self.process.input);
-        let _ = timeout(LAST_OUTPUT, async { while self.output.join_next().await.is_some() {} }).await;
+        let ended = timeout(LAST_OUTPUT, async {
+            while self.output.join_next().await.is_some() {}
+            self.process.supervisor.wait().await
+        });
+        confine::exceeded(ended.await.ok()?.ok()?)
     }
 }
 

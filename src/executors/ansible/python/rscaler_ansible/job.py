@@ -1,13 +1,14 @@
 """Runs one job: a playbook, once for all its hosts.
 
 The peer sends it as
-    {"playbook": "/dir/files/site.yml", "archives": ["/dir/files/roles.tar.gz"], "ssh_config": "/dir/ssh_config",
-     "hosts": {"web01": {"cluster": "web", "labels": {"role": "front"}, "hostname": "10.0.0.11", "user": "deploy",
-                         "sudo_password": null}},
-     "check": false, "diff": true, "tags": ["web"], "skip_tags": [], "variables": {"version": "2.5"},
-     "parameters": {"version": "2.6"}, "environment": {"RSCALER_RUN": "7"}, "vault_password": null, "forks": 20}
+    {"directory": "/dir/work/tree", "playbook": "/dir/work/tree/site.yml", "is_inline": false, "is_project": true,
+     "inventory": ["/dir/work/tree/hosts"], "archives": ["roles.tar.gz"], "installed": "/cache/1f0e", "ssh_config": "/dir/ssh_config",
+     "nodes": [{"name": "web01", "cluster": "web", "labels": {"role": "front"}, "hostname": "10.0.0.11", "port": 22,
+                "user": "deploy", "is_target": true, "sudo_password": null}],
+     "is_test": false, "check": false, "diff": true, "tags": ["web"], "skip_tags": [], "variables": {"version": "2.5"},
+     "literals": {"version": "2.6"}, "environment": {"RSCALER_RUN": "7"}, "vault_password": null, "forks": 20}
 
-The playbook runs in the job's working directory, with copies of the files that lie next to it.
+Ansible starts in `directory`, which is a copy for this job. `literals` are variables in which `{{ }}` is not evaluated.
 """
 
 import os
@@ -17,31 +18,9 @@ import warnings
 
 from rscaler_gateway import Control, Failure
 
+from . import settings
 from .project import lay_out
 
-SETTINGS = {
-    "ANSIBLE_CALLBACK_RESULT_FORMAT": "yaml",
-    "ANSIBLE_COLLECTIONS_PATH": "collections:.",
-    "ANSIBLE_DEPRECATION_WARNINGS": "false",
-    "ANSIBLE_HOME": ".ansible",
-    "ANSIBLE_LOCAL_TEMP": ".ansible/tmp",
-    "ANSIBLE_NOCOLOR": "true",
-    "ANSIBLE_NOCOWS": "true",
-    "ANSIBLE_PIPELINING": "true",
-    "ANSIBLE_PYTHON_INTERPRETER": "auto_silent",
-    # The default is in the home directory, and modules warn whenever they create it.
-    "ANSIBLE_REMOTE_TMP": "/tmp",
-    "ANSIBLE_RETRY_FILES_ENABLED": "false",
-    "ANSIBLE_STDOUT_CALLBACK": "default",
-    # In seconds. The peer gives up earlier if it can't reach a node.
-    "ANSIBLE_TIMEOUT": "120",
-    # The names of clusters may have hyphens.
-    "ANSIBLE_TRANSFORM_INVALID_GROUP_CHARS": "ignore",
-}
-# All commands on a host use one connection, which ends with the job. Its socket has a relative path, which can't get too long.
-SHARED_CONNECTIONS = "-o ControlMaster=auto -o ControlPersist=yes -o ControlPath=.ansible/%C"
-# With more hosts, each command has a connection of its own: the gateway accepts 128 at the same time.
-SHARED_CONNECTIONS_MAX = 100
 # In characters.
 REASON_MAX = 2000
 
@@ -53,20 +32,21 @@ def run():
     job = control.receive()
     exit_code, reason = 0, None
     try:
-        playbook = lay_out(job["playbook"], job["archives"])
-        os.mkdir(".ansible")
+        os.chdir(job["directory"])
+        job["playbook"] = lay_out(job["playbook"], job["archives"], job["is_inline"])
         os.environ.update(job["environment"])
-        os.environ.update(SETTINGS, HOME=os.getcwd(), TMPDIR=os.path.abspath(".ansible"))
-        shares = len(job["hosts"]) <= SHARED_CONNECTIONS_MAX
-        os.environ["ANSIBLE_SSH_ARGS"] = f"-F '{job['ssh_config']}' {SHARED_CONNECTIONS if shares else ''}"
+        settings.set_defaults(job["is_project"])
         # The dependencies are pinned. Their warnings say nothing about the playbook.
         warnings.simplefilter("ignore")
         # Ansible reads its settings when it is imported.
-        from . import playbook as runner
+        from . import playbook
 
-        runner.run(job, playbook, control)
+        playbook.run(job, control)
     except Failure as error:
         exit_code, reason = error.code, error.message
+    except SystemExit as error:
+        # Ansible has refused to start. It prints the reason itself, unless that is the code.
+        exit_code, reason = (error.code, "Ansible can't start: see the output") if isinstance(error.code, int) else (1, error.code)
     except Exception as error:
         traceback.print_exc()
         exit_code, reason = 1, f"{type(error).__name__}: {error}"

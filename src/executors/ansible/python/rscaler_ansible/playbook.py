@@ -1,83 +1,71 @@
-"""Runs a playbook with Ansible's own executor."""
+"""Runs the program `ansible-playbook` in this process, after adapting it to the peer."""
 
 import json
 import os
-import re
+import sys
 
-from ansible import constants, context
-from ansible.errors import AnsibleError
-from ansible.executor.playbook_executor import PlaybookExecutor
-from ansible.module_utils.common.collections import ImmutableDict
-from ansible.parsing.dataloader import DataLoader
-from ansible.parsing.vault import VaultSecret
-from ansible.plugins.loader import add_all_plugin_dirs, init_plugin_loader
-from ansible.utils.collection_loader import AnsibleCollectionConfig
-from ansible.utils.display import Display
-from ansible.vars.manager import VariableManager
+# This comes first, because it prepares the process for the rest of Ansible.
+from ansible.cli.playbook import main
+
+from ansible import constants
+from ansible.cli import CLI
 from rscaler_gateway import Failure
 
-from . import confinement, connection, questions
-from .inventory import make_inventory
+from . import confinement, connection, inventory, questions, requirements, templates, variables, vault
+from .nodes import Node, Nodes
 from .report import Report
 
 # In seconds. Ansible looks for results every millisecond, which costs more than a result that is a little late.
 POLL_INTERVAL = 0.01
-# Larger files are no variables.
-VAULT_BYTES_MAX = 1 << 20
 
 
-def run(job, playbook, control):
+def run(job, control):
+    nodes = Nodes([Node(**node) for node in job["nodes"]])
+    targets = [node for node in nodes.by_name.values() if node.is_target]
     confinement.adapt()
-    connection.adapt()
+    connection.adapt(nodes, job["ssh_config"], len(targets))
+    inventory.adapt(nodes, job)
+    variables.adapt(nodes)
+    vault.adapt(job["vault_password"])
     questions.use(control.ask)
-    constants.DEFAULT_INTERNAL_POLL_INTERVAL = POLL_INTERVAL
-    context.CLIARGS = ImmutableDict(
-        become=constants.DEFAULT_BECOME,
-        become_method="sudo",
-        check=job["check"],
-        connection="ssh",
-        diff=job["diff"],
-        # People who may only run the playbook give the parameters, so `{{ }}` in them must not be evaluated.
-        extra_vars=[json.dumps(job["variables"] | {name: {"__ansible_unsafe": text} for name, text in job["parameters"].items()})],
-        forks=job["forks"],
-        skip_tags=job["skip_tags"],
-        start_at_task=None,
-        syntax=False,
-        tags=job["tags"] or ["all"],
-        verbosity=0,
-    )
-    directory = os.path.dirname(playbook)
-    init_plugin_loader()
-    add_all_plugin_dirs(directory)
-    AnsibleCollectionConfig.playbook_paths = [directory]
-
+    if constants.config.get_config_value_and_origin("DEFAULT_INTERNAL_POLL_INTERVAL")[1] == "default":
+        constants.DEFAULT_INTERNAL_POLL_INTERVAL = POLL_INTERVAL
+    if all(node.sudo_password for node in targets):
+        constants.DEFAULT_BECOME_ASK_PASS = False
+    if job["installed"]:
+        requirements.link(job["installed"], constants.DEFAULT_ROLES_PATH, constants.COLLECTIONS_PATHS)
+    if job["is_test"]:
+        # A test has no host to run on.
+        CLI.get_host_list = staticmethod(lambda *_: [])
+        templates.watch()
     report = Report(control.send)
+    report.join()
+
+    sys.argv = [os.path.join(os.path.dirname(sys.executable), "ansible-playbook"), *arguments(job)]
     try:
-        loader = DataLoader()
-        loader.set_basedir(directory)
-        password = job["vault_password"]
-        if password is None and has_vault(directory):
-            password = control.ask("Vault password", secret=True)
-        if password is not None:
-            loader.set_vault_secrets([("default", VaultSecret(password.encode()))])
-        inventory = make_inventory(loader, job["hosts"])
-        executor = PlaybookExecutor([playbook], inventory, VariableManager(loader, inventory), loader, passwords={})
-        report.join(executor._tqm)
-        exit_code = executor.run()
-    except AnsibleError as error:
-        Display().error(error)
-        raise Failure(str(error).partition("\n")[0])
-    if exit_code or not report.hosts:
+        main()
+    except Failure:
+        raise
+    except SystemExit as ended:
+        exit_code = int(ended.code or 0)
+    if exit_code or not (report.plays_with_hosts or job["is_test"]):
         raise Failure(report.explain(), exit_code or 1)
+    if job["is_test"]:
+        templates.check()
 
 
-def has_vault(directory):
-    """Whether there are encrypted files or variables."""
-    for parent, _, names in os.walk(directory):
-        for name in names:
-            path = os.path.join(parent, name)
-            if os.path.getsize(path) <= VAULT_BYTES_MAX:
-                with open(path, "rb") as file:
-                    if re.search(rb"^\s*\$ANSIBLE_VAULT;", file.read(), re.M):
-                        return True
-    return False
+def arguments(job):
+    flags = {"--check": job["check"], "--diff": job["diff"], "--syntax-check": job["is_test"]}
+    literals = {name: {"__ansible_unsafe": text} for name, text in job["literals"].items()}
+    options = {
+        "--inventory": job["inventory"],
+        "--tags": job["tags"],
+        "--skip-tags": job["skip_tags"],
+        "--forks": [job["forks"]] if job["forks"] else [],
+        "--extra-vars": [json.dumps(job["variables"] | literals)],
+    }
+    return [
+        *(flag for flag, is_given in flags.items() if is_given),
+        *(f"{option}={value}" for option, values in options.items() for value in values),
+        job["playbook"],
+    ]

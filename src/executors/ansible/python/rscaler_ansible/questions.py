@@ -3,8 +3,11 @@
 import sys
 from types import SimpleNamespace
 
+from ansible.cli import CLI
 from ansible.errors import AnsiblePromptNoninteractive
 from ansible.utils.display import Display
+
+from . import vault
 
 PROMPT_UNTIL = Display.prompt_until
 PROMPT_VARIABLE = Display.do_var_prompt
@@ -21,6 +24,8 @@ def use(ask):
         """The module `pause`. Its worker process sends the question to this one."""
         if display._final_q:
             return PROMPT_UNTIL(display, text, private, seconds, **options)
+        if text.startswith(vault.QUESTION):
+            return vault.answer(text, lambda text: ask(text, secret=True))
         if seconds is not None:
             # The module then waits itself.
             raise AnsiblePromptNoninteractive()
@@ -34,3 +39,5 @@ def use(ask):
     sys.__stdin__ = SimpleNamespace(isatty=lambda: True)
     Display.do_var_prompt = prompt_variable
     Display.prompt_until = prompt_until
+    # `become_ask_pass` in `ansible.cfg`.
+    CLI._get_secret = staticmethod(lambda text: ask(text.strip().removesuffix(":"), secret=True))

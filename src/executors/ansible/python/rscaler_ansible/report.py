@@ -1,10 +1,19 @@
 """Reports what each task did on each host: as data to the peer, and the failures at the end of the output."""
 
+import os
 import time
 from collections import defaultdict
+from contextlib import suppress
 
+from ansible._internal._datatag._tags import Origin
+from ansible.errors import AnsibleError
+from ansible.executor.task_queue_manager import TaskQueueManager
 from ansible.plugins.callback import CallbackBase
+from ansible.plugins.loader import callback_loader
+from ansible.utils.display import Display
 
+LOAD_CALLBACKS = TaskQueueManager.load_callbacks
+SHOW_ERROR = Display.error
 # In characters. A line on the control connection has at most 64 KiB, and JSON may need six bytes for a character.
 NAME_MAX = 200
 MESSAGE_MAX = 2000
@@ -20,18 +29,38 @@ class Report(CallbackBase):
         self.failures = defaultdict(list)
         self.hosts = set()
         self.patterns = []
+        self.plays_with_hosts = 0
+        # What Ansible has printed as errors.
+        self.errors = []
         self.failed_hosts = []
 
-    def join(self, manager):
+    def join(self):
         """Makes Ansible call this before the plugin that prints its usual output."""
-        self._init_callback_methods()
-        manager.load_callbacks()
-        manager._callback_plugins.insert(0, self)
+
+        def load_callbacks(manager):
+            if manager._callback_plugins:
+                return
+            # Many projects name one that came with older versions of Ansible. It only changes the look of the output.
+            if not is_installed(manager._stdout_callback_name):
+                self._display.warning(f"`stdout_callback = {manager._stdout_callback_name}` is not installed: the default is used")
+                manager._stdout_callback_name = "default"
+            LOAD_CALLBACKS(manager)
+            self._init_callback_methods()
+            manager._callback_plugins.insert(0, self)
+
+        def show_error(display, error, *arguments, **options):
+            self.errors.append(error)
+            SHOW_ERROR(display, error, *arguments, **options)
+
+        TaskQueueManager.load_callbacks = load_callbacks
+        Display.error = show_error
 
     def v2_playbook_on_play_start(self, play):
         self.patterns.append(", ".join(play.hosts))
-        if play.remote_user:
-            self._display.warning(f"`remote_user: {play.remote_user}` has no effect: the SSH profile of a node says who logs in")
+        self.plays_with_hosts += 1
+
+    def v2_playbook_on_no_hosts_matched(self):
+        self.plays_with_hosts -= 1
 
     def v2_runner_on_start(self, host, task):
         self.started[host.name, task._uuid] = time.monotonic()
@@ -78,13 +107,31 @@ class Report(CallbackBase):
 
     def explain(self):
         """Why the playbook did not succeed, in one line."""
-        if not self.hosts:
+        if self.errors and not self.failed_hosts:
+            return describe(self.errors[-1])
+        if not self.plays_with_hosts:
             return f"no host of this step matches the playbook's `hosts: {'`, `'.join(self.patterns)}`"
         if not self.failed_hosts:
             return "the playbook failed"
         first = self.failed_hosts[0]
         names = {entry["host"] for entry in self.failed_hosts}
         return f"{len(names)} of {len(self.hosts)} hosts failed. {first['host']}: {first['task']}: {first['message']}"
+
+
+def is_installed(callback):
+    with suppress(AnsibleError):
+        return callback_loader.get(callback, class_only=True) is not None
+
+
+def describe(error):
+    """An error of Ansible in one line, with its place."""
+    text = str(error).partition("\n")[0]
+    origin = Origin.get_tag(getattr(error, "obj", None)) or getattr(error, "obj", None)
+    if isinstance(origin, Origin) and origin.path:
+        text = f"{os.path.relpath(origin.path)}{f':{origin.line_num}' if origin.line_num else ''}: {text}"
+    if "resolve module/action" in text:
+        text += " Only Ansible's own modules are installed: a project names further collections in its requirements.yml."
+    return text
 
 
 def explain(result):

@@ -1,0 +1,117 @@
+//! The job of a playbook's process, as `python/rscaler_ansible/job.py` describes it.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use rscaler_raft::handle::Handle;
+use rscaler_raft::model::{AnsibleAction, Kind, Name, Value};
+use rscaler_raft::state::State;
+use serde_json::{Map, json};
+
+use crate::executors::variables::Variables;
+use crate::executors::workspace::Tree;
+use crate::executors::{Work, archive};
+use crate::inventory::{self, Reach, Targets};
+
+const SSH_PORT: u16 = 22;
+
+pub(super) struct Job<'a> {
+    pub action: &'a AnsibleAction,
+    pub work: &'a Work,
+    pub tree: &'a Tree,
+    /// The directory with the roles and collections that the project requires.
+    pub installed: Option<&'a Path>,
+    pub ssh_config: &'a Path,
+}
+
+impl Job<'_> {
+    /// Its secrets are masked in the task's output from now on.
+    ///
+    /// # Errors
+    /// The step has no nodes, or a secret can't be read.
+    pub(super) fn describe(&self, handle: &Handle, targets: &Targets) -> Result<serde_json::Value, String> {
+        let Job { action, work, tree, .. } = self;
+        let text = |value: &Value| {
+            inventory::text(handle, value, |secret| work.output.hide(secret))
+                .map_err(|error| error.to_string())
+        };
+        // A secret may have `{{` by chance, and people who may only run the playbook give the parameters.
+        let (mut variables, mut literals) = (Map::new(), Map::new());
+        for (name, value) in &action.variables {
+            let kind = if let Value::Inline(_) = value { &mut variables } else { &mut literals };
+            kind.insert(name.clone(), text(value)?.into());
+        }
+        let of_run = Variables::of(handle, work)?;
+        literals.extend(of_run.parameters.iter().map(|(name, value)| (name.clone(), json!(value))));
+        let project = work.action.kind.in_project();
+        let sources = project.iter().flat_map(|project| &project.inventory).map(|path| tree.root.join(path));
+        let archives = action.files.iter().filter(|name| archive::directory_name(name.as_str()).is_some());
+        let is_test = handle.read(|state| state.is_test(&work.task));
+        Ok(json!({
+            "directory": tree.directory,
+            "playbook": tree.script,
+            "is_inline": project.is_none() && matches!(action.playbook, Value::Inline(_)),
+            "is_project": project.is_some(),
+            "inventory": sources.collect::<Vec<_>>(),
+            "archives": archives.collect::<Vec<_>>(),
+            "installed": self.installed,
+            "ssh_config": self.ssh_config,
+            "nodes": self.nodes(handle, targets, is_test)?,
+            "is_test": is_test,
+            "check": action.check,
+            "diff": action.diff,
+            "tags": action.tags,
+            "skip_tags": action.skip_tags,
+            "variables": variables,
+            "literals": literals,
+            "environment": of_run.environment(),
+            "vault_password": action.vault_password.as_ref().map(text).transpose()?,
+            "forks": Some(work.action.spread.parallelism).filter(|most| *most > 0),
+        }))
+    }
+
+    /// The nodes of the step in its order, and then the others that the task may reach. Only the former have their sudo passwords.
+    fn nodes(
+        &self,
+        handle: &Handle,
+        targets: &Targets,
+        is_test: bool,
+    ) -> Result<Vec<serde_json::Value>, String> {
+        let task = &self.work.task;
+        let own = if is_test { Vec::new() } else { handle.read(|state| state.nodes_of_task(task))? };
+        let mut nodes = Vec::new();
+        for name in &own {
+            let node = handle.read(|state| node(state, name, true));
+            let mut node = node.ok_or_else(|| format!("node `{name}` was deleted"))?;
+            if let Some(password) = targets.sudo_password(name).map_err(|error| error.to_string())? {
+                self.work.output.hide(password.expose().as_bytes());
+                node["sudo_password"] = password.expose().into();
+            }
+            nodes.push(node);
+        }
+        let own: BTreeSet<&Name> = own.iter().collect();
+        handle.read(|state| {
+            let reach = Reach::of(state, task);
+            // A machine that is still being made, or is being removed, is no more a part of its cluster here than for a step.
+            let is_other =
+                |name: &&Name| !own.contains(name) && state.is_in_service(name) && reach.allows(state, name);
+            let others = state.objects_of(Kind::Node).map(|(name, _)| name).filter(is_other);
+            nodes.extend(others.filter_map(|name| node(state, name, false)));
+        });
+        Ok(nodes)
+    }
+}
+
+fn node(state: &State, name: &Name, is_target: bool) -> Option<serde_json::Value> {
+    let (node, object) = (state.node(name)?, state.object(Kind::Node, name)?);
+    let profile = node.ssh_profile.as_ref().and_then(|profile| state.ssh_profile(profile));
+    Some(json!({
+        "name": name,
+        "cluster": node.cluster,
+        "labels": object.meta.labels,
+        "hostname": node.hostname,
+        "port": node.port.or(profile.map(|profile| profile.port)).unwrap_or(SSH_PORT),
+        "user": profile.map(|profile| &profile.user),
+        "is_target": is_target,
+    }))
+}

@@ -1,0 +1,1 @@
+"""Runs `ansible-playbook` for a peer. Start reading at `job`."""
