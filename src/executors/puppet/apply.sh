@@ -4,6 +4,7 @@
 # RSCALER_STDIN_BYTES is the size of stdin, a tar archive with
 #   ruby/          the Ruby programs next to this script
 #   manifest/NAME  the manifest; messages show it as NAME
+#   project.tar.gz instead of that, a project; see ruby/environment.rb
 #   modules/*      archives with modules (optional)
 #   hiera/*        a YAML file with data, or an archive with a hiera.yaml (optional)
 #   facts.json     facts to add (optional)

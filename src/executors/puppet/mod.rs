@@ -3,19 +3,28 @@
 //! `apply.sh` runs on the node. Its standard input is an archive with everything that it needs, so that nothing has to be copied to
 //! the node before, and nothing stays behind.
 
+mod project;
 mod report;
+mod validation;
 
+use std::collections::HashMap;
 use std::io;
+use std::sync::{Arc, Weak};
 
 use async_trait::async_trait;
-use rscaler_raft::command::Ending;
+use parking_lot::Mutex;
+use rscaler_raft::command::{Ending, EndingResult};
 use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{CommandAction, PuppetAction, Value};
+use rscaler_raft::model::{CommandAction, Name, ProjectAction, PuppetAction, RunId, Value};
+use tokio::sync::OnceCell;
+use tokio::time::sleep_until;
 
 use self::report::Report;
 use super::command::CommandExecutor;
+use super::workspace::Workspace;
 use super::{Executor, Work, ending};
 use crate::inventory;
+use crate::python::Python;
 
 const SCRIPT: &str = include_str!("apply.sh");
 
@@ -26,16 +35,99 @@ macro_rules! programs {
 }
 
 /// The Ruby programs that `apply.sh` starts.
-const PROGRAMS: &[(&str, &str)] = programs!["apply" "facts/action" "faster_facts" "input" "lock" "log" "message" "output" "report" "settings" "stop"];
+const PROGRAMS: &[(&str, &str)] = programs!["apply" "environment" "facts/action" "faster_facts" "input" "lock" "log" "message" "output" "report" "settings" "stop"];
+
+/// The name of a manifest that is the text of its action.
+const MANIFEST: &str = "manifest.pp";
+
+/// The archive of a step's project. Empty until its first task on this peer has made it.
+type Packed = OnceCell<Vec<u8>>;
+
+pub(super) struct PuppetExecutor {
+    command: CommandExecutor,
+    /// Installs Puppetfiles.
+    python: Option<Python>,
+    /// By run and step, as long as one of its tasks runs.
+    packed: Mutex<HashMap<(RunId, u32), Weak<Packed>>>,
+}
+
+impl PuppetExecutor {
+    pub(super) fn new(command: CommandExecutor, python: Option<Python>) -> Self {
+        PuppetExecutor { command, python, packed: Mutex::default() }
+    }
+
+    fn packed(&self, work: &Work) -> Arc<Packed> {
+        let mut all = self.packed.lock();
+        all.retain(|_, packed| packed.strong_count() > 0);
+        let entry = all.entry((work.task.run, work.task.step)).or_default();
+        let packed = entry.upgrade().unwrap_or_default();
+        *entry = Arc::downgrade(&packed);
+        packed
+    }
+
+    /// The standard input for the node. `None` for a test, which has succeeded then.
+    async fn prepare(
+        &self,
+        action: &PuppetAction,
+        packed: &Packed,
+        work: &Work,
+    ) -> Result<Option<Vec<u8>>, String> {
+        let handle = self.command.handle();
+        if handle.read(|state| state.is_test(&work.task)) {
+            let others: Vec<Name> = action.modules.iter().chain(&action.hiera).cloned().collect();
+            let files = Workspace::of(handle, work, &action.manifest, MANIFEST, &others).await?;
+            let files = files.unpack(&others).await?;
+            files.notes.iter().for_each(|note| work.output.note(note));
+            project::install_modules(&files, self.python.as_ref(), &work.output).await?;
+            return validation::validate(&files, &work.output).await.map(|()| None);
+        }
+        let project = match work.action.kind.in_project() {
+            Some(project) => Some(&packed.get_or_try_init(|| self.pack(action, project, work)).await?[..]),
+            None => None,
+        };
+        input(handle, action, project).map(Some).map_err(|error| error.to_string())
+    }
+
+    async fn pack(
+        &self,
+        action: &PuppetAction,
+        project: &ProjectAction,
+        work: &Work,
+    ) -> Result<Vec<u8>, String> {
+        let files = Workspace::of(self.command.handle(), work, &action.manifest, MANIFEST, &[]).await?;
+        let installed = project::install_modules(&files, self.python.as_ref(), &work.output).await?;
+        let project = project.clone();
+        let packed = tokio::task::spawn_blocking(move || {
+            project::pack(&project, &files.files(), installed.as_deref())
+        });
+        let packed = packed.await.map_err(|error| error.to_string())?;
+        packed.map_err(|error| format!("the project can't be sent to the node: {error}"))
+    }
+}
 
 #[async_trait]
-impl Executor<PuppetAction> for CommandExecutor {
+impl Executor<PuppetAction> for PuppetExecutor {
     async fn execute(&self, action: &PuppetAction, work: &Work) -> Ending {
-        let input = match input(self.handle(), action) {
-            Ok(input) => input,
-            Err(error) => {
-                return ending(rscaler_raft::command::EndingResult::Failed, None, error.to_string());
+        let packed = self.packed(work);
+        let prepared = tokio::select! {
+            biased;
+            prepared = self.prepare(action, &packed, work) => prepared.map_err(|why| (EndingResult::Failed, why)),
+            () = work.cancel.cancelled() => Err((EndingResult::Cancelled, "it was cancelled before Puppet began".to_string())),
+            () = sleep_until(work.deadline) => {
+                Err((EndingResult::TimedOut, "Puppet did not begin: this peer was still preparing its modules".to_string()))
             }
+        };
+        let input = match prepared {
+            Ok(Some(input)) => input,
+            Ok(None) => return ending(EndingResult::Succeeded, Some(0), ""),
+            Err((_, why)) if work.task.lost_attempt().is_some() => {
+                return ending(
+                    EndingResult::Unknown,
+                    None,
+                    format!("an earlier attempt can't be followed: {why}"),
+                );
+            }
+            Err((result, why)) => return ending(result, None, why),
         };
         let options = [(action.noop, "noop"), (!action.install || action.noop, "no-install")];
         let options = options.into_iter().filter(|(is_given, _)| *is_given);
@@ -47,7 +139,7 @@ impl Executor<PuppetAction> for CommandExecutor {
             sudo: action.sudo,
         };
         work.output.expect_data("rscaler-report: ");
-        let mut ended = self.run(&command, Some(input), work).await;
+        let mut ended = self.command.run(&command, Some(input), work).await;
         let report = work.output.data().and_then(|report| serde_json::from_slice::<Report>(&report).ok());
         if let Some(report) = report {
             if ended.exit_code.is_some_and(|code| code != 0) {
@@ -60,21 +152,20 @@ impl Executor<PuppetAction> for CommandExecutor {
 }
 
 /// The archive for `apply.sh`, which describes it.
-fn input(handle: &Handle, action: &PuppetAction) -> anyhow::Result<Vec<u8>> {
+fn input(handle: &Handle, action: &PuppetAction, project: Option<&[u8]>) -> anyhow::Result<Vec<u8>> {
     let mut archive = tar::Builder::new(Vec::new());
-    let mut put = |path: String, content: &[u8]| -> io::Result<()> {
-        let mut header = tar::Header::new_gnu();
-        header.set_size(content.len() as u64);
-        header.set_mode(0o600);
-        archive.append_data(&mut header, path, content)
-    };
+    let mut put = |path: String, content: &[u8]| append(&mut archive, &path, content);
     // Neither manifests nor files can be secrets.
     let content = |value: &Value| inventory::bytes(handle, value, |_| ());
     for (path, program) in PROGRAMS {
         put((*path).to_string(), program.as_bytes())?;
     }
-    let manifest = if let Value::File(name) = &action.manifest { name.as_str() } else { "manifest.pp" };
-    put(format!("manifest/{manifest}"), &content(&action.manifest)?)?;
+    if let Some(project) = project {
+        put("project.tar.gz".to_string(), project)?;
+    } else {
+        let manifest = if let Value::File(name) = &action.manifest { name.as_str() } else { MANIFEST };
+        put(format!("manifest/{manifest}"), &content(&action.manifest)?)?;
+    }
     for (directory, files) in [("modules", action.modules.iter()), ("hiera", action.hiera.as_slice().iter())]
     {
         for file in files {
@@ -85,4 +176,11 @@ fn input(handle: &Handle, action: &PuppetAction) -> anyhow::Result<Vec<u8>> {
         put("facts.json".to_string(), &serde_json::to_vec(&action.facts)?)?;
     }
     Ok(archive.into_inner()?)
+}
+
+fn append(archive: &mut tar::Builder<impl io::Write>, path: &str, content: &[u8]) -> io::Result<()> {
+    let mut header = tar::Header::new_gnu();
+    header.set_size(content.len() as u64);
+    header.set_mode(0o600);
+    archive.append_data(&mut header, path, content)
 }

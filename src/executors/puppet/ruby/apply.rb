@@ -46,8 +46,10 @@ Lock.new(output)
 report = Report.new(directory, output, noop: noop)
 begin
   load_puppet
-  options = Settings.write(directory, noop: noop)
-  manifest = Input.new(directory).unpack
+  input = Input.new(directory)
+  manifest = input.unpack
+  options = Settings.write(directory, input.environment, noop: noop)
+  Dir.chdir(input.environment.start)
   log = Log.new(directory, output, report)
   connect(log, report)
   FasterFacts.install

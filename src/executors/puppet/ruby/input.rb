@@ -2,6 +2,7 @@
 
 require 'json'
 require 'fileutils'
+require_relative 'environment'
 
 # The files that came with the action. Brings them into the form that Puppet expects.
 class Input
@@ -16,34 +17,90 @@ class Input
     defaults: {datadir: ., data_hash: yaml_data}
   YAML
 
+  attr_reader :environment
+
   def initialize(directory)
     @directory = directory
+    @environment = Environment.new(directory)
   end
 
   # Returns the path of the manifest.
   def unpack
-    unpack_modules
+    manifest = unpack_project
+    unpack_modules(may_be_environment: manifest.nil?)
     unpack_hiera
-    Dir["#{@directory}/manifest/*"].first or raise Error, 'there is no manifest'
+    environment.complete
+    manifest || Dir["#{@directory}/manifest/*"].first or raise Error, 'there is no manifest'
   end
 
   private
 
-  # An archive can have one module or several: `name/`, `author-name-1.2.3/`, the module's files without a folder, or modules in
-  # a folder `modules/`.
-  def unpack_modules
+  # Returns the path of the project's manifest, if there is a project.
+  def unpack_project
+    archive = "#{@directory}/project.tar.gz"
+    return unless File.exist?(archive)
+
+    unpacked = "#{@directory}/project"
+    extract(archive, unpacked)
+    manifest = environment.use_project(unpacked)
+    # A project that is a module says so.
+    about = "#{environment.start}/metadata.json"
+    @own_module = environment.start if File.exist?(about) && Dir.exist?("#{environment.start}/manifests")
+    manifest
+  end
+
+  # An archive can have one module or several: `name/`, `author-name-1.2.3/`, the module's files without a folder, modules in
+  # a folder `modules/`, or a control repository.
+  def unpack_modules(may_be_environment:)
     archives = "#{@directory}/archives"
     FileUtils.mkdir_p("#{@directory}/modules")
     FileUtils.mv("#{@directory}/modules", archives)
     FileUtils.mkdir("#{@directory}/modules")
-    Dir["#{archives}/*"].each do |archive|
-      unpacked = "#{@directory}/unpacked/#{File.basename(archive)}"
-      extract(archive, unpacked)
-      modules = modules_in(unpacked)
+    folders = Dir["#{archives}/*"].sort.map do |archive|
+      folder = "#{@directory}/unpacked/#{File.basename(archive)}/#{File.basename(archive).sub(/\.(tgz|tar(\.\w+)?)\z/, '')}"
+      extract(archive, folder)
+      [archive, folder, control_repository_in(folder)]
+    end
+    controls, others = folders.partition { |_, _, control| control }
+    others.each do |archive, folder|
+      modules = modules_in(folder)
       raise Error, "#{File.basename(archive)} has no Puppet module" if modules.empty?
 
-      modules.each { |folder| add_module(folder, archive) }
+      modules.each { |inner| add_module(inner, archive) }
     end
+    is_environment = may_be_environment && controls.size == 1
+    controls.each do |archive, _, control|
+      add_control_repository(is_environment ? environment.use(control) : control, archive, is_environment)
+    end
+    link_module(@own_module) if @own_module
+  end
+
+  def control_repository_in(folder)
+    [folder, *Dir["#{folder}/*/"].map { |inner| inner.chomp('/') }].find do |top|
+      has = ->(*paths) { paths.any? { |path| File.exist?("#{top}/#{path}") } }
+      next true if has.call('environment.conf')
+      next false if has.call('metadata.json', 'manifests/init.pp')
+
+      has.call('manifests', 'hiera.yaml', 'Puppetfile') && has.call('modules', 'site-modules', 'site')
+    end
+  end
+
+  # Its modules stay where they are, because `environment.conf` says in which order they count.
+  def add_control_repository(folder, archive, is_environment)
+    if !is_environment && File.exist?("#{folder}/hiera.yaml")
+      puts "warning: only the modules of #{File.basename(archive)} are used, since the action has another environment, too"
+    end
+    inner = Dir["#{folder}/*/"].map { |path| path.chomp('/') }
+    inner.reject! { |path| %w[data hieradata manifests spec].include?(File.basename(path)) }
+    inner.sort_by { |path| [File.basename(path).start_with?('site') ? 0 : 1, path] }.each do |path|
+      modules_in(path, 1).each { |found| link_module(found) }
+    end
+  end
+
+  def link_module(folder)
+    name = module_name(folder)
+    place = "#{@directory}/modules/#{name}"
+    File.symlink(folder, place) if name.match?(MODULE_NAME) && !File.exist?(place)
   end
 
   def modules_in(folder, depth = 0)
@@ -65,7 +122,7 @@ class Input
 
   # `metadata.json` has the full name, `author-name` or `author/name`.
   def module_name(folder)
-    full = JSON.parse(File.read("#{folder}/metadata.json"))['name']
+    full = JSON.parse(File.read("#{folder}/metadata.json"))['name'] || File.basename(folder)
     full.split(%r{[-/]}, 2).last
   rescue Errno::ENOENT
     File.basename(folder).sub(/\A\w+-(\w+)-\d[\w.-]*\z/, '\1')

@@ -28,9 +28,9 @@ class Message
     take_place
   end
 
-  # Paths begin with the name of the manifest, module or data file.
+  # Paths begin with the name of the manifest, module or data file, or at the root of the project.
   def self.relative(text, directory)
-    text.gsub(%r{#{Regexp.escape(directory)}/(manifest|modules|hiera)/}, '')
+    text.gsub(%r{#{Regexp.escape(directory)}/(manifest|modules|hiera|code/environments/production)/}, '')
   end
 
   %i[progress notice warning error].each do |level|

@@ -8,10 +8,10 @@ require 'fileutils'
 # modules that were installed as packages, because those with the types cron, mount and so on are a part of Puppet.
 module Settings
   # Puppet would make these itself, but needs more than a second for it.
-  FOLDERS = %w[conf code/environments/production log public run var/state].freeze
+  FOLDERS = %w[conf code log public run var/state].freeze
 
   # Returns the options for `puppet apply`. Versions that don't know a setting ignore it.
-  def self.write(directory, noop:)
+  def self.write(directory, environment, noop:)
     FileUtils.mkdir_p(FOLDERS.map { |folder| "#{directory}/#{folder}" })
     File.write("#{directory}/conf/puppet.conf", <<~CONF)
       [main]
@@ -19,7 +19,9 @@ module Settings
       rundir = #{directory}/run
       logdir = #{directory}/log
       publicdir = #{directory}/public
-      hiera_config = #{directory}/hiera/hiera.yaml
+      environmentpath = #{File.dirname(environment.path)}
+      environment = #{File.basename(environment.path)}
+      hiera_config = #{environment.global_hiera}
       basemodulepath = #{directory}/modules:/usr/share/puppet/modules:/opt/puppetlabs/puppet/modules
       factpath = #{directory}/ruby/facts
       settings_catalog = false

@@ -1,0 +1,38 @@
+//! Looks for syntax errors in the files of an action, with the Puppet of this peer.
+
+use std::path::Path;
+
+use crate::confine::{Confinement, Script};
+use crate::executors::workspace::Workspace;
+use crate::executors::{OutputSink, inspection};
+
+const PROGRAM: &str = include_str!("ruby/validate.rb");
+/// The packages of Puppet and OpenVox have their own Ruby here.
+const OWN_PREFIX: &str = "/opt/puppetlabs/puppet";
+
+/// # Errors
+/// The first mistake. The output has all of them.
+pub(super) async fn validate(files: &Workspace, output: &OutputSink) -> Result<(), String> {
+    let prefixes = [OWN_PREFIX, "/usr", "/usr/local"].map(Path::new);
+    let prefix = prefixes
+        .into_iter()
+        .find(|prefix| ["bin/puppet", "bin/ruby"].iter().all(|it| prefix.join(it).is_file()));
+    let prefix = prefix.ok_or(
+        "this peer has no Puppet to read the manifests with: install it there, or try the action on a node with `noop: true`",
+    )?;
+    let read = vec![files.files(), OWN_PREFIX.into()];
+    let mut script =
+        Script::new(&Confinement { read, write: Vec::new(), offline: true }, &prefix.join("bin/ruby"));
+    script.command.args(["-Eutf-8", "-W0", "-e", PROGRAM]).current_dir(files.files());
+    let said = inspection::run(script).await?;
+    let mut mistakes = said.lines();
+    let Some(first) = mistakes.next() else {
+        output.note("The manifests, templates and data have no syntax errors. No node was contacted.");
+        return Ok(());
+    };
+    said.lines().for_each(|mistake| output.note(mistake));
+    Err(match mistakes.count() {
+        0 => first.to_string(),
+        more => format!("{first} (and {more} more)"),
+    })
+}
