@@ -70,6 +70,11 @@ struct Inner {
     series_blocks: Level,
     series_block_bytes: Level,
     series_open_samples: Level,
+    series_former: Level,
+    series_given_way: Level,
+    samples_bytes: Level,
+    samples_bytes_max: Level,
+    samples_cut: Level,
     samples_accepted: Level,
     samples_refused: Level,
     clock_ahead: Level,
@@ -137,6 +142,20 @@ impl Metrics {
             series_blocks: level("series_blocks", "Stored blocks of samples"),
             series_block_bytes: level("series_block_bytes", "Bytes of the stored blocks of samples"),
             series_open_samples: level("series_open_samples", "Samples that are not in a stored block yet"),
+            series_former: level("series_former", "Series of nodes that were removed or have moved"),
+            series_given_way: level(
+                "series_given_way",
+                "Series of former nodes that were deleted to make room for new ones, since the control plane was created",
+            ),
+            samples_bytes: level(
+                "samples_bytes",
+                "Disk space of the samples, as counted for the setting keep_bytes",
+            ),
+            samples_bytes_max: level("samples_bytes_max", "The setting keep_bytes; 0 if there is no limit"),
+            samples_cut: level(
+                "samples_cut_timestamp_seconds",
+                "The time before which keep_bytes has deleted samples; 0 while it does not shorten the retention",
+            ),
             samples_accepted: level(
                 "samples_accepted",
                 "Samples accepted since the control plane was created",
@@ -227,6 +246,12 @@ impl Metrics {
         inner.series_blocks.set(level(series.blocks));
         inner.series_block_bytes.set(count(series.block_bytes));
         inner.series_open_samples.set(count(series.open_samples));
+        let usage = crate::routes::sample_usage(handle);
+        inner.series_former.set(level(usage.former_series));
+        inner.series_given_way.set(count(usage.given_way));
+        inner.samples_bytes.set(count(usage.bytes));
+        inner.samples_bytes_max.set(count(usage.bytes_max.unwrap_or(0)));
+        inner.samples_cut.set(usage.cut_before.map_or(0, |before| before.0.0 / 1000));
         inner.samples_accepted.set(count(series.accepted));
         inner.samples_refused.set(count(series.refused.total()));
         let mut text = String::new();

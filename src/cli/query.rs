@@ -20,10 +20,10 @@ pub(crate) struct QueryArgs {
     /// Name of the counter
     #[arg(value_parser = values::name, add = complete::names(Kind::Counter))]
     counter: Name,
-    /// On all nodes of this cluster
+    /// On all nodes that this cluster has, or had in that time
     #[arg(long, value_parser = values::name, add = complete::names(Kind::Cluster))]
     cluster: Option<Name>,
-    /// On this node
+    /// On this node, and on removed ones of this name
     #[arg(long, value_parser = values::name, add = complete::names(Kind::Node))]
     node: Option<Name>,
     /// Only this instance of the counter
@@ -32,6 +32,9 @@ pub(crate) struct QueryArgs {
     /// How far back to look, such as 1h
     #[arg(long, default_value = "1h", value_name = "DURATION", value_parser = values::duration)]
     since: Span,
+    /// End this long ago instead of now, such as 30m
+    #[arg(long, value_name = "DURATION", value_parser = values::duration)]
+    until: Option<Span>,
     /// The length of a step, such as 1m
     #[arg(long, value_name = "DURATION", value_parser = values::duration)]
     step: Option<Span>,
@@ -49,6 +52,9 @@ fn aggregation() -> impl TypedValueParser<Value = Agg> {
 }
 
 pub(crate) async fn query(client: &Client, format: Format, args: QueryArgs) -> Done {
+    if let Some(until) = args.until.filter(|until| *until >= args.since) {
+        return Err(Failure::Usage(format!("--until {until} needs a --since that is longer ago than that")));
+    }
     let answer = samples(client, &args, args.agg).await?;
     if format != Format::Table {
         return output::object(format, &answer);
@@ -80,6 +86,7 @@ pub(crate) async fn query(client: &Client, format: Format, args: QueryArgs) -> D
 async fn samples(client: &Client, args: &QueryArgs, agg: Option<Agg>) -> Result<SamplesAnswer, Failure> {
     let query = SampleQuery {
         from: Some(format!("-{}", args.since)),
+        to: args.until.map(|until| format!("-{until}")),
         step: args.step.map(|step| step.to_string()),
         agg,
         instance: args.instance.clone(),
@@ -95,7 +102,7 @@ async fn samples(client: &Client, args: &QueryArgs, agg: Option<Agg>) -> Result<
 
 /// The least and the greatest value of a series, in its own points and in those that `others` have of the same series.
 fn range(series: &SeriesPoints, others: &[SeriesPoints]) -> (f64, f64) {
-    let place = |of: &SeriesPoints| (of.node.clone(), of.jvm.clone(), of.instance.clone());
+    let place = |of: &SeriesPoints| (of.node.clone(), of.jvm.clone(), of.instance.clone(), of.former.clone());
     let same = others.iter().filter(|other| place(other) == place(series));
     let values = same.chain([series]).flat_map(|one| one.points.iter().map(|(_, value)| *value));
     values
@@ -105,11 +112,16 @@ fn range(series: &SeriesPoints, others: &[SeriesPoints]) -> (f64, f64) {
 fn title(series: &SeriesPoints) -> String {
     let place = [&series.node, &series.jvm, &series.instance];
     let place: Vec<&str> = place.into_iter().flatten().map(String::as_str).collect();
-    format!("{} {}", cell(&series.counter), cell(&place.join(" ")))
+    let left =
+        series.former.as_ref().map(|it| format!(" (in {} until {})", it.cluster, output::moment(&it.left)));
+    format!("{} {}{}", cell(&series.counter), cell(&place.join(" ")), left.unwrap_or_default())
 }
 
 /// Says that there are no samples, and why, if the control plane knows it.
 async fn explain_nothing(client: &Client, args: &QueryArgs) {
+    if let Some(until) = args.until {
+        return eprintln!("no samples of `{}` between {} and {until} ago", args.counter, args.since);
+    }
     eprintln!("no samples of `{}` in the last {}", args.counter, args.since);
     let Some(node) = &args.node else { return };
     let Ok(checks) = client.checks(node.as_str()).await else { return };
@@ -205,6 +217,7 @@ mod tests {
             instance: None,
             unit: "load".to_string(),
             points: vec![(0, 0.0), (1000, 7.0), (2000, 3.5)],
+            former: None,
         };
         let drawn = draw(&series, range(&series, &[]), 60, 3_602_000, 0);
         assert!(drawn.contains("  ▁█▅\n"), "{drawn}");

@@ -15,7 +15,7 @@ use super::values;
 pub(crate) enum SettingsCommand {
     /// Show the settings
     Show,
-    /// Change settings, such as keep_raw=30d
+    /// Change settings, such as keep_raw=30d or keep_bytes=10GB
     Set {
         /// The settings to change, as NAME=VALUE
         #[arg(required = true, value_name = "NAME=VALUE")]

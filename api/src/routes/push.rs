@@ -228,7 +228,8 @@ fn batch(
     latest: i64,
 ) -> Result<(SampleBatch, Untimely), Vec<FieldError>> {
     let keep_ms = i64::try_from(state.settings().keep_raw.as_millis()).unwrap_or(i64::MAX);
-    let oldest = now.saturating_sub(keep_ms);
+    // The limit on their disk space may have ended the retention of samples earlier.
+    let oldest = now.saturating_sub(keep_ms).max(state.series().kept_since());
     let mut untimely = Untimely::default();
     let mut looked_up = 0;
     let mut errors = Vec::new();

@@ -3,13 +3,13 @@
 use std::str::FromStr;
 use std::sync::Arc;
 
-use rscaler_raft::model::{Kind, Name, SeriesId, SeriesKey};
-use rscaler_raft::series::{self, Limits, Query as SeriesQuery, Selector, execute};
+use rscaler_raft::model::{FormerNode, Kind, Name, SeriesId, SeriesKey, Timestamp};
+use rscaler_raft::series::{self, Limits, Query as SeriesQuery, Selector, execute, split_former};
 use rscaler_raft::state::{SCALING_COUNTER, State, scaling_place};
 
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
-use crate::access::{About, Access, On};
+use crate::access::{About, Access, On, VIEW};
 use crate::context::Context;
 use crate::error::Problem;
 use crate::fair::FairPermit;
@@ -23,6 +23,8 @@ const LIMITS: Limits = Limits { series: 10_000, points: 250_000, samples: 50_000
 /// How often a query is planned again if stored blocks were merged before it could read them.
 const PLANS_MAX: usize = 5;
 const HOUR_MS: i64 = 3_600_000;
+/// The samples of a former node may be a little later than its departure, in ms.
+const AFTER_LEAVING_MS: i64 = 2 * series::FUTURE_MS;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let samples = |path: &str, on: On, summary: &str, handler| {
@@ -56,6 +58,10 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             "/api/v1/clusters/{name}/counters/{counter}/samples", On::Something,
             "Returns the samples of a counter on all nodes of a cluster",
             of_cluster,
+        )
+        .describe(
+            "These include the nodes that it had in the time range, and that were removed or have moved since. Their series have \
+             `former`. That holds for a deleted cluster, too.",
         ),
         samples(
             "/api/v1/clusters/{name}/scaling/samples", On::Object(Kind::Cluster),
@@ -67,12 +73,16 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
              service), `desired`, and one for each measure, such as `avg(load1)`.",
         ),
         samples(
-            "/api/v1/nodes/{name}/counters/{counter}/samples", On::Object(Kind::Node),
+            "/api/v1/nodes/{name}/counters/{counter}/samples", On::Something,
             "Returns the samples of a counter on a node",
             of_node,
+        )
+        .describe(
+            "The samples of removed nodes of this name, and those from before the node moved to its cluster, are series of their own. \
+             They have `former`, and need the right for the cluster in which they were measured.",
         ),
         samples(
-            "/api/v1/nodes/{name}/jvms/{jvm}/counters/{counter}/samples", On::Object(Kind::Node),
+            "/api/v1/nodes/{name}/jvms/{jvm}/counters/{counter}/samples", On::Something,
             "Returns the samples of a counter from a JVM of a node",
             of_jvm,
         ),
@@ -183,13 +193,19 @@ async fn of_cluster(request: Request) -> Answer {
     let cluster = request.name(0, Kind::Cluster)?;
     let counter = request.name(1, Kind::Counter)?;
     let caller = request.caller()?;
-    let nodes = request.ctx.handle().read(|state| {
-        state.object(Kind::Cluster, &cluster).ok_or_else(|| missing(Kind::Cluster, &cluster))?;
-        caller.need_to_see(state, &About::Object(Kind::Cluster, cluster.clone()))?;
-        let seen = state.nodes_of(&cluster).filter(|node| caller.sees_node(state, node));
-        Ok::<_, Problem>(seen.map(Name::to_string).collect())
-    })?;
-    samples(&request, &counter, nodes, None).await
+    samples(&request, &counter, None, |state, since| {
+        let sees = |former: &&Arc<FormerNode>| caller.has_for_former(state, VIEW, former);
+        let present = state.object(Kind::Cluster, &cluster).ok_or_else(|| missing(Kind::Cluster, &cluster));
+        if let Err(problem) =
+            present.and_then(|_| caller.need_to_see(state, &About::Object(Kind::Cluster, cluster.clone())))
+        {
+            state.former_nodes_of(&cluster, Timestamp(i64::MIN)).find(sees).ok_or(problem)?;
+        }
+        let present = state.nodes_of(&cluster).filter(|node| caller.sees_node(state, node));
+        let former = state.former_nodes_of(&cluster, since).filter(sees);
+        Ok(present.map(Name::to_string).chain(former.map(|former| former.place())).collect())
+    })
+    .await
 }
 
 async fn of_scaling(request: Request) -> Answer {
@@ -197,12 +213,9 @@ async fn of_scaling(request: Request) -> Answer {
     if !request.ctx.handle().read(|state| state.object(Kind::Cluster, &cluster).is_some()) {
         return Err(missing(Kind::Cluster, &cluster));
     }
-    let selector = Selector {
-        counter: SCALING_COUNTER.to_string(),
-        nodes: Some(vec![scaling_place(&cluster)]),
-        ..Selector::default()
-    };
-    let mut answer = read(&request, selector, String::new()).await?;
+    let selector = Selector { counter: SCALING_COUNTER.to_string(), ..Selector::default() };
+    let mut answer =
+        read(&request, selector, |_, _| Ok((vec![scaling_place(&cluster)], String::new()))).await?;
     for series in &mut answer.series {
         (series.counter, series.node) = ("scaling".to_string(), None);
     }
@@ -211,21 +224,27 @@ async fn of_scaling(request: Request) -> Answer {
 
 async fn of_node(request: Request) -> Answer {
     let (node, counter) = (request.name(0, Kind::Node)?, request.name(1, Kind::Counter)?);
-    let there = request.ctx.handle().read(|state| state.node(&node).is_some());
-    if !there {
-        return Err(missing(Kind::Node, &node));
-    }
-    samples(&request, &counter, vec![node.to_string()], None).await
+    samples(&request, &counter, None, |state, _| namesakes(&request, state, &node)).await
 }
 
 async fn of_jvm(request: Request) -> Answer {
     let (node, jvm) = (request.name(0, Kind::Node)?, request.name(1, "jvm")?);
     let counter = request.name(2, Kind::Counter)?;
-    let there = request.ctx.handle().read(|state| state.node(&node).is_some());
-    if !there {
-        return Err(missing(Kind::Node, &node));
+    samples(&request, &counter, Some(jvm.to_string()), |state, _| namesakes(&request, state, &node)).await
+}
+
+/// The node of this name and the former ones, as their series name them, as far as the caller may see them.
+fn namesakes(request: &Request, state: &State, node: &Name) -> Result<Vec<String>, Problem> {
+    let caller = request.caller()?;
+    let former = state.former_nodes_named(node).filter(|former| caller.has_for_former(state, VIEW, former));
+    let mut places: Vec<String> = former.map(|former| former.place()).collect();
+    let present = state.node(node).ok_or_else(|| missing(Kind::Node, node));
+    match present.and_then(|_| caller.need_for(state, VIEW, &About::Object(Kind::Node, node.clone()))) {
+        Ok(()) => places.push(node.to_string()),
+        Err(problem) if places.is_empty() => return Err(problem),
+        Err(_) => {}
     }
-    samples(&request, &counter, vec![node.to_string()], Some(jvm.to_string())).await
+    Ok(places)
 }
 
 /// Reads a time parameter: `2026-02-03T04:05:06Z`, ms since the Unix epoch, `-1h`, or `now`.
@@ -249,15 +268,27 @@ pub(crate) fn moment(query: &mut Query, key: &'static str, now: i64) -> Result<O
     text.parse::<Time>().map(|time| Some(time.0.0)).map_err(|_| wrong())
 }
 
-async fn samples(request: &Request, counter: &Name, nodes: Vec<String>, jvm: Option<String>) -> Answer {
-    let unit = request.ctx.handle().read(|state| state.counter(counter).map(|counter| counter.unit.clone()));
-    let unit = unit.ok_or_else(|| missing(Kind::Counter, counter))?;
-    let selector = Selector { counter: counter.to_string(), nodes: Some(nodes), jvm, instance: None };
-    reply::ok(&read(request, selector, unit).await?)
+/// `places` finds the nodes. It may leave out those that have left before the given time.
+async fn samples(
+    request: &Request,
+    counter: &Name,
+    jvm: Option<String>,
+    places: impl Fn(&State, Timestamp) -> Result<Vec<String>, Problem>,
+) -> Answer {
+    let selector = Selector { counter: counter.to_string(), nodes: None, jvm, instance: None };
+    let find = |state: &State, since| {
+        let places = places(state, since)?;
+        Ok((places, state.counter(counter).ok_or_else(|| missing(Kind::Counter, counter))?.unit.clone()))
+    };
+    reply::ok(&read(request, selector, find).await?)
 }
 
-/// Reads the samples of these series as the parameters of the request say.
-async fn read(request: &Request, selector: Selector, unit: String) -> Result<SamplesAnswer, Problem> {
+/// Reads samples as the parameters of the request say. `find` returns the nodes, as in [`samples`], and the unit.
+async fn read(
+    request: &Request,
+    selector: Selector,
+    find: impl Fn(&State, Timestamp) -> Result<(Vec<String>, String), Problem>,
+) -> Result<SamplesAnswer, Problem> {
     let ctx = &request.ctx;
     let now = ctx.now().0;
     let mut query = request.query()?;
@@ -270,7 +301,6 @@ async fn read(request: &Request, selector: Selector, unit: String) -> Result<Sam
     let instance = query.text("instance");
     query.finish()?;
     let counter = selector.counter.clone();
-    let selector = Selector { instance, ..selector };
     let step = match step {
         None => None,
         Some(Span(step)) if step.is_zero() => {
@@ -278,22 +308,39 @@ async fn read(request: &Request, selector: Selector, unit: String) -> Result<Sam
         }
         Some(Span(step)) => Some(i64::try_from(step.as_millis()).unwrap_or(i64::MAX)),
     };
-    let asked = SeriesQuery { selector, from, to, step, agg: agg_of(agg), across: across.map(agg_of) };
     let place = Arc::new(ctx.queries().acquire(&request.caller()?.actor).await?);
+    // Only after the wait, because a name may go to a node of others meanwhile.
+    let since = Timestamp(from.saturating_sub(step.unwrap_or(0)).saturating_sub(AFTER_LEAVING_MS));
+    let (nodes, unit) = ctx.handle().read(|state| find(state, since))?;
+    let selector = Selector { nodes: Some(nodes), instance, ..selector };
+    let asked = SeriesQuery { selector, from, to, step, agg: agg_of(agg), across: across.map(agg_of) };
     let result = run(ctx, &place, asked, LIMITS).await?;
-    let series = result.rows.into_iter().map(|row| SeriesPoints {
-        counter: counter.clone(),
-        node: row.key.as_ref().map(|key| key.node.to_string()),
-        jvm: row.key.as_ref().and_then(|key| key.jvm.as_deref().map(str::to_string)),
-        instance: row.key.as_ref().and_then(|key| key.instance.as_deref().map(str::to_string)),
-        unit: unit.clone(),
-        points: row.points,
+    let mut series: Vec<SeriesPoints> = ctx.handle().read(|state| {
+        result.rows.into_iter().filter_map(|row| points(state, row, &counter, &unit)).collect()
     });
-    let series = series.collect();
+    series.sort_by_key(|series| series.former.is_some());
     let rolled_up = ctx.handle().read(|state| state.series().rolled_up());
     let rolled_up = rolled_up.into_iter().filter(|(before, _)| *before > from);
     let rolled_up = rolled_up.map(|(before, every)| RolledUp { before, every }).collect();
     Ok(SamplesAnswer { series, rolled_up })
+}
+
+/// `None` if the row is of a former node whose samples were deleted since they were read.
+fn points(state: &State, row: series::Row, counter: &str, unit: &str) -> Option<SeriesPoints> {
+    let key = row.key.as_deref();
+    let former = match key.filter(|key| key.is_former()) {
+        Some(key) => Some(state.former_node(&key.node)?.as_ref().into()),
+        None => None,
+    };
+    Some(SeriesPoints {
+        counter: counter.to_string(),
+        node: key.map(|key| split_former(&key.node).map_or(&*key.node, |(node, _)| node).to_string()),
+        jvm: key.and_then(|key| key.jvm.as_deref().map(str::to_string)),
+        instance: key.and_then(|key| key.instance.as_deref().map(str::to_string)),
+        unit: unit.to_string(),
+        points: row.points,
+        former,
+    })
 }
 
 /// Runs a query. Only planning it needs the lock of the state; the samples are read on a separate thread.

@@ -11,6 +11,8 @@ use rscaler_raft::state::{ACTUAL, SCALING_COUNTER, State, measure_instance, scal
 
 use super::endpoint::Answer;
 use super::{reply, samples};
+use crate::access::VIEW;
+use crate::auth::Caller;
 use crate::cron::Cron;
 use crate::error::Problem;
 use crate::request::{Request, missing};
@@ -29,6 +31,9 @@ const SIZES_MAX: usize = 360;
 /// The recorded history of a cluster.
 struct Setting {
     policy: ScalingPolicy,
+    /// The number of its nodes now.
+    present: usize,
+    /// These, and those that it had in the time of the test, as their series name them.
     nodes: Vec<String>,
     decisions: Vec<ScalingDecision>,
     /// How many nodes were in service, by time. Only recorded while the cluster has a policy.
@@ -36,12 +41,16 @@ struct Setting {
 }
 
 impl Setting {
-    fn new(state: &State, name: &Name) -> Option<Setting> {
+    fn new(state: &State, caller: &Caller, name: &Name, from: Timestamp) -> Option<Setting> {
         let policy = state.scaling_policy(name)?.clone();
         let row = state.scaling(&policy.cluster);
         let decisions = row.into_iter().flat_map(|row| &row.decisions).filter(|one| !one.dry_run).cloned();
+        let former = state.former_nodes_of(&policy.cluster, from);
+        let former =
+            former.filter(|former| caller.has_for_former(state, VIEW, former)).map(|former| former.place());
         Some(Setting {
-            nodes: state.nodes_of(&policy.cluster).map(Name::to_string).collect(),
+            present: state.nodes_of(&policy.cluster).count(),
+            nodes: state.nodes_of(&policy.cluster).map(Name::to_string).chain(former).collect(),
             decisions: decisions.collect(),
             policy,
             sizes: BTreeMap::new(),
@@ -53,7 +62,7 @@ impl Setting {
         if let Some(recorded) = self.sizes.get(&at.0) {
             return recorded.round() as u32;
         }
-        let present = u32::try_from(self.nodes.len()).unwrap_or(u32::MAX);
+        let present = u32::try_from(self.present).unwrap_or(u32::MAX);
         let before = self.decisions.iter().rfind(|one| one.at <= at).map(|one| one.to);
         before.or(self.decisions.first().map(|one| one.from)).unwrap_or(present)
     }
@@ -67,10 +76,10 @@ pub(super) async fn test(mut request: Request) -> Answer {
     if since.is_zero() || since > SINCE_MAX {
         return Err(Problem::field("/since", "longer than zero, at most 366d"));
     }
-    let setting = request.ctx.handle().read(|state| Setting::new(state, &name));
-    let mut setting = setting.ok_or_else(|| missing(Kind::ScalingPolicy, &name))?;
-    let to = request.ctx.now();
+    let (caller, to) = (request.caller()?, request.ctx.now());
     let from = to - since;
+    let setting = request.ctx.handle().read(|state| Setting::new(state, caller, &name, from));
+    let mut setting = setting.ok_or_else(|| missing(Kind::ScalingPolicy, &name))?;
     let step = (since.as_millis() as i64 / STEPS_MAX).max(STEP_MIN_MS);
     let place = Arc::new(request.ctx.queries().acquire(&request.caller()?.actor).await?);
     let ask = async |counter: &str, nodes: Vec<String>, instance: Option<String>, across: Agg| {
@@ -103,7 +112,7 @@ pub(super) async fn test(mut request: Request) -> Answer {
         if measure.aggregate == Aggregate::Sum {
             values.iter_mut().for_each(|(at, value)| *value *= f64::from(setting.nodes_at(Timestamp(*at))));
         }
-        // The samples of nodes that are gone are gone, too. So what was recorded for the whole cluster is better.
+        // Samples do not tell which nodes were in service. So what was recorded for the whole cluster is better.
         values.extend(recorded(measure_instance(measure)).await?);
         measured.push(values);
     }

@@ -31,7 +31,9 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 }
 
 fn current(request: &Request) -> Settings {
-    request.ctx.handle().read(|state| Settings::new(state.settings(), state.settings_version()))
+    request.ctx.handle().read(|state| {
+        Settings::new(state.settings(), state.sample_room().keep_bytes, state.settings_version())
+    })
 }
 
 async fn show(request: Request) -> Answer {
@@ -59,18 +61,25 @@ async fn change(mut request: Request) -> Answer {
         let found = current(&request);
         let mut document = serde_json::to_value(&found).map_err(|error| Problem::internal(&error))?;
         merge(&mut document, &patch);
-        let settings = rscaler_raft::model::Settings::from(read_as::<Settings>(document)?);
+        let wanted = read_as::<Settings>(document)?;
+        let settings = rscaler_raft::model::Settings::from(wanted.clone());
         // The settings must still have the version that the patch was merged with.
         let (version, is_given) = match guard {
             Guard::Version(version) => (version, true),
             _ => (found.version, false),
         };
-        let command = Command::ChangeSettings { settings: settings.clone(), version: Some(version) };
+        // The other settings can be changed while some peers are too old for this one.
+        let command = if wanted.keep_bytes == found.keep_bytes {
+            Command::ChangeSettings { settings, version: Some(version) }
+        } else {
+            let keep_bytes = wanted.keep_bytes.map(|size| size.0);
+            Command::ChangeSettingsAndLimit { settings, keep_bytes, version: Some(version) }
+        };
         match request.submit(tried, command).await {
             Ok(Reply::Settings { version }) => {
                 let seen = |state: &State| (state.settings_version() >= version).then_some(());
                 let is_seen = request.ctx.wait_for(seen).await.is_some();
-                return answer(&if is_seen { current(&request) } else { Settings::new(&settings, version) });
+                return answer(&if is_seen { current(&request) } else { Settings { version, ..wanted } });
             }
             Ok(other) => return Err(Problem::internal(&format!("an unexpected reply: {other:?}"))),
             Err(problem) if problem.is_version_moved() && !is_given && tried + 1 < TRIES_MAX => tried += 1,

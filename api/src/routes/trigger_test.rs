@@ -1,12 +1,12 @@
 //! Finds out when a trigger would have fired, by replaying stored samples.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use rscaler_raft::command::{Change, Expect};
-use rscaler_raft::decide::replay;
-use rscaler_raft::decide::rolled::{Kept, replay_kept};
+use rscaler_raft::decide::replay::{self, Stay};
+use rscaler_raft::decide::rolled::{Kept, replay_kept_stays};
 use rscaler_raft::model::{self, Kind, Name, SeriesKey, Spec, Timestamp};
 use rscaler_raft::series::{Agg, Limits, Query, Selector};
 use rscaler_raft::state::State;
@@ -14,6 +14,7 @@ use rscaler_raft::state::State;
 use super::endpoint::Answer;
 use super::{reply, samples};
 use crate::access::{About, VIEW};
+use crate::auth::Caller;
 use crate::context::Context;
 use crate::documents;
 use crate::error::Problem;
@@ -45,7 +46,7 @@ pub(super) async fn test(mut request: Request) -> Answer {
     request.ctx.handle().read(|state| caller.need_for(state, VIEW, &cluster))?;
     let to = request.ctx.now();
     let from = to - since;
-    let past = request.ctx.handle().read(|state| Past::new(state, &trigger, from, to));
+    let past = request.ctx.handle().read(|state| Past::new(state, caller, &trigger, from, to));
     // Held until the end of the test, because the samples stay in memory until then.
     let place = Arc::new(request.ctx.queries().acquire(&request.caller()?.actor).await?);
     let stored = past.stored(&request.ctx, &place).await?;
@@ -56,7 +57,7 @@ pub(super) async fn test(mut request: Request) -> Answer {
     let rolled_up_before = is_rolled_up.then(|| past.rolled_up_before().into());
     let replayed = tokio::task::spawn_blocking(move || {
         let _place = place;
-        replay_kept(&trigger, &stored, &past.nodes, &past.unmeasured, past.rolled_up, past.begin, to)
+        replay_kept_stays(&trigger, &stored, &past.stays, past.rolled_up, past.begin, to)
     });
     let mut firings = replayed.await.map_err(|error| Problem::internal(&error))?;
     firings.retain(|firing| firing.recovered_at.is_none_or(|at| at >= from));
@@ -84,10 +85,8 @@ struct Past {
     /// before its start.
     begin: Timestamp,
     to: Timestamp,
-    /// The nodes of the cluster, and when each was created.
-    nodes: Vec<(Name, Timestamp)>,
-    /// Pairs of a counter and a node on which it is not measured.
-    unmeasured: BTreeSet<(Name, Name)>,
+    /// The nodes that the cluster had in that time.
+    stays: Vec<Stay>,
     /// The interval of each counter.
     counters: BTreeMap<Name, Duration>,
     /// For each kind of rollup, the oldest first: the time up to which only these exist, and the length of their
@@ -96,7 +95,7 @@ struct Past {
 }
 
 impl Past {
-    fn new(state: &State, trigger: &model::Trigger, from: Timestamp, to: Timestamp) -> Past {
+    fn new(state: &State, caller: &Caller, trigger: &model::Trigger, from: Timestamp, to: Timestamp) -> Past {
         let counters = trigger.conditions.iter().filter_map(|condition| {
             Some((condition.counter.clone(), state.counter(&condition.counter)?.interval))
         });
@@ -104,21 +103,34 @@ impl Past {
         let silence =
             if let model::NoData::FireAfter(after) = trigger.no_data { after } else { Duration::ZERO };
         let before = trigger.hold.max(silence) + counters.values().max().copied().unwrap_or_default() * 3;
-        let created = |node: &Name| state.object(Kind::Node, node).map(|object| object.meta.created);
-        let nodes = state.nodes_of(&trigger.cluster).filter_map(|node| Some((node.clone(), created(node)?)));
-        let nodes: Vec<_> = nodes.collect();
-        let lacks = |counter: &Name| {
-            let without = nodes.iter().filter(|(node, _)| !state.is_measured(node, counter));
-            without.map(|(node, _)| (counter.clone(), node.clone())).collect::<Vec<_>>()
-        };
-        Past {
-            begin: from - before,
-            to,
-            unmeasured: counters.keys().flat_map(lacks).collect(),
-            nodes,
-            counters,
-            rolled_up: state.series().rolled_up(),
-        }
+        let begin = from - before;
+        let former = state.former_nodes_of(&trigger.cluster, begin);
+        let former = former.filter(|former| caller.has_for_former(state, VIEW, former)).map(|former| {
+            let place = former.place();
+            // It is not known any more what should have been measured on it, only what was.
+            let lacks = |counter: &&Name| state.series().of_counter_on(counter.as_str(), &place).is_empty();
+            let unmeasured = counters.keys().filter(lacks).cloned().collect();
+            Stay {
+                node: former.name.clone(),
+                place,
+                joined: former.joined,
+                left: Some(former.left),
+                unmeasured,
+            }
+        });
+        let present = state.nodes_of(&trigger.cluster).map(|node| Stay {
+            node: node.clone(),
+            place: node.to_string(),
+            joined: state.joined(node).unwrap_or(begin),
+            left: None,
+            unmeasured: counters
+                .keys()
+                .filter(|counter| !state.is_measured(node, counter))
+                .cloned()
+                .collect(),
+        });
+        let stays = former.chain(present).collect();
+        Past { begin, to, stays, counters, rolled_up: state.series().rolled_up() }
     }
 
     fn rolled_up_before(&self) -> Timestamp {
@@ -131,7 +143,7 @@ impl Past {
         ctx: &Context,
         place: &Arc<FairPermit>,
     ) -> Result<Vec<(SeriesKey, Duration, Vec<Kept>)>, Problem> {
-        let nodes: Vec<String> = self.nodes.iter().map(|(node, _)| node.to_string()).collect();
+        let nodes: Vec<String> = self.stays.iter().map(|stay| stay.place.clone()).collect();
         let mut stored = Vec::new();
         let mut count = 0;
         for (counter, interval) in &self.counters {

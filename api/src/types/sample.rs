@@ -1,6 +1,8 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::FormerNode;
+
 /// How several samples are combined into one value.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
@@ -52,7 +54,7 @@ pub struct SampleQuery {
 /// The answer to a request for samples.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
 pub struct SamplesAnswer {
-    /// The series that have samples in the time range.
+    /// The series that have samples in the time range. Those of former nodes come last.
     pub series: Vec<SeriesPoints>,
     /// The parts of the time range for which single samples are no longer stored, oldest first.
     #[serde(default)]
@@ -85,6 +87,9 @@ pub struct SeriesPoints {
     /// Pairs of time and value, oldest first: `[ms since the Unix epoch, value]`. With `step`, the time is the start of
     /// the step.
     pub points: Vec<(i64, f64)>,
+    /// Set if the node was removed since, or has moved to another cluster. The series then gets no more samples.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub former: Option<FormerNode>,
 }
 
 /// A series: the values of one counter at one place.

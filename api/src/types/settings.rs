@@ -2,7 +2,7 @@ use rscaler_raft::model;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::Span;
+use super::{Size, Span};
 
 /// Settings that apply to the whole control plane.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
@@ -17,6 +17,10 @@ pub struct Settings {
     /// How long one value per hour is kept. At least as long as one value per 5 minutes.
     #[schema(default = "730d")]
     pub keep_hours: Span,
+    /// How much disk space the samples may take on each peer, such as `10GB`; at least 64KiB. Above it, the oldest are deleted before
+    /// their time. Absent: no limit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub keep_bytes: Option<Size>,
     /// How long the audit trail is kept: 1d to 10 years. If it outgrows its space before, the oldest events of the user or token with
     /// the most are deleted.
     #[schema(default = "365d")]
@@ -34,16 +38,17 @@ pub struct Settings {
 
 impl Default for Settings {
     fn default() -> Self {
-        Settings::new(&model::Settings::default(), 0)
+        Settings::new(&model::Settings::default(), None, 0)
     }
 }
 
 impl Settings {
-    pub(crate) fn new(settings: &model::Settings, version: u64) -> Self {
+    pub(crate) fn new(settings: &model::Settings, keep_bytes: Option<u64>, version: u64) -> Self {
         Settings {
             keep_raw: settings.keep_raw.into(),
             keep_five_minutes: settings.keep_five_minutes.into(),
             keep_hours: settings.keep_hours.into(),
+            keep_bytes: keep_bytes.map(Size),
             keep_audit: settings.keep_audit.into(),
             notify: settings.notify.clone(),
             public_url: settings.public_url.clone(),

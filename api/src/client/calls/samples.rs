@@ -1,11 +1,15 @@
 //! Series and their samples.
 
+use reqwest::Method;
 use serde_json::json;
 
 use super::objects::object_path;
 use super::segment;
 use crate::client::{Call, Client, Error};
-use crate::types::{Kind, Pushed, SampleQuery, SamplesAnswer, SamplesPushed, SeriesInfo};
+use crate::types::{
+    DeleteSamples, FormerNode, Kind, Pushed, SampleQuery, SampleUsage, SamplesAnswer, SamplesDeleted,
+    SamplesPushed, SeriesInfo,
+};
 
 impl Client {
     /// The samples of a counter on all nodes of a cluster.
@@ -35,6 +39,21 @@ impl Client {
     /// The series of a cluster's nodes, at most `most`; of all nodes if there is no `cluster`.
     pub async fn series(&self, cluster: Option<&str>, most: usize) -> Result<Vec<SeriesInfo>, Error> {
         self.read_list(Call::get("/api/v1/series").filter(&json!({"cluster": cluster}))?, most).await
+    }
+
+    /// The nodes that have left a cluster and still have samples, at most `most`; those of all clusters if there is no `cluster`.
+    pub async fn former_nodes(&self, cluster: Option<&str>, most: usize) -> Result<Vec<FormerNode>, Error> {
+        self.read_list(Call::get("/api/v1/former-nodes").filter(&json!({"cluster": cluster}))?, most).await
+    }
+
+    /// How much room the samples take.
+    pub async fn sample_usage(&self) -> Result<SampleUsage, Error> {
+        self.fetch(Call::get("/api/v1/samples/usage")).await
+    }
+
+    /// Deletes samples, or only counts their series.
+    pub async fn delete_samples(&self, which: &DeleteSamples) -> Result<SamplesDeleted, Error> {
+        self.fetch(Call::new(Method::DELETE, "/api/v1/samples").filter(which)?).await
     }
 
     /// Writes samples of counters of type `push`.

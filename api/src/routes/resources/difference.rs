@@ -18,7 +18,12 @@ pub(crate) fn revised_fields(name: Option<&Name>, revision: &Revision) -> Result
         (Revision::Object(..), None) => Ok(Vec::new()),
         (Revision::Settings(both), _) => {
             let mut out = Vec::new();
-            compare("", &json!(Settings::new(&both.0, 0)), &json!(Settings::new(&both.1, 0)), &mut out);
+            compare(
+                "",
+                &json!(Settings::new(&both.0, None, 0)),
+                &json!(Settings::new(&both.1, None, 0)),
+                &mut out,
+            );
             Ok(out)
         }
         (Revision::Steps(steps), _) => {

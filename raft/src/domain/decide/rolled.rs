@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::replay::{WouldHaveFired, replay};
+use super::replay::{Stay, WouldHaveFired, present_stays, replay_stays};
 use super::watch::Sample;
 use crate::decide::hold::FRESH_INTERVALS;
 use crate::model::{Aggregate, Matching, Name, Operator, SeriesKey, Timestamp, Trigger};
@@ -47,13 +47,26 @@ impl Kept {
     }
 }
 
-/// Like [`replay`], for series of which some times are rolled up. `rolled_up` describes the two kinds of rollups, the
+/// Like [`super::replay::replay`], for series of which some times are rolled up. `rolled_up` describes the two kinds of rollups, the
 /// one for older data first: the time before which nothing finer is stored, and the length of its periods, both in ms.
 pub fn replay_kept(
     trigger: &Trigger,
     series: &[(SeriesKey, Duration, Vec<Kept>)],
     nodes: &[(Name, Timestamp)],
     unmeasured: &BTreeSet<(Name, Name)>,
+    rolled_up: [(i64, i64); 2],
+    from: Timestamp,
+    to: Timestamp,
+) -> Vec<WouldHaveFired> {
+    let stays = present_stays(nodes, series.iter().map(|(key, ..)| key), unmeasured, from);
+    replay_kept_stays(trigger, series, &stays, rolled_up, from, to)
+}
+
+/// Like [`replay_kept`], for nodes that come and go.
+pub fn replay_kept_stays(
+    trigger: &Trigger,
+    series: &[(SeriesKey, Duration, Vec<Kept>)],
+    stays: &[Stay],
     rolled_up: [(i64, i64); 2],
     from: Timestamp,
     to: Timestamp,
@@ -72,7 +85,7 @@ pub fn replay_kept(
         });
         (key.clone(), *interval, samples)
     });
-    replay(trigger, series, nodes, unmeasured, from, to)
+    replay_stays(trigger, series, stays, from, to)
 }
 
 /// Which value of a period can prove that a condition held.

@@ -225,6 +225,8 @@ pub enum EventKind {
     JoinTokenCreated,
     /// A person has downloaded a backup.
     BackupTaken,
+    /// Samples were deleted before their retention ended: by a person, or for lack of room.
+    SamplesDeleted,
 }
 
 /// A sample that made a trigger fire.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use foldhash::fast::RandomState;
 
-use super::{KeyRef, SeriesId, SeriesKey};
+use super::{KeyRef, SeriesId, SeriesKey, split_former};
 
 /// Allows lookups with a [`KeyRef`] in a map whose keys are shared [`SeriesKey`]s.
 trait Parts {
@@ -64,7 +64,7 @@ pub(super) struct Entry {
 struct OfCounter {
     nodes: BTreeMap<Arc<str>, Vec<SeriesId>>,
     count: usize,
-    /// How many of them were set aside. These do not count for quotas, because the series that took over their names do.
+    /// How many of them were set aside, or are of former nodes. These do not count for quotas.
     aside: usize,
 }
 
@@ -104,8 +104,13 @@ pub(super) struct Dictionary {
     /// How many series each client has pushed.
     by_client: BTreeMap<Arc<str>, usize>,
     pushed: usize,
-    /// How many were set aside.
+    /// How many were set aside, or are of former nodes.
     aside: usize,
+    /// The places of former nodes, by the numbers of their departures, and how many series they have together.
+    former: BTreeMap<u64, Arc<str>>,
+    former_count: usize,
+    /// The places of former nodes that have lost their last series in the present entry.
+    pub(super) emptied: Vec<Arc<str>>,
     /// Total length of the JVM and instance names, which series do not share, in bytes.
     text_bytes: u64,
     digest: u64,
@@ -121,7 +126,7 @@ impl Dictionary {
         self.entries.len()
     }
 
-    /// How many series count for quotas. Those that were set aside do not.
+    /// How many series count for quotas. See [`SeriesKey::is_counted`].
     pub(super) fn counted(&self) -> usize {
         self.entries.len() - self.aside
     }
@@ -192,7 +197,11 @@ impl Dictionary {
         self.text_bytes += own_text(&key);
         self.digest = self.digest.wrapping_add(entry_hash(id, &key, born_ms, client.as_deref()));
         self.entries.insert(id, Entry { key: key.clone(), born_ms, client: client.clone() });
-        let aside = usize::from(key.is_set_aside());
+        if let Some((_, number)) = split_former(&node) {
+            self.former.insert(number, node.clone());
+            self.former_count += 1;
+        }
+        let aside = usize::from(!key.is_counted());
         self.aside += aside;
         let sharer = client.unwrap_or_else(|| counter.clone());
         let of_counter = self.by_counter.entry(counter).or_default();
@@ -221,7 +230,9 @@ impl Dictionary {
             self.pushed -= 1;
             count_down(&mut self.by_client, client);
         }
-        let was_aside = usize::from(entry.key.is_set_aside());
+        let departure = split_former(&entry.key.node).map(|(_, number)| number);
+        self.former_count -= usize::from(departure.is_some());
+        let was_aside = usize::from(!entry.key.is_counted());
         self.aside -= was_aside;
         if let Some(OfCounter { nodes, count, aside }) = self.by_counter.get_mut(&entry.key.counter) {
             *count -= 1;
@@ -245,6 +256,7 @@ impl Dictionary {
             of_node.keys.remove(&entry.key.parts() as &dyn Parts);
             if of_node.ids.is_empty() {
                 self.by_node.remove(&entry.key.node);
+                self.emptied.extend(departure.and_then(|number| self.former.remove(&number)));
             }
         }
         true
@@ -252,10 +264,31 @@ impl Dictionary {
 
     /// Renames a series to set it aside; see [`SeriesKey::set_aside`].
     pub(super) fn set_aside(&mut self, id: SeriesId) {
-        let Some(Entry { key, born_ms, .. }) = self.entry(id).cloned() else { return };
+        let Some(key) = self.entry(id).map(|entry| entry.key.set_aside(id)) else { return };
+        self.rename(id, key.parts());
+    }
+
+    /// Gives another key to a series that gets no more samples.
+    pub(super) fn rename(&mut self, id: SeriesId, key: KeyRef<'_>) {
+        let Some(born_ms) = self.entry(id).map(|entry| entry.born_ms) else { return };
         self.remove(id);
         // It no longer counts for its client: the series that takes over its name will.
-        self.put(id, key.set_aside(id).parts(), born_ms, None);
+        self.put(id, key, born_ms, None);
+    }
+
+    /// How many series former nodes have.
+    pub(super) fn former_count(&self) -> usize {
+        self.former_count
+    }
+
+    /// A series of the former node that has left first.
+    pub(super) fn oldest_former(&self) -> Option<SeriesId> {
+        self.of_node(self.former.values().next()?).next()
+    }
+
+    /// The series of a node with the highest id.
+    pub(super) fn newest_of_node(&self, node: &str) -> Option<SeriesId> {
+        self.by_node.get(node)?.ids.last().copied()
     }
 
     /// The series of a counter, ordered by node, then by id.
@@ -282,10 +315,6 @@ impl Dictionary {
 
     pub(super) fn count_of_counter(&self, counter: &str) -> usize {
         self.by_counter.get(counter).map_or(0, |of_counter| of_counter.count)
-    }
-
-    pub(super) fn count_of_node(&self, node: &str) -> usize {
-        self.by_node.get(node).map_or(0, |of_node| of_node.ids.len())
     }
 
     pub(super) fn count_of_client(&self, client: &str) -> usize {

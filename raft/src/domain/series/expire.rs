@@ -104,6 +104,7 @@ impl SeriesStore {
         let is_ahead = |id: &SeriesId| {
             self.series(*id).is_some_and(|series| series.last > latest)
                 && self.key(*id).is_some_and(|key| !key.is_set_aside())
+                && !self.is_former(*id)
         };
         let mut looked_at: Vec<SeriesId> = self.dictionary.ids_from(from).take(LOOKED_AT_MAX + 1).collect();
         let mut next = if looked_at.len() > LOOKED_AT_MAX { looked_at.pop() } else { None };

@@ -45,6 +45,16 @@ impl SeriesKey {
         self.instance.as_deref().is_some_and(|instance| instance.starts_with(SET_ASIDE))
     }
 
+    /// Whether its node is the [`super::former_place`] of a node that was removed or has moved. It then gets no more samples.
+    pub fn is_former(&self) -> bool {
+        super::split_former(&self.node).is_some()
+    }
+
+    /// Whether it counts for quotas. A series that gets no more samples leaves its room to its successor.
+    pub(super) fn is_counted(&self) -> bool {
+        !self.is_set_aside() && !self.is_former()
+    }
+
     /// The key with borrowed names, for lookups.
     pub fn parts(&self) -> KeyRef<'_> {
         KeyRef {

@@ -19,10 +19,12 @@ mod codec;
 mod column;
 mod columns;
 mod dictionary;
+mod disk;
 mod due;
 mod execute;
 mod expire;
 mod form;
+mod former;
 #[cfg(any(test, feature = "fuzz"))]
 #[path = "../../testing/fuzz/series.rs"]
 pub(crate) mod fuzz;
@@ -58,9 +60,11 @@ mod rules_test;
 pub use block::{
     BLOCK_BYTES_MAX, BLOCK_SAMPLES_MAX, BLOCK_VERSION, Block, BlockId, BlockMeta, BlockSource, Resolution,
 };
+pub use disk::DiskUse;
 pub use error::Error;
 pub use execute::execute;
 pub use expire::{EXPIRE_MAX, Expired, LOOKED_AT_MAX, SetAside};
+pub use former::{former_place, split_former};
 pub use jobs::{Job, MergeJob, SealJob, encode, is_block};
 pub use key::{KeyRef, SeriesId, SeriesKey};
 pub use persist::{

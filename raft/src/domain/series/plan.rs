@@ -94,14 +94,19 @@ impl SeriesStore {
     /// [`Error::Invalid`] if the query is invalid, [`Error::Limit`] if it exceeds `limits`.
     pub fn plan(&self, query: &Query, limits: &Limits) -> Result<QueryPlan, Error> {
         let (from, to) = query.range()?;
-        let ids = self.select(query, limits)?;
+        let ids = self.select(query, limits, from, to)?;
         if let Some(step) = query.step {
             let steps = ((to - from) / step) as u64;
-            let rows = if query.across.is_some() { 1 } else { ids.len().max(1) as u64 };
+            // A former node has points only in the steps of its own time.
+            let steps_of = |id: &SeriesId| match self.span_if_former(*id) {
+                Some((first, last)) => steps.min(((last.min(to) - first.max(from)) / step + 2) as u64),
+                None => steps,
+            };
+            let rows = ids.iter().filter(|_| query.across.is_none());
             limit(
                 "the number of points in an answer",
                 limits.points as u64,
-                steps.saturating_mul(rows),
+                rows.map(steps_of).fold(0, u64::saturating_add).max(steps),
                 "ask for a longer step, a shorter range or fewer series",
             )?;
         }
@@ -120,7 +125,7 @@ impl SeriesStore {
         for id in ids {
             if let Some(series) = self.series(id) {
                 let sources = self.sources(id, series, &mut plan);
-                let key = if query.across.is_none() { self.key(id).cloned() } else { None };
+                let key = if query.across.is_none() { self.final_key(id) } else { None };
                 plan.series.push(SeriesPlan { key, sources });
                 limit(
                     "the number of samples that a query reads",
@@ -133,26 +138,38 @@ impl SeriesStore {
         Ok(plan)
     }
 
-    /// The ids of the series that match, ascending.
-    fn select(&self, query: &Query, limits: &Limits) -> Result<Vec<SeriesId>, Error> {
+    /// For the series of a former node, the times of its first and its last stored value.
+    fn span_if_former(&self, id: SeriesId) -> Option<(i64, i64)> {
+        let series = self.series(id).filter(|_| self.is_former(id))?;
+        // A rollup belongs to its start time, which may be before its first sample.
+        let blocks =
+            Resolution::ALL.map(|it| series.blocks[it.index()].first().map(|block| it.cut(block.start)));
+        let sealed = self.sealing.get(&id).and_then(|all| all.first()).map(|(sealed, _)| sealed.id.start);
+        let head = (series.head.count() > 0).then(|| series.head.first());
+        Some((blocks.into_iter().chain([sealed, head]).flatten().min().unwrap_or(i64::MAX), series.last))
+    }
+
+    /// The ids of the series that match, ascending. Of former nodes, only those with samples in `from..to`.
+    fn select(&self, query: &Query, limits: &Limits, from: i64, to: i64) -> Result<Vec<SeriesId>, Error> {
         let selector = &query.selector;
         let (mut ids, takes_all) = (Vec::new(), selector.jvm.is_none() && selector.instance.is_none());
         let mut take = |found: &mut dyn Iterator<Item = SeriesId>| {
-            ids.extend(
-                found.filter(|&id| takes_all || self.key(id).is_some_and(|key| selector.matches(key))),
-            );
+            let found =
+                found.filter(|&id| takes_all || self.key(id).is_some_and(|key| selector.matches(key)));
+            let is_in_range = |(first, last)| first < to && last >= from;
+            ids.extend(found.filter(|&id| self.span_if_former(id).is_none_or(is_in_range)));
             limit(
                 "the number of series in a query",
                 limits.series as u64,
                 ids.len() as u64,
-                "name the nodes or the instance",
+                "name the nodes or the instance, or ask for a shorter range if nodes come and go",
             )
         };
         match &selector.nodes {
             None => take(&mut self.dictionary.of_counter(&selector.counter))?,
             Some(nodes) => {
                 for node in nodes {
-                    take(&mut self.dictionary.of_counter_on(&selector.counter, node))?;
+                    take(&mut self.of_counter_on(&selector.counter, node).into_iter())?;
                 }
             }
         }

@@ -132,7 +132,7 @@ impl Quotas {
 
     /// Whether one of the quotas that a series counts for is nearly full. Series without recent samples are removed then.
     pub(super) fn is_crowded(&self, dictionary: &Dictionary, id: SeriesId) -> bool {
-        let Some(entry) = dictionary.entry(id).filter(|entry| !entry.key.is_set_aside()) else {
+        let Some(entry) = dictionary.entry(id).filter(|entry| entry.key.is_counted()) else {
             return false;
         };
         let crowded = |count: usize, max: usize| count >= max - max / 16;

@@ -72,6 +72,8 @@ pub(super) struct Series {
     /// The name of its node, shared with the dictionary.
     pub(super) node: Arc<str>,
     pub(super) changed: bool,
+    /// Whether `node` is the place of a former node.
+    pub(super) is_former: bool,
     /// Time and value of the newest sample. The time is `i64::MIN` if there never was one.
     pub(super) last: i64,
     pub(super) last_value: f64,
@@ -103,6 +105,7 @@ impl Series {
             refused: None,
             persisted: None,
             changed: true,
+            is_former: false,
         }
     }
 

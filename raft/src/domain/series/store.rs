@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::block::{TIME_MAX, fold, sample_hash};
 use super::columns::Samples;
 use super::dictionary::Dictionary;
+use super::former::{FormerChanges, Leaving};
 use super::head::Packed;
 use super::jobs::{Job, SealJob};
 use super::quota::memory_bytes;
@@ -80,6 +81,9 @@ pub struct SeriesStore {
     pub(super) quotas: Quotas,
     /// The number of samples in all heads.
     pub(super) open_samples: u64,
+    /// The departures of each name whose series are not all renamed, the oldest first. The state stores them.
+    pub(super) leaving: BTreeMap<Arc<str>, Vec<Leaving>>,
+    pub(super) former_changes: FormerChanges,
 }
 
 impl SeriesStore {
@@ -140,7 +144,10 @@ impl SeriesStore {
     /// The quota that does not allow another series. Nothing has changed then.
     pub fn make(&mut self, at: At, key: KeyRef<'_>, client: Option<&str>) -> Result<SeriesId, QuotaExceeded> {
         if let Some(id) = self.dictionary.id(key) {
-            return Ok(id);
+            if id >= self.first_present(key.node) {
+                return Ok(id);
+            }
+            self.rename_former(id);
         }
         self.quotas.check(&self.dictionary, key.counter, key.node, client)?;
         self.add_new(at, key, client)
@@ -153,6 +160,7 @@ impl SeriesStore {
         key: KeyRef<'_>,
         client: Option<&str>,
     ) -> Result<SeriesId, QuotaExceeded> {
+        self.make_room();
         if self.memory_bytes() >= MEMORY_MAX {
             return Err(QuotaExceeded::Memory);
         }
@@ -174,7 +182,7 @@ impl SeriesStore {
 
     /// The id of the series with this key, if there is one.
     pub fn id(&self, key: KeyRef<'_>) -> Option<SeriesId> {
-        self.dictionary.id(key)
+        self.dictionary.id(key).filter(|id| *id >= self.first_present(key.node))
     }
 
     /// The key of a series; `None` if no series has this id.
@@ -188,19 +196,20 @@ impl SeriesStore {
         self.series(id).map(|series| &series.node)
     }
 
-    /// The ids of a node's series, ascending.
+    /// The ids of a node's series, ascending. Those of a former node are found by its [`super::former_place`].
     pub fn of_node(&self, node: &str) -> Vec<SeriesId> {
-        self.dictionary.of_node(node).collect()
+        self.at_place(node, |node| self.dictionary.of_node(node))
     }
 
     /// The first `max` ids of a node's series, ascending.
     pub fn some_of_node(&self, node: &str, max: usize) -> Vec<SeriesId> {
-        self.dictionary.of_node(node).take(max).collect()
+        let first = self.first_present(node);
+        self.dictionary.of_node(node).filter(|id| *id >= first).take(max).collect()
     }
 
     /// How many series a node has.
     pub fn count_of_node(&self, node: &str) -> usize {
-        self.dictionary.count_of_node(node)
+        self.of_node(node).len()
     }
 
     /// How many series a counter has.
@@ -220,7 +229,7 @@ impl SeriesStore {
 
     /// The ids of a counter's series on a node, ascending.
     pub fn of_counter_on(&self, counter: &str, node: &str) -> Vec<SeriesId> {
-        self.dictionary.of_counter_on(counter, node).collect()
+        self.at_place(node, |node| self.dictionary.of_counter_on(counter, node))
     }
 
     /// Adds samples in the given order.

@@ -50,7 +50,9 @@ impl State {
         self.expire_join_tokens();
         self.expire_audit();
         self.set_future_samples_aside(index);
+        self.tend_former_nodes();
         self.expire_samples(index);
+        self.delete_some_samples();
         self.delete_some();
         self.expire_approvals();
         self.start_waiting_runs();
@@ -147,6 +149,8 @@ impl State {
 
     pub(super) fn has_work_left(&self) -> bool {
         !self.pending_deletions.is_empty()
+            || self.series.has_leaving()
+            || self.is_deleting_samples()
             || !self.forgetting.is_empty()
             || self.has_startable_runs()
             || self.has_waiting_triggers()

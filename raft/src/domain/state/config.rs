@@ -161,6 +161,7 @@ impl State {
     pub(super) fn put_drafted(&mut self, preview: Preview, keys: Vec<(Kind, Name)>) -> Reply {
         let moves_work = keys.iter().any(|(kind, _)| matches!(kind, Kind::Node | Kind::JvmProfile));
         let mut left_host_keys = Vec::new();
+        self.keep_former_nodes(&preview, &keys);
         for ((key, changed), (before, after)) in keys.into_iter().zip(&preview.changed).zip(&preview.objects)
         {
             if changed.effect != Effect::Unchanged {
@@ -451,6 +452,7 @@ impl State {
         match kind {
             Kind::Node | Kind::Counter => self.leave_for_deletion(kind, name),
             Kind::File => self.forget_file_versions(name),
+            Kind::Project => self.forget_project(name),
             Kind::Cluster => self.forget_scaling_history(name),
             _ => {}
         }

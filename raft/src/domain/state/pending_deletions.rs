@@ -1,4 +1,5 @@
-//! Deletes what is left of deleted nodes and counters: their samples and the results of their checks.
+//! Deletes what is left of deleted nodes and counters: the results of their checks, and the samples of counters. The samples of
+//! a node stay (see `former_nodes`), unless it was deleted while some peer was too old for that.
 //!
 //! This can be a hundred times as much as the objects themselves, and more than one entry may delete. So the entry that
 //! deletes objects deletes a part of it, and later ticks delete the rest. Until that is done, no object may be created with
@@ -137,7 +138,7 @@ mod tests {
 
     const NODES: usize = 40;
 
-    /// A fleet whose nodes have a series and a check each.
+    /// A fleet whose nodes have a series and a check each. Its log is too old to keep the samples of deleted nodes.
     fn begin() -> (Driver, Vec<String>) {
         let mut driver = Driver::with_peers(1);
         let nodes: Vec<String> = (0..NODES).map(|number| format!("web{number:02}")).collect();

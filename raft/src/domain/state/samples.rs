@@ -60,6 +60,9 @@ impl State {
         let mut accepted = Vec::with_capacity(batch.rows.len());
         for row in &batch.rows {
             let id = match row.series {
+                RowSeries::Known(id) if self.series.is_former(id) => self
+                    .original_key(id)
+                    .and_then(|key| self.known_series(at, &key, client.as_deref(), &mut full)),
                 RowSeries::Known(id) => Some(id),
                 RowSeries::New(position) => known.get(position as usize).copied().flatten(),
             };
@@ -90,8 +93,8 @@ impl State {
         client: Option<&str>,
         full: &mut BTreeMap<(Name, Name), QuotaExceeded>,
     ) -> Option<SeriesId> {
-        // These names are given only to series that are set aside, and would clash with them.
-        if key.is_set_aside() {
+        // These names are given only to series that get no more samples.
+        if key.is_set_aside() || key.is_former() {
             return None;
         }
         if let Some(id) = self.series.id(key.parts()) {

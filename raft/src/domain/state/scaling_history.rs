@@ -1,5 +1,5 @@
-//! Records the size of each cluster that has a scaling policy, and what its rules measure. The samples of a node are deleted with the
-//! node, so without this nobody could tell later what the load of a cluster was, nor test another policy with it.
+//! Records the size of each cluster that has a scaling policy, and what its rules measure. The samples of nodes do not tell which of
+//! them were in service, so without this nobody could tell later what the policy saw, nor test another policy with it.
 //!
 //! These are series like all others. Neither their counter nor their node has a valid [`Name`], so they never clash with others.
 

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::State;
 use super::validate::receivers;
+use super::{SampleRoom, State};
 use crate::command::{FieldError, Outcome, Rejection, RejectionKind, Reply};
 use crate::model::{DAY, EventKind, Kind, Origin, Revision, Settings, ValidationErrors};
 use crate::series::Retention;
@@ -17,6 +17,7 @@ impl State {
         &mut self,
         origin: &Origin,
         settings: &Settings,
+        keep_bytes: Option<u64>,
         version: Option<u64>,
     ) -> Outcome {
         let now = self.globals.settings_version;
@@ -40,6 +41,11 @@ impl State {
             );
         }
         errors.duration("/keep_audit", settings.keep_audit, DAY, KEEP_MOST);
+        errors.need(
+            keep_bytes.is_none_or(|bytes| bytes >= SampleRoom::KEEP_BYTES_MIN),
+            "/keep_bytes",
+            "at least 64KiB; write it with a unit, such as 10GB, or leave it empty for no limit",
+        );
         receivers::check(|action| self.spec(Kind::Action, action), &settings.notify, "/notify", &mut errors);
         if let Some(unknown) =
             settings.notify.iter().find(|action| self.object(Kind::Action, action).is_none())
@@ -62,7 +68,16 @@ impl State {
             let message = format!("{}: {}", fields[0].pointer, fields[0].detail);
             return Err(Rejection { kind: RejectionKind::Invalid, message, fields });
         }
-        if self.globals.settings != *settings {
+        let kept_bytes = self.sample_room().keep_bytes;
+        if self.globals.settings != *settings || kept_bytes != keep_bytes {
+            let mut message = "settings were changed".to_string();
+            if kept_bytes != keep_bytes {
+                self.set_keep_bytes(keep_bytes);
+                // The stored form of the settings has no field for it, so the details of the event can't show it.
+                let text =
+                    |bytes: Option<u64>| bytes.map_or("no limit".to_string(), |it| format!("{it} bytes"));
+                message += &format!(": `keep_bytes` from {} to {}", text(kept_bytes), text(keep_bytes));
+            }
             let before = std::mem::replace(&mut self.globals.settings, settings.clone());
             if before.notify.is_empty() && !settings.notify.is_empty() {
                 let triggers: Vec<_> = self.objects_of(Kind::Trigger).map(|(name, _)| name.clone()).collect();
@@ -71,12 +86,7 @@ impl State {
             self.globals.settings_version += 1;
             self.globals_changed.set();
             let revision = || Some(Revision::Settings(Arc::new((before, settings.clone()))));
-            self.record_revision(
-                origin,
-                EventKind::SettingsChanged,
-                "settings were changed".to_string(),
-                revision,
-            );
+            self.record_revision(origin, EventKind::SettingsChanged, message, revision);
         }
         Ok(Reply::Settings { version: self.globals.settings_version })
     }

@@ -58,6 +58,12 @@ export const settings = queryOptions({
   queryFn: () => must(api.GET("/api/v1/settings")),
 });
 
+export const sampleUsage = queryOptions({
+  queryKey: ["sample-usage"],
+  queryFn: () => must(api.GET("/api/v1/samples/usage")),
+  refetchInterval: 30_000,
+});
+
 /** The identity providers at which people can log in. Anybody may read them. */
 export const loginProviders = queryOptions({
   queryKey: ["identity-provider", "list", "login"],

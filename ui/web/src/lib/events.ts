@@ -32,6 +32,7 @@ const TITLES: Record<Event["type"], string> = {
   "backup-taken": "Backup taken",
   "join-token-created": "Join token created",
   "settings-changed": "Settings changed",
+  "samples-deleted": "Samples deleted",
   "peer-joined": "Peer joined",
   "peer-changed": "Peer changed",
   "peer-removed": "Peer removed",

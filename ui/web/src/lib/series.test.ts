@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { align, csv, linesOf, lonePoints, type Point, seriesLabels, sparkline, valueBefore } from "./series";
+import { align, csv, linesOf, lonePoints, namedRows, type Point, seriesLabels, sparkline, valueBefore } from "./series";
 
 const line = (key: string, points: Point[]) => ({ key, label: key, points });
 /** Single samples at this interval, in ms. */
@@ -149,4 +149,29 @@ it("breaks a line by the distance of its own points", () => {
 it("orders series by their numbers, and labels each by what differs", () => {
   const series = ["web10", "web2"].map((node) => ({ node, jvm: "shop", points: [[1, 2]] }));
   expect(linesOf(series).map((one) => one.label)).toEqual(["web2", "web10"]);
+});
+
+it("gives former nodes lines of their own, after the present ones", () => {
+  const of = (node: string, number?: number) => ({ node, former: number ? { number } : null, points: [] });
+  const lines = linesOf([of("web1", 12), of("web2", 5), of("web1", 9), of("web3"), of("web1")]);
+  expect(lines.map((one) => one.label)).toEqual([
+    "web1",
+    "web3",
+    "web1 (former 1)",
+    "web1 (former 2)",
+    "web2 (former)",
+  ]);
+  expect(new Set(lines.map((one) => one.key)).size).toBe(5);
+});
+
+it("names the lines of the chosen time in a legend that has no room for all", () => {
+  const values = [
+    [undefined, 1],
+    [undefined, 1],
+    [1, null],
+  ];
+  expect([0, 1].map((index) => namedRows(values, 3, index, 2))).toEqual([
+    [0, 2],
+    [0, 1],
+  ]);
 });

@@ -99,25 +99,49 @@ export interface SeriesName {
   node?: string | null;
   jvm?: string | null;
   instance?: string | null;
+  /** Set if the node was removed or has moved. Another one may have its name. */
+  former?: { number: number } | null;
 }
 
 export function seriesKey(series: SeriesName): string {
-  return [series.node ?? "", series.jvm ?? "", series.instance ?? ""].join("\u0000");
+  return [series.node ?? "", series.jvm ?? "", series.instance ?? "", series.former?.number ?? ""].join("\u0000");
 }
 
 /** Labels that tell the series apart. Parts that all of them share are left out. */
 export function seriesLabels(series: readonly SeriesName[]): string[] {
-  const differs = (part: keyof SeriesName) => new Set(series.map((one) => one[part] ?? "")).size > 1;
+  const differs = (part: "node" | "jvm" | "instance") => new Set(series.map((one) => one[part] ?? "")).size > 1;
   const parts = (["node", "jvm", "instance"] as const).filter(differs);
+  const mark = formerMarks(series);
   return series.map((one) => {
     const shown = (parts.length > 0 ? parts : (["node", "jvm", "instance"] as const)).map((part) => one[part]);
-    return shown.filter(Boolean).join(" ") || "all";
+    return `${shown.filter(Boolean).join(" ") || "all"}${mark(one)}`;
   });
 }
 
-/** The series of an answer as lines, in the order that people expect: `web2` before `web10`. */
+/** What follows the label of a former node. Several of the same name are counted, in the order in which they have left. */
+function formerMarks(series: readonly SeriesName[]): (one: SeriesName) => string {
+  const byName = new Map<SeriesName["node"], Set<number>>();
+  for (const { node, former } of series) {
+    if (former) {
+      byName.set(node, (byName.get(node) ?? new Set<number>()).add(former.number));
+    }
+  }
+  return ({ node, former }) => {
+    if (!former) {
+      return "";
+    }
+    const all = [...(byName.get(node) ?? [])];
+    return all.length > 1 ? ` (former ${all.filter((number) => number <= former.number).length})` : " (former)";
+  };
+}
+
+/** The series of an answer as lines, in the order that people expect: `web2` before `web10`, and former nodes last. */
 export function linesOf(series: readonly (SeriesName & { points: unknown })[]): Line[] {
-  const ordered = [...series].sort((a, b) => seriesKey(a).localeCompare(seriesKey(b), "en", { numeric: true }));
+  const ordered = [...series].sort(
+    (a, b) =>
+      Number(Boolean(a.former)) - Number(Boolean(b.former)) ||
+      seriesKey(a).localeCompare(seriesKey(b), "en", { numeric: true }),
+  );
   const labels = seriesLabels(ordered);
   return ordered.map((one, index) => ({
     key: seriesKey(one),
@@ -156,6 +180,16 @@ export function valueBefore(row: readonly (number | null | undefined)[], index: 
     }
   }
   return null;
+}
+
+/** Which lines a legend names, if it has room for `max`: first those with a value at this index of the axis. */
+export function namedRows(values: Aligned["values"], count: number, index: number, max: number): number[] {
+  const rows = Array.from({ length: count }, (_, row) => row);
+  if (count <= max) {
+    return rows;
+  }
+  const has = rows.map((row) => valueBefore(values[row] ?? [], index) !== null);
+  return [...rows.filter((row) => has[row]), ...rows.filter((row) => !has[row])].slice(0, max).sort((a, b) => a - b);
 }
 
 /** The single points between two gaps. They need a dot, because there is no line through them. */

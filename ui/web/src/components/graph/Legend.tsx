@@ -1,7 +1,7 @@
 import { useMemo } from "react";
 import { usePrefs } from "../../app/prefs";
 import { hiddenAfter } from "../../lib/legend";
-import { seriesColour, valueBefore } from "../../lib/series";
+import { namedRows, seriesColour, valueBefore } from "../../lib/series";
 import { momentText } from "../../lib/time";
 import { valueText } from "../../lib/value";
 import type { GraphProps } from "./props";
@@ -25,8 +25,13 @@ export function Legend({
 }) {
   const { zone } = usePrefs();
   const at = data.times[index];
-  const values = useMemo(
-    () => labels.slice(0, SERIES_MAX).map((_, row) => valueBefore(data.values[row] ?? [], index)),
+  const named = useMemo(
+    () =>
+      namedRows(data.values, labels.length, index, SERIES_MAX).map((row) => ({
+        row,
+        label: labels[row] ?? "",
+        value: valueBefore(data.values[row] ?? [], index),
+      })),
     [labels, data, index],
   );
   return (
@@ -36,7 +41,7 @@ export function Legend({
           {momentText(at * 1000, zone)}
         </time>
       )}
-      {labels.slice(0, SERIES_MAX).map((label, row) => (
+      {named.map(({ row, label, value }) => (
         <button
           key={label}
           type="button"
@@ -48,7 +53,7 @@ export function Legend({
         >
           <i style={{ background: seriesColour(row) }} />
           <span className="cut">{label}</span>
-          <span className="v">{valueText(values[row], unit)}</span>
+          <span className="v">{valueText(value, unit)}</span>
         </button>
       ))}
       {labels.length > SERIES_MAX && <span className="quiet">and {labels.length - SERIES_MAX} more</span>}

@@ -2,14 +2,17 @@ import { Button, TagsInput, TextInput } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { ApiError, fieldErrors, send } from "../../api/client";
-import { settings } from "../../api/queries";
+import { sampleUsage, settings } from "../../api/queries";
 import { useMay } from "../../api/rights";
+import { usePrefs } from "../../app/prefs";
 import { say } from "../../app/toast";
 import "../../components/form/form.css";
 import { Head, Loaded, Trouble } from "../../components/parts";
 import { Unsaved } from "../../components/Unsaved";
 import { useReceivers } from "../../components/useNames";
 import { toPointer } from "../../lib/pointer";
+import { momentText } from "../../lib/time";
+import { bytesText } from "../../lib/value";
 
 const WORDS: Record<string, { label: string; hint: string }> = {
   keep_raw: {
@@ -23,6 +26,10 @@ const WORDS: Record<string, { label: string; hint: string }> = {
   keep_hours: {
     label: "Rollups of an hour are kept for",
     hint: "Averages and extremes of each hour, for graphs of months and years. At least as long as the rollups of 5 minutes.",
+  },
+  keep_bytes: {
+    label: "Samples may take on each peer's disk",
+    hint: "Such as 10GB or 500MiB. Above it, the oldest samples are deleted before their time. If empty, there is no limit.",
   },
   keep_audit: {
     label: "The audit trail is kept for",
@@ -39,13 +46,14 @@ export function SettingsPage() {
   const mayChange = useMay("admin");
   const { value, set, save, isOutdated } = useChanges();
   const receivers = useReceivers();
+  const taken = useTaken();
   const errors = fieldErrors(save.error);
   const isDirty = Object.keys(value).length > 0;
   return (
     <>
       <Head title="Settings" crumbs={[{ to: "/peers", text: "Control plane" }]} />
       <Loaded query={query}>
-        {({ version, notify = [], public_url = null, ...stored }) => (
+        {({ version, notify = [], keep_bytes = null, keep_audit, public_url = null, ...stored }) => (
           <form
             className="form"
             onSubmit={(event) => {
@@ -53,11 +61,11 @@ export function SettingsPage() {
               save.mutate();
             }}
           >
-            {Object.entries({ ...stored, public_url }).map(([key, now]) => (
+            {Object.entries({ ...stored, keep_bytes, keep_audit, public_url }).map(([key, now]) => (
               <TextInput
                 key={key}
                 label={WORDS[key]?.label ?? key}
-                description={WORDS[key]?.hint}
+                description={[WORDS[key]?.hint, key === "keep_bytes" && taken].filter(Boolean).join(" ")}
                 disabled={!mayChange}
                 value={value[key] ?? String(now ?? "")}
                 error={errors.get(toPointer([key]))}
@@ -92,6 +100,14 @@ export function SettingsPage() {
       </Loaded>
     </>
   );
+}
+
+/** How much the samples take now, and whether their limit has deleted some. */
+function useTaken(): string | undefined {
+  const usage = useQuery(sampleUsage).data;
+  const { zone } = usePrefs();
+  const cut = usage?.cut_before && `; those before ${momentText(Date.parse(usage.cut_before), zone)} were deleted`;
+  return usage && `They take ${bytesText(usage.bytes)} now${cut ?? ""}.`;
 }
 
 /** The settings that were changed here and are not saved yet. */

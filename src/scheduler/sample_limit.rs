@@ -1,0 +1,40 @@
+//! Keeps the samples within the setting `keep_bytes`. The leader measures its own blocks and proposes the time before which all
+//! peers delete samples, so they all keep the same.
+
+use std::time::Duration;
+
+use rscaler_raft::command::Command;
+use rscaler_raft::handle::Handle;
+use rscaler_raft::model::{Actor, Timestamp};
+use rscaler_raft::series::DiskUse;
+use tokio::time::{Instant, sleep};
+use tracing::warn;
+
+/// The shortest pause between two measurements.
+const PAUSE: Duration = Duration::from_secs(5);
+/// A pause is at least this many times as long as the measurement before it, which looks at all blocks.
+const PAUSE_FACTOR: u32 = 100;
+
+/// Never returns; cancel safe.
+pub(crate) async fn run(handle: Handle) {
+    let mut pause = PAUSE;
+    loop {
+        sleep(pause).await;
+        let (keep_bytes, now) = handle.read(|state| (state.sample_room().keep_bytes, state.clock().wall));
+        let Some(keep_bytes) = keep_bytes else { continue };
+        let begun = Instant::now();
+        let mut used = DiskUse::new(now.0);
+        while handle.read(|state| state.series().measure(&mut used)) {
+            tokio::task::yield_now().await;
+        }
+        pause = PAUSE.max(begun.elapsed() * PAUSE_FACTOR);
+        let cut = used.cut_to(keep_bytes).map(Timestamp);
+        let Some(before) = cut.and_then(|cut| handle.read(|state| state.effective_cut(cut))) else {
+            continue;
+        };
+        // If this fails or is refused, the next measurement comes to it again.
+        if let Err(error) = handle.submit(Actor::System, Command::CutSamples { before, keep_bytes }).await {
+            warn!(%error, "samples stay above `keep_bytes` for now");
+        }
+    }
+}
