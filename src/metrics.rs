@@ -128,6 +128,20 @@ metrics! {
         "Bytes of task output that were dropped before they reached the log.";
     reports_retried: Count as Counter, "rscaler_executor_reports_retried_total",
         "Batches of task reports that were not committed at the first attempt.";
+    unsteady: Level as Gauge, "rscaler_steadiness_warning",
+        "Whether elections, expired leases or lost sessions repeat in the control plane.";
+    elections: Count as Counter, "rscaler_steadiness_elections_total",
+        "Elections that this peer has seen, without those after a handover.";
+    leases_expired: Count as Counter, "rscaler_steadiness_leases_expired_total",
+        "Times that this peer could not renew its lease in time.";
+    sessions_lost: Count as Counter, "rscaler_steadiness_sessions_lost_total",
+        "Sessions of any peer that ended without an orderly stop.";
+    delayed_ms: Count as Counter, "rscaler_steadiness_delayed_ms_total",
+        "Total time for which this peer did not run when it should have, without short delays.";
+    cpu_wait_ms: Count as Counter, "rscaler_steadiness_cpu_wait_ms_total",
+        "Total time for which the threads of the consensus and the session waited for a CPU.";
+    slow_syncs: Count as Counter, "rscaler_steadiness_slow_disk_seconds_total",
+        "Seconds in which a sync of this peer's log took 150 ms or more.";
 }
 
 #[cfg(test)]

@@ -204,6 +204,16 @@ impl Handle {
         self.engine.leadership()
     }
 
+    /// The newest term whose leader gave up leadership on purpose; see [`Engine::handed_over_term`].
+    pub fn handed_over_term(&self) -> u64 {
+        self.engine.handed_over_term()
+    }
+
+    /// Whether the process of another peer is known to be gone; see [`Engine::is_gone`].
+    pub fn is_gone(&self, peer: PeerId) -> bool {
+        self.engine.is_gone(peer)
+    }
+
     /// The id of this peer.
     pub fn local(&self) -> PeerId {
         self.engine.leadership().borrow().local

@@ -44,7 +44,7 @@ use crate::payload::Payload;
 use crate::secrets::{self, Keyring, SharedKeyring};
 use crate::series::BlockSource;
 use crate::shared_state::SharedState;
-use crate::store::wal::{Expected, Wal, WalConfig};
+use crate::store::wal::{Expected, SyncTimes, Wal, WalConfig};
 use crate::store::{self, Blocks, Fatal, Space, Store};
 
 /// How long a join is retried while the control plane is unavailable.
@@ -261,6 +261,11 @@ impl Peer {
     /// Whether there is enough free disk space. Without it this peer refuses writes.
     pub fn space(&self) -> watch::Receiver<Space> {
         self.space.clone()
+    }
+
+    /// How long the syncs of its log take.
+    pub fn sync_times(&self) -> SyncTimes {
+        self.wal.sync_times()
     }
 
     /// Creates a join token. It is valid when this returns, and expires after `life` (at most an hour) of the

@@ -2,7 +2,7 @@
 
 use rscaler_api::client::{CheckFilter, Client, Error, EventFilter, ITEMS_MAX, RunFilter};
 use rscaler_api::types::{
-    Counts, Event, EventType, Kind, Peer, PeerRole, Span, Standing, TriggerState, Usage,
+    Counts, Event, EventType, Kind, Peer, PeerRole, Span, Standing, Steadiness, TriggerState, Usage,
 };
 use serde::de::IgnoredAny;
 use serde_json::json;
@@ -50,6 +50,9 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     let running = RunFilter { state: Some("running".to_string()), ..RunFilter::default() };
     let running = client.runs(&running, RUNNING_MAX).await?;
     let usage = client.usage().await?;
+    // An older peer does not know it, and the rest is still worth showing.
+    let steadiness = client.steadiness().await.ok();
+    let samples = client.sample_usage().await.ok();
     let triggers = client.trigger_states().await?;
     let failed: Vec<String> = triggers.iter().filter_map(last_run_failed).collect();
     let firing: Vec<TriggerState> = triggers.into_iter().filter(|t| t.state == Standing::Firing).collect();
@@ -57,7 +60,7 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
         let all = json!({
             "peers": peers, "clusters": clusters, "nodes": nodes,
             "failing_checks": failing, "runs": running, "firing": firing, "events": events,
-            "usage": usage,
+            "usage": usage, "samples": samples, "steadiness": steadiness,
         });
         return output::object(format, &all);
     }
@@ -77,6 +80,9 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
             let by = Span::secs(ahead.unsigned_abs() / 1000);
             output::say(&format!("\nThe clock of peer {name} is {by} {side} the control plane's\n"))?;
         }
+    }
+    if let Some(text) = steadiness.as_ref().and_then(disturbances) {
+        output::say(&format!("\n{text}"))?;
     }
     let names: Vec<&str> = firing.iter().map(|state| state.trigger.as_str()).collect();
     let firing = if names.is_empty() { "none".to_string() } else { names.join(", ") };
@@ -99,10 +105,26 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
         output::say(&format!("{failing}{most} readings fail: `rscaler checks --failing` says why\n"))?;
     }
     let kept: Vec<String> = usage.iter().map(kept).collect();
-    output::say(&format!("room taken: {}\n", kept.join(", ")))?;
+    let samples = samples.map(|usage| super::samples::usage_text(&usage) + "\n").unwrap_or_default();
+    output::say(&format!("room taken: {}\n{samples}", kept.join(", ")))?;
     let columns: &[Column<Event>] =
         &[("age", |event| ago(&event.at)), ("event", |event| cell(&event.message))];
     output::items(format, &events, columns)
+}
+
+/// A warning with its causes and advice if the control plane is unsteady; one line if it was only disturbed.
+fn disturbances(steadiness: &Steadiness) -> Option<String> {
+    let what = format!("{}, last {} ago", steadiness.message, ago(&steadiness.last?));
+    if !steadiness.unsteady {
+        let cause = steadiness.causes.first().map(|cause| format!(": {}", cause.message));
+        return Some(format!("{what}{}", cause.unwrap_or_default()));
+    }
+    let mut text = format!("{} {what}", output::coloured("The control plane is unsteady:", 33));
+    for (position, cause) in steadiness.causes.iter().enumerate() {
+        let rank = if position == 0 { "likely cause" } else { "also" };
+        text += &format!("\n  {rank}: {}\n    -> {}", cause.message, cause.advice);
+    }
+    Some(text)
 }
 
 /// The newest events that are worth showing. A peer begins to take work after each start; that is worth showing only if

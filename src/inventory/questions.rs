@@ -20,6 +20,7 @@ use crate::jvm::{Fault, FaultKind, Jvms, MbeanList};
 use crate::providers::Providers;
 use crate::python::Python;
 use crate::ssh::{Pool, Secret};
+use crate::steadiness::Observer;
 
 /// How many questions are answered at once.
 const ANSWERS_MAX: usize = 8;
@@ -39,6 +40,7 @@ struct Inner {
     providers: Arc<Providers>,
     /// Absent in tests without a data directory.
     machine: Option<Machine>,
+    observer: Arc<Observer>,
     places: tokio::sync::Semaphore,
     /// Allows only one script to be parsed at a time.
     parser: tokio::sync::Semaphore,
@@ -65,7 +67,7 @@ impl PeerAnswerer {
         (targets, pool): (Arc<Targets>, Pool),
         (jvm_targets, jvms): (Arc<JvmTargets>, Arc<Jvms>),
         providers: Arc<Providers>,
-        machine: Option<Machine>,
+        (machine, observer): (Option<Machine>, Arc<Observer>),
     ) -> Arc<PeerAnswerer> {
         let places = tokio::sync::Semaphore::new(ANSWERS_MAX);
         let inner = Inner {
@@ -78,6 +80,7 @@ impl PeerAnswerer {
             jvms,
             providers,
             machine,
+            observer,
             places,
             parser: tokio::sync::Semaphore::new(1),
             runtime: Runtime::current(),
@@ -122,6 +125,16 @@ impl Inner {
         serde_json::from_value(listed).map_err(|error| error.to_string())
     }
 
+    async fn project_tasks(&self, project: &Name, path: &str) -> ListedTasks {
+        let python = self.python.as_ref().ok_or("this peer has no Python")?;
+        let pieces = self
+            .handle
+            .read(|state| state.project_pieces(&state.project_history(project)?.versions.last()?.content));
+        let pieces = pieces.ok_or_else(|| format!("project `{project}` has no files yet"))?;
+        serde_json::from_value(fabric::list_in_project(python, pieces, path).await?)
+            .map_err(|error| error.to_string())
+    }
+
     fn pass_on(&self, input: TaskInput) -> GivenAnswer {
         let answer = Answer { text: Secret::new(input.text), by: input.by };
         self.prompts.answer(TaskId(input.task), input.question, answer)
@@ -136,9 +149,16 @@ impl Inner {
             self.pool.reconnect(node.as_str());
             return serde_json::to_vec(&()).map_err(|error| error.to_string());
         }
+        // These are cheap, and needed most when the peer is busy.
+        if let Subject::Incidents = about {
+            return serde_json::to_vec(&self.observer.record()).map_err(|error| error.to_string());
+        }
+        if let Subject::Steadiness = about {
+            return serde_json::to_vec(&self.observer.judge().await).map_err(|error| error.to_string());
+        }
         // Nobody waits for the parser, and so keeps a place from other questions.
         let _parser = match about {
-            Subject::FabricTasks(_) => Some(
+            Subject::FabricTasks(_) | Subject::ProjectTasks { .. } => Some(
                 self.parser
                     .try_acquire()
                     .map_err(|_| "this peer is reading another script: try again in a moment")?,
@@ -159,7 +179,13 @@ impl Inner {
                 self.handle.linearize().await.map_err(|error| error.to_string())?;
                 serde_json::to_vec(&self.fabric_tasks(&file).await)
             }
-            Subject::Input(_) | Subject::Reconnect(_) => return Err("it was answered above".to_string()),
+            Subject::Input(_) | Subject::Reconnect(_) | Subject::Incidents | Subject::Steadiness => {
+                return Err("it was answered above".to_string());
+            }
+            Subject::ProjectTasks { project, path } => {
+                self.handle.linearize().await.map_err(|error| error.to_string())?;
+                serde_json::to_vec(&self.project_tasks(&project, &path).await)
+            }
             Subject::Connection(question) => serde_json::to_vec(&self.connection(&question).await?),
             Subject::Diagnosis => serde_json::to_vec(
                 &self.machine.as_ref().ok_or("this peer has no settings")?.diagnose().await,

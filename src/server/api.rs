@@ -10,6 +10,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
+use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 use rscaler_api::context::{self, Backup, CopyStream, Hooks, Limits, Readiness};
@@ -28,6 +29,7 @@ use self::certificates::Names;
 use super::{Api, open_files};
 use crate::config::{Config, TlsFiles};
 use crate::metrics::{Metric, MetricKind, Metrics};
+use crate::steadiness::Observer;
 
 /// How many pieces of a backup are read before the client has received the previous ones.
 const PIECES_AHEAD: usize = 2;
@@ -97,9 +99,10 @@ impl Bound {
         peer: &Peer,
         handle: Handle,
         metrics: Arc<Metrics>,
+        observer: Arc<Observer>,
         damaged_states: usize,
     ) -> Serving {
-        let metrics = OwnMetrics { metrics, blocks: peer.blocks().clone(), damaged_states };
+        let metrics = OwnMetrics { metrics, observer, blocks: peer.blocks().clone(), damaged_states };
         Serving { bound: self, backups: peer.backups(), space: peer.space(), handle, metrics }
     }
 }
@@ -251,6 +254,7 @@ impl Readiness for Keys {
 /// The metrics of this package and of the peer's storage, in the format of `/metrics`.
 struct OwnMetrics {
     metrics: Arc<Metrics>,
+    observer: Arc<Observer>,
     blocks: Blocks,
     damaged_states: usize,
 }
@@ -304,6 +308,11 @@ impl Collector for OwnMetrics {
                     value.encode(encoder)?;
                 }
             }
+        }
+        let help = "Whether this is a likely cause of rscaler_steadiness_warning.";
+        let mut causes = encoder.encode_descriptor("steadiness_cause", help, None, MetricType::Gauge)?;
+        for (cause, is_warned) in self.observer.warned_causes() {
+            ConstGauge::new(i64::from(is_warned)).encode(causes.encode_family(&[("cause", cause)])?)?;
         }
         Ok(())
     }

@@ -41,6 +41,7 @@ use crate::providers::sweep::Sweeper;
 use crate::python;
 use crate::scheduler;
 use crate::ssh::{self, Pool};
+use crate::steadiness::Observer;
 
 /// The replicated part of a peer: log, state, transport.
 #[async_trait]
@@ -76,6 +77,7 @@ pub(crate) struct Parts {
     pub api: Box<dyn Api>,
     /// The metrics of this package, which the API shows.
     pub metrics: Arc<Metrics>,
+    pub observer: Arc<Observer>,
 }
 
 /// The settings of a running peer.
@@ -176,7 +178,7 @@ pub(crate) struct Running {
 
 impl Running {
     pub(crate) fn start(parts: Parts, options: Options) -> Running {
-        let Parts { handle, control_plane, control_plane_id, api, metrics } = parts;
+        let Parts { handle, control_plane, control_plane_id, api, metrics, observer } = parts;
         let stops = Stops::default();
         let (keeper, lease) = lease::lease();
         let pool = Pool::new(options.ssh, Arc::new(ReplicatedHostKeys::new(handle.clone())));
@@ -198,7 +200,7 @@ impl Running {
             (Arc::clone(&targets), pool.clone()),
             (Arc::clone(&jvm_targets), Arc::clone(&jvms)),
             Arc::clone(&providers),
-            options.machine,
+            (options.machine, Arc::clone(&observer)),
         ));
         let kept = Arc::clone(&jvms);
         services.start_plain("jvms", async move { kept.run().await });
@@ -231,6 +233,10 @@ impl Running {
 
         let leading = leadership::run(handle.clone(), scheduler::wall_clock, stops.leadership.clone());
         services.start_apart("leadership", leading);
+
+        let (watcher, watched, stopping) = (Arc::clone(&observer), lease.clone(), stops.drain.clone());
+        services.start_apart("steadiness", async move { watcher.watch(watched, stopping).await });
+        services.start_plain("verdicts", async move { observer.judge_regularly().await });
 
         let collectors = Collectors::new(
             handle.clone(),

@@ -26,6 +26,7 @@ use super::room::{self, Room};
 use super::{ControlPlane, Parts};
 use crate::config::{Config, Start};
 use crate::metrics::Metrics;
+use crate::steadiness::Observer;
 
 /// The name of the first token. The file in the data directory contains its text.
 const ADMIN_TOKEN: &str = "admin";
@@ -76,10 +77,18 @@ async fn run_once(config: Config, resumes: bool) -> anyhow::Result<()> {
     let stopped = peer.stopped();
     let metrics = Arc::new(Metrics::default());
     let options = config.server_options(api.url());
-    let api = api.serving(&peer, handle.clone(), Arc::clone(&metrics), damaged_states(&config.data_dir)?);
+    let observer = Observer::new(handle.clone(), Arc::clone(&metrics), Some(peer.sync_times()));
+    let damaged = damaged_states(&config.data_dir)?;
+    let api = api.serving(&peer, handle.clone(), Arc::clone(&metrics), Arc::clone(&observer), damaged);
     let control_plane_id = peer.identity().control_plane.to_string();
-    let parts =
-        Parts { handle, control_plane: Box::new(peer), control_plane_id, api: Box::new(api), metrics };
+    let parts = Parts {
+        handle,
+        control_plane: Box::new(peer),
+        control_plane_id,
+        api: Box::new(api),
+        metrics,
+        observer,
+    };
     let ended = super::run(parts, options).await;
     match &*stopped.borrow() {
         Some(Stopped::DiskFull(why)) if ended.is_err() => Err(DiskFull(why.clone()).into()),

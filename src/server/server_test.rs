@@ -56,6 +56,7 @@ async fn start() -> Peer {
         control_plane_id: "test".to_string(),
         api: Box::new(NoApi),
         metrics: Arc::default(),
+        observer: Observer::new(handle.clone(), Arc::default(), None),
     };
     let options = Options { grace: Duration::from_secs(20), ..Options::new("http://127.0.0.1:1") };
     let running = Running::start(parts, options);

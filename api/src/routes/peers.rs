@@ -20,7 +20,9 @@ use super::stream::{Form, StreamError, place};
 use crate::access::Access;
 use crate::error::Problem;
 use crate::request::Request;
-use crate::types::{Diagnosis, IssuedToken, JoinToken, List, NewLeader, Peer, PeerRole, Span, Subject, Time};
+use crate::types::{
+    Diagnosis, IssuedToken, JoinToken, List, NewLeader, Peer, PeerRole, Span, Steadiness, Subject, Time,
+};
 
 /// The longest time for which a join token can be valid.
 const TOKEN_LIFE_MAX: Duration = Duration::from_secs(3600);
@@ -39,12 +41,21 @@ const RECORDING_MAX: Duration = Duration::from_secs(2);
 /// How long a peer may take to examine its machine. It gives Java and Python 30 s to start.
 const DIAGNOSIS_TIMEOUT: Duration = Duration::from_secs(35);
 
+/// How long this peer may take to gather the records of all.
+const STEADINESS_TIMEOUT: Duration = Duration::from_secs(2);
+
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::get("/api/v1/peers", Access::VIEWER.somewhere(), "Lists the peers of the control plane", list)
             .describe("The log positions come from the leader, if it answers within half a second.")
             .pages()
             .answers::<List<Peer>>(200, "Sorted by number."),
+        Endpoint::get("/api/v1/steadiness", Access::VIEWER.somewhere(), "Tells what has disturbed the control plane", steadiness)
+            .describe(
+                "Unplanned elections, expired leases and lost sessions of the last hour, with their likely causes. All peers are \
+                 asked for what they have measured. It needs no leader.",
+            )
+            .answers::<Steadiness>(200, "The numbers and their causes."),
         Endpoint::get("/api/v1/peers/{id}/diagnosis", Access::OPERATOR, "Lets a peer examine its machine", diagnose)
             .within(DIAGNOSIS_TIMEOUT.saturating_add(Duration::from_secs(7)))
             .describe("For `rscaler doctor`. The peer looks at its disk and its certificate, and tries Java, Python and its sandbox.")
@@ -173,6 +184,12 @@ async fn list(request: Request) -> Answer {
         state.peers().map(show).collect()
     });
     reply::paged(query, items)
+}
+
+async fn steadiness(request: Request) -> Answer {
+    request.query()?.finish()?;
+    let local = request.ctx.handle().local();
+    reply::ok(&ask::<Steadiness>(&request, Some(local), Subject::Steadiness, STEADINESS_TIMEOUT).await?)
 }
 
 async fn diagnose(request: Request) -> Answer {

@@ -64,4 +64,15 @@ pub enum Subject {
     Diagnosis,
     /// Log in to this node anew when you next need it. Answered with `null`.
     Reconnect(Name),
+    /// What has disturbed you in the last hour? Answered with a record that only peers read.
+    Incidents,
+    /// What has disturbed the control plane, by the records of all peers? Answered with a [`super::Steadiness`].
+    Steadiness,
+    /// Which tasks does this Fabric script have, in the newest version of its project? Answered with a [`ListedTasks`].
+    ProjectTasks {
+        /// The name of the project.
+        project: Name,
+        /// The path of the script in it.
+        path: String,
+    },
 }

@@ -37,12 +37,20 @@ pub trait Engine: Send + Sync + 'static {
     async fn read_index(&self, deadline: Instant) -> Result<u64, EngineError>;
     /// The current leader, as far as this peer knows.
     fn leadership(&self) -> watch::Receiver<Leadership>;
+    /// The newest term whose leader gave up leadership on purpose, as far as this peer has heard; 0 if there is none.
+    fn handed_over_term(&self) -> u64 {
+        0
+    }
     /// The members of the Raft group, as far as this peer knows. Their progress is the leader's view, if the leader
     /// answers soon.
     async fn members(&self) -> Vec<Member>;
     /// Whether this peer is connected to a majority of the voters now. Without a majority nothing can be committed.
     fn can_decide(&self) -> bool {
         true
+    }
+    /// Whether the process of another peer is known to be gone, because its machine refuses connections to it.
+    fn is_gone(&self, _: PeerId) -> bool {
+        false
     }
     /// Hands leadership to a voter.
     async fn transfer_leader(&self, to: PeerId, deadline: Instant) -> Result<(), EngineError>;

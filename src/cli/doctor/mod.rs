@@ -19,8 +19,9 @@ use super::failure::{Done, Failure};
 use super::output::{self, Format, coloured, printable};
 
 /// The checks, in the order in which they are shown.
-const CHECKS: [&str; 12] = [
+const CHECKS: [&str; 13] = [
     "peers",
+    "steadiness",
     "service",
     "settings",
     "clocks",

@@ -60,6 +60,7 @@ pub(super) async fn check(at: &Where, client: &Client, mut all: Vec<Peer>) -> (V
         findings.extend(found.map(|finding| finding.of(&peer.name)));
     }
     findings.insert(0, check_quorum(all, &running, has_leader));
+    findings.extend(check_steadiness(client).await);
     let answers = join_all(running.iter().map(|peer| ask(client, peer))).await;
     let mut builds: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for (peer, answer) in running.iter().zip(&answers) {
@@ -105,6 +106,29 @@ fn check_quorum(all: &[Peer], running: &[&Peer], has_leader: bool) -> Finding {
     } else {
         let alive = all.iter().filter(|peer| peer.alive).count();
         Finding::ok(CHECK, format!("{alive} of {} are alive, and there is a leader", all.len()))
+    }
+}
+
+async fn check_steadiness(client: &Client) -> Vec<Finding> {
+    const CHECK: &str = "steadiness";
+    let steadiness = match client.steadiness().await {
+        Ok(steadiness) => steadiness,
+        Err(error) if error.status() == Some(404) => {
+            return vec![Finding::skipped(CHECK, "not checked: the peer is of an earlier release")];
+        }
+        Err(error) => return vec![unanswered(CHECK, &error)],
+    };
+    let what = &steadiness.message;
+    match &steadiness.causes[..] {
+        [] => vec![Finding::ok(CHECK, what)],
+        [first, others @ ..] => {
+            let message = format!("{what}; likely cause: {}", first.message);
+            if !steadiness.unsteady {
+                return vec![Finding::ok(CHECK, message)];
+            }
+            let others = others.iter().map(|other| Finding::warning(CHECK, &other.message, &other.advice));
+            [Finding::warning(CHECK, message, &first.advice)].into_iter().chain(others).collect()
+        }
     }
 }
 

@@ -10,7 +10,7 @@ test("when its peer is killed a page goes on at another, and nobody is logged ou
 }) => {
   await logIn(page, "otto", 0, GRAPH);
   await expect(page.locator(".legend button")).toHaveCount(3);
-  await expect(page.getByText(/live · 3\/3/)).toBeVisible();
+  await expect(page.getByText(/(live|unsteady) · 3\/3/)).toBeVisible();
   // Cookies belong to one host. This page moves to a host without its cookie, so it must use its ticket.
   const stranger = await (await browser.newContext({ viewport: { width: 1440, height: 900 } })).newPage();
   const begun = peer(0).replace("127.0.0.1", "localhost");
@@ -18,7 +18,7 @@ test("when its peer is killed a page goes on at another, and nobody is logged ou
   await stranger.getByRole("textbox", { name: "User" }).fill("vera");
   await stranger.getByRole("textbox", { name: "Password" }).fill("correct horse battery");
   await stranger.getByRole("button", { name: "Log in" }).click();
-  await expect(stranger.getByText(/live · 3\/3/)).toBeVisible();
+  await expect(stranger.getByText(/(live|unsteady) · 3\/3/)).toBeVisible();
   expect(await stranger.context().cookies("http://127.0.0.1")).toEqual([]);
   process.kill(plan.peers[0]?.pid ?? 0, "SIGKILL");
   const began = Date.now();

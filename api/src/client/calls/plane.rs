@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::client::{ByteStream, Call, Client, Error, ITEMS_MAX};
 use crate::types::{
     Counts, Diagnosis, Event, Identity, IssuedToken, JoinToken, Login, LoginAnswer, NewLeader, Peer,
-    Settings, Usage,
+    Settings, Steadiness, Usage,
 };
 
 /// Which events are listed.
@@ -70,6 +70,11 @@ impl Client {
     /// The members of the control plane.
     pub async fn peers(&self) -> Result<Vec<Peer>, Error> {
         self.read_list(Call::get("/api/v1/peers"), ITEMS_MAX).await
+    }
+
+    /// What has disturbed the control plane in the last hour. The error has status 404 if the peer is too old to know.
+    pub async fn steadiness(&self) -> Result<Steadiness, Error> {
+        self.fetch(Call::get("/api/v1/steadiness")).await
     }
 
     /// Lets a peer examine its own machine.

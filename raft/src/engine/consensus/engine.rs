@@ -1,6 +1,7 @@
 //! The data that all loops and services of one peer of the Raft group share.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -44,6 +45,8 @@ pub struct RaftEngine {
     pub(super) comparison: Arc<Comparison>,
     pub(super) links: Arc<Links>,
     pub(super) leadership: watch::Sender<Leadership>,
+    /// See [`crate::engine::Engine::handed_over_term`].
+    pub(super) handed_over_term: AtomicU64,
     pub(super) statuses: Mutex<BTreeMap<PeerId, Status>>,
     pub(super) seeds: BTreeMap<PeerId, String>,
     /// Answers questions of other peers that this package only carries.

@@ -5,6 +5,7 @@
 //! failure.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::sync::watch;
@@ -194,8 +195,16 @@ impl Engine for RaftEngine {
         self.leadership.subscribe()
     }
 
+    fn handed_over_term(&self) -> u64 {
+        self.handed_over_term.load(Ordering::Relaxed)
+    }
+
     async fn members(&self) -> Vec<Member> {
         progress::members(self).await
+    }
+
+    fn is_gone(&self, peer: PeerId) -> bool {
+        self.link(peer, Lane::Control).is_some_and(|link| link.is_refused())
     }
 
     fn can_decide(&self) -> bool {

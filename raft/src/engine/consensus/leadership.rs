@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
@@ -253,6 +254,11 @@ impl RaftEngine {
         })
     }
 
+    /// Notes that the leader of `term` gives up leadership on purpose.
+    pub(super) fn note_handover(&self, term: u64) {
+        self.handed_over_term.fetch_max(term, Ordering::Relaxed);
+    }
+
     /// Hands leadership to `to`. This peer must be the leader.
     pub(super) async fn transfer_here(&self, to: PeerId, deadline: Instant) -> Result<(), EngineError> {
         let refused = |why: String| Err(EngineError::Refused(why));
@@ -286,6 +292,7 @@ impl RaftEngine {
         }
         let mut leadership = self.leadership.subscribe();
         while Instant::now() < deadline && self.reaches_majority() {
+            self.note_handover(leadership.borrow().term);
             self.raft
                 .trigger()
                 .transfer_leader(to.0)

@@ -245,8 +245,9 @@ impl PeerService {
     async fn transfer_leader(&self, mut request: Incoming) {
         let answer = async {
             let transfer: TransferLeader = request.read()?;
-            let raft = &self.consensus()?.raft;
-            Ok(raft.handle_transfer_leader(transfer.into()).await.map_err(stopped)?.into())
+            let consensus = self.consensus()?;
+            consensus.note_handover(transfer.from.term);
+            Ok(consensus.raft.handle_transfer_leader(transfer.into()).await.map_err(stopped)?.into())
         };
         let answer = answer.await;
         request.answer::<TransferLeader>(answer).await;

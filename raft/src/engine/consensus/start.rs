@@ -4,6 +4,7 @@
 //! else in the process can delay a heartbeat.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -101,6 +102,7 @@ impl RaftEngine {
             comparison,
             links: parts.links,
             leadership: watch::Sender::new(Leadership { local: parts.local, leader: None, term: 0 }),
+            handed_over_term: AtomicU64::new(0),
             statuses: Mutex::default(),
             seeds: parts.seeds,
             answerer: OnceLock::new(),

@@ -22,7 +22,7 @@ type TransferError = openraft::raft::TransferLeaderError<TypeConfig>;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Vote {
-    term: u64,
+    pub(super) term: u64,
     peer: u64,
     committed: bool,
 }
@@ -223,7 +223,7 @@ impl Request for AskPreVote {
 /// The leader asks `to` to take over leadership.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct TransferLeader {
-    from: Vote,
+    pub(super) from: Vote,
     to: u64,
     last: Option<LogPosition>,
 }

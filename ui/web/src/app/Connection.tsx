@@ -3,28 +3,32 @@ import { Link } from "react-router";
 import { elsewhere, useLive } from "../api/live";
 import { peers } from "../api/queries";
 import { useSession } from "../api/session";
+import { steadiness } from "../api/steadiness";
 import { When } from "../components/parts";
 import { useStandstill } from "../components/useStandstill";
 import { useNow } from "./prefs";
 import "./Connection.css";
 
-/** Which peer serves the page, and whether the page gets live updates from it. */
+/** Which peer serves the page, whether the page gets live updates from it, and whether the control plane is steady. */
 export function Connection() {
   const live = useLive();
   const session = useSession();
   const all = useQuery(peers).data ?? [];
   const here = all.find((peer) => session.phase === "in" && peer.id === session.session.peer);
   const alive = all.filter((peer) => peer.alive).length;
-  const isTroubled = live.unready !== null || live.refused !== null;
+  const disturbances = useQuery(steadiness).data;
+  const warning = disturbances?.unsteady ? `. The control plane is unsteady: ${disturbances.message}` : "";
+  const isTroubled = live.unready !== null || live.refused !== null || warning !== "";
   const tone = live.phase === "live" ? (isTroubled ? "pending" : "ok") : live.phase === "lost" ? "firing" : "idle";
   const connected = live.refused === null ? "live" : "not live";
   const words = live.phase === "live" ? connected : live.phase === "lost" ? "not connected" : "connecting";
+  const title = `This page is ${words}; it comes from peer ${here?.name ?? ""}${warning}`;
   return (
-    <Link to="/peers" className="item" title={`This page is ${words}; it comes from peer ${here?.name ?? ""}`}>
+    <Link to="/peers" className="item" title={title}>
       <span className={`dot tone-${tone}`} style={{ margin: "0 4.5px" }} />
       <span>{here?.name ?? "peer"}</span>
       <span className="push small num">
-        {words}
+        {words === "live" && warning ? "unsteady" : words}
         {all.length > 0 && ` · ${alive}/${all.length}`}
       </span>
     </Link>

@@ -35,6 +35,15 @@ function texts(given: Partial<Known>): string[] {
   return concerns.map(({ what, state, cause }) => `${what} ${state}: ${cause}`);
 }
 
+it("lists disturbances of the control plane only if they repeat", () => {
+  const causes = [{ message: "p2 did not run for up to 5.0 s", advice: "find out why" }];
+  const steadiness = { message: "2 lost sessions in the last hour", causes } as Schemas["Steadiness"];
+  expect(texts({ steadiness: { ...steadiness, unsteady: false } })).toEqual([]);
+  expect(texts({ steadiness: { ...steadiness, unsteady: true } })).toEqual([
+    "Control plane unsteady: had 2 lost sessions in the last hour. Likely cause: p2 did not run for up to 5.0 s. What to do: find out why.",
+  ]);
+});
+
 it("lists plugins that report a problem, the critical ones first", () => {
   const check = (node: string, counter: string, state: string, text: string) =>
     ({ node, counter, ok: true, plugin: { state, text } }) as Schemas["Check"];

@@ -52,6 +52,7 @@ export interface Known {
   /** Runs that need approval or are paused. */
   held: readonly Run[];
   peers: readonly Schemas["Peer"][];
+  steadiness?: Schemas["Steadiness"] | undefined;
   /** One for each cluster with a scaling policy. */
   scalings: readonly Scaling[];
   /** The units of the counters, by their names. */
@@ -64,8 +65,8 @@ export const CONCERN_MS = 86_400_000;
 
 /**
  * All that is not as it should be, the worst first: triggers that fire, runs that wait for a person, hosts and peers that do not
- * answer, plugins that report a problem, counters that cannot be read, clusters that cannot grow, runs that failed, paused renewals.
- * Concerns that are muted come last.
+ * answer, an unsteady control plane, plugins that report a problem, counters that cannot be read, clusters that cannot grow, runs
+ * that failed, paused renewals. Concerns that are muted come last.
  */
 export function concernsOf(known: Known): Concern[] {
   const { states, hosts, checks, runs, peers, now } = known;
@@ -80,6 +81,7 @@ export function concernsOf(known: Known): Concern[] {
     ...known.held.map(ofHeld),
     ...ofHosts(away),
     ...peers.flatMap(ofPeer),
+    ...ofSteadiness(known.steadiness),
     ...ofPlugins(checks),
     ...ofChecks(failing),
     ...known.scalings.flatMap(ofLack),
@@ -251,6 +253,18 @@ function ofPeer({ name, alive, clock_ahead_ms: ahead, refuses }: Schemas["Peer"]
   return cause
     ? [{ id, what: name, to: "/peers", state: alive ? "failing" : "unreachable", cause, since: null, act: "Open" }]
     : [];
+}
+
+/** Elections or lost sessions that repeat, with the most likely cause. */
+function ofSteadiness(steadiness: Known["steadiness"]): Concern[] {
+  if (!steadiness?.unsteady) {
+    return [];
+  }
+  const [likely] = steadiness.causes;
+  const why = likely ? `. Likely cause: ${likely.message}. What to do: ${likely.advice}.` : "";
+  const cause = `had ${steadiness.message}${why}`;
+  const since = steadiness.last ?? null;
+  return [{ id: "steadiness", what: "Control plane", to: "/peers", state: "unsteady", cause, since, act: "Open" }];
 }
 
 /**

@@ -11,6 +11,7 @@ const TONES: Record<string, Tone> = {
   unreachable: "firing",
   critical: "firing",
   warning: "pending",
+  unsteady: "pending",
   unknown: "pending",
   queued: "idle",
   waiting: "idle",

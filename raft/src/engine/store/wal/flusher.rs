@@ -34,6 +34,8 @@ struct Queue {
     sync_wanted: bool,
     /// When the running sync began.
     under_way: Option<Instant>,
+    /// The longest sync that has ended since [`SyncTimes::take_longest`] was called.
+    longest: Duration,
     failed: bool,
     closing: bool,
 }
@@ -118,11 +120,24 @@ impl Turns {
     fn over(&self, bytes: u64, failed: bool) {
         self.unflushed_bytes.fetch_sub(bytes, Ordering::Relaxed);
         let mut queue = self.queue.lock();
-        queue.under_way = None;
+        let took = queue.under_way.take().map_or(Duration::ZERO, |since| since.elapsed());
+        queue.longest = queue.longest.max(took);
         queue.failed |= failed;
         if queue.failed || queue.closing || !queue.is_idle() {
             self.wake.notify_one();
         }
+    }
+}
+
+/// Tells how long the syncs of a log take. It does not keep the log open.
+pub struct SyncTimes(pub(super) Arc<Turns>);
+
+impl SyncTimes {
+    /// The longest sync since the last call. One that is still running counts with its time so far.
+    pub fn take_longest(&self) -> Duration {
+        let mut queue = self.0.queue.lock();
+        let running = queue.under_way.map_or(Duration::ZERO, |since| since.elapsed());
+        std::mem::take(&mut queue.longest).max(running)
     }
 }
 

@@ -23,6 +23,7 @@ use raft_log::api::raft_log_writer::RaftLogWriter;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use codec::fuzz_records;
 pub use codec::{Record, Vote};
+pub use flusher::SyncTimes;
 
 use self::flusher::{Flushed, Turns};
 use self::tail::Tail;
@@ -290,6 +291,11 @@ impl Wal {
     /// The number of bytes that are written but not synced. While there are too many, proposals should be refused.
     pub fn unflushed_bytes(&self) -> u64 {
         self.shared.turns.unflushed_bytes()
+    }
+
+    /// How long its syncs take.
+    pub fn sync_times(&self) -> SyncTimes {
+        SyncTimes(Arc::clone(&self.shared.turns))
     }
 
     /// Returns the index up to which the log should be purged, if the files that only have entries below `before` take

@@ -4,6 +4,7 @@ import { useState } from "react";
 import { Link } from "react-router";
 import { checks, heldRuns, nodeStates, objects, peers, running, runsSince, triggerStates } from "../../api/queries";
 import { scaling } from "../../api/scaling";
+import { steadiness } from "../../api/steadiness";
 import { useNow } from "../../app/prefs";
 import { AcknowledgedBadge } from "../../components/AcknowledgedBadge";
 import { Muted } from "../../components/Muted";
@@ -28,6 +29,7 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
   const held = useQuery(heldRuns).data?.items ?? [];
   const triggers = useQuery(objects("trigger")).data ?? [];
   const plane = useQuery(peers).data ?? [];
+  const disturbances = useQuery(steadiness).data;
   const scalings = useScalings();
   const counters = useQuery(objects("counter")).data ?? [];
   const windows = useQuery(objects("maintenance-window")).data ?? [];
@@ -48,6 +50,7 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
     asking,
     held,
     peers: plane,
+    steadiness: disturbances,
     scalings,
     units,
     now,

@@ -7,6 +7,7 @@ import { Icon } from "../../components/Icon";
 import { Head, Loaded } from "../../components/parts";
 import { Table } from "../../components/Table";
 import { ACTIONS, COLUMNS } from "./columns";
+import { Disturbances } from "./Disturbances";
 import { JoinButton } from "./JoinButton";
 
 /** The peers of the control plane. */
@@ -49,6 +50,7 @@ export function Peers() {
           />
         )}
       </Loaded>
+      <Disturbances />
     </>
   );
 }

@@ -1,0 +1,172 @@
+//! Notices repeated elections, expired leases and lost sessions, and finds their likely cause.
+//!
+//! Each peer watches itself ([`watch`]), and keeps a [`record`] in memory. Any peer can gather the records of all and
+//! [`judge`] them. Nothing of this is replicated, because it must work while nothing can be committed, and nothing is decided
+//! by it. Only lost sessions come from the replicated events.
+
+mod judge;
+mod kernel;
+mod record;
+mod watch;
+mod words;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use parking_lot::Mutex;
+use rscaler_api::types::{PeerQuestion, Steadiness, Subject, Time};
+use rscaler_raft::handle::Handle;
+use rscaler_raft::level;
+use rscaler_raft::model::{Event, EventId, EventKind, PeerId, Timestamp};
+use rscaler_raft::store::wal::SyncTimes;
+use tokio::time::sleep;
+use tracing::{info, warn};
+
+use self::judge::{Known, Peers};
+use self::record::{Cause, KEPT_MS, Record, millis, now_ms};
+use crate::metrics::Metrics;
+use crate::scheduler::wall_clock;
+
+/// How often the records are gathered for the metrics, if nobody asks.
+const GATHER_EVERY: Duration = Duration::from_secs(5);
+/// How long a verdict is reused.
+const FRESH_MS: i64 = 500;
+/// How long another peer may take to send its record. The times in a later answer would be too inexact.
+const ANSWER_PATIENCE: Duration = Duration::from_millis(700);
+
+/// Watches this peer, and judges all.
+pub(crate) struct Observer {
+    handle: Handle,
+    metrics: Arc<Metrics>,
+    /// Absent in tests without a log.
+    syncs: Option<SyncTimes>,
+    record: Mutex<Record>,
+    /// Locked while the others are asked, so that many callers cause one round of questions.
+    gathered: tokio::sync::Mutex<Gathered>,
+    verdict: Mutex<Steadiness>,
+}
+
+#[derive(Default)]
+struct Gathered {
+    at: Option<i64>,
+    peers: Peers,
+    /// The newest lost session that the metrics have counted.
+    counted: EventId,
+}
+
+impl Observer {
+    pub(crate) fn new(handle: Handle, metrics: Arc<Metrics>, syncs: Option<SyncTimes>) -> Arc<Observer> {
+        let record = Mutex::new(Record::new(now_ms()));
+        let (gathered, verdict) = Default::default();
+        Arc::new(Observer { handle, metrics, syncs, record, gathered, verdict })
+    }
+
+    /// What this peer has noticed.
+    pub(crate) fn record(&self) -> Record {
+        Record { until: now_ms(), ..self.record.lock().clone() }
+    }
+
+    /// For each cause, whether the last verdict was a warning that names it.
+    pub(crate) fn warned_causes(&self) -> [(&'static str, bool); Cause::ALL.len()] {
+        let verdict = self.verdict.lock();
+        let is_named = |name| verdict.unsteady && verdict.causes.iter().any(|likely| likely.cause == name);
+        Cause::ALL.map(|cause| (cause.name(), is_named(cause.name())))
+    }
+
+    /// Keeps the metrics up to date. Never returns.
+    pub(crate) async fn judge_regularly(&self) {
+        loop {
+            sleep(GATHER_EVERY).await;
+            self.judge().await;
+        }
+    }
+
+    /// Asks all peers for their records, and judges them.
+    pub(crate) async fn judge(&self) -> Steadiness {
+        let mut gathered = self.gathered.lock().await;
+        if gathered.at.is_some_and(|at| now_ms() - at < FRESH_MS) {
+            return self.verdict.lock().clone();
+        }
+        self.gather_records(&mut gathered.peers).await;
+        self.read_sessions(&mut gathered);
+        let (now, wall) = (now_ms(), wall_clock().0);
+        gathered.at = Some(now);
+        let verdict = judge::judge(&gathered.peers, now);
+        let last = verdict.last.map(|last| Time(Timestamp(wall - (now - last))));
+        let verdict = Steadiness { last, ..words::describe(&verdict, &gathered.peers) };
+        self.metrics.unsteady.set(u64::from(verdict.unsteady));
+        let before = std::mem::replace(&mut *self.verdict.lock(), verdict.clone());
+        if verdict.unsteady && !before.unsteady {
+            let cause = verdict.causes.first().map(|likely| likely.message.as_str());
+            warn!(what = verdict.message, cause, "the control plane is unsteady");
+        } else if before.unsteady && !verdict.unsteady {
+            info!("the control plane is steady again");
+        }
+        verdict
+    }
+
+    async fn gather_records(&self, peers: &mut Peers) {
+        // An older peer has no record. Only its session tells whether it is there.
+        let members: Vec<(PeerId, String, bool)> = self.handle.read(|state| {
+            let is_excused = |id, level| level < level::STEADINESS && state.session(id).is_some();
+            state
+                .peers()
+                .map(|(id, peer)| (id, peer.name.clone(), is_excused(id, peer.feature_level)))
+                .collect()
+        });
+        let answers = join_all(members.iter().map(|(id, ..)| self.record_of(*id))).await;
+        let mut before = std::mem::take(peers);
+        for ((id, name, is_excused), mut record) in members.into_iter().zip(answers) {
+            let earlier = before.remove(&id).and_then(|known| known.record);
+            if let (Some(record), Some(earlier)) = (&mut record, &earlier) {
+                record.continue_from(earlier);
+            }
+            let is_silent = record.is_none() && !is_excused;
+            peers.insert(id, Known { name, record: record.or(earlier), is_silent, ..Known::default() });
+        }
+    }
+
+    async fn record_of(&self, peer: PeerId) -> Option<Record> {
+        if peer == self.handle.local() {
+            return Some(self.record());
+        }
+        let question = PeerQuestion { version: PeerQuestion::VERSION, about: Subject::Incidents };
+        let sent = now_ms();
+        let answer =
+            self.handle.ask(peer, serde_json::to_vec(&question).ok()?, ANSWER_PATIENCE).await.ok()?;
+        let received = now_ms();
+        let mut record: Record = serde_json::from_slice(&answer).ok()?;
+        record.shift_to(sent.midpoint(received));
+        // This peer itself may have been stopped while it waited.
+        (received - sent <= millis(ANSWER_PATIENCE) * 2).then_some(record)
+    }
+
+    fn read_sessions(&self, gathered: &mut Gathered) {
+        let (now, started) = (now_ms(), self.record.lock().since);
+        let has_leader = self.handle.leadership().borrow().leader.is_some();
+        let mut lost = Vec::new();
+        self.handle.read(|state| {
+            // Events have the time of the replicated clock, which stands still without a leader.
+            let wall = if has_leader { state.clock().wall } else { wall_clock() };
+            for event in state.events_before(None).take(Event::KEPT_MAX) {
+                let at = now - millis(wall.since(event.at));
+                if now - at >= KEPT_MS {
+                    break;
+                }
+                let (EventKind::PeerLost(peer) | EventKind::PeerStarted(peer)) = event.kind else { continue };
+                let Some(known) = gathered.peers.get_mut(&peer) else { continue };
+                if matches!(event.kind, EventKind::PeerLost(_)) {
+                    known.sessions_lost.push(at);
+                    lost.push((event.id, at));
+                } else {
+                    known.sessions_opened.push(at);
+                }
+            }
+        });
+        let started = started.max(judge::losses_count_from(&gathered.peers));
+        let new = lost.iter().filter(|(id, at)| *id > gathered.counted && *at >= started);
+        self.metrics.sessions_lost.add(new.count() as u64);
+        gathered.counted = lost.iter().map(|(id, _)| *id).fold(gathered.counted, Ord::max);
+    }
+}

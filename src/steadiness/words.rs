@@ -1,0 +1,135 @@
+//! Puts a verdict into words.
+
+use rscaler_api::types::{LikelyCause, Steadiness};
+
+use super::judge::{Blame, Peers, Verdict};
+use super::record::Cause;
+
+impl Cause {
+    pub(super) const ALL: [Cause; 10] = [
+        Cause::Paused,
+        Cause::Cpu,
+        Cause::CpuLimit,
+        Cause::Steal,
+        Cause::Memory,
+        Cause::Disk,
+        Cause::Network,
+        Cause::Silent,
+        Cause::Crash,
+        Cause::Unknown,
+    ];
+
+    /// Its name in the API and in metrics.
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Cause::Paused => "paused",
+            Cause::Cpu => "cpu",
+            Cause::CpuLimit => "cpu-limit",
+            Cause::Steal => "steal",
+            Cause::Memory => "memory",
+            Cause::Disk => "disk",
+            Cause::Network => "network",
+            Cause::Silent => "silent",
+            Cause::Crash => "crash",
+            Cause::Unknown => "unknown",
+        }
+    }
+
+    fn advice(self) -> &'static str {
+        match self {
+            Cause::Paused => {
+                "find out what stops the process or its machine: a signal, a suspension, or a snapshot or move of the \
+                 virtual machine"
+            }
+            Cause::Cpu => "move other work off the machine, or give it more CPUs",
+            Cause::CpuLimit => "raise or remove the CPU limit of the container or the service",
+            Cause::Steal => "use a machine with dedicated CPUs; a burstable one may have used up its credits",
+            Cause::Memory => "move other work off the machine, or give the peer more memory",
+            Cause::Disk => "put the data directory on a faster disk, or move other work off this one",
+            Cause::Network => "check the network and the firewalls between the peers",
+            Cause::Silent => "run `sudo rscaler doctor` on its machine",
+            Cause::Crash => {
+                "see `journalctl -u rscaler` on its machine, and the kernel's log for a lack of memory"
+            }
+            Cause::Unknown => {
+                "look for delays and lost packets between the peers; if they are far apart, raise `heartbeat` and \
+                 `election_timeout`"
+            }
+        }
+    }
+
+    fn message(self, names: &[String], ms: i64) -> String {
+        let who = listed(names);
+        // Waits are measured once a second.
+        let (time, percent) = (duration(ms), (ms / 10).min(100));
+        match self {
+            Cause::Paused => format!("{who} did not run for up to {time}"),
+            Cause::Cpu => format!("{who} waited for a CPU up to {percent} % of the time"),
+            Cause::CpuLimit => format!("a CPU limit held {who} back up to {percent} % of the time"),
+            Cause::Steal => format!("the hypervisor took the CPUs of {who} up to {percent} % of the time"),
+            Cause::Memory => format!("{who} waited for memory up to {percent} % of the time"),
+            Cause::Disk => format!("one write to the disk of {who} took up to {time}"),
+            Cause::Network => format!("{who} ran, but could not reach the other peers"),
+            Cause::Silent => format!("{who} stopped answering: down, frozen or cut off"),
+            Cause::Crash => format!("{who} crashed or got killed, and started again"),
+            Cause::Unknown => format!("{who} fell behind, for a reason that no peer has recorded"),
+        }
+    }
+}
+
+/// The verdict for users, but without its time.
+pub(super) fn describe(verdict: &Verdict, peers: &Peers) -> Steadiness {
+    let number = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
+    let cause = |(cause, blame): &(Cause, Blame)| {
+        let names: Vec<String> =
+            blame.peers.iter().filter_map(|id| Some(peers.get(id)?.name.clone())).collect();
+        LikelyCause {
+            cause: cause.name().to_string(),
+            message: cause.message(&names, blame.ms),
+            peers: names,
+            explains: number(blame.explains),
+            advice: cause.advice().to_string(),
+        }
+    };
+    let counts = [
+        (verdict.elections, "unplanned election"),
+        (verdict.leases_expired, "expired lease"),
+        (verdict.sessions_lost, "lost session"),
+    ];
+    let counted: Vec<String> = counts
+        .iter()
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, what)| format!("{count} {what}{}", if *count == 1 { "" } else { "s" }))
+        .collect();
+    let counted = if counted.is_empty() {
+        "no unplanned election, expired lease or lost session".into()
+    } else {
+        listed(&counted)
+    };
+    Steadiness {
+        unsteady: verdict.is_unsteady,
+        elections: number(verdict.elections),
+        leases_expired: number(verdict.leases_expired),
+        sessions_lost: number(verdict.sessions_lost),
+        message: format!("{counted} in the last hour"),
+        last: None,
+        causes: verdict.causes.iter().map(cause).collect(),
+        unanswered: peers.values().filter(|known| known.is_silent).map(|known| known.name.clone()).collect(),
+    }
+}
+
+/// `a, b and c`.
+fn listed(items: &[String]) -> String {
+    match items {
+        [most @ .., last] if !most.is_empty() => format!("{} and {last}", most.join(", ")),
+        _ => items.concat(),
+    }
+}
+
+fn duration(ms: i64) -> String {
+    match ms {
+        ..1000 => format!("{ms} ms"),
+        1000..10_000 => format!("{}.{} s", ms / 1000, ms % 1000 / 100),
+        _ => format!("{} s", (ms + 500) / 1000),
+    }
+}
