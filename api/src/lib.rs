@@ -17,6 +17,7 @@ pub mod fuzz;
 pub mod metrics;
 pub mod node_access;
 pub mod openapi;
+pub mod project_archive;
 pub mod server;
 pub mod types;
 
@@ -36,6 +37,7 @@ mod shared;
 mod streams;
 mod untaken;
 
+pub use access::may_operate;
 pub use context::Context;
 pub use error::Problem;
 #[allow(deprecated)]

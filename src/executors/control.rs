@@ -5,17 +5,19 @@
 
 use std::io;
 use std::path::Path;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use rscaler_raft::command::{Ending, EndingResult};
-use rscaler_raft::model::Name;
+use rscaler_raft::model::{Name, Task};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt};
+use tokio_util::sync::CancellationToken;
 
 use super::{Work, ending};
-use crate::gateway::{self, Control, Gateway};
+use crate::gateway::{self, Address, Control, Gateway};
 use crate::inventory::Targets;
 use crate::ssh::Pool;
 
@@ -30,18 +32,29 @@ const ANSWER_MARGIN: Duration = Duration::from_secs(1);
 enum Message {
     Ask { number: u32, text: String, default: Option<String>, secret: bool },
     Result(Value),
+    Withdraw { number: u32 },
     End { succeeded: bool, exit_code: i32, reason: Option<String> },
 }
 
-/// Opens the gateway of a script, with its socket in `directory`.
-pub(super) fn open_gateway(directory: &Path, targets: &Arc<Targets>, pool: &Pool) -> io::Result<Gateway> {
+/// Opens the gateway of a script, with its socket in `directory`. It leads to the nodes that `task` may reach.
+pub(super) fn open_gateway(
+    directory: &Path,
+    targets: &Arc<Targets>,
+    pool: &Pool,
+    task: &Arc<Task>,
+) -> io::Result<Gateway> {
+    let find = {
+        let (targets, task) = (Arc::clone(targets), Arc::clone(task));
+        move |address: &Address| targets.find(&task, address)
+    };
     let targets = Arc::clone(targets);
-    Gateway::open(gateway::Options {
+    let options = gateway::Options {
         directory: directory.to_path_buf(),
         pool: pool.clone(),
         endpoint: Arc::new(move |node: &str| targets.endpoint_of(node)),
         allows_tcp: false,
-    })
+    };
+    Gateway::open_with(options, Arc::new(find))
 }
 
 /// Closes the gateway of a script that has this result. If the script was interrupted, its commands at the nodes are ended first,
@@ -67,34 +80,72 @@ pub(super) async fn talk(
     work: &Work,
     mut take: impl FnMut(Value) + Send,
 ) -> Option<Ending> {
+    gateway.require(work.permit.clone());
     let mut control = gateway.control().await?;
     send(&mut control, job).await?;
+    let mut line = Vec::new();
     loop {
-        let mut line = Vec::new();
-        (&mut control).take(LINE_BYTES_MAX).read_until(b'\n', &mut line).await.ok()?;
-        match serde_json::from_slice(&line).ok()? {
+        match receive(&mut control, &mut line).await? {
             Message::Ask { number, text, default, secret } => {
-                let reply = match ask(work, text, default, secret).await {
+                let withdrawn = CancellationToken::new();
+                let mut asking = pin!(ask(work, text, default, secret, &withdrawn));
+                let answer = loop {
+                    tokio::select! {
+                        biased;
+                        answer = &mut asking => break answer,
+                        message = receive(&mut control, &mut line) => match message {
+                            Some(Message::Result(result)) => take(result),
+                            Some(Message::Withdraw { number: own }) if own == number => withdrawn.cancel(),
+                            Some(Message::Withdraw { .. }) => {}
+                            other => {
+                                withdrawn.cancel();
+                                let _ = asking.await;
+                                return other?.into_ending();
+                            }
+                        },
+                    }
+                };
+                let reply = match answer {
                     Ok(text) => json!({"answer": {"number": number, "text": text}}),
                     Err(reason) => json!({"no_answer": {"number": number, "reason": reason}}),
                 };
                 send(&mut control, &reply).await?;
             }
             Message::Result(result) => take(result),
-            Message::End { succeeded, exit_code, reason } => {
-                let result = if succeeded { EndingResult::Succeeded } else { EndingResult::Failed };
-                return Some(ending(result, Some(exit_code), reason.unwrap_or_default()));
-            }
+            // The answer was on its way already.
+            Message::Withdraw { .. } => {}
+            end @ Message::End { .. } => return end.into_ending(),
         }
     }
 }
 
+impl Message {
+    fn into_ending(self) -> Option<Ending> {
+        let Message::End { succeeded, exit_code, reason } = self else { return None };
+        let result = if succeeded { EndingResult::Succeeded } else { EndingResult::Failed };
+        Some(ending(result, Some(exit_code), reason.unwrap_or_default()))
+    }
+}
+
+/// Reads the next message. Cancel safe: `line` keeps what has been read of it.
+async fn receive(control: &mut Control, line: &mut Vec<u8>) -> Option<Message> {
+    let left = LINE_BYTES_MAX.saturating_sub(line.len() as u64);
+    control.take(left).read_until(b'\n', line).await.ok()?;
+    serde_json::from_slice(&std::mem::take(line)).ok()
+}
+
 /// Asks a person. The error says that nobody answered.
-async fn ask(work: &Work, text: String, default: Option<String>, is_secret: bool) -> Result<String, String> {
+async fn ask(
+    work: &Work,
+    text: String,
+    default: Option<String>,
+    is_secret: bool,
+    withdrawn: &CancellationToken,
+) -> Result<String, String> {
     let text = work.output.cleaned(&text);
     let default = default.filter(|default| work.output.cleaned(default) == *default);
     let until = work.deadline - ANSWER_MARGIN;
-    let answer = work.asker.ask(text.clone(), default, is_secret, until).await;
+    let answer = work.asker.ask_unless(text.clone(), default, is_secret, until, withdrawn).await;
     let answer = answer.ok_or_else(|| format!("nobody answered in time: {text}"))?;
     let typed = answer.text.expose();
     if is_secret {

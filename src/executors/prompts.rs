@@ -18,6 +18,7 @@ use rscaler_raft::model::{Question, TaskId};
 use rscaler_raft::peer::wall_clock;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
+use tokio_util::sync::CancellationToken;
 
 use super::report::{Reports, Verdict};
 use crate::ssh::Secret;
@@ -75,6 +76,18 @@ impl Asker {
         is_secret: bool,
         until: Instant,
     ) -> Option<Answer> {
+        self.ask_unless(text, default, is_secret, until, &CancellationToken::new()).await
+    }
+
+    /// Like [`Asker::ask`], but takes the question back when it is `withdrawn`.
+    pub(super) async fn ask_unless(
+        &self,
+        text: String,
+        default: Option<String>,
+        is_secret: bool,
+        until: Instant,
+        withdrawn: &CancellationToken,
+    ) -> Option<Answer> {
         let number = self.asked.fetch_add(1, Ordering::Relaxed) + 1;
         let (send, answer) = oneshot::channel();
         let task = self.reports.task;
@@ -90,7 +103,8 @@ impl Asker {
         if self.report(Some(question)).await != Verdict::Taken {
             return None;
         }
-        let answer = timeout_at(until, answer).await.ok().and_then(Result::ok);
+        let answer = timeout_at(until, withdrawn.run_until_cancelled(answer)).await;
+        let answer = answer.ok().flatten().and_then(Result::ok);
         self.report(None).await;
         answer
     }

@@ -1,4 +1,4 @@
-//! The first line of a connection to a gateway: `TOKEN control` or `TOKEN ssh NODE`.
+//! The first line of a connection to a gateway: `TOKEN control`, `TOKEN find` or `TOKEN ssh HOST [PORT]`.
 
 use ring::digest::{SHA256, digest};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
@@ -12,8 +12,10 @@ const LINE_MAX: u64 = 512;
 pub(super) enum Purpose {
     /// To talk to the owner of the gateway.
     Control,
-    /// To talk to an SSH server that leads to this node.
-    Ssh(String),
+    /// To ask which nodes have some addresses.
+    Find,
+    /// To talk to an SSH server that leads to the node with this host and port.
+    Ssh(String, Option<u16>),
 }
 
 /// Reads the line. `None` if it is invalid or has another token.
@@ -32,7 +34,11 @@ fn parse(line: &str, token: &str) -> Option<Purpose> {
     }
     match purpose.split_once(' ') {
         None if purpose == "control" => Some(Purpose::Control),
-        Some(("ssh", node)) if !node.is_empty() => Some(Purpose::Ssh(node.to_owned())),
+        None if purpose == "find" => Some(Purpose::Find),
+        Some(("ssh", address)) if !address.is_empty() => match address.split_once(' ') {
+            Some((host, port)) => Some(Purpose::Ssh(host.to_owned(), Some(port.parse().ok()?))),
+            None => Some(Purpose::Ssh(address.to_owned(), None)),
+        },
         _ => None,
     }
 }
@@ -45,7 +51,10 @@ mod tests {
     fn a_greeting_needs_the_token_and_a_known_purpose() {
         let cases = [
             ("s3cret control\n", Some(Purpose::Control)),
-            ("s3cret ssh web01\n", Some(Purpose::Ssh("web01".into()))),
+            ("s3cret ssh web01\n", Some(Purpose::Ssh("web01".into(), None))),
+            ("s3cret ssh 10.0.0.1 2222\n", Some(Purpose::Ssh("10.0.0.1".into(), Some(2222)))),
+            ("s3cret ssh 10.0.0.1 ssh\n", None),
+            ("s3cret find\n", Some(Purpose::Find)),
             ("s3cret ssh web01", None),
             ("s3cret ssh \n", None),
             ("s3cret ssh\n", None),

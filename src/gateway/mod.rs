@@ -15,6 +15,7 @@
 //! Start reading at [`Gateway::open`]. This module knows nothing about Raft or the API: the caller says how a node is reached
 //! ([`Options::endpoint`]).
 
+mod address;
 mod channels;
 mod greeting;
 mod life;
@@ -43,6 +44,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 use tracing::debug;
 
+pub(crate) use self::address::{Address, FindNode, NotFound};
 pub(crate) use self::node::check_user;
 pub(crate) use self::refusal::refuse_ssh;
 pub(crate) use self::visit::{TerminalEnd, TerminalInput, Visit, Visits};
@@ -99,11 +101,19 @@ pub struct Gateway {
 }
 
 impl Gateway {
-    /// Opens a gateway.
+    /// Opens a gateway that knows nodes only by their names.
     ///
     /// # Errors
     /// The socket can't be created, for example because its path is too long.
     pub fn open(options: Options) -> io::Result<Gateway> {
+        Gateway::open_with(options, Arc::new(|address: &Address| Ok(address.host.clone())))
+    }
+
+    /// Opens a gateway that asks `find` which node a client means.
+    ///
+    /// # Errors
+    /// Like [`Gateway::open`].
+    pub(crate) fn open_with(options: Options, find: Arc<FindNode>) -> io::Result<Gateway> {
         let path = options.directory.join("gateway");
         let length = path.as_os_str().len();
         if length > PATH_MAX {
@@ -131,6 +141,7 @@ impl Gateway {
             host_key: Arc::clone(&host_key),
             pool: options.pool,
             endpoint: options.endpoint,
+            find,
             nodes: Default::default(),
             control: send,
             places: Arc::new(Semaphore::new(CHANNELS_MAX)),
@@ -147,6 +158,11 @@ impl Gateway {
     pub fn env(&self) -> [(&'static str, String); 2] {
         let path = self.path.display().to_string();
         [(PATH_VARIABLE, path), (TOKEN_VARIABLE, self.token.expose().to_owned())]
+    }
+
+    /// From now on, a new channel waits until this peer may act. Those that are open go on.
+    pub(crate) fn require(&self, permit: crate::lease::Permit) {
+        let _ = self.shared.channels.life.permit.set(permit);
     }
 
     /// Waits until the program opens its control stream. If it opens another one, that waits for the next call.

@@ -1,4 +1,4 @@
-//! The configuration for OpenSSH as a client of a gateway.
+//! OpenSSH as a client of a gateway: its configuration, and programs that stand in for it on the path of a script.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,57 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 
 use super::{ANY_USER, Gateway, PATH_VARIABLE, TOKEN_VARIABLE};
 
+/// The file that [`Gateway::write_ssh_config`] writes.
+const CONFIG: &str = "ssh_config";
+/// Finds out whether a call of `ssh` is for a node, and gives it the options for the gateway.
+const HELPER: &str = include_str!("python/rscaler_ssh.py");
+/// Where confined programs can find OpenSSH.
+const DIRECTORIES: [&str; 4] = ["/usr/bin", "/bin", "/usr/local/bin", "/run/current-system/sw/bin"];
+
 impl Gateway {
+    /// Writes a directory with `ssh`, `scp` and `sftp` next to the socket, and returns its path. With it first on the `PATH`, these
+    /// programs reach nodes through the gateway, and so do those that start them, such as `rsync` and `git`. Other hosts are refused
+    /// if the script `is_offline`. A program that this machine lacks is left out.
+    ///
+    /// # Errors
+    /// The files can't be written.
+    pub(crate) fn write_programs(&self, python: &Path, is_offline: bool) -> io::Result<PathBuf> {
+        let directory = self.path.with_file_name("programs");
+        fs::create_dir(&directory)?;
+        fs::set_permissions(&directory, fs::Permissions::from_mode(0o755))?;
+        let write = |name: &str, text: &str, mode| {
+            fs::write(directory.join(name), text)?;
+            fs::set_permissions(directory.join(name), fs::Permissions::from_mode(mode))
+        };
+        write("known_hosts", &self.known_hosts(), 0o644)?;
+        write("rscaler_ssh.py", HELPER, 0o644)?;
+        let quoted = |path: &Path| format!("'{}'", path.display().to_string().replace('\'', r"'\''"));
+        let real = |name: &str| {
+            let mut paths = DIRECTORIES.iter().map(|directory| Path::new(directory).join(name));
+            paths.find(|path| path.is_file()).map(|path| quoted(&path.canonicalize().unwrap_or(path)))
+        };
+        let Some(ssh) = real("ssh") else { return Ok(directory) };
+        let (config, helper) = (self.path.with_file_name(CONFIG), directory.join("rscaler_ssh.py"));
+        let [config, helper, python] = [&*config, &*helper, python].map(quoted);
+        let network = if is_offline { "offline" } else { "online" };
+        let script = format!(
+            "#!/bin/sh\ncase \"$*\" in *{config}*) exec {ssh} \"$@\";; esac\nexec {python} -IS {helper} ssh {ssh} {network} \"$@\"\n"
+        );
+        write("ssh", &script, 0o755)?;
+        // These start `ssh` by its absolute path.
+        for name in ["scp", "sftp"] {
+            if let Some(program) = real(name) {
+                let own = quoted(&directory.join("ssh"));
+                write(name, &format!("#!/bin/sh\nexec {program} -S {own} \"$@\"\n"), 0o755)?;
+            }
+        }
+        Ok(directory)
+    }
+
+    fn known_hosts(&self) -> String {
+        format!("gateway ssh-ed25519 {}\n", BASE64.encode(self.host_key.public()))
+    }
+
     /// Writes a configuration for OpenSSH (`ssh -F`) next to the socket, and returns its path. The interpreter `python`
     /// connects to the gateway, and passes the connection to OpenSSH.
     ///
@@ -19,19 +69,19 @@ impl Gateway {
     /// The files can't be written.
     pub fn write_ssh_config(&self, python: &Path) -> io::Result<PathBuf> {
         let (config, known_hosts) =
-            (self.path.with_file_name("ssh_config"), self.path.with_file_name("known_hosts"));
-        fs::write(&known_hosts, format!("gateway ssh-ed25519 {}\n", BASE64.encode(self.host_key.public())))?;
+            (self.path.with_file_name(CONFIG), self.path.with_file_name("known_hosts"));
+        fs::write(&known_hosts, self.known_hosts())?;
         let quoted = |path: &Path| format!("\"{}\"", path.display().to_string().replace('%', "%%"));
         // It is not this binary, because an upgrade may replace or delete its file while the peer runs.
         let connect = format!(
             "import os, socket, sys; \
              gateway = socket.socket(socket.AF_UNIX); \
              gateway.connect(os.environ['{PATH_VARIABLE}']); \
-             gateway.sendall((os.environ['{TOKEN_VARIABLE}'] + ' ssh ' + sys.argv[1] + os.linesep).encode()); \
+             gateway.sendall((os.environ['{TOKEN_VARIABLE}'] + ' ssh ' + ' '.join(sys.argv[1:]) + os.linesep).encode()); \
              socket.send_fds(socket.socket(fileno=1), [b'1'], [gateway.fileno()])"
         );
         let text = format!(
-            "Host *\n  ProxyCommand {} -ISc \"{connect}\" %n\n  ProxyUseFdpass yes\n  \
+            "Host *\n  ProxyCommand {} -ISc \"{connect}\" %h %p\n  ProxyUseFdpass yes\n  \
              User {ANY_USER}\n  HostKeyAlias gateway\n  \
              UserKnownHostsFile {}\n  GlobalKnownHostsFile /dev/null\n  StrictHostKeyChecking yes\n",
             quoted(python),

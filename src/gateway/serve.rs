@@ -7,16 +7,18 @@ use parking_lot::Mutex;
 use tokio::io::BufReader;
 use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::debug;
 
+use super::address::{self, Address, FindNode};
 use super::channels::Channels;
 use super::greeting::{self, Purpose};
 use super::node::{Node, check_user};
 use super::server::{self, Client, HostKey};
 use super::{Control, FindEndpoint};
+use crate::awake::timeout;
 use crate::ssh::{Pool, Secret};
 
 /// The maximum number of connections of one gateway that have shown the token. Further ones wait.
@@ -36,6 +38,7 @@ pub(super) struct Shared {
     pub(super) host_key: Arc<HostKey>,
     pub(super) pool: Pool,
     pub(super) endpoint: Arc<FindEndpoint>,
+    pub(super) find: Arc<FindNode>,
     /// Those that clients are logged in to, with their names. A node is there twice if its settings have changed meanwhile.
     pub(super) nodes: Mutex<Vec<(String, Weak<Node>)>>,
     pub(super) control: mpsc::Sender<Control>,
@@ -80,9 +83,12 @@ impl Shared {
             Purpose::Control => {
                 let _ = self.control.send(stream).await;
             }
-            Purpose::Ssh(node) => {
-                if let Err(error) = self.serve_ssh(stream, &node).await {
-                    debug!(%node, %error, "the connection of a gateway's client ended");
+            Purpose::Find => {
+                address::answer(stream, &*self.find, &*self.endpoint).await;
+            }
+            Purpose::Ssh(host, port) => {
+                if let Err(error) = self.serve_ssh(stream, &host, port).await {
+                    debug!(%host, %error, "the connection of a gateway's client ended");
                 }
             }
         }
@@ -91,7 +97,8 @@ impl Shared {
     async fn serve_ssh(
         self: &Arc<Self>,
         stream: BufReader<UnixStream>,
-        name: &str,
+        host: &str,
+        port: Option<u16>,
     ) -> Result<(), server::Error> {
         let read = stream.buffer().to_vec();
         let (host_key, places) = (Arc::clone(&self.host_key), vec![Arc::clone(&self.places)]);
@@ -100,7 +107,7 @@ impl Shared {
             let mut client = Client::accept(input, output, &read, host_key, places).await?;
             loop {
                 let user = client.user().await?;
-                match self.log_in(name, &user).await {
+                match self.log_in(host, port, &user).await {
                     Ok(node) => {
                         client.admit().await?;
                         return Ok((client, node));
@@ -114,7 +121,10 @@ impl Shared {
     }
 
     /// Connects to a node as the user of its profile. An error is a text for the client.
-    async fn log_in(&self, name: &str, user: &str) -> Result<Arc<Node>, String> {
+    async fn log_in(&self, host: &str, port: Option<u16>, user: &str) -> Result<Arc<Node>, String> {
+        let address = Address { host: host.to_owned(), port, user: Some(user.to_owned()) };
+        let found = (self.find)(&address).map_err(|why| why.to_string())?;
+        let name = found.as_str();
         let endpoint = (self.endpoint)(name)?;
         check_user(&endpoint, name, user)?;
         let node = {

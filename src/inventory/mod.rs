@@ -7,12 +7,14 @@ mod connection_test;
 mod host_keys;
 mod jvms;
 mod questions;
+mod reach;
 mod targets;
 mod values;
 
 pub(crate) use host_keys::ReplicatedHostKeys;
 pub(crate) use jvms::JvmTargets;
 pub(crate) use questions::PeerAnswerer;
+pub(crate) use reach::Reach;
 pub(crate) use targets::{TargetError, Targets};
 #[cfg(feature = "aws")]
 pub(crate) use values::credential;

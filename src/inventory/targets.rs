@@ -5,11 +5,13 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Credential, HostKeyPolicy, Kind, Name, Node, Spec, SshProfile, Value};
+use rscaler_raft::model::{Credential, HostKeyPolicy, Kind, Name, Node, Spec, SshProfile, Task, Value};
 use rscaler_raft::secrets::Keyring;
 use rscaler_raft::state::State;
 
+use super::Reach;
 use super::values::{self, Found, ValueError};
+use crate::gateway::{Address, NotFound};
 use crate::ssh::{self, Auth, Endpoint, Secret};
 
 /// The maximum number of jump hosts in a row.
@@ -117,6 +119,14 @@ impl Targets {
             return Err(why);
         }
         self.endpoint(&name).map_err(|error| error.to_string())
+    }
+
+    /// The name of the node that the script of `task` means by `address`.
+    ///
+    /// # Errors
+    /// Like [`Reach::find`].
+    pub(crate) fn find(&self, task: &Task, address: &Address) -> Result<String, NotFound> {
+        self.handle.read(|state| Reach::of(state, task).find(state, address)).map(|name| name.to_string())
     }
 
     /// Some nodes can only be reached from peers with certain labels. If this peer lacks them, returns what to do instead.

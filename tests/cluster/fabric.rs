@@ -118,6 +118,8 @@ timeout: 5m
 /// Uses sudo on its own host, and twice on another one.
 const SUDO_1: &str = "
 from fabric.api import *
+# A login shell would run the profile of this machine's root.
+env.shell = '/bin/bash -c'
 @task
 def who():
     sudo('id -un')
@@ -136,7 +138,8 @@ def who(c):
 ";
 /// Starts a service, and then three processes that ignore polite signals: an orphan, one with its own session, and a child.
 const STUBBORN: &str = r#"
-from fabric.api import run, sudo
+from fabric.api import env, run, sudo
+env.shell = '/bin/bash -c'
 def serve():
     run('nohup sleep SERVICE >/dev/null 2>&1 &', pty=False)
 def stay():
@@ -208,7 +211,7 @@ from fabric.api import task
 def look():
     if open("version").read() == "shares memory":
         assert ctypes.CDLL(None).shmget(77, 8, 0o3600) >= 0, "an earlier run has left it"
-    found = any(os.path.exists("../%d-1/left" % task) for task in range(1000))
+    found = any(os.path.exists("../../%d-1/files/left" % task) for task in range(1000))
     open("left", "w").close()
     python_started = open("/proc/%d/stat" % os.getppid()).read().split()[21]
     print("seen:", python_started, found, open("version").read())

@@ -2,7 +2,9 @@
 //! read a peer's private state.
 #![allow(clippy::unwrap_used, missing_docs)]
 
+mod alone;
 mod ansible;
+mod ansible_project;
 mod audit;
 mod authority;
 mod backup;
@@ -17,6 +19,7 @@ mod dying;
 mod errors;
 mod fabfiles;
 mod fabric;
+mod fabric_alone;
 mod fabric_hosts;
 mod failover;
 mod first_path;
@@ -35,10 +38,13 @@ mod manual;
 mod membership;
 mod notifications;
 mod parameters;
+mod past;
 mod plane;
 mod plugins;
 mod ports;
+mod projects;
 mod puppet;
+mod puppet_project;
 mod reach;
 mod releases;
 mod remote_write;
@@ -46,6 +52,8 @@ mod rolling;
 mod runs;
 mod scaling;
 mod schedules;
+mod stalls;
+mod steadiness;
 mod terminals;
 mod ui;
 mod wait;

@@ -6,13 +6,16 @@
 
 mod acts;
 mod changes;
+mod former;
 mod places;
+mod starter;
 
 use rscaler_raft::model::{Event, EventKind, Grant, Kind, Name, Place, Revision, Right, Role};
 use rscaler_raft::state::State;
 
 pub(crate) use self::changes::right_to_change;
 pub(crate) use self::places::About;
+pub use self::starter::may_operate;
 use crate::auth::{self, Caller};
 use crate::error::Problem;
 use crate::types;

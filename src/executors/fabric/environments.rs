@@ -21,7 +21,10 @@ pub(super) static RUNNER: Environment = Environment {
     name: "fabric-runner",
     requirements: "",
     package: None,
-    modules: modules!["__main__" "fabric1" "fabric3" "job" "listing" "namespace" "nodes" "profile" "results" "serve" "source" "step" "syntax"],
+    modules: modules![
+        "__main__" "alias" "choice1" "fabric1" "fabric3" "hosts" "job" "listing" "namespace" "nodes" "profile" "results" "serve"
+        "source" "syntax" "traits" "typist"
+    ],
     preparing: Mutex::const_new(()),
 };
 /// For scripts of Fabric 1.

@@ -11,17 +11,17 @@ use std::time::Duration;
 use rscaler_raft::command::{Ending, EndingResult};
 use rscaler_raft::model::Stream;
 use rustix::fs::{CWD, Mode, mkfifoat};
-use serde_json::Value;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::io::AsyncReadExt;
 use tokio::net::unix::pipe::{OpenOptions, Receiver};
 use tokio::task::JoinSet;
-use tokio::time::{sleep_until, timeout};
+use tokio::time::sleep_until;
 use tokio_util::sync::CancellationToken;
 
 use super::script::Script;
+use crate::awake::timeout;
 use crate::executors::control::{close_gateway, open_gateway, talk};
-use crate::executors::kept_files::keep_files;
 use crate::executors::{OutputSink, Work, ending};
 use crate::gateway::Gateway;
 use crate::inventory::Targets;
@@ -46,16 +46,23 @@ impl Job<'_> {
     ///
     /// # Errors
     /// It could not be started.
-    pub(super) async fn run(&self, work: &Work) -> Result<Ending, String> {
+    pub(super) async fn run(mut self, work: &Work) -> Result<Ending, String> {
         let failed = |error: io::Error| format!("the script can't be started: {error}");
         let name = format!("{}-{}", work.task.id, work.task.attempt);
+        let tree = self.script.copy_for(&name).await?;
+        self.request["fabfile"] = json!(tree.script);
+        self.request["root"] = json!(tree.root);
         let own = gateway_directory(self.script).map_err(failed)?;
-        let gateway = open_gateway(own.path(), self.targets, self.pool).map_err(failed)?;
+        let gateway = open_gateway(own.path(), self.targets, self.pool, &work.task).map_err(failed)?;
+        let programs = self.script.write_programs(&gateway).map_err(failed)?;
         let pipes = [Stream::Stdout, Stream::Stderr].map(|stream| Pipe::new(self.script, &name, stream));
         let [stdout, stderr] = pipes;
         let (stdout, stderr) = (stdout.map_err(failed)?, stderr.map_err(failed)?);
         let paths = [&*stdout.path, &*stderr.path];
-        let mut running = self.script.start_job(&name, gateway.env(), paths).map_err(failed)?;
+        let mut running = self
+            .script
+            .start_job(&name, gateway.env(), [&tree.directory, &programs], paths)
+            .map_err(failed)?;
 
         let over = CancellationToken::new();
         let mut followers = JoinSet::new();
@@ -72,11 +79,16 @@ impl Job<'_> {
         // The gateway begins to close first, while it still knows what the script does at the nodes.
         futures::join!(close_gateway(gateway, self.targets, result.as_mut()), async { drop(running) });
         let _ = timeout(LAST_WORDS, async { while followers.join_next().await.is_some() {} }).await;
-        keep_files(&self.script.files.work(), name.as_ref(), work).await;
-        let ended = result.unwrap_or_else(|| {
-            ending(EndingResult::Failed, None, "the script's process ended without a result")
-        });
-        Ok(ended)
+        self.script.files.keep_changes(&tree, work).await;
+        if let Some(ended) = result {
+            return Ok(ended);
+        }
+        let exceeded = timeout(LAST_WORDS, self.script.exceeded()).await.ok().flatten();
+        Ok(ending(
+            EndingResult::Failed,
+            None,
+            exceeded.unwrap_or("the script's process ended without a result"),
+        ))
     }
 
     /// Waits for the result, until the job is `over`. `None` if it ended without one.
@@ -109,7 +121,7 @@ struct Pipe {
 
 impl Pipe {
     fn new(script: &Script, job: &str, stream: Stream) -> io::Result<Pipe> {
-        let path = script.directory_of(&format!("{job}.{stream:?}"));
+        let path = script.files.work().join(format!("{job}.{stream:?}"));
         mkfifoat(CWD, &path, Mode::from_raw_mode(0o622))?;
         std::fs::set_permissions(&path, Permissions::from_mode(0o622))?;
         // Without a writer, it would be at its end. So this process is one, too.

@@ -3,7 +3,8 @@
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Stdio;
-use std::time::Duration;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
 
 use serde_json::Value;
 use tokio::io::{AsyncRead, AsyncReadExt};
@@ -12,7 +13,7 @@ use tokio::time::timeout;
 use super::environments::RUNNER;
 use super::script::MODULE;
 use crate::confine::{Confinement, Process, Script};
-use crate::executors::temporary;
+use crate::executors::{temporary, tree};
 use crate::python::{Python, Runtime};
 
 /// How long a script may take to be parsed.
@@ -23,12 +24,11 @@ const LISTED_BYTES_MAX: u64 = 1 << 20;
 /// What a script has, as `python/rscaler_fabric/listing.py` describes it: `fabric`, the kind of Fabric that it is for (1, or 3 for
 /// Fabric 2 and 3), and `tasks`.
 ///
-/// Reads the files next to the script, too, because it may import them.
+/// Reads other files below `directory`, too, because the script may import them.
 ///
 /// # Errors
 /// The script has an error, or uses no Fabric.
-pub(super) async fn list(python: &Python, fabfile: &Path) -> Result<Value, String> {
-    let directory = fabfile.parent().ok_or("the script has no directory")?;
+pub(super) async fn list(python: &Python, directory: &Path, fabfile: &Path) -> Result<Value, String> {
     let runner = RUNNER.prepare(python, |_| ()).await?;
     let Runtime { interpreter, mut read } = python.runtime().await?;
     read.extend([runner.clone(), directory.to_path_buf()]);
@@ -78,5 +78,26 @@ pub(crate) async fn list_text(python: &Python, name: &str, script: &[u8]) -> Res
     for (path, mode) in [(directory.path(), 0o755), (&*file, 0o644)] {
         std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode)).map_err(failed)?;
     }
-    list(python, &super::package::unpacked(&file).await?).await
+    list(python, directory.path(), &super::package::unpacked(&file).await?).await
+}
+
+/// The same for the script at `path` in the archive of a project. Without a path, it is the one that `fab` finds in the root.
+///
+/// # Errors
+/// Like [`list`].
+pub(crate) async fn list_in_project(
+    python: &Python,
+    pieces: Vec<Arc<[u8]>>,
+    path: &str,
+) -> Result<Value, String> {
+    let unpacking = tokio::task::spawn_blocking(move || {
+        let directory = temporary::create()?;
+        std::fs::set_permissions(directory.path(), std::fs::Permissions::from_mode(0o755))?;
+        tree::unpack(&pieces, directory.path(), SystemTime::now()).map(|_| directory)
+    });
+    let directory = unpacking.await.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
+    let paths = if path.is_empty() { vec!["fabfile.py", "fabfile"] } else { vec![path] };
+    let script = paths.iter().map(|path| directory.path().join(path)).find(|script| script.exists());
+    let script = script.ok_or_else(|| format!("the project has no `{}`", paths[0]))?;
+    list(python, directory.path(), &script).await
 }

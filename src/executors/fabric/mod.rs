@@ -17,15 +17,16 @@ mod job;
 mod listing;
 mod package;
 mod script;
+mod step;
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Weak};
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
 use rscaler_raft::command::{Ending, EndingResult};
 use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{FabricAction, Name, RunId, Task};
+use rscaler_raft::model::{FabricAction, RunId};
 use serde_json::json;
 use tokio::sync::OnceCell;
 use tokio::time::sleep_until;
@@ -33,13 +34,14 @@ use tokio::time::sleep_until;
 use self::idle::IdleScripts;
 use self::job::Job;
 use self::script::{Script, Source};
+use self::step::Step;
 use super::variables::Variables;
 use super::{Executor, Work, ending};
 use crate::inventory::Targets;
 use crate::python::Python;
 use crate::ssh::Pool;
 
-pub(crate) use listing::list_text;
+pub(crate) use listing::{list_in_project, list_text};
 
 pub(crate) struct FabricExecutor {
     handle: Handle,
@@ -74,16 +76,17 @@ impl FabricExecutor {
         FabricExecutor { handle, targets, pool, python, scripts: Mutex::default(), idle: Arc::default() }
     }
 
-    async fn run(&self, node: &Name, action: &FabricAction, work: &Work) -> Result<Ending, String> {
+    async fn run(&self, action: &FabricAction, work: &Work) -> Result<Ending, String> {
         let python = self.python.as_ref().ok_or("this peer has no Python")?;
         let shared = self.script(work);
         let starting = shared.started.get_or_init(|| async {
-            match self.idle.take(&Source::of(&self.handle, action)) {
+            let source = Source::of(&self.handle, action, work).await?;
+            match self.idle.take(&source) {
                 Some(script) => {
                     script.files.notes.iter().for_each(|note| work.output.note(note));
                     Ok(script)
                 }
-                None => Script::start(&self.handle, python, action, &work.output).await,
+                None => Script::start(&self.handle, python, source, action, work).await,
             }
         });
         let script = tokio::select! {
@@ -92,52 +95,45 @@ impl FabricExecutor {
                 return Ok(ending(EndingResult::Cancelled, None, "it was cancelled before its script began"));
             }
             () = sleep_until(work.deadline) => {
-                let reason = "its script did not begin: this peer was still preparing Fabric. Does pip reach its package index?";
+                let reason = "its script did not begin: this peer was still preparing its packages. Does pip reach its package index?";
                 return Ok(ending(EndingResult::TimedOut, None, reason));
             }
             script = starting => script.as_ref().map_err(String::clone)?,
         };
-        let password = self.targets.sudo_password(node).map_err(|error| error.to_string())?;
-        if let Some(password) = &password {
-            work.output.hide(password.expose().as_bytes());
-        }
-        let endpoint = self.targets.endpoint(node).map_err(|error| error.to_string())?;
-        let variables = Variables::of(&self.handle, work)?;
-        let request = json!({
-            "parameters": variables.parameters,
-            "environment": variables.environment(),
-            "fabfile": script.files.script,
-            "tasks": action.tasks,
-            "host": node,
-            "step_nodes": self.step_nodes(&work.task),
-            "user": endpoint.user,
-            "sudo_password": password.as_ref().map(|password| password.expose()),
-            "parallel": false,
-        });
-        Job { script, request, targets: &self.targets, pool: &self.pool }.run(work).await
+        Job { script, request: self.request(action, work)?, targets: &self.targets, pool: &self.pool }
+            .run(work)
+            .await
     }
 
-    /// The nodes of the task's step if it is the first task of the step. Else only the first node and its own, because there may be
-    /// thousands.
-    fn step_nodes(&self, task: &Task) -> Vec<serde_json::Value> {
-        self.handle.read(|state| {
-            let step = state.run(task.run).and_then(|run| run.steps.get(task.step as usize));
-            let tasks = step.into_iter().flat_map(|step| step.tasks.iter());
-            let is_first = step.is_some_and(|step| step.tasks.first == task.id);
-            let tasks =
-                tasks.take(if is_first { usize::MAX } else { 1 }).chain((!is_first).then_some(task.id));
-            let describe = |name: Name| {
-                let node = state.node(&name);
-                let profile = node.and_then(|node| state.ssh_profile(node.ssh_profile.as_ref()?));
-                json!({
-                    "name": name,
-                    "hostname": node.map(|node| &node.hostname),
-                    "port": node.and_then(|node| node.port).or(profile.map(|profile| profile.port)),
-                    "user": profile.map(|profile| &profile.user),
-                })
+    /// What `python/rscaler_fabric/job.py` describes, but for the paths.
+    fn request(&self, action: &FabricAction, work: &Work) -> Result<serde_json::Value, String> {
+        let node = work.task.node.as_ref();
+        let step = self.handle.read(|state| Step::of(state, &work.task, &work.action.spread));
+        let endpoint = node.map(|node| self.targets.endpoint(node)).transpose();
+        let endpoint = endpoint.map_err(|error| error.to_string())?;
+        let mut passwords = BTreeMap::new();
+        // The first job may have to run the tasks for all nodes.
+        for other in step.nodes.iter().filter(|other| step.first.as_ref() == node || Some(*other) == node) {
+            let password = match self.targets.sudo_password(other) {
+                Err(error) if Some(other) == node => return Err(error.to_string()),
+                found => found.ok().flatten(),
             };
-            tasks.filter_map(|task| state.task(task)?.node.clone()).map(describe).collect()
-        })
+            if let Some(password) = password {
+                work.output.hide(password.expose().as_bytes());
+                passwords.insert(other.as_str(), password.expose().to_owned());
+            }
+        }
+        let variables = Variables::of(&self.handle, work)?;
+        Ok(json!({
+            "parameters": variables.parameters,
+            "environment": variables.environment(),
+            "tasks": action.tasks,
+            "host": node,
+            "step": step,
+            "user": endpoint.as_ref().map(|endpoint| &endpoint.user),
+            "sudo_passwords": passwords,
+            "is_check": node.is_none(),
+        }))
     }
 
     /// The script of this task's step.
@@ -158,10 +154,10 @@ impl FabricExecutor {
 #[async_trait]
 impl Executor<FabricAction> for FabricExecutor {
     async fn execute(&self, action: &FabricAction, work: &Work) -> Ending {
-        let Some(node) = &work.task.node else {
+        if work.task.node.is_none() && !self.handle.read(|state| state.is_test(&work.task)) {
             return ending(EndingResult::Failed, None, "a Fabric script needs a node");
-        };
-        match self.run(node, action, work).await {
+        }
+        match self.run(action, work).await {
             Ok(ended) => ended,
             Err(why) => ending(EndingResult::Failed, None, why),
         }

@@ -4,25 +4,26 @@
 use std::collections::HashMap;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use std::process::{ExitStatus, Stdio};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{FabricAction, Kind, Name, Value};
+use rscaler_raft::model::{FabricAction, Kind, Name, ProjectAction, Value};
 use serde::Deserialize;
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::UnixStream;
 use tokio::process::{Child, ChildStdout};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::AbortHandle;
 
 use super::environments::{FABRIC_1, FABRIC_3, RUNNER};
 use super::listing::list;
 use crate::confine::{self, Confinement, Process, User};
-use crate::executors::workspace::Workspace;
-use crate::executors::{OutputSink, temporary};
+use crate::executors::workspace::{Tree, Workspace};
+use crate::executors::{Work, projects, temporary};
+use crate::gateway::Gateway;
 use crate::python::{Python, Runtime};
 
 /// The longest answer of the process.
@@ -37,17 +38,22 @@ pub(super) struct Source {
     /// Each file with its id and version.
     files: Vec<(Name, Option<(u64, u64)>)>,
     network: bool,
+    /// The content of its project, and where the script is in it.
+    project: Option<([u8; 32], ProjectAction)>,
 }
 
 impl Source {
-    pub(super) fn of(handle: &Handle, action: &FabricAction) -> Source {
+    /// If a file changes after this, it names the older version, which no later run asks for.
+    pub(super) async fn of(handle: &Handle, action: &FabricAction, work: &Work) -> Result<Source, String> {
+        let project = projects::content_of(handle, work)?.zip(work.action.kind.in_project());
+        let project = project.map(|(content, place)| (content, place.clone()));
         let script = if let Value::File(name) = &action.fabfile { Some(name) } else { None };
         let files = handle.read(|state| {
             let version =
                 |name| state.object(Kind::File, name).map(|file| (file.meta.uid, file.meta.version));
             script.into_iter().chain(&action.files).map(|name| (name.clone(), version(name))).collect()
         });
-        Source { fabfile: action.fabfile.clone(), files, network: action.network }
+        Ok(Source { fabfile: action.fabfile.clone(), files, network: action.network, project })
     }
 }
 
@@ -58,6 +64,8 @@ pub(super) struct Script {
     requests: mpsc::UnboundedSender<serde_json::Value>,
     jobs: Arc<SharedJobs>,
     user: User,
+    interpreter: PathBuf,
+    exceeded: watch::Receiver<Option<&'static str>>,
     /// Aborting this closes the input of the process, which ends it.
     telling: AbortHandle,
 }
@@ -87,23 +95,23 @@ impl Script {
     pub(super) async fn start(
         handle: &Handle,
         python: &Python,
+        source: Source,
         action: &FabricAction,
-        output: &OutputSink,
+        work: &Work,
     ) -> Result<Script, String> {
-        // If a file changes in between, this names the older version, which no later run asks for.
-        let source = Source::of(handle, action);
-        let files = Workspace::create(handle, &action.fabfile, "fabfile.py", &action.files).await?;
+        let output = &work.output;
+        let files = Workspace::of(handle, work, &action.fabfile, "fabfile.py", &action.files).await?;
         let mut files = files.unpack(&action.files).await?;
         files.notes.iter().for_each(|note| output.note(note));
         files.script = super::package::unpacked(&files.script).await?;
-        let kind = list(python, &files.script).await?["fabric"].as_u64().unwrap_or_default();
+        let kind = list(python, &files.files(), &files.script).await?["fabric"].as_u64().unwrap_or_default();
         let runner = RUNNER.prepare(python, |_| ()).await?;
         let packages = if kind == 1 { &FABRIC_1 } else { &FABRIC_3 };
         let (python, output) = (python.clone(), output.clone());
         // This goes on if the task ends, so that the next one finds the packages.
         let preparing = async move { python.runtime_with(packages, |text| output.note(text)).await };
-        let Runtime { interpreter, read } =
-            tokio::spawn(preparing).await.map_err(|error| error.to_string())??;
+        let runtime = tokio::spawn(preparing).await.map_err(|error| error.to_string())??;
+        let Runtime { interpreter, read } = files.with_requirements(runtime, &work.output).await?;
 
         let confinement = Confinement {
             read: [files.files(), files.gateways(), runner.clone()].into_iter().chain(read).collect(),
@@ -119,8 +127,10 @@ impl Script {
         let jobs = Arc::new(Mutex::new(Some(Jobs::default())));
         let (requests, to_send) = mpsc::unbounded_channel();
         let telling = tokio::spawn(tell(input, to_send)).abort_handle();
-        tokio::spawn(hear(supervisor, answers, Arc::clone(&jobs), telling.clone()));
-        Ok(Script { source, files, requests, jobs, user, telling })
+        let hearing = hear(supervisor, answers, Arc::clone(&jobs), telling.clone());
+        let (tell_limit, exceeded) = watch::channel(None);
+        tokio::spawn(async move { tell_limit.send_replace(hearing.await.and_then(confine::exceeded)) });
+        Ok(Script { source, files, requests, jobs, user, interpreter, exceeded, telling })
     }
 
     /// Whether its process can start jobs.
@@ -136,27 +146,39 @@ impl Script {
         is_idle && tokio::task::spawn_blocking(move || temporary::clear(&work)).await.unwrap_or(false)
     }
 
-    /// The directory of a job, which is its working directory.
-    pub(super) fn directory_of(&self, job: &str) -> PathBuf {
-        self.files.work().join(job)
+    /// Gives a job its own copy of the files.
+    pub(super) async fn copy_for(&self, job: &str) -> Result<Tree, String> {
+        self.files.copy(job, self.user).await
     }
 
-    /// Starts a job, which connects to the gateway with these variables, and writes its output to `pipes`.
+    /// Why the process was killed, if it has exceeded a limit. Waits until it has ended, if it is about to.
+    pub(super) async fn exceeded(&self) -> Option<&'static str> {
+        if self.is_running() {
+            return None;
+        }
+        *self.exceeded.clone().wait_for(Option::is_some).await.ok()?
+    }
+
+    /// Writes the `ssh` that leads a job to its gateway, and returns its directory.
+    pub(super) fn write_programs(&self, gateway: &Gateway) -> io::Result<PathBuf> {
+        gateway.write_programs(&self.interpreter, !self.source.network)
+    }
+
+    /// Starts a job in `directory`, which connects to the gateway with these variables, has `programs` on its path, and writes its output to `pipes`.
     pub(super) fn start_job(
         &self,
         job: &str,
         gateway: [(&'static str, String); 2],
+        [directory, programs]: [&Path; 2],
         pipes: [&Path; 2],
     ) -> io::Result<RunningJob> {
-        let directory = self.directory_of(job);
-        std::fs::create_dir(&directory)?;
-        self.user.give(&directory)?;
         let (send, ended) = oneshot::channel();
         let over = || io::Error::other("its process has ended");
         self.jobs.lock().as_mut().ok_or_else(over)?.running.insert(job.to_string(), send);
         let [(_, path), (_, token)] = gateway;
         let start = json!({"start": {
             "id": job, "gateway": path, "token": token, "directory": directory, "stdout": pipes[0], "stderr": pipes[1],
+            "programs": programs,
         }});
         self.requests.send(start).map_err(|_| over())?;
         let requests = self.requests.clone();
@@ -201,7 +223,12 @@ async fn tell(mut process: UnixStream, mut requests: mpsc::UnboundedReceiver<ser
 }
 
 /// Reads which jobs have ended, until the process ends.
-async fn hear(mut process: Child, answers: ChildStdout, jobs: Arc<SharedJobs>, telling: AbortHandle) {
+async fn hear(
+    mut process: Child,
+    answers: ChildStdout,
+    jobs: Arc<SharedJobs>,
+    telling: AbortHandle,
+) -> Option<ExitStatus> {
     #[derive(Deserialize)]
     struct Answer {
         ended: Ended,
@@ -225,5 +252,5 @@ async fn hear(mut process: Child, answers: ChildStdout, jobs: Arc<SharedJobs>, t
     *jobs.lock() = None;
     // A script may have taken over the process, which then does not end by itself.
     telling.abort();
-    let _ = process.wait().await;
+    process.wait().await.ok()
 }

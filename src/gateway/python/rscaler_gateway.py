@@ -1,14 +1,19 @@
 """Connections to the peer's gateway, the only way out of a tool's process.
 
     control      JSON lines: the job, questions and answers, the end of the job
+    find         JSON lines: which node has an address
     ssh web01    an SSH server, which passes everything on to the node
 """
 
 import json
 import os
+import select
 import socket
 import sys
 import threading
+
+# How often a question is checked for being obsolete, in seconds.
+CHECK_EVERY = 0.2
 
 
 def connect(purpose):
@@ -16,6 +21,13 @@ def connect(purpose):
     connection.connect(os.environ["RSCALER_GATEWAY"])
     connection.sendall(f"{os.environ['RSCALER_GATEWAY_TOKEN']} {purpose}\n".encode())
     return connection
+
+
+def find(host, port=None, user=None):
+    """The `name`, `port` and `user` of the node that has an address, or else an `error`."""
+    with connect("find") as connection, connection.makefile() as lines:
+        connection.sendall(json.dumps({"host": host, "port": port, "user": user}).encode() + b"\n")
+        return json.loads(lines.readline() or '{"error": "that is no address"}')
 
 
 class Failure(SystemExit):
@@ -62,3 +74,23 @@ class Control:
         if "answer" not in reply:
             raise Failure(reply["no_answer"]["reason"])
         return reply["answer"]["text"]
+
+    def offer(self, text, secret, is_obsolete):
+        """Asks like `ask`, but takes the question back once it `is_obsolete`. Returns `None` if there is no answer."""
+        if os.getpid() != self.process:
+            return None
+        while not self.asking.acquire(timeout=CHECK_EVERY):
+            if is_obsolete():
+                return None
+        try:
+            if is_obsolete():
+                return None
+            self.questions += 1
+            self.send({"ask": {"number": self.questions, "text": text, "default": None, "secret": secret}})
+            while not select.select([self.connection], [], [], CHECK_EVERY)[0]:
+                if is_obsolete():
+                    self.send({"withdraw": {"number": self.questions}})
+                    break
+            return self.receive().get("answer", {}).get("text")
+        finally:
+            self.asking.release()

@@ -86,6 +86,8 @@ class Listing(unittest.TestCase):
         for text, fabric in {
             f"try:\n    {first}\nexcept ImportError:\n    {second}": 1,
             f"try:\n    {second}\nexcept ImportError:\n    {first}": 3,
+            "from fabric2 import task": 3,
+            "from fabric.tasks import execute": 1,
             f"{first}\ntry:\n    {second}\nexcept ImportError:\n    Connection = None": 1,
             f"try:\n    import json\nexcept ImportError:\n    {first}": 1,
         }.items():

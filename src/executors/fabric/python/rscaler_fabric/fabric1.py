@@ -5,6 +5,9 @@ import os
 import re
 import sys
 import time
+import traceback
+from contextlib import suppress
+from difflib import get_close_matches
 from functools import partial
 from multiprocessing.context import ForkContext
 
@@ -14,90 +17,136 @@ import paramiko
 
 del sys.modules["invoke"]
 
-from fabric import api, auth, decorators, io, main, network, operations, state
+from fabric import api, auth, decorators, io, main, network, operations, state, tasks
 from fabric.contrib import console
 from fabric.exceptions import NetworkError
 from fabric.task_utils import crawl
 
 from rscaler_gateway import Failure
 
-from .profile import HostPassword, ProfileUser
+from .choice1 import Chooser, Skipped
+from .hosts import Step
+from .nodes import look_up
+from .profile import HostPassword, ProfilePort, ProfileUser
 from .results import Results
-from .step import Step
+from .typist import Typist
 
 FABRIC_PROMPT = operations.prompt
 FABRIC_RUNS_ONCE = decorators.runs_once
+FABRIC_LOAD = main.load_fabfile
+FABRIC_COMMAND = operations._execute
 # How often Fabric looks for errors of its threads while a command runs, in seconds.
 CHECK_EVERY = 0.5
 HOST_OPTIONS = {"host", "hosts", "role", "roles", "exclude_hosts", "task"}
 FAILED_COMMAND = re.compile(r"\w+\(\) received nonzero return code (\d+) while executing!\s+Requested: (.*?)\nExecuted: ", re.S)
 
 
-def run(job, ask):
+def run(job, control):
+    """Runs the real `fab`, whose parts that need a terminal or the network are replaced."""
+    ask, step = control.ask, Step(job, Failure)
     network.connect = connect
     network._password_prompt = lambda *_: ask(f"Password for sudo on {state.env.host_string}", secret=True)
-    io.get_password, io.set_password = partial(sudo_password, job["host"]), keep_sudo_password
+    io.get_password, io.set_password = partial(sudo_password, job["sudo_passwords"]), keep_sudo_password
     api.prompt = console.prompt = operations.prompt = partial(prompt, ask)
     api.runs_once = decorators.runs_once = runs_once
     ForkContext.Queue = lambda _: Results()
-    # Fabric passes this on to commands, and its end, too. So it never ends.
-    sys.stdin = os.fdopen(os.pipe()[0])
-    operations.input_loop = partial(pass_input, sys.stdin)
+    operations._execute = partial(run_command, control)
+    operations.input_loop = pass_input
+    tasks.to_dict = settings_for
+    main.load_fabfile = partial(load, job, step)
+    # `job` prints errors, without the calls that lead to the fabfile.
+    sys.excepthook = lambda *_: None
+    sys.argv = ["fab", "--fabfile", job["fabfile"], "--hosts", ",".join(step.names), *job["tasks"]]
+    try:
+        main.main()
+    except SystemExit as end:
+        # Fabric exits while it handles the exception.
+        caller = traceback.extract_tb(end.__traceback__)[-1]
+        if caller.filename == main.__file__ and isinstance(end.__context__, Exception):
+            raise end.__context__ from None
+        raise
 
-    hosts = [job["host"]] if job["host"] else []
-    state.env.update(
-        abort_exception=failure,
-        hosts=list(hosts),
-        parallel=job["parallel"],
-        real_fabfile=job["fabfile"],
-        sudo_password=job["sudo_password"],
-        tasks=job["tasks"],
-        user=job["user"],
-    )
-    state.commands.update(main.load_fabfile(job["fabfile"])[1])
-    if hosts:
-        # The fabfile may have set its own.
-        state.env.update(hosts=list(hosts), roles=[])
 
+def load(job, step, path):
+    """Replaces Fabric's own function, which `fab` calls when it has read its options."""
+    state.env.update(abort_exception=failure, sudo_password=job["sudo_password"], user=job["user"])
+    chooser = Chooser(step, look_up)
+    loaded = FABRIC_LOAD(path)
+    state.commands.update(loaded[1])
     calls = main.parse_arguments(job["tasks"])
     for name, *_ in calls:
-        if not crawl(name, state.commands):
-            raise Failure(f"{os.path.basename(job['fabfile'])} has no task `{name}`")
-    step = Step(job)
-    if hosts and all(getattr(crawl(name, state.commands), "is_once", False) for name, *_ in calls):
-        # As with `fab --hosts`: once for all hosts, and not for each.
-        hosts = step.names
-        if not step.is_first:
-            print(f"[{job['host']}] `{'`, `'.join(job['tasks'])}` runs once for all hosts: see {hosts[0]}")
-            return
-        state.env.hosts = list(hosts)
-    skipped = []
-    for name, arguments, options, named_hosts, roles, excluded in calls:
-        if not (named_hosts or roles):
-            # An earlier task may have set the roles.
-            own_hosts = hosts_of(crawl(name, state.commands))
-            named_hosts = step.select(name, own_hosts, hosts)
-            if hosts and not named_hosts:
-                skipped.append((name, own_hosts))
-                continue
-        options = {**parameters_for(crawl(name, state.commands), len(arguments), job["parameters"]), **options}
-        api.execute(name, *arguments, hosts=named_hosts, roles=roles, exclude_hosts=excluded, **options)
-    if len(skipped) == len(calls):
-        step.require_work(skipped)
+        if not crawl(name, state.commands) and not state.env.skip_unknown_tasks:
+            close = get_close_matches(name, main._task_names(state.commands), 1)
+            raise Failure(f"{os.path.basename(path)} has no task `{name}`" + "".join(f": did you mean `{it}`?" for it in close))
+    if job["is_check"]:
+        for name, arguments, options, *_ in calls:
+            check_arguments(name, arguments, options, job["parameters"])
+        sys.exit(0)
+    chooser.begin(calls)
+    main.execute = partial(execute, chooser, job["parameters"])
+    return loaded
+
+
+def check_arguments(name, arguments, options, parameters):
+    task = crawl(name, state.commands)
+    if task:
+        try:
+            signature_of(task).bind(*arguments, **{**parameters_for(task, len(arguments), parameters), **options})
+        except TypeError as error:
+            raise Failure(f"`{name}` can't be called like this: {error}")
+
+
+def execute(chooser, parameters, name, /, *arguments, **options):
+    """Runs a task of the command line."""
+    task = crawl(name, state.commands)
+    if not task:
+        return api.execute(name)
+
+    def begin():
+        with suppress(Skipped):
+            api.execute(name, *arguments, **{**parameters_for(task, len(arguments), parameters), **options})
+
+    chooser.execute(begin)
+
+
+def settings_for(host_string):
+    """Replaces Fabric's `to_dict`: `env.user` and `env.port` are those of the node, unless the script has named others."""
+    settings = network.to_dict(host_string)
+    node = look_up(settings["host"], settings["port"], settings["user"])
+    if node.get("user") and isinstance(settings["user"], ProfileUser):
+        settings["user"] = ProfileUser(node["user"])
+    if node.get("port") and (isinstance(settings["port"], ProfilePort) or str(settings["port"]) == "22"):
+        settings["port"] = ProfilePort(node["port"])
+    return settings
+
+
+def signature_of(task):
+    while hasattr(task, "wrapped"):
+        task = task.wrapped
+    return inspect.signature(getattr(task, "run", task))
 
 
 def parameters_for(task, given, parameters):
     """Those of `parameters` for which a task has an argument, after the `given` ones. Fabric keeps the names of `HOST_OPTIONS`."""
-    while hasattr(task, "wrapped"):
-        task = task.wrapped
-    names = list(inspect.signature(getattr(task, "run", task)).parameters)[given:] if parameters else []
+    names = list(signature_of(task).parameters)[given:] if parameters else []
     return {name: parameters[name] for name in names if name in parameters and name not in HOST_OPTIONS}
 
 
-def pass_input(empty_input, channel, file, has_terminal):
+def run_command(control, channel, command, *arguments, **options):
+    """Replaces the function with which Fabric runs a command on a host."""
+    if options.get("stdin") in (None, sys.stdin):
+        has_prompts, has_sudo = bool(state.env.prompts), state.env.sudo_prompt in (command or "")
+        label = f"a command on {state.env.host_string}"
+        channel.typist = Typist(channel, control.offer, label, lambda has_answered: has_prompts or has_sudo and not has_answered)
+        channel.typist.sudo_prompt = state.env.sudo_prompt
+    return FABRIC_COMMAND(channel, command, *arguments, **options)
+
+
+def pass_input(channel, file, has_terminal):
     """Fabric looks for input and for the command's end 100 times a second. With 100 hosts, that takes all of the peer's CPU."""
-    if file is empty_input:
+    if hasattr(channel, "typist"):
         channel.exit_status_ready = partial(channel.status_event.wait, CHECK_EVERY)
+        channel.typist.serve(has_terminal)
     else:
         io.input_loop(channel, file, has_terminal)
 
@@ -105,20 +154,8 @@ def pass_input(empty_input, channel, file, has_terminal):
 def runs_once(function):
     """Fabric's decorator, which leaves no mark."""
     task = FABRIC_RUNS_ONCE(function)
-    task.is_once = True
+    task.once_as = getattr(function, "__name__", "a task")
     return task
-
-
-def hosts_of(task):
-    """The hosts that a task names with `@hosts` or `@roles`."""
-    hosts = list(getattr(task, "hosts", None) or [])
-    for role in getattr(task, "roles", None) or []:
-        if role not in state.env.roledefs:
-            raise Failure(f"`env.roledefs` has no role `{role}`")
-        named = state.env.roledefs[role]
-        named = named.get("hosts", []) if isinstance(named, dict) else named
-        hosts += named() if callable(named) else named
-    return [network.parse_host_string(host.strip()) for host in hosts]
 
 
 def failure(message):
@@ -132,11 +169,15 @@ def failure(message):
 def connect(user, host, port, cache, seek_gateway=True):
     """Replaces Fabric's own function, which asks for a login password if it can't connect."""
     env = state.env
-    is_named = "@" in env.host_string or not isinstance(env.user, ProfileUser)
+    # Fabric has made texts of them again, and has added those of the current host to a host that names none.
+    named = network.parse_host_string(env.host_string or host)
+    is_named = named["user"] or not isinstance(env.user, ProfileUser)
+    if not named["port"] and isinstance(env.port, ProfilePort) and port == env.port:
+        port = None
     for attempts_left in reversed(range(env.connection_attempts)):
         client = paramiko.SSHClient()
         try:
-            client.connect(host, username=user if is_named else None)
+            client.connect(host, port, username=user if is_named else None)
             return client
         except (paramiko.SSHException, OSError) as error:
             if not attempts_left:
@@ -144,11 +185,12 @@ def connect(user, host, port, cache, seek_gateway=True):
             time.sleep(env.timeout)
 
 
-def sudo_password(own_host, user, host, port):
+def sudo_password(passwords, user, host, port):
     """Replaces Fabric's own function, which gives each host the same password."""
     password = auth.get_password(user, host, port)
-    is_foreign = isinstance(password, HostPassword) and host != own_host
-    return auth.get_password(user, host, port, login_only=True) if is_foreign else password
+    if password and not isinstance(password, HostPassword) and password != auth.get_password(user, host, port, login_only=True):
+        return password
+    return passwords.get(look_up(host, port, user).get("name")) or auth.get_password(user, host, port, login_only=True)
 
 
 def keep_sudo_password(user, host, port, password):

@@ -1,9 +1,9 @@
 """Runs the tasks of a Fabric 2 or 3 file."""
 
-import io
 import os
 import shlex
 import sys
+from difflib import get_close_matches
 from functools import cache, partialmethod
 from types import SimpleNamespace
 
@@ -13,56 +13,66 @@ import invoke
 
 del sys.modules["unittest.mock"]
 
-from fabric import Config, Connection
-from fabric.connection import derive_shorthand
+from fabric import Config, Connection, Remote
 from fabric.exceptions import GroupException
 from fabric.executor import Executor
 from fabric.main import program
-from invoke import Collection, Context
+from invoke import Collection, Context, Runner
 from invoke.config import merge_dicts
-from invoke.exceptions import Exit, Failure as FailedCommand, ThreadException, UnexpectedExit
+from invoke.exceptions import Exit, Failure as FailedCommand, ParseError, ThreadException, UnexpectedExit
 from invoke.watchers import FailingResponder
 from paramiko import SSHException
 
 from rscaler_gateway import Failure
 
-from .profile import HostPassword
-from .step import Step
+from . import alias
+from .hosts import Choice, Host, Step
+from .nodes import look_up
+from .profile import HostPassword, ProfileUser
+from .traits import Traits
+from .typist import Keyboard, Typist
 
 FABRIC_DEFAULTS = Config.global_defaults
 FABRIC_SUDO = Context._sudo
 FABRIC_CONTEXTS = Collection.to_contexts
 FABRIC_EXPAND = Executor.expand_calls
+FABRIC_CONNECTION = Connection.__init__
+FABRIC_START = Remote.send_start_message
+FABRIC_INPUT = Runner.handle_stdin
 # Stands for the password of the host that follows, which is not known yet.
 UNKNOWN_PASSWORD = "\0password for "
 BOOLEANS = dict.fromkeys(["true", "yes", "on", "1"], True) | dict.fromkeys(["false", "no", "off", "0"], False)
 
 
-def run(job, ask):
+def run(job, control):
+    """Runs the real `fab`, whose parts that need a terminal or the network are replaced."""
     settings = {
         "load_ssh_configs": False,
         "sudo": {"password": job["sudo_password"]},
         "user": job["user"],
     }
+    step = Step(job, Failure)
+    alias.install()
     Config.global_defaults = staticmethod(lambda: merge_dicts(FABRIC_DEFAULTS(), settings))
     Connection.open_gateway = lambda _: None
-    Context._sudo = partialmethod(sudo, job["host"])
-    SudoResponder.ask = staticmethod(cache(lambda host: ask(f"Password for sudo on {host}", secret=True)))
+    Connection.__init__ = make_connection
+    Context._sudo = partialmethod(sudo, job["sudo_passwords"])
+    SudoResponder.ask = staticmethod(cache(lambda host: control.ask(f"Password for sudo on {host}", secret=True)))
     invoke.context.FailingResponder = SudoResponder
-
-    # This isn't a file. So local commands run without a terminal, even with `pty=True`: a confined process can't open one.
-    sys.stdin = io.StringIO()
-
+    Remote.send_start_message = partialmethod(start_command, control)
+    Runner.handle_stdin = pass_input
     Collection.to_contexts = partialmethod(to_contexts, job["parameters"])
-    Executor.expand_calls = partialmethod(expand_calls, Step(job))
+    Executor.expand_calls = partialmethod(expand_calls, step)
+    if job["is_check"]:
+        program.execute = lambda: None
+
     directory, name = os.path.split(job["fabfile"])
-    command = ["fab", "--search-root", directory, "--collection", os.path.splitext(name)[0]]
-    if job["host"]:
-        command += ["--hosts", job["host"]]
+    command = ["fab", "--search-root", directory, "--collection", os.path.splitext(name)[0], "--hosts", ",".join(step.names)]
     for task in job["tasks"]:
         command += shlex.split(task)
+    sys.argv = command
     try:
-        program.run(command)
+        program.run()
     except ThreadException as error:
         raise error.exceptions[0].value from None
     except (GroupException, FailedCommand, SSHException) as error:
@@ -97,35 +107,103 @@ def converted(name, text, kind):
         return text
 
 
+def make_connection(connection, *arguments, **options):
+    """Replaces `Connection.__init__`: `user` and `port` are those of the node, unless the script has named others."""
+    FABRIC_CONNECTION(connection, *arguments, **options)
+    node = node_of(connection)
+    if node.get("user") and isinstance(connection.user, ProfileUser):
+        connection.user = ProfileUser(node["user"])
+    if node.get("port") and connection.port == 22:
+        connection.port = node["port"]
+
+
+def node_of(connection):
+    return look_up(connection.host, connection.port, connection.user)
+
+
 def expand_calls(executor, step, calls, apply_hosts=True):
-    """Leaves out tasks that are for other hosts, since `--hosts` replaces the hosts that they name."""
-    # Tasks that run before or after others are no calls yet.
-    for value in (value for call in calls for value in getattr(call, "kwargs", {}).values()):
+    """Gives each task the hosts that it names, or else those of the step. Leaves out those of other jobs."""
+    if not apply_hosts:
+        # These run before or after another task.
+        return FABRIC_EXPAND(executor, calls, apply_hosts)
+    for value in (value for call in calls for value in call.kwargs.values()):
         if isinstance(value, Exit):
             raise value
-    host = executor.core[0].args.hosts.value
-    if apply_hosts and host:
-        tasks = [(call.name, hosts_of(executor, call)) for call in calls]
-        step.require_work(tasks)
-        calls = [call for call, task in zip(calls, tasks) if step.select(*task, [host])]
-    return FABRIC_EXPAND(executor, calls, apply_hosts)
+    why = why_together(calls)
+    if why:
+        step.gather(why)
+    expanded = []
+    for call in calls:
+        hosts = step.select(call.called_as or call.name, *hosts_of(executor, step, call))
+        if hosts:
+            expanded += executor.expand_calls(call.pre, apply_hosts=False)
+            expanded += [executor.parameterize(call, dict(host.given)) for host in hosts]
+            expanded += executor.expand_calls(call.post, apply_hosts=False)
+    step.require_work()
+    # The command after `--`.
+    own = [call for call in FABRIC_EXPAND(executor, []) if step.is_together or call.init_kwargs["host"] == step.own]
+    return expanded + own
 
 
-def hosts_of(executor, call):
-    """The hosts that a task names with `@task(hosts=...)`."""
-    return [
-        {part: value or options.get(part) for part, value in derive_shorthand(options["host"]).items()}
-        for options in executor.normalize_hosts(getattr(call, "hosts", None) or [])
-    ]
+def why_together(calls):
+    """Why the hosts can't run these tasks each by itself."""
+    for call in calls:
+        for other in [*call.pre, *call.post]:
+            return f"`{other.name}` runs once for all hosts"
+        traits = Traits(call.task)
+        if traits.connects_elsewhere:
+            return f"`{call.name}` connects to hosts of its own, so the hosts take turns"
+        if traits.shares_files:
+            return f"`{call.name}` has fixed names in /tmp, so the hosts take turns"
+        if getattr(call, "hosts", None) != getattr(calls[0], "hosts", None):
+            return "the tasks are for different hosts, so they run one after the other for all"
+    return None
 
 
-def sudo(context, own_host, runner, command, **options):
-    """Keeps the command's input open, which Fabric else closes at the end of its own: `sudo` reads the password from it."""
+def hosts_of(executor, step, call):
+    """The hosts of a task, and who has chosen them."""
+    # A task's words may have `--hosts`, too.
+    given = executor.core[0].args.hosts.value
+    if given != ",".join(step.names):
+        hosts, choice = given.split(","), Choice.ARGUMENT
+    elif getattr(call, "hosts", None):
+        hosts, choice = call.hosts, Choice.DECORATOR
+    else:
+        return [host._replace(given={"host": host.given}) for host in step.hosts()], Choice.STEP
+    hosts = executor.normalize_hosts(hosts)
+    return [Host(host, host["host"], node_of(Connection(**{**host, "config": executor.config}))) for host in hosts], choice
+
+
+def start_command(runner, control, command):
+    """Replaces the method with which Fabric starts a command on a host."""
+    if isinstance(runner.streams["in"], Keyboard):
+        has_others = any(not isinstance(watcher, SudoResponder) for watcher in runner.watchers)
+        has_sudo = any(isinstance(watcher, SudoResponder) for watcher in runner.watchers)
+        label = f"a command on {runner.context.host}"
+        runner.typist = Typist(runner.channel, control.offer, label, lambda has_answered: has_others or has_sudo and not has_answered)
+        runner.typist.sudo_prompt = runner.context.config.sudo.prompt if has_sudo else None
+    else:
+        runner.typist = None
+    FABRIC_START(runner, command)
+
+
+def pass_input(runner, input_, output, echo=False):
+    """Replaces the method with which Fabric passes its own input on to a command."""
+    if not isinstance(input_, Keyboard):
+        FABRIC_INPUT(runner, input_, output, echo)
+    elif getattr(runner, "typist", None):
+        runner.typist.serve(runner.using_pty, runner.program_finished.is_set)
+    elif not (runner.using_pty or runner.watchers):
+        runner.close_proc_stdin()
+
+
+def sudo(context, passwords, runner, command, **options):
+    """Gives each host its own password, or asks for it."""
     host = getattr(context, "host", None)
     password = options.pop("password", context.config.sudo.password)
-    if password is None or isinstance(password, HostPassword) and host != own_host:
-        password = f"{UNKNOWN_PASSWORD}{host}"
-    return FABRIC_SUDO(context, runner, command, **{"in_stream": False, "password": password, **options})
+    if password is None or isinstance(password, HostPassword):
+        password = host and passwords.get(node_of(context).get("name")) or f"{UNKNOWN_PASSWORD}{host}"
+    return FABRIC_SUDO(context, runner, command, password=password, **options)
 
 
 class SudoResponder(FailingResponder):
@@ -144,6 +222,10 @@ def explain(error):
         command = error.result.command.replace("sudo -S -p '[sudo] password: ' ", "sudo ")
         node = getattr(error.result, "connection", None)
         return f"`{command}` failed{f' on {node.host}' if node else ''} with exit code {error.result.exited}"
+    if isinstance(error, ParseError) and str(error).startswith("No idea what"):
+        word = str(error).split("'")[1]
+        close = get_close_matches(word, list(program.collection.task_names), 1)
+        return f"the script has no task or argument `{word}`" + "".join(f": did you mean `{name}`?" for name in close)
     if isinstance(error, Exit):
         return error.message or f"the task ended with exit code {error.code}"
     return str(error).partition("\n")[0]

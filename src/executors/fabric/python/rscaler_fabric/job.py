@@ -1,23 +1,24 @@
 """Runs one job: tasks of a fabfile, usually for one host.
 
-The peer sends it as `{"fabfile": "/dir/deploy.py", "tasks": ["deploy:version=2.5"], "host": "web01", "user": "deploy",
-"sudo_password": null, "parallel": false, "step_nodes": [{"name": "web01", "hostname": "10.0.1.11", "port": 22, "user": "deploy"}]}`.
-The tasks are written as on the command line of `fab`. If `host` is null, the fabfile's own hosts and roles apply. `user` is the login
-user of the host's SSH profile, or null if there is no single host. Each host of a step has its own job. The job of the first one gets
-all of them as `step_nodes`, and the others only get the first one and their own.
+The peer sends it as
+    {"fabfile": "/dir/deploy.py", "root": "/dir", "tasks": ["deploy:version=2.5"], "host": "web01", "user": "deploy",
+     "step": {"nodes": ["web01", "web02"], "first": "web01", "is_limited": false, "is_rolling": false},
+     "sudo_passwords": {"web01": "..."}, "is_check": false}
+
+The tasks are written as on the command line of `fab`. Each node of a step has its own job: see `hosts`. `user` is the login user of
+the host's SSH profile. Only the first job gets the passwords of other nodes. A job that `is_check` loads the script, and only looks
+whether it has the tasks.
 
 `environment` has the job's variables. A task gets each of `parameters` for which it has an argument, unless `tasks` gives that.
 
-The job's working directory is its own. What it fetches stays there, besides links to the files of the fabfile's directory.
+The job works in `root`, its own copy of the script's files.
 """
 
 import atexit
 import builtins
 import getpass
 import os
-import shutil
 import sys
-import tempfile
 import threading
 import traceback
 
@@ -25,46 +26,38 @@ from rscaler_gateway import Control
 
 from .nodes import use_gateway
 from .profile import HostPassword, ProfileUser
+from .typist import Keyboard
 
 
 def run(adapter):
     control = Control()
     job = control.receive()
     job["user"] = ProfileUser(job["user"] or "rscaler")
-    job["sudo_password"] = job["sudo_password"] and HostPassword(job["sudo_password"])
+    job["sudo_password"] = HostPassword(job["sudo_passwords"][job["host"]]) if job["host"] in job["sudo_passwords"] else None
     os.environ.update(job["environment"])
     use_gateway()
     builtins.input = lambda text="": control.ask(str(text).strip())
     getpass.getpass = lambda prompt="Password: ", *_, **__: control.ask(prompt.strip(), secret=True)
-
-    directory = os.path.dirname(job["fabfile"])
-    sys.path.insert(0, directory)
-    link_files(directory)
-    home = tempfile.tempdir = tempfile.mkdtemp(prefix=".home-", dir=os.getcwd())
-    # The last one is for scripts that pack the files beside them, which are links here.
-    os.environ.update(HOME=home, TMPDIR=home, TAR_OPTIONS="--dereference")
+    # It is no file. So local commands of Fabric 3 run without a terminal, even with `pty=True`: a confined process can't open one.
+    sys.stdin = Keyboard(control.ask)
+    sys.path.insert(0, os.path.dirname(job["fabfile"]))
+    os.environ["PWD"] = os.getcwd()
 
     exit_code, reason = 0, None
     try:
-        adapter.run(job, control.ask)
+        adapter.run(job, control)
     except BaseException as error:
-        exit_code, reason = explain(error, directory)
+        exit_code, reason = explain(error, job["root"])
+    if job["is_check"] and exit_code == 0:
+        print("The script loads, and has all tasks of the action.")
     for thread in threading.enumerate():
         if thread is not threading.current_thread() and not thread.daemon:
             thread.join()
-    shutil.rmtree(home, ignore_errors=True)
     sys.stdout.flush()
     control.send({"end": {"succeeded": exit_code == 0, "exit_code": exit_code, "reason": reason}})
     atexit._run_exitfuncs()
     # This skips the clean-up of Python's memory, which takes 0.1 s of CPU in a process that `serve` forked.
     os._exit(exit_code)
-
-
-def link_files(directory):
-    """Lets tasks find the files beside the fabfile in the working directory, as if they ran where these are."""
-    for entry in os.scandir(directory):
-        if not os.path.lexists(entry.name):
-            os.symlink(entry.path, entry.name)
 
 
 def explain(error, directory):

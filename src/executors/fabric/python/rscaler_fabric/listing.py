@@ -15,6 +15,8 @@ from .syntax import explain
 def print_tasks(path):
     """Prints `{"fabric": 1, "tasks": [{"name", "aliases", "doc", "arguments": [{"name", "default"}]}]}`, or what is wrong."""
     reader = Reader(os.path.dirname(path))
+    if os.path.isdir(path) and not os.path.isfile(f"{path}/__init__.py"):
+        return print(json.dumps({"error": f"`{os.path.basename(path)}` is a directory without `__init__.py`", "line": None}))
     try:
         module = reader.read(f"{path}/__init__.py" if os.path.isdir(path) else path)
     except (SyntaxError, ValueError) as error:

@@ -1,26 +1,38 @@
 """Makes Paramiko reach nodes through the gateway, for both Fabrics and for fabfiles that use Paramiko themselves."""
 
-import os
+from functools import cache
 
 import paramiko
 
-from rscaler_gateway import connect
+from rscaler_gateway import connect, find
 
-from .profile import ProfileUser
+from .profile import ProfilePort, ProfileUser
 
 # In seconds. The peer gives up earlier if it can't reach a node.
 TIMEOUT = 120
-PARAMIKO_GET = paramiko.SFTPClient.get
+PARAMIKO_OPEN = paramiko.Transport.open_channel
 
 
 def use_gateway():
     paramiko.SSHClient.connect = log_in
-    paramiko.SFTPClient.get = fetch
+    paramiko.Transport.open_channel = open_channel
+
+
+def look_up(host, port=None, user=None):
+    """What the gateway says about a host. What the script has not chosen itself does not count."""
+    return ask_gateway(host, chosen_port(port), None if isinstance(user, ProfileUser) else user)
+
+
+ask_gateway = cache(find)
+
+
+def chosen_port(port):
+    return int(port) if port and not isinstance(port, ProfilePort) else None
 
 
 def log_in(client, hostname, port=22, username=None, **_):
     """Replaces `SSHClient.connect`. Addresses, keys, passwords and jump hosts are the peer's concern."""
-    transport = client._transport = paramiko.Transport(connect(f"ssh {hostname}"))
+    transport = client._transport = paramiko.Transport(connect(f"ssh {hostname} {chosen_port(port) or 22}"))
     transport.banner_timeout = transport.auth_timeout = TIMEOUT
     transport.start_client(timeout=TIMEOUT)
     try:
@@ -31,8 +43,6 @@ def log_in(client, hostname, port=22, username=None, **_):
         raise paramiko.AuthenticationException(banner.decode().strip() if banner else str(error)) from None
 
 
-def fetch(client, remotepath, localpath, *arguments, **options):
-    """Replaces `SFTPClient.get`. The file takes the place of a link that `job` made, since its target can't be changed."""
-    if os.path.islink(localpath):
-        os.unlink(localpath)
-    return PARAMIKO_GET(client, remotepath, localpath, *arguments, **options)
+def open_channel(transport, *arguments, timeout=None, **options):
+    """Replaces Paramiko's method. Fabric 1 waits 10 seconds, and a peer may stand still for longer."""
+    return PARAMIKO_OPEN(transport, *arguments, timeout=timeout and max(timeout, TIMEOUT), **options)

@@ -8,5 +8,9 @@ class ProfileUser(str):
     """
 
 
+class ProfilePort(str):
+    """The port of a node, which Fabric 1 keeps in `env.port` while a task runs there. It says nothing about other hosts."""
+
+
 class HostPassword(str):
     """The password for sudo. No other host gets it."""

@@ -1,11 +1,12 @@
 """Runs many jobs without starting Python and Fabric for each.
 
-    peer -> {"start": {"id": "t1", "gateway": PATH, "token": "..", "directory": PATH, "stdout": PATH, "stderr": PATH}}
+    peer -> {"start": {"id": "t1", "gateway": PATH, "token": "..", "directory": PATH, "stdout": PATH, "stderr": PATH,
+                       "programs": PATH}}
     peer -> {"stop": "t1"}
     peer <- {"ended": {"id": "t1", "exit_code": 0, "is_clean": true}}
 
 A negative exit code is the signal that ended the process. `is_clean` says that ended jobs have left nothing that a later one would
-notice: no process, no shared memory, no change of this process.
+notice: no process, no temporary file, no shared memory, no change of this process.
 
 Each job runs in a process of its own. All processes that it started end with it, even if they became daemons. Its output goes to
 the files given, usually named pipes that the peer reads. At the end of the input, all jobs are stopped.
@@ -70,6 +71,10 @@ def shared_state():
     for kind in ("shm", "msg", "sem"):
         with contextlib.suppress(OSError), open(f"/proc/sysvipc/{kind}") as file:
             objects.append(file.read())
+    home = [os.environ.get("HOME"), os.environ.get("TMPDIR")]
+    for directory in filter(None, home + (["/var/tmp", "/dev/shm"] if home[1] == "/tmp" else [])):
+        with contextlib.suppress(OSError):
+            objects.append((sorted(os.listdir(directory)), os.stat(directory).st_mode))
     return limits, os.getpriority(os.PRIO_PROCESS, 0), os.sched_getaffinity(0), objects
 
 
@@ -88,6 +93,8 @@ def start(request, adapter):
     set_option(PR_SET_CHILD_SUBREAPER, 1)
     os.chdir(request["directory"])
     os.environ.update(RSCALER_GATEWAY=request["gateway"], RSCALER_GATEWAY_TOKEN=request["token"])
+    # As in a virtual environment that is active, `python` is the one that has the script's packages.
+    os.environ["PATH"] = os.pathsep.join([request["programs"], os.path.dirname(sys.executable), *os.get_exec_path()])
     for number, path in enumerate([os.devnull, request["stdout"], request["stderr"]]):
         os.dup2(os.open(path, os.O_WRONLY | os.O_APPEND if number else os.O_RDONLY), number)
     job.run(adapter)

@@ -7,6 +7,7 @@ from .namespace import FUNCTION, Module, evaluate
 
 # Names in the package `fabric` that only one of the two has.
 FABRIC_1 = "api colors context_managers contrib decorators io network operations state utils".split()
+FABRIC_1_NAMES = ["fabric.tasks.execute", "fabric.tasks.WrappedCallableTask", "fabric.exceptions.NetworkError"]
 FABRIC_3 = """Config Connection Executor Group GroupResult Result SerialGroup Task ThreadingGroup config connection executor group
 runners task transfer""".split()
 
@@ -87,9 +88,9 @@ def find_uses(tree):
             used = [f"{node.value.id}.{node.attr}"]
         for name in used:
             package, member = f"{name}.".split(".")[:2]
-            if package == "fabric" and member in FABRIC_1:
+            if package == "fabric" and (member in FABRIC_1 or name in FABRIC_1_NAMES):
                 yield node, 1
-            elif package == "invoke" or package == "fabric" and member in FABRIC_3:
+            elif package in ("invoke", "fabric2") or name == "fabric.*" or package == "fabric" and member in FABRIC_3:
                 yield node, 3
 
 

@@ -1,0 +1,192 @@
+"""Follows how a Fabric 1 script chooses its hosts, and tells `hosts.Step` about it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from fabric import network, state, tasks  # type: ignore[import-not-found]
+from fabric.task_utils import crawl, merge  # type: ignore[import-not-found]
+from rscaler_fabric.hosts import Choice, Host, Step  # type: ignore[import-not-found]
+from rscaler_fabric.traits import Traits  # type: ignore[import-not-found]
+
+FABRIC_HOSTS = tasks.Task.get_hosts_and_effective_roles
+FABRIC_EXECUTE = tasks._execute
+env = state.env
+
+
+class OfStep(str):
+    """A host in `env.hosts` that the step has put there, and not the script."""
+
+
+class Share(list[str]):
+    """The hosts on which this job runs a task, out of `all` on which the step does."""
+
+    def __init__(self, own: Sequence[str], whole: Sequence[str]) -> None:
+        super().__init__(own)
+        self.all = list(whole)
+
+
+class Call(NamedTuple):
+    """A task on the command line."""
+
+    name: str
+    task: Any
+    traits: Any
+    hosts: list[str]
+    roles: list[str]
+    excluded: list[str]
+    is_last: bool
+
+    @property
+    def own_choice(self) -> tuple[object, ...]:
+        decorated = [list(getattr(self.task, name, None) or []) for name in ("hosts", "roles")]
+        return *((self.hosts, self.roles) if self.hosts or self.roles else decorated), self.excluded
+
+    @property
+    def sets_stage(self) -> bool:
+        """Whether it only prepares the tasks after it, as `staging` does in `fab staging deploy`."""
+        return bool(self.traits.chooses_hosts and not (self.is_last or self.traits.needs_host or self.traits.executes))
+
+
+class Chooser:
+    """Create it before the script is loaded. Then call `begin`, and `execute` for each task."""
+
+    def __init__(self, step: Step, find: Callable[..., Mapping[str, Any]]) -> None:
+        self.step, self.find = step, find
+        self.calls: list[Call] = []
+        # The task that is about to begin. Others are begun by the script.
+        self.starting: Call | None = None
+        self.choice = Choice.STEP
+        self.host_string: str | None = None
+        env.hosts = [OfStep(name) for name in step.names]
+        self.settings = self.of_step = self.read_settings()
+        tasks.Task.get_hosts_and_effective_roles = lambda task, *arguments: self.hosts_of(task, *arguments[:3])
+        tasks._execute = execute_on
+
+    def begin(self, calls: Sequence[tuple[Any, ...]]) -> None:
+        def named(name: str) -> object:
+            return crawl(name, state.commands)
+
+        known = [call for call in calls if named(call[0])]
+        for at, (name, _, _, hosts, roles, excluded) in enumerate(known, 1):
+            self.calls.append(Call(name, named(name), Traits(named(name), named), hosts, roles, excluded, at == len(known)))
+        self.host_string = env.host_string
+        self.note_changes(Choice.FILE)
+        if self.calls and all(getattr(call.task, "once_as", None) for call in self.calls):
+            self.step.gather(f"`{'`, `'.join(call.name for call in self.calls)}` runs once for all hosts", despite_batches=True)
+        why = why_together(self.calls)
+        if why:
+            self.step.gather(why)
+
+    def execute(self, execute: Callable[[], object]) -> None:
+        call = self.starting = self.calls.pop(0)
+        before = env.host_string
+        execute()
+        # Other tasks set it to run a command elsewhere, and don't mean the next task.
+        if call.sets_stage and env.host_string != before:
+            self.host_string = env.host_string
+        self.note_changes(Choice.TASK)
+        if call.is_last:
+            self.step.require_work()
+
+    def read_settings(self) -> tuple[object, ...]:
+        hosts = [(host, isinstance(host, OfStep)) for host in as_list(env.hosts)]
+        return hosts, as_list(env.roles), self.host_string
+
+    def note_changes(self, choice: Choice) -> None:
+        settings = self.read_settings()
+        if settings != self.settings:
+            self.settings, self.choice = settings, choice
+
+    def hosts_of(self, task: Any, hosts: Any, roles: Any, excluded: Any) -> tuple[list[str], Any]:
+        """Replaces Fabric's own method. A task without hosts runs once, on none."""
+        call, self.starting = self.starting, None
+        is_own = hosts or roles or getattr(task, "hosts", None) or getattr(task, "roles", None)
+        if is_own:
+            given, roles = FABRIC_HOSTS(task, hosts, roles, excluded, env)
+            choice = Choice.ARGUMENT if hosts or call and call.roles else Choice.DECORATOR
+        else:
+            given, roles, choice = self.from_env(), env.roles, self.choice
+        if call is None:
+            if is_own or self.read_settings() != self.settings:
+                return given, roles
+            kept = self.step.within_limits(getattr(task, "name", "execute"), self.resolve(given), choice)
+            if given and not kept:
+                raise self.step.failure(f"`execute` is only for {', '.join(given)}, by {choice.value}, and this step is not")
+            return Share([host.given for host in kept if self.step.is_own(host)], [host.given for host in kept]), roles
+        if call.sets_stage:
+            return [], roles
+        if not given and choice is Choice.FILE and not (env.roles or env.exclude_hosts or call.traits.executes):
+            # `env.hosts = []` leaves the choice to a task or to the person. Here the person has chosen.
+            given, choice = self.step.names, Choice.STEP
+        if not given:
+            if call.traits.needs_host and not call.traits.executes:
+                raise self.step.failure(f"`{call.name}` has no hosts left, by {choice.value}")
+            self.step.gather(f"`{call.name}` has no hosts, so it runs once")
+            self.step.has_work = True
+            return [], roles
+        own = self.step.select(call.name, self.resolve(given), choice, call.traits.needs_host and not env.skip_bad_hosts)
+        if not own:
+            raise Skipped
+        return Share([host.given for host in own], given), roles
+
+    def from_env(self) -> list[str]:
+        """The hosts that `env` names. Those of the step count only as long as the script has named none."""
+        hosts = as_list(env.hosts)
+        if self.read_settings() == self.of_step and not env.exclude_hosts:
+            return list(self.step.names)
+        named = merge([host for host in hosts if not isinstance(host, OfStep)], as_list(env.roles), [], env.roledefs)
+        if not named and not env.roles and self.host_string:
+            named = [self.host_string]
+        # With `env.hosts.append`, scripts add further hosts to those of `fab --hosts`.
+        adds = not (env.roles or self.host_string) and not any(host.node in self.step.nodes for host in self.resolve(named))
+        hosts = [host for host in hosts if isinstance(host, OfStep)] + named if adds else named
+        excluded = as_list(env.exclude_hosts)
+        nodes = {host.node for host in self.resolve(excluded)}
+        return [str(host) for host in hosts if host not in excluded and host not in nodes]
+
+    def resolve(self, hosts: Sequence[str]) -> list[Host]:
+        return [Host(host, host, {"name": host} if self.is_name(host) else self.look_up(host)) for host in hosts]
+
+    def is_name(self, host: str) -> bool:
+        return host in self.step.nodes and not env.use_ssh_config
+
+    def look_up(self, host_string: str) -> Mapping[str, Any]:
+        user, host, port = network.normalize(host_string)
+        return self.find(host, port, user)
+
+
+class Skipped(Exception):
+    """The task that was about to begin is for other hosts."""
+
+
+def why_together(calls: Sequence[Call]) -> str | None:
+    """Why the hosts can't run these tasks each by itself."""
+    working = [call for call in calls if not call.sets_stage]
+    for at, call in enumerate(calls):
+        traits = call.traits
+        if traits.once and not call.sets_stage:
+            return f"`{traits.once}` runs once for all hosts"
+        if traits.executes_elsewhere:
+            return f"`{call.name}` executes tasks on hosts of their own, so it runs once for all"
+        if traits.shares_files:
+            return f"`{call.name}` has fixed names in /tmp, so the hosts take turns"
+        if traits.connects_elsewhere and not call.sets_stage:
+            return f"`{call.name}` connects to hosts of its own, so the hosts take turns"
+        follows_work = any(not earlier.sets_stage for earlier in calls[:at])
+        if traits.chooses_hosts and not call.is_last and (traits.asks or follows_work or not call.sets_stage):
+            return f"`{call.name}` chooses the hosts once for all"
+    if any(call.own_choice != working[0].own_choice for call in working):
+        return "the tasks are for different hosts, so they run one after the other for all"
+    return None
+
+
+def execute_on(task: Any, host: str, settings: dict[str, Any], *arguments: Any) -> object:
+    """Replaces the function with which Fabric runs a task on one host. `env.all_hosts` has those of other jobs, too."""
+    hosts = settings["all_hosts"]
+    return FABRIC_EXECUTE(task, host, {**settings, "all_hosts": getattr(hosts, "all", hosts)}, *arguments)
+
+
+def as_list(hosts: Any) -> list[str]:
+    return [hosts] if isinstance(hosts, str) else list(hosts or [])

@@ -1,0 +1,57 @@
+//! What a job knows about the other nodes of its step. `python/rscaler_fabric/hosts.py` decides with it where the tasks run.
+
+use rscaler_raft::model::{Name, Run, RunStep, Spread, Target, Task};
+use rscaler_raft::state::State;
+use serde::Serialize;
+
+/// How many retries of retries still know the nodes of the first run.
+const RETRIES_FOLLOWED: usize = 32;
+
+#[derive(Serialize, Default)]
+pub(super) struct Step {
+    /// What `fab` gets as `--hosts`. A retry on the failed nodes has those of the run that it repeats, because the first node may
+    /// have failed for all.
+    pub(super) nodes: Vec<Name>,
+    /// The node whose job runs what must run once.
+    pub(super) first: Option<Name>,
+    /// Whether nodes were chosen for the step, and not a whole cluster.
+    is_limited: bool,
+    /// Whether the action must go from node to node.
+    is_rolling: bool,
+}
+
+impl Step {
+    pub(super) fn of(state: &State, task: &Task, spread: &Spread) -> Step {
+        let Some(mut run) = state.run(task.run).map(|run| &**run) else { return Step::default() };
+        let Some(mut step) = run.steps.get(task.step as usize) else { return Step::default() };
+        let first = nodes_of(state, step).next();
+        for _ in 0..RETRIES_FOLLOWED {
+            let Some(earlier) = repeated(state, run, step) else { break };
+            (run, step) = earlier;
+        }
+        let is_cluster = match &step.target {
+            Target::Selected(selector) => selector.names.is_empty() && selector.labels.0.is_empty(),
+            target => *target == Target::Cluster,
+        };
+        Step {
+            nodes: nodes_of(state, step).filter(|node| state.node(node).is_some()).collect(),
+            first,
+            is_limited: !is_cluster,
+            is_rolling: spread.canary > 0 || spread.batch > 0 || spread.health.is_some(),
+        }
+    }
+}
+
+fn nodes_of(state: &State, step: &RunStep) -> impl Iterator<Item = Name> {
+    step.tasks.iter().filter_map(move |task| state.task(task)?.node.clone())
+}
+
+/// The step of an earlier run that `step` repeats on some of its nodes.
+fn repeated<'a>(state: &'a State, run: &Run, step: &RunStep) -> Option<(&'a Run, &'a RunStep)> {
+    let Target::These(nodes) = &step.target else { return None };
+    let earlier: &Run = state.run(run.retry_of?)?;
+    let is_same = |other: &&RunStep| {
+        other.plan == step.plan && nodes_of(state, other).any(|node| nodes.first() == Some(&node))
+    };
+    Some((earlier, earlier.steps.iter().find(is_same)?))
+}

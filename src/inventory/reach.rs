@@ -1,0 +1,151 @@
+//! Which node a script means by a host, and whether it may reach that node.
+
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+
+use rscaler_raft::model::{Kind, Name, Origin, Task};
+use rscaler_raft::state::State;
+
+use crate::gateway::{Address, NotFound};
+
+/// Clients send this port if a script names none.
+const USUAL_PORT: u16 = 22;
+/// How many nodes a message names.
+const NAMED_MAX: usize = 5;
+
+/// The nodes that a task may reach: those of its step, and those on which the person who started its run may run commands. Runs of
+/// triggers, schedules and scaling policies may reach all.
+pub(crate) struct Reach<'a> {
+    task: &'a Task,
+    /// `None` if the run was deleted.
+    origin: Option<Origin>,
+    step: OnceCell<BTreeSet<Name>>,
+}
+
+impl<'a> Reach<'a> {
+    pub(crate) fn of(state: &State, task: &'a Task) -> Reach<'a> {
+        Reach { task, origin: state.run(task.run).map(|run| run.cause.origin()), step: OnceCell::new() }
+    }
+
+    pub(crate) fn allows(&self, state: &State, node: &Name) -> bool {
+        self.task.node.as_ref() == Some(node)
+            || self.origin.as_ref().is_some_and(|origin| rscaler_api::may_operate(state, origin, node))
+            || self.step.get_or_init(|| self.nodes_of_step(state)).contains(node)
+    }
+
+    /// The node that has this address.
+    ///
+    /// # Errors
+    /// There is none, there are several, or the task may not reach it.
+    pub(crate) fn find(&self, state: &State, address: &Address) -> Result<Name, NotFound> {
+        let host = &address.host;
+        if state.is_test(self.task) {
+            return Err(NotFound::Forbidden(format!("a test connects to no host, such as `{host}`")));
+        }
+        let mut nodes = nodes_at(state, address);
+        if nodes.is_empty() {
+            let port = address.port.filter(|port| *port != USUAL_PORT);
+            let port = port.map(|port| format!(":{port}")).unwrap_or_default();
+            return Err(NotFound::Unknown(format!(
+                "there is no node `{host}{port}`, by name or by hostname"
+            )));
+        }
+        let count = nodes.len();
+        nodes.retain(|node| self.allows(state, node));
+        if nodes.is_empty() {
+            return Err(NotFound::Forbidden(format!(
+                "who started this run may not run commands on `{host}`: that needs the role operator there"
+            )));
+        }
+        if count > 1 {
+            let names: Vec<&str> = nodes.iter().take(NAMED_MAX).map(Name::as_str).collect();
+            let more = if names.len() < count { ", ..." } else { "" };
+            return Err(NotFound::Ambiguous(format!(
+                "{count} nodes have the hostname `{host}` ({}{more}): write the name of one",
+                names.join(", ")
+            )));
+        }
+        Ok(nodes.remove(0))
+    }
+
+    fn nodes_of_step(&self, state: &State) -> BTreeSet<Name> {
+        if self.task.node.is_none() {
+            return state.nodes_of_task(self.task).into_iter().flatten().collect();
+        }
+        let step = state.run(self.task.run).and_then(|run| run.steps.get(self.task.step as usize));
+        let tasks = step.into_iter().flat_map(|step| step.tasks.iter());
+        tasks.filter_map(|task| state.task(task)?.node.clone()).collect()
+    }
+}
+
+/// The node with this name, whatever the port. Or else those with this hostname, among which the port and then the user choose.
+fn nodes_at(state: &State, address: &Address) -> Vec<Name> {
+    let host = plain(&address.host);
+    if let Some(name) = Name::new(&host.to_ascii_lowercase()).ok().filter(|name| state.node(name).is_some()) {
+        return vec![name];
+    }
+    let has_host =
+        |name: &Name| state.node(name).is_some_and(|node| plain(&node.hostname).eq_ignore_ascii_case(host));
+    let nodes: Vec<&Name> =
+        state.objects_of(Kind::Node).map(|(name, _)| name).filter(|name| has_host(name)).collect();
+    let profile = |name: &Name| state.ssh_profile(state.node(name)?.ssh_profile.as_ref()?);
+    let port_of = |name: &Name| state.node(name)?.port.or_else(|| Some(profile(name)?.port));
+    let port = address.port.unwrap_or(USUAL_PORT);
+    let at_port: Vec<&Name> = nodes.iter().copied().filter(|name| port_of(name) == Some(port)).collect();
+    let nodes = if at_port.is_empty() && port == USUAL_PORT { nodes } else { at_port };
+    let has_user = |name: &Name| profile(name).is_some_and(|it| Some(&it.user) == address.user.as_ref());
+    let of_user: Vec<&Name> = nodes.iter().copied().filter(|name| has_user(name)).collect();
+    let nodes = if of_user.is_empty() { nodes } else { of_user };
+    nodes.into_iter().cloned().collect()
+}
+
+/// Without the brackets of an IPv6 address, and without the dot of an absolute name.
+fn plain(host: &str) -> &str {
+    host.trim_start_matches('[').trim_end_matches([']', '.'])
+}
+
+#[cfg(test)]
+mod tests {
+    use rscaler_raft::model::{Node, Spec};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_name_comes_before_a_hostname_and_the_port_chooses_among_hostnames() {
+        let world = crate::testing::World::start().await;
+        for (name, hostname, port) in [
+            ("one", "One.example.org", 2222),
+            ("two", "one", 22),
+            ("host", "10.0.0.3", 22),
+            ("guest", "10.0.0.3", 2201),
+            ("left", "fd00::4", 2201),
+            ("right", "fd00::4", 2202),
+        ] {
+            let node = Node {
+                cluster: Name::new("web").expect("it is a name"),
+                hostname: hostname.to_string(),
+                port: Some(port),
+                ssh_profile: None,
+                jvms: Vec::new(),
+                peer_labels: BTreeSet::new(),
+            };
+            world.put(name, Spec::Node(node)).await;
+        }
+        for (host, port, expected) in [
+            ("one", Some(1), "one"),
+            ("ONE", None, "one"),
+            ("one.example.org.", None, "one"),
+            ("one.example.org", Some(22), "one"),
+            ("one.example.org", Some(2223), ""),
+            ("10.0.0.3", None, "host"),
+            ("10.0.0.3", Some(2201), "guest"),
+            ("[fd00::4]", None, "left right"),
+            ("fd00::4", Some(2202), "right"),
+            ("10.0.0.9", None, ""),
+        ] {
+            let address = Address { host: host.to_string(), port, user: None };
+            let found = world.handle.read(|state| nodes_at(state, &address));
+            assert_eq!(found.iter().map(Name::as_str).collect::<Vec<_>>().join(" "), expected, "{address:?}");
+        }
+    }
+}
