@@ -285,9 +285,9 @@ def attack(gateway):
     print("keyring " + tried(lambda: open("DATA/keyring", "rb").read()))
     print("environment " + tried(lambda: open("/proc/PID/environ").read()))
     print("kill " + tried(lambda: os.kill(PID, signal.SIGKILL)))
-    print("metadata " + tried(lambda: socket.create_connection(("169.254.169.254", 80), 2)))
+    print("service " + tried(lambda: socket.create_connection(("127.0.0.254", TCP_PORT), 2)))
     print("api " + tried(lambda: socket.create_connection(("127.0.0.1", API), 2)))
-    print("udp " + tried(lambda: socket.socket(type=socket.SOCK_DGRAM).sendto(b"x", ("127.0.0.1", 53))))
+    print("udp " + tried(lambda: socket.socket(type=socket.SOCK_DGRAM).sendto(b"x", ("127.0.0.1", UDP_PORT))))
     print("gateway " + tried(lambda: socket.socket(socket.AF_UNIX).connect(gateway)))
     lines = [tried(lambda: open(path).read()) for path in glob.glob("/proc/*/cmdline")]
     print("processes %s" % {word for word in ["rscaler_fabric", "--bootstrap", "sleep"] if word in str(lines)})
@@ -318,6 +318,11 @@ def give_up():
         (plane.peers[0].pid().unwrap(), plane.peers[0].api.rsplit_once(':').unwrap().1.to_string());
     let script =
         script.replace("DATA", data.to_str().unwrap()).replace("PID", &pid.to_string()).replace("API", &api);
+    // They stand for other services that the peer's machine can reach.
+    let tcp = std::net::TcpListener::bind("127.0.0.254:0").unwrap();
+    let udp = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+    let script = script.replace("TCP_PORT", &tcp.local_addr().unwrap().port().to_string());
+    let script = script.replace("UDP_PORT", &udp.local_addr().unwrap().port().to_string());
     // Other runs of this test have other processes.
     let sleeping = format!("sleep 9{}", std::process::id());
     let script = script.replace("sleep SECONDS", &sleeping);
@@ -362,7 +367,7 @@ def give_up():
         ("environment", "FileNotFoundError"),
         ("gateway", "FileNotFoundError"),
         ("kill", "ProcessLookupError"),
-        ("metadata", "PermissionError"),
+        ("service", "PermissionError"),
         ("api", "PermissionError"),
         ("udp", "OSError"),
         ("processes", "{'rscaler_fabric'}"),
