@@ -49,6 +49,8 @@ async fn a_project_does_what_it_does_alone() {
         {"kind": "secret", "name": "vault", "value": "sesame\n"},
         {"kind": "action", "name": "site", "type": "ansible", "project": "shop", "path": "plays/site.yml", "timeout": "10m",
          "variables": {"release": "{{ 2 + 3 }}.0"}, "vault_password": {"secret": "vault"}},
+        {"kind": "action", "name": "sync", "type": "ansible", "project": "shop", "path": "plays/sync.yml",
+         "vault_password": {"secret": "vault"}},
     ]);
     plane.post("apply", documents).await.unwrap();
 
@@ -69,6 +71,9 @@ async fn a_project_does_what_it_does_alone() {
     alone.args(["plays/site.yml", "--limit=shop-a,web01,localhost", "-e", r#"{"release": "{{ 2 + 3 }}.0"}"#]);
     succeed(alone.env("ANSIBLE_SSH_ARGS", &options).env("SSH_OPTIONS", &options));
     assert_eq!(ours, hosts.each_ref().map(take_arrived));
+
+    let (is_ok, output) = said(&plane, &["run", "--cluster", "web", "--action", "sync"]);
+    assert!(is_ok && take_arrived(&hosts[0]).contains_key("main.yml"), "{output}");
 
     // The next version has the same requirements, and a mistake that a run would find only after it has changed hosts.
     for made in ["built", "downloaded"] {

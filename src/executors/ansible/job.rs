@@ -8,6 +8,7 @@ use rscaler_raft::model::{AnsibleAction, Kind, Name, Value};
 use rscaler_raft::state::State;
 use serde_json::{Map, json};
 
+use super::requirements::Installed;
 use crate::executors::variables::Variables;
 use crate::executors::workspace::Tree;
 use crate::executors::{Work, archive};
@@ -19,8 +20,7 @@ pub(super) struct Job<'a> {
     pub action: &'a AnsibleAction,
     pub work: &'a Work,
     pub tree: &'a Tree,
-    /// The directory with the roles and collections that the project requires.
-    pub installed: Option<&'a Path>,
+    pub installed: &'a Installed,
     pub ssh_config: &'a Path,
 }
 
@@ -54,7 +54,8 @@ impl Job<'_> {
             "is_project": project.is_some(),
             "inventory": sources.collect::<Vec<_>>(),
             "archives": archives.collect::<Vec<_>>(),
-            "installed": self.installed,
+            "installed": self.installed.required,
+            "bundled": self.installed.bundled,
             "ssh_config": self.ssh_config,
             "nodes": self.nodes(handle, targets, is_test)?,
             "is_test": is_test,

@@ -32,6 +32,7 @@ use tokio::time::sleep_until;
 
 use self::environments::{ANSIBLE, RUNNER};
 use self::job::Job;
+use self::requirements::{Installed, Installer};
 use super::control::{close_gateway, open_gateway, talk};
 use super::kept_files::keep_files;
 use super::workspace::Workspace;
@@ -89,7 +90,7 @@ impl AnsibleExecutor {
         let known_hosts = ssh_config.with_file_name("known_hosts");
         let own = [runner.clone(), socket.into(), known_hosts, ssh_config.clone(), programs.clone()];
         let confinement = Confinement {
-            read: own.into_iter().chain(read).chain(installed.clone()).collect(),
+            read: own.into_iter().chain(read).chain(installed.directories()).collect(),
             write: vec![files.work()],
             offline: !action.network,
         };
@@ -99,7 +100,7 @@ impl AnsibleExecutor {
         let mut playbook = Playbook::start(script, &work.output)?;
         // The process writes nothing before it has got its job.
         let tree = files.copy(TREE, playbook.process.user).await?;
-        let job = Job { action, work, tree: &tree, installed: installed.as_deref(), ssh_config: &ssh_config };
+        let job = Job { action, work, tree: &tree, installed: &installed, ssh_config: &ssh_config };
         let job = job.describe(&self.handle, &self.targets)?;
         let mut result = tokio::select! {
             biased;
@@ -133,9 +134,8 @@ impl AnsibleExecutor {
             Workspace::of(&self.handle, work, &action.playbook, "playbook.yml", &action.files).await?;
         files.notes.iter().for_each(|note| work.output.note(note));
         let (runner, runtime) = preparing.await.map_err(|error| error.to_string())??;
-        // Other projects may use the result, so it does not depend on the Python packages of this one.
-        let installed = requirements::install(&files, &runner, &runtime, &work.output).await?;
-        let runtime = files.with_requirements(runtime, &work.output).await?;
+        let installer = Installer { files: &files, runner: &runner, own: &runtime, output: &work.output };
+        let (runtime, installed) = installer.install().await?;
         Ok(Prepared { files, runner, runtime, installed })
     }
 }
@@ -146,8 +146,7 @@ struct Prepared {
     /// The directory with [`MODULE`].
     runner: PathBuf,
     runtime: Runtime,
-    /// The directory with the roles and collections that the project requires.
-    installed: Option<PathBuf>,
+    installed: Installed,
 }
 
 /// The `PATH` of a playbook: the `programs` that lead to the gateway, those of its Python packages, and those of this peer.

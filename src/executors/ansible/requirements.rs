@@ -1,4 +1,4 @@
-//! Installs the roles and collections that a project requires: see `python/rscaler_ansible/requirements.py`.
+//! Installs the roles and collections that a project needs: see `requirements.py` and `bundle.py` in `python/rscaler_ansible`.
 
 use std::path::{Path, PathBuf};
 
@@ -7,6 +7,7 @@ use tokio::process::Command;
 use super::{MODULE, PYTHON_OPTIONS};
 use crate::confine::{Confinement, Script};
 use crate::executors::installs::Install;
+use crate::executors::requirements::pip_files;
 use crate::executors::workspace::Workspace;
 use crate::executors::{OutputSink, inspection};
 use crate::python::Runtime;
@@ -15,36 +16,101 @@ use crate::python::Runtime;
 const PLACES: [&str; 3] = [".", "roles", "collections"];
 const NAMES: [&str; 2] = ["requirements.yml", "requirements.yaml"];
 
-/// Returns the directory with what was installed. `None` if nothing is missing.
-///
-/// # Errors
-/// A file of requirements has a mistake, or `ansible-galaxy` has failed.
-pub(super) async fn install(
-    files: &Workspace,
-    runner: &Path,
-    runtime: &Runtime,
-    output: &OutputSink,
-) -> Result<Option<PathBuf>, String> {
-    let directory = files.directory();
-    let has_file = |base: &Path| {
-        PLACES.iter().any(|place| NAMES.iter().any(|name| base.join(place).join(name).is_file()))
-    };
-    if !files.is_project() || !(has_file(&directory) || files.script.parent().is_some_and(has_file)) {
-        return Ok(None);
+/// The directories with what was installed for a project.
+#[derive(Default)]
+pub(super) struct Installed {
+    /// The roles and collections that it names.
+    pub required: Option<PathBuf>,
+    /// The collections of the package `ansible` that it uses without naming them.
+    pub bundled: Option<PathBuf>,
+}
+
+impl Installed {
+    pub(super) fn directories(&self) -> impl Iterator<Item = PathBuf> {
+        self.required.iter().chain(&self.bundled).cloned()
     }
-    let read: Vec<PathBuf> = runtime.read.iter().cloned().chain([runner.into(), files.files()]).collect();
-    let call = |command: &mut Command, task: &str| {
-        command.args(PYTHON_OPTIONS).arg(runner.join(MODULE)).arg(task).arg(&directory).arg(&files.script);
-    };
-    let confinement = Confinement { read: read.clone(), write: Vec::new(), offline: true };
-    let mut planner = Script::new(&confinement, &runtime.interpreter);
-    call(&mut planner.command, "plan");
-    let hash = inspection::run(planner).await?;
-    if hash.is_empty() {
-        return Ok(None);
+}
+
+pub(super) struct Installer<'a> {
+    pub files: &'a Workspace,
+    /// The directory with [`MODULE`].
+    pub runner: &'a Path,
+    /// Ansible without the Python packages of the project. It does the installing, since other projects may use the result.
+    pub own: &'a Runtime,
+    pub output: &'a OutputSink,
+}
+
+impl Installer<'_> {
+    /// Also returns the interpreter that has the project's Python packages.
+    ///
+    /// # Errors
+    /// A file of requirements has a mistake, or what it names can't be installed.
+    pub(super) async fn install(&self) -> Result<(Runtime, Installed), String> {
+        let own = Runtime { interpreter: self.own.interpreter.clone(), read: self.own.read.clone() };
+        if !self.files.is_project() {
+            return Ok((own, Installed::default()));
+        }
+        let runtime = self.files.with_requirements(own, self.output).await?;
+        let required = self.required().await?;
+        // It may be a playbook other than that of the action which uses them.
+        let bundled = self.bundled(&runtime, required.as_deref()).await.unwrap_or_else(|why| {
+            self.output.note(&format!("going on without the collections of the package `ansible`: {why}"));
+            None
+        });
+        Ok((runtime, Installed { required, bundled }))
     }
-    // Which version of a collection is chosen may depend on that of Ansible.
-    let key = format!("{hash} {}", runtime.interpreter.display()).into_bytes();
-    let install = Install { name: NAMES[0], key, read };
-    install.run(output, &runtime.interpreter, |command, _| call(command, "install")).await.map(Some)
+
+    async fn required(&self) -> Result<Option<PathBuf>, String> {
+        let (directory, playbook) = (self.files.directory(), &self.files.script);
+        let has_file = |base: &Path| {
+            PLACES.iter().any(|place| NAMES.iter().any(|name| base.join(place).join(name).is_file()))
+        };
+        if !has_file(&directory) && !playbook.parent().is_some_and(has_file) {
+            return Ok(None);
+        }
+        let read = self.readable(self.own, [self.files.files()]);
+        let mut planner = offline(self.own, read.clone());
+        self.call(&mut planner.command, "plan").arg(&directory).arg(playbook);
+        let hash = inspection::run(planner).await?;
+        if hash.is_empty() {
+            return Ok(None);
+        }
+        // Which version of a collection is chosen may depend on that of Ansible.
+        let key = format!("{hash} {}", self.own.interpreter.display()).into_bytes();
+        let installing =
+            Install { name: NAMES[0], key, read }.run(self.output, &self.own.interpreter, |command, _| {
+                self.call(command, "install").arg(&directory).arg(playbook);
+            });
+        installing.await.map(Some)
+    }
+
+    async fn bundled(&self, runtime: &Runtime, required: Option<&Path>) -> Result<Option<PathBuf>, String> {
+        let trees = [self.files.files()].into_iter().chain(required.map(Path::to_path_buf));
+        let mut finder = offline(runtime, self.readable(runtime, trees));
+        let paths = [self.files.files(), self.files.directory(), self.files.script.clone()];
+        self.call(&mut finder.command, "missing").args(paths).args(required);
+        let missing = inspection::run(finder).await?;
+        if missing.is_empty() {
+            return Ok(None);
+        }
+        // The name of the runner changes with the version of the package.
+        let key = format!("{missing} {}", self.runner.display()).into_bytes();
+        let install = Install { name: "collections", key, read: self.readable(self.own, pip_files()) };
+        let installing = install.run(self.output, &self.own.interpreter, |command, _| {
+            self.call(command, "extract").args(missing.split_whitespace());
+        });
+        installing.await.map(Some)
+    }
+
+    fn readable(&self, runtime: &Runtime, more: impl IntoIterator<Item = PathBuf>) -> Vec<PathBuf> {
+        runtime.read.iter().cloned().chain([self.runner.to_path_buf()]).chain(more).collect()
+    }
+
+    fn call<'c>(&self, command: &'c mut Command, task: &str) -> &'c mut Command {
+        command.args(PYTHON_OPTIONS).arg(self.runner.join(MODULE)).arg(task)
+    }
+}
+
+fn offline(runtime: &Runtime, read: Vec<PathBuf>) -> Script {
+    Script::new(&Confinement { read, write: Vec::new(), offline: true }, &runtime.interpreter)
 }

@@ -2,7 +2,8 @@
 
 The peer sends it as
     {"directory": "/dir/work/tree", "playbook": "/dir/work/tree/site.yml", "is_inline": false, "is_project": true,
-     "inventory": ["/dir/work/tree/hosts"], "archives": ["roles.tar.gz"], "installed": "/cache/1f0e", "ssh_config": "/dir/ssh_config",
+     "inventory": ["/dir/work/tree/hosts"], "archives": ["roles.tar.gz"], "ssh_config": "/dir/ssh_config",
+     "installed": "/cache/1f0e", "bundled": "/cache/77ab",
      "nodes": [{"name": "web01", "cluster": "web", "labels": {"role": "front"}, "hostname": "10.0.0.11", "port": 22,
                 "user": "deploy", "is_target": true, "sudo_password": null}],
      "is_test": false, "check": false, "diff": true, "tags": ["web"], "skip_tags": [], "variables": {"version": "2.5"},

@@ -34,6 +34,8 @@ def run(job, control):
         constants.DEFAULT_BECOME_ASK_PASS = False
     if job["installed"]:
         requirements.link(job["installed"], constants.DEFAULT_ROLES_PATH, constants.COLLECTIONS_PATHS)
+    if job["bundled"]:
+        constants.COLLECTIONS_PATHS.append(job["bundled"])
     if job["is_test"]:
         # A test has no host to run on.
         CLI.get_host_list = staticmethod(lambda *_: [])

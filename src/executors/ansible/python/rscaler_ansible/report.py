@@ -130,7 +130,7 @@ def describe(error):
     if isinstance(origin, Origin) and origin.path:
         text = f"{os.path.relpath(origin.path)}{f':{origin.line_num}' if origin.line_num else ''}: {text}"
     if "resolve module/action" in text:
-        text += " Only Ansible's own modules are installed: a project names further collections in its requirements.yml."
+        text += " A project names its collections in requirements.yml."
     return text
 
 
