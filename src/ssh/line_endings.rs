@@ -2,34 +2,40 @@
 
 use std::borrow::Cow;
 
-/// The script without a byte order mark, and with LF for CR LF if that is how its lines end.
+/// The script without a byte order mark, and with LF for CR LF if that is how any of its lines end.
 ///
-/// The first line break outside of quotes decides. A CR in quotes is data, as in `printf 'GET / HTTP/1.0<CR><LF>'`.
+/// Only line breaks outside of quotes count, and none within or after a here-document. Other CRs are data, as in
+/// `printf 'GET / HTTP/1.0<CR><LF>'`.
 pub(super) fn to_unix(script: &str) -> Cow<'_, str> {
     let script = script.strip_prefix('\u{feff}').unwrap_or(script);
-    if !script.contains('\r') || !first_line(script).ends_with('\r') {
+    let Some(start) = script.contains('\r').then(|| first_windows_line(script)).flatten() else {
         return script.into();
-    }
+    };
+    let (unix, windows) = script.split_at(start);
     // `$(cat FILE)` removes the last LF, but not the CR before it.
-    script.strip_suffix('\r').unwrap_or(script).replace("\r\n", "\n").into()
+    (unix.to_string() + &windows.strip_suffix('\r').unwrap_or(windows).replace("\r\n", "\n")).into()
 }
 
-/// The text before the first LF that is not in quotes.
-fn first_line(script: &str) -> &str {
+/// Where the first line begins that ends with a CR outside of quotes. Lines before it may have been added on another system.
+fn first_windows_line(script: &str) -> Option<usize> {
     let (mut quote, mut is_escaped, mut is_comment, mut before) = (None, false, false, ' ');
+    let (mut start, mut has_here_document) = (0, false);
     for (at, c) in script.char_indices() {
         match (c, quote) {
-            ('\n', None) => return &script[..at],
+            ('\n', None) if before == '\r' => return Some(start),
+            ('\n', None) if has_here_document => return None,
+            ('\n', None) => (start, is_escaped, is_comment) = (at + 1, false, false),
             _ if is_comment || std::mem::take(&mut is_escaped) => {}
             ('\\', None | Some('"')) => is_escaped = true,
-            ('#', None) if " \t;&|(".contains(before) => is_comment = true,
+            ('#', None) if " \t\n;&|(".contains(before) => is_comment = true,
+            ('<', None) if before == '<' => has_here_document = true,
             ('\'' | '"', None) => quote = Some(c),
             (_, Some(open)) if c == open => quote = None,
             _ => {}
         }
         before = c;
     }
-    script
+    (before == '\r').then_some(start)
 }
 
 #[cfg(test)]
@@ -43,6 +49,8 @@ mod tests {
             ("\u{feff}#!/bin/bash\r\necho 1\r", "#!/bin/bash\necho 1"),
             ("\u{feff}uptime", "uptime"),
             ("uptime\r", "uptime"),
+            ("#!/bin/sh\n# it's new\nmkdir app\r\ncd app\r\n", "#!/bin/sh\n# it's new\nmkdir app\ncd app\n"),
+            ("printf 'a\r\n'\ncat <<E\r\nb\r\nE\r\n", "printf 'a\r\n'\ncat <<E\nb\nE\n"),
             ("# it's new\r\nls \\\r\n -l\nls\r\n", "# it's new\nls \\\n -l\nls\n"),
             ("awk '\r\n{print $#}\r\n' \\\"\r\n", "awk '\n{print $#}\n' \\\"\n"),
         ] {
@@ -57,6 +65,8 @@ mod tests {
             "printf \"a\\\"\r\n\"\n",
             "cat <<E\nHost: a\r\nE\n",
             "tr -d '\r'",
+            "set -e\ncat <<E\nHost: a\r\nE\n",
+            "set -e\nprintf 'a\r\n'\n",
         ] {
             assert_eq!(to_unix(script), script);
         }

@@ -47,6 +47,7 @@ pub(super) async fn log_in(
     let mut tried = Vec::new();
     let mut accepted = MethodSet::empty();
     let mut hints = String::new();
+    let mut is_key_accepted = false;
     if let Some(UserKey { key, certificate }) = key {
         let mut hashes = vec![None];
         if key.algorithm().is_rsa() {
@@ -73,6 +74,8 @@ pub(super) async fn log_in(
                 AuthResult::Failure { remaining_methods, partial_success } => {
                     accepted = remaining_methods;
                     if partial_success {
+                        tried.clear();
+                        is_key_accepted = true;
                         hints = "; the key was accepted, but is not enough".to_owned();
                     }
                     if partial_success || !accepted.contains(&MethodKind::PublicKey) {
@@ -111,7 +114,9 @@ pub(super) async fn log_in(
             detail: format!("the server ended the connection during login: {reason}"),
         });
     }
-    let tried = if tried.is_empty() {
+    let tried = if tried.is_empty() && is_key_accepted {
+        "no password is configured".to_owned()
+    } else if tried.is_empty() {
         "neither a key nor a password is configured".to_owned()
     } else {
         format!("{} refused", tried.join(", "))

@@ -61,6 +61,13 @@ async fn the_algorithms_of_openssh_need_no_setting() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_key_that_is_only_the_first_factor_is_not_called_refused() {
+    let sshd = server("PasswordAuthentication yes\nAuthenticationMethods publickey,password");
+    let why = "refused: no password is configured; the server accepts: password; the key was accepted";
+    assert_refused(log_in(sshd.endpoint()).await, why);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn weak_algorithms_are_only_used_if_the_endpoint_names_them() {
     for (setting, name) in [
         ("KexAlgorithms", "diffie-hellman-group14-sha1"),
