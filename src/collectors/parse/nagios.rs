@@ -158,7 +158,11 @@ fn item(text: &str) -> Result<(Item<'_>, &str), &'static str> {
 fn continues_value(after: &str) -> bool {
     let (next, _) = word(after.trim_start());
     let first = next.split([';', ',']).next().unwrap_or_default();
-    let is_scale = matches!(units::read(first), Unit::Times(factor) if factor != 1.0);
+    let is_scale = match units::read(first) {
+        Unit::Times(factor) => factor != 1.0,
+        Unit::Ambiguous => true,
+        Unit::Unknown | Unit::Invalid => false,
+    };
     !next.contains('=') && (is_scale || first.starts_with(|c: char| c.is_ascii_digit()))
 }
 
@@ -284,6 +288,7 @@ mod tests {
             ("a=1_000", None),
             ("a=1 000", None),
             ("a=2 kB;1", None),
+            ("a=2 Mb", None),
             ("a=1.2.3", None),
             ("a=12:30", None),
             ("a=1h30m", None),

@@ -74,7 +74,7 @@ fn read(regex: &Regex, text: &str, captures: &Captures<'_>, readings: &mut Readi
                 .warn(|| format!("\"{name}\" is not a number: \"{}\"", excerpt(capture.as_str().as_bytes())));
             continue;
         };
-        if captures.get(0).is_some_and(|whole| is_cut(text, whole, capture)) {
+        if is_cut(text, captures, capture) {
             readings.warn(|| {
                 format!("\"{name}\" is only a part of a number: \"{}\"", excerpt(capture.as_str().as_bytes()))
             });
@@ -88,14 +88,33 @@ fn read(regex: &Regex, text: &str, captures: &Captures<'_>, readings: &mut Readi
     }
 }
 
-/// Whether a match begins or ends within a number, as `\d+` does in `1,000`, `0.5` and `-5`. If the pattern matches the
-/// separator too, it is meant as one.
-fn is_cut(text: &str, whole: Match<'_>, capture: Match<'_>) -> bool {
+/// Whether a capture begins or ends within a number, as `\d+` does in `1,000`, `0.5`, `-5` and `1e6`, and as `.*(\d+)` does in
+/// `123`. If the pattern matches the separator too, it is meant as one. So are two groups that share a row of digits.
+fn is_cut(text: &str, captures: &Captures<'_>, capture: Match<'_>) -> bool {
+    let whole = captures.get_match();
     let (before, after) = (&text.as_bytes()[..capture.start()], &text.as_bytes()[capture.end()..]);
-    let lacks_start =
-        matches!(before, [.., b'0'..=b'9', b'.' | b','] | [.., b' ' | b'\n' | b'=', b'-'] | [b'-']);
-    let lacks_end = matches!(after, [b'.' | b',', b'0'..=b'9', ..]);
-    (lacks_start && whole.start() == capture.start()) || (lacks_end && whole.end() == capture.end())
+    let lacks_start = match before {
+        [.., b'0'..=b'9', b'.' | b','] | [b'-'] => true,
+        // A hyphen after a word is no sign: `sda-1`.
+        [.., other, b'-'] => other.is_ascii_whitespace() || b"=:([,;|\"'".contains(other),
+        _ => false,
+    };
+    let lacks_end = match after {
+        [b'.' | b',', b'0'..=b'9', ..] => true,
+        [b'e' | b'E', b'0'..=b'9', ..] | [b'e' | b'E', b'+' | b'-', b'0'..=b'9', ..] => true,
+        [b'x' | b'X', digit, ..] => capture.as_str() == "0" && digit.is_ascii_hexdigit(),
+        _ => false,
+    };
+    let follows_digit = before.last().is_some_and(u8::is_ascii_digit)
+        && capture.as_str().starts_with(|c: char| c.is_ascii_digit() || c == '.')
+        && !captures
+            .iter()
+            .skip(1)
+            .flatten()
+            .any(|group| !group.is_empty() && group.end() == capture.start());
+    follows_digit
+        || (lacks_start && whole.start() == capture.start())
+        || (lacks_end && whole.end() == capture.end())
 }
 
 #[cfg(test)]
@@ -158,6 +177,14 @@ mod tests {
             (r"load (?<value>[\d.]+)", "load 0,52", 1),
             (r"(?<value>\d+) ms", "0.5 ms", 1),
             (r"(?<value>\d+) C", "it is -5 C", 1),
+            (r"(?<value>\d+) C", "temp:-5 C", 1),
+            (r"(?<value>\d+) C", "temp\t-5 C", 1),
+            (r"bytes (?<value>[\d.]+)", "bytes 1.5e+09", 1),
+            (r"flags (?<value>\d+)", "flags 0x1F", 1),
+            (r"queue.*(?<value>\d+)", "queue length 123", 1),
+            (r"(?<hours>\d\d)(?<minutes>\d\d)", "1230", 0),
+            (r"(?<value>\d+)$", "worker-5", 0),
+            (r"width (?<value>\d+)", "width 1920x1080", 0),
             (r"^(?<value>\d+),", "1,2,3", 0),
             (r"total (?<value>\d+)", "total 1, and more", 0),
         ] {

@@ -28,7 +28,8 @@ pub(super) fn read(text: &str) -> Unit {
     if !text.chars().all(|c| c.is_alphabetic() || matches!(c, '%' | '/' | '°')) {
         return Unit::Invalid;
     }
-    let unit = text.strip_suffix("/s").unwrap_or(text);
+    let unit =
+        text.split_once('/').filter(|(_, per)| seconds(per) == Some(1.0)).map_or(text, |(unit, _)| unit);
     match factor(unit) {
         Some(factor) => Unit::Times(factor),
         None if is_ambiguous(unit) => Unit::Ambiguous,
@@ -90,7 +91,7 @@ mod tests {
         const MIB: f64 = 1024.0 * 1024.0;
         for (units, expected) in [
             (&["", "%", "c", "B", "bytes", "s", "sec", "V", "°C", "rpm", "/s", "bps"][..], Unit::Times(1.0)),
-            (&["kB", "KB", "KiB", "kBytes", "KB/s"], Unit::Times(1024.0)),
+            (&["kB", "KB", "KiB", "kBytes", "KB/s", "KB/sec"], Unit::Times(1024.0)),
             (&["MB", "MiB", "MByte", "MB/s", "MBps"], Unit::Times(MIB)),
             (&["Mbit", "Mbit/s", "Mbps", "MHz"], Unit::Times(1e6)),
             (&["ms", "MS", "msec", "mV", "mA"], Unit::Times(1e-3)),
@@ -98,7 +99,7 @@ mod tests {
             (&["h"], Unit::Times(3600.0)),
             (&["d", "days"], Unit::Times(86_400.0)),
             (&["K", "k", "M", "m", "G", "Gi", "kb", "Mb", "mb", "mB", "mbit", "gb/s", "Mo"], Unit::Ambiguous),
-            (&["widgets", "req/s", "messages", "b"], Unit::Unknown),
+            (&["widgets", "req/s", "messages", "b", "MB/min"], Unit::Unknown),
             (&["x1F", ",000", ":30", "h30m", "/4", "kB)", "kB,b=1"], Unit::Invalid),
         ] {
             for unit in units {
