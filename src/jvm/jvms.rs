@@ -423,7 +423,13 @@ fn pick(answer: &wire::GroupAnswer, wanted: usize, at: Instant) -> Result<Readin
             }),
             Some(Err(fault)) => match &mut readings.faults {
                 Some((_, count)) => *count += 1,
-                none => *none = Some((fault.clone(), 1)),
+                none => {
+                    // Of the MBeans of a pattern, the user has to know which one it is.
+                    let is_named = fault.text.contains(&format!("={name}")) || name.is_empty();
+                    let text =
+                        if is_named { fault.text.clone() } else { format!("{fault} (instance `{name}`)") };
+                    *none = Some((Fault { text, ..fault.clone() }, 1));
+                }
             },
             None => {}
         }
@@ -439,6 +445,14 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
     use crate::testing::{World, jolokia};
+
+    #[test]
+    fn a_fault_among_the_mbeans_of_a_pattern_names_its_instance() {
+        let threw = Fault::new(FaultKind::Threw, "`Size` threw");
+        let instances = vec![("orders".to_string(), vec![Ok(1.0)]), ("mail".to_string(), vec![Err(threw)])];
+        let (fault, _) = pick(&Ok((2, instances)), 0, Instant::now()).unwrap().faults.unwrap();
+        assert_eq!(fault.text, "`Size` threw (instance `mail`)");
+    }
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_login_that_a_jvm_repeats_is_shown_to_nobody() {

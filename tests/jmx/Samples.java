@@ -55,6 +55,8 @@ public class Samples implements DynamicMBean {
         values.put("AtomicBoolean", new AtomicBoolean(true));
         values.put("Adder", adder);
         values.put("Date", new Date(1_700_000_000_123L));
+        values.put("Day", new java.sql.Date(1_700_000_000_123L));
+        values.put("Reference", new java.util.concurrent.atomic.AtomicReference<>(2.5));
         values.put("Dates", Collections.singletonMap("a/b", new Date(1234)));
         values.put("Texts", new String[] {" -1.5e2 ", "true", "1d", "10f", "0x1p3", "1,000", "1.2.3", "inf", "NaN", "1e999", "", "2026-01-02T03:04:05Z"});
         values.put("Set", new LinkedHashSet<>(Arrays.asList(4, 5)));

@@ -20,6 +20,8 @@ const VALUES: &[(&str, &str, Result<f64, &str>)] = &[
     ("AtomicBoolean", "", Ok(1.0)),
     ("Adder", "", Ok(12.0)),
     ("Date", "", Ok(1_700_000_000_123.0)),
+    ("Day", "", Ok(1_700_000_000_123.0)),
+    ("Reference", "", Ok(2.5)),
     ("Dates", "a/b", Ok(1234.0)),
     ("Texts", "0", Ok(-150.0)),
     ("Texts", "1", Ok(1.0)),

@@ -21,6 +21,7 @@ public final class Classes extends RMIClassLoaderSpi {
             "java.lang.Integer", "java.lang.Long", "java.lang.Float", "java.lang.Double", "java.lang.Enum", "java.math.BigDecimal",
             "java.util.concurrent.atomic.AtomicBoolean", "java.util.concurrent.atomic.AtomicInteger",
             "java.util.concurrent.atomic.AtomicLong", "java.util.concurrent.TimeUnit", "java.util.Date", "java.sql.Timestamp", "java.util.UUID",
+            "java.sql.Date", "java.sql.Time", "java.util.concurrent.atomic.AtomicReference",
             "java.time.Ser", "java.util.concurrent.atomic.DoubleAdder$SerializationProxy", "java.util.concurrent.atomic.LongAdder$SerializationProxy",
             // Collections that don't hash their elements.
             "java.util.ArrayList", "java.util.Arrays$ArrayList", "java.util.LinkedList", "java.util.Vector", "java.util.Stack", "java.util.ArrayDeque",

@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.regex.Pattern;
 import javax.management.ObjectName;
 
@@ -137,6 +138,12 @@ final class Values {
         }
         if (value instanceof AtomicBoolean) {
             return number(((AtomicBoolean) value).get());
+        }
+        if (value instanceof AtomicReference) {
+            Object held = ((AtomicReference<?>) value).get();
+            if (held instanceof Number || held instanceof Boolean) {
+                return number(held);
+            }
         }
         if (value instanceof Boolean) {
             return (Boolean) value ? 1.0 : 0.0;
