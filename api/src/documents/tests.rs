@@ -47,6 +47,7 @@ fn typed_forms_equal_their_clean_twins() {
         ("kind: node", "port: '22'\njvms: app\npeer_labels:", "port: 22\njvms: [app]"),
         ("kind: node", "port: 0x16\nhostname: 10.10", "port: 22\nhostname: '10.10'"),
         ("kind: scaling-policy", "min: 0.0\nmax: 1e1", "min: 0\nmax: 10"),
+        ("kind: file", "content_base64: !!binary aGk=", "content_base64: aGk="),
         ("kind: secret", "value: 123456789012345678901234567890", "value: '123456789012345678901234567890'"),
         (
             "kind: counter\ntype: jmx",
@@ -160,11 +161,12 @@ fn files_are_read_as_editors_save_them() {
 
 #[test]
 fn mistakes_are_told_with_their_line_and_what_would_be_right() {
-    let mistakes: [(&[u8], &str); 11] = [
+    let mistakes: [(&[u8], &str); 12] = [
         (b"a: b\nc: A\xf1o", "line 2 is in another encoding: save the file as UTF-8"),
         (b"a: b\nc: \x01", "control characters are not allowed at line 2"),
         (b"a:\n\tb: c", "line 2 column 1, while scanning for the next token: indent with spaces"),
         (b"cron: */5 * * * *", "put text that begins with * in quotes"),
+        (b"content: !!binary aGk=", "`!!binary` at line 1 column 10 is not decoded"),
         (b"op: >=", "put text that begins with > in quotes"),
         (b"op: !=", "put text that begins with ! in quotes"),
         (b"body: {{ name }}", "put text that begins with { or [ in quotes"),

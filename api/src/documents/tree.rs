@@ -17,6 +17,8 @@ const ALIASED_BYTES_MAX: usize = 64 << 20;
 /// The most characters of a name that an error quotes.
 const NAME_SHOWN_MAX: usize = 80;
 const MERGE_KEY: &str = "<<";
+/// Python writes bytes with this tag, in Base64. That text is not what the field is meant to have.
+const BINARY_TAG: &str = "tag:yaml.org,2002:binary";
 /// Tags that make a scalar mean what it would mean without quotes.
 const PLAIN_TAGS: [&str; 4] =
     ["tag:yaml.org,2002:bool", "tag:yaml.org,2002:int", "tag:yaml.org,2002:float", "tag:yaml.org,2002:null"];
@@ -225,6 +227,12 @@ impl<E: Iterator<Item = Result<Event, Error>>> Builder<E> {
                 merge_at = Some(at);
             }
             let Some(event) = self.next_child()? else { break };
+            if event.tag.as_deref() == Some(BINARY_TAG) && name != "content_base64" {
+                return Err(Error::Refused(format!(
+                    "`!!binary` at {} is not decoded: write the text itself, or give a file `content_base64`",
+                    event.at
+                )));
+            }
             fields.insert(name.to_string(), Node { line: at.line, ..self.value(event, depth)? });
         }
         if let Some(at) = merge_at {
