@@ -13,7 +13,8 @@ fn a_list_has_an_address_on_each_line() {
     home.write(
         "list",
         "# name, port\nWeb01.example.org  # a comment\n\nserver\nroot@10.0.0.2:2222\nssh://[fd00::1]:2200/\napp[09:10]\n\
-         10.0.0.3\tdb01 db\n127.0.0.1 localhost\nserver\n10.0.0.256\nroot:hunter2@web02\nweb03:99999\ntwo words\n",
+         10.0.0.3\tdb01 db\n127.0.0.1 localhost\nserver\n10.0.0.256\nroot:hunter2@web02\nweb03:99999\ntwo words\n\
+         10.0.0.1-20\n0.0.0.0 ads.example.org\n",
     );
     let imported = home.import("hosts list --user ops");
     let routes: Vec<String> =
@@ -38,6 +39,8 @@ fn a_list_has_an_address_on_each_line() {
         "list:12: the address contains a password",
         "list:13: the port is not a number",
         "list:14: a line has one address",
+        "list:15: write a range of addresses like",
+        "list:16: the address 0.0.0.0 blocks a name",
     ]);
     imported.assert_hides("hunter2");
 }
@@ -97,6 +100,26 @@ fn a_table_is_the_same_however_a_spreadsheet_saves_it() {
 }
 
 #[test]
+fn an_address_is_never_guessed_in_silence() {
+    let home = Home::new();
+    home.write(
+        "hosts.csv",
+        "Name,Primary IP,Address,Notes\na,10.0.0.1/24,,\"two \"\"long\"\"\nlines\"\nb,fd00::1/64\nc,10.0.0.0/24\nd,DHCP\ne,,Berlin\n",
+    );
+    let imported = home.import("hosts hosts.csv --user ops");
+    assert_eq!(imported.names("node"), ["a", "b", "e"]);
+    assert_eq!([imported.route("a"), imported.route("b")], ["ops@10.0.0.1:22", "ops@fd00::1:22"]);
+    imported.assert_says(&[
+        "c: hostname: a host name or an IP address is needed",
+        "hosts.csv:6: it has no address",
+        "e: it has no `Primary IP`, so its address comes from `Address`",
+    ]);
+
+    let imported = home.write("hosts.csv", "Name,LAN\na,10.0.0.1\n").import("hosts hosts.csv");
+    imported.assert_says(&["column `LAN`: it has IP addresses, but becomes a label"]);
+}
+
+#[test]
 fn a_wrong_row_is_left_out_alone_and_passwords_stay_hidden() {
     let home = Home::new();
     home.write(
@@ -125,6 +148,7 @@ fn a_wrong_row_is_left_out_alone_and_passwords_stay_hidden() {
 
     for (table, why) in [
         ("host,notes\na,\"open\nb,x\n", "hosts.csv:2: a quote is not closed"),
+        ("host,notes\na,\"rack 1\nb,\"rack 2\nc,x\n", "hosts.csv:2: a quote is not closed"),
         ("host,port,Port\na,1,2\n", "two columns are named `Port`"),
     ] {
         let said = home.write("hosts.csv", table).refusal("hosts hosts.csv");

@@ -88,6 +88,7 @@ fn jump_hosts_become_nodes() {
          Host deep\n ProxyJump gate,admin@inner:2200
          Host old\n ProxyCommand ssh -q -W %h:%p b\n ProxyJump ignored
          Host older\n ProxyCommand ssh gate nc %h %p
+         Host windows\n ProxyCommand C:\\Windows\\System32\\OpenSSH\\ssh.exe -W %h:%p gate
          Host direct\n ProxyJump none
          Host socks\n ProxyCommand nc -X 5 -P user:hunter2 -x proxy %h %p
          Host behind-socks\n ProxyJump socks
@@ -102,7 +103,7 @@ fn jump_hosts_become_nodes() {
     assert_eq!(imported.route("deep"), format!("ops@deep:22 via admin@inner:2200 via {gate}"));
     assert_eq!(imported.route("inner"), "ops@inner:22 via ops@elsewhere:22");
     assert_eq!(imported.route("direct"), "ops@direct:22");
-    for node in ["app", "old", "older"] {
+    for node in ["app", "old", "older", "windows"] {
         assert_eq!(imported.get("node", node)["ssh_profile"], "ops-via-gate");
     }
     assert_eq!(imported.names("node")[..2], ["gate", "app"], "each document follows those that it refers to");
@@ -118,11 +119,12 @@ fn jump_hosts_become_nodes() {
 #[test]
 fn logins_keep_their_keys_certificates_and_old_algorithms() {
     let home = Home::new();
-    home.write(".ssh/signed-cert.pub", "").write(
+    home.write(".ssh/signed-cert.pub", "").write(".ssh/present", "").write(
         ".ssh/config",
         "Host tokens\n HostName t.example.org\n IdentityFile ~/.ssh/%r@%h-%p-%n%%
          Host signed\n IdentityFile ~/.ssh/signed.pub\n StrictHostKeyChecking yes
          Host switch\n KexAlgorithms +diffie-hellman-group1-sha1\n Ciphers -aes128-cbc\n PubkeyAuthentication no
+         Host pool\n IdentityFile ~/.ssh/gone\n IdentityFile ~/.ssh/present\n PubkeyAcceptedKeyTypes +ssh-rsa
          Host github.com\n User git
          Host *\n User ops\n",
     );
@@ -132,6 +134,8 @@ fn logins_keep_their_keys_certificates_and_old_algorithms() {
     assert_eq!(imported.profile_of("signed")["host_key"], "strict");
     assert_eq!(imported.profile_of("switch")["legacy_algorithms"], json!(["diffie-hellman-group1-sha1"]));
     assert_eq!(imported.source("switch", "password"), "# asks for the password of ops on switch");
+    assert_eq!(imported.source("pool", "key"), "< ~/.ssh/present");
+    assert_eq!(imported.profile_of("pool")["legacy_algorithms"], json!(["ssh-rsa"]));
     imported.assert_says(&["github.com: a Git server runs no commands"]);
 }
 

@@ -2,7 +2,7 @@
 //!
 //! No error quotes the text, because it may contain a password.
 
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use super::host::HOSTS_MAX;
 
@@ -36,7 +36,26 @@ pub(super) fn parse(text: &str) -> Result<Address, String> {
     if host.is_empty() || has_bare_colon(host) && !is_ip(host) && !host.contains('[') {
         return Err("write an address like `web01`, `ops@10.0.0.1:2222` or `[fd00::1]:22`".to_string());
     }
+    // As a name, `10.0.0.1-20` would be valid.
+    if host.split_once('-').is_some_and(|(first, last)| is_ip(first) && last.parse::<u8>().is_ok()) {
+        return Err("write a range of addresses like `10.0.0.[1:20]`".to_string());
+    }
     Ok(Address { user: user.map(str::to_string), host: host.to_string(), port })
+}
+
+/// `10.0.0.1` for `10.0.0.1/24`, as tools that manage addresses write that of an interface. The address of a whole network,
+/// such as `10.0.0.0/24`, is no host, and stays as it is.
+pub(super) fn without_prefix_length(text: &str) -> &str {
+    let Some((ip, length)) = text.split_once('/') else { return text };
+    let (bits, zeros) = match (ip.parse::<Ipv4Addr>(), ip.parse::<Ipv6Addr>()) {
+        (Ok(ip), _) => (Ipv4Addr::BITS, ip.to_bits().trailing_zeros()),
+        (_, Ok(ip)) => (Ipv6Addr::BITS, ip.to_bits().trailing_zeros()),
+        _ => return text,
+    };
+    match length.parse().ok().and_then(|length: u32| bits.checked_sub(length)) {
+        Some(host_bits) if host_bits <= 1 || zeros < host_bits => ip,
+        _ => text,
+    }
 }
 
 /// Separates `host:port`. The colons of an IPv6 address and of a range are not taken for that of a port.

@@ -3,7 +3,8 @@
 use rscaler_api::types::SshProfile;
 
 /// The options of OpenSSH that list algorithms.
-pub(super) const OPTIONS: [&str; 3] = ["kexalgorithms", "ciphers", "hostkeyalgorithms"];
+pub(super) const OPTIONS: [&str; 5] =
+    ["kexalgorithms", "ciphers", "hostkeyalgorithms", "pubkeyacceptedalgorithms", "pubkeyacceptedkeytypes"];
 
 /// The algorithms in the values of [`OPTIONS`] that an SSH profile has to allow. A list that begins with `-` allows none.
 pub(super) fn legacy<'a>(get: impl Fn(&str) -> Option<&'a str>) -> Vec<&'static str> {

@@ -1,5 +1,7 @@
 //! Lists with a host on each line, and files like `/etc/hosts`.
 
+use std::net::IpAddr;
+
 use super::address::{self, Address, is_ip};
 use super::files::File;
 use super::host::{Host, check_count};
@@ -37,7 +39,7 @@ fn hosts_of(line: &str) -> Result<Vec<Host>, String> {
     let (name, ip) = match line.split_whitespace().collect::<Vec<_>>()[..] {
         [] => return Ok(Vec::new()),
         [one] => {
-            let address = address::parse(one)?;
+            let address = address::parse(address::without_prefix_length(one))?;
             let hosts = address::expand(&address.host)?.into_iter();
             return Ok(hosts.map(|host| Address { host, ..address.clone() }.into()).collect());
         }
@@ -46,6 +48,10 @@ fn hosts_of(line: &str) -> Result<Vec<Host>, String> {
     };
     if OWN_NAMES.iter().any(|own| name.starts_with(own)) {
         return Err("every machine has this name for itself".to_string());
+    }
+    // A connection to this address reaches the peer's own machine.
+    if ip.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified()) {
+        return Err(format!("the address {ip} blocks a name, and is no host"));
     }
     Ok(vec![Host { name: name.to_string(), hostname: ip.to_string(), ..Host::default() }])
 }

@@ -80,8 +80,12 @@ pub(super) fn of_command(command: &str) -> Result<Vec<Host>, String> {
         return Ok(Vec::new());
     }
     let mut words = shlex::split(command).ok_or(OTHER_PROXY)?.into_iter().skip_while(|word| word == "exec");
-    let is_ssh =
-        words.next().is_some_and(|program| matches!(program.rsplit('/').next(), Some("ssh" | "ssh.exe")));
+    // `shlex` has removed the backslashes of `C:\Windows\System32\OpenSSH\ssh.exe`.
+    let is_of_windows = command.contains("\\ssh.exe");
+    let is_ssh = words.next().is_some_and(|program| {
+        matches!(program.rsplit('/').next(), Some("ssh" | "ssh.exe"))
+            || is_of_windows && program.ends_with("ssh.exe")
+    });
     let arguments = Arguments::parse(words);
     let (destination, remote) = arguments.words.split_first().ok_or(OTHER_PROXY)?;
     let remote = remote.join(" ");

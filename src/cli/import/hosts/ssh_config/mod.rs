@@ -128,21 +128,25 @@ fn uses_keys(options: &Options) -> bool {
         && options.get("preferredauthentications").is_none_or(|methods| methods.contains("publickey"))
 }
 
-/// The first key of a host. OpenSSH tries all of them.
+/// The first key of a host whose file exists, or else the first. OpenSSH tries all that exist.
 fn key(
     alias: &str,
     options: &Options,
     tokens: &[(char, &str)],
     notes: &mut Notes,
 ) -> Result<Option<Secret>, String> {
-    let mut keys = options.keys.iter().filter(|path| !path.eq_ignore_ascii_case("none"));
-    let Some(first) = keys.next() else { return Ok(None) };
-    if keys.any(|other| other != first) {
-        notes.remark(alias, "it has several keys, and its profile takes the first");
-    }
-    let path = expand(first, tokens)?;
+    let keys: Vec<&String> = options.keys.iter().filter(|path| !path.eq_ignore_ascii_case("none")).collect();
+    let Some(first) = keys.first() else { return Ok(None) };
     // A public key stands for its private one in an agent.
-    Ok(Some(Secret::File(path.strip_suffix(".pub").unwrap_or(&path).to_string())))
+    let private =
+        |path: &str| expand(path, tokens).map(|path| path.strip_suffix(".pub").unwrap_or(&path).to_string());
+    if keys.iter().all(|other| other == first) {
+        return Ok(Some(Secret::File(private(first)?)));
+    }
+    let existing = keys.iter().filter_map(|path| private(path).ok()).find(|path| local::path(path).is_file());
+    let path = existing.map_or_else(|| private(first), Ok)?;
+    notes.remark(alias, &format!("it has several keys, and its profile takes only {path}"));
+    Ok(Some(Secret::File(path)))
 }
 
 /// Replaces tokens such as `%h`, and variables of the environment such as `${HOME}`.

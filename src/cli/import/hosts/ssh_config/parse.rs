@@ -14,7 +14,7 @@ use crate::cli::import::hosts::{address, local};
 /// How deep files may include each other, as in OpenSSH.
 const INCLUDE_DEPTH_MAX: usize = 16;
 /// The options that have an effect on the documents.
-const OPTIONS: [&str; 15] = [
+const OPTIONS: [&str; 17] = [
     "hostname",
     "port",
     "user",
@@ -23,6 +23,8 @@ const OPTIONS: [&str; 15] = [
     "kexalgorithms",
     "ciphers",
     "hostkeyalgorithms",
+    "pubkeyacceptedalgorithms",
+    "pubkeyacceptedkeytypes",
     "proxyjump",
     "proxycommand",
     "stricthostkeychecking",

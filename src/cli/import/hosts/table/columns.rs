@@ -17,7 +17,8 @@ const NAMES: [&str; 13] = [
     "dnsname",
 ];
 /// Titles for the address of a node, the best first.
-const ADDRESSES: [&str; 18] = [
+const ADDRESSES: [&str; 29] = [
+    "ansiblehost",
     "hostname",
     "fqdn",
     "dnsname",
@@ -26,12 +27,22 @@ const ADDRESSES: [&str; 18] = [
     "ipaddress",
     "ipaddr",
     "ipadresse",
+    "adresseip",
+    "hostnameip",
+    "hostip",
+    "serverip",
+    "primaryip",
+    "primaryipv4",
     "ipv4",
     "ipv4address",
     "privateip",
     "privateipaddress",
+    "privateipv4address",
+    "internalip",
     "publicip",
     "publicipaddress",
+    "publicipv4address",
+    "externalip",
     "ipv6",
     "address",
     "host",

@@ -14,6 +14,8 @@ use super::{address, proxy};
 const COLUMNS_MAX: usize = 256;
 /// What people and programs write into a cell that has no value.
 const NO_VALUE: [&str; 6] = ["", "-", "n/a", "#n/a", "null", "\\n"];
+/// What people write for the address of a machine that has no fixed one.
+const NO_ADDRESS: [&str; 7] = ["dhcp", "dynamic", "tbd", "tba", "none", "na", "unknown"];
 
 /// The hosts of a table, each after its place in the file. `None` if it has no header and no `titles` are given.
 pub(super) fn read(
@@ -106,17 +108,32 @@ impl Header {
         {
             return Err("it repeats the header".to_string());
         }
-        let found = self.addresses.iter().find_map(|position| Some((*position, cell(*position)?)));
-        let (address_at, text) = found.ok_or("it has no address")?;
-        let mut host = Host::from(address::parse(text)?);
+        let is_address = |(position, text): &(usize, &str)| {
+            *position == self.name || !NO_ADDRESS.iter().any(|none| text.eq_ignore_ascii_case(none))
+        };
+        let mut given = self.addresses.iter().filter_map(|position| Some((*position, cell(*position)?)));
+        let (address_at, text) = given.find(is_address).ok_or("it has no address")?;
+        let mut host = Host::from(address::parse(address::without_prefix_length(text))?);
         if let Some(name) = cell(self.name).filter(|_| self.name != address_at) {
             host.name = name.to_string();
+        }
+        if address_at != self.addresses[0] {
+            let (best, taken) = (&self.titles[self.addresses[0]], &self.titles[address_at]);
+            notes.remark(&host.name, &format!("it has no `{best}`, so its address comes from `{taken}`"));
         }
         for (position, (title, column)) in self.titles.iter().zip(&self.columns).enumerate() {
             let Some(value) = cell(position).filter(|_| position != self.name && position != address_at)
             else {
                 continue;
             };
+            if self.addresses == [self.name]
+                && *column == Column::Label
+                && !address::is_ip(&host.hostname)
+                && address::is_ip(address::without_prefix_length(value))
+            {
+                let text = "it has IP addresses, but becomes a label; to connect to these, name it `ip`";
+                notes.remark(&format!("column `{title}`"), text);
+            }
             if columns::label_key(title).is_empty() {
                 notes.leave_out(&format!("column {}", position + 1), "it has no name");
             } else {

@@ -90,7 +90,8 @@ impl<'a> Sheet<'a> {
             let source = &text[start.byte() as usize..reader.position().byte() as usize];
             let empty_lines = source.iter().take_while(|byte| **byte == b'\n').count();
             let quotes = source.iter().filter(|byte| **byte == b'"').count();
-            let has_open_quote = quotes % 2 == 1 && record.iter().any(|cell| cell.contains('\n'));
+            let has_open_quote = record.iter().any(|cell| cell.contains('\n'))
+                && (quotes % 2 == 1 || is_closed_within_cell(source, self.separator));
             let mut cells: Vec<String> =
                 record.iter().map(|cell| unquoted(cell.trim()).to_string()).collect();
             while cells.pop_if(|cell| cell.is_empty()).is_some() {}
@@ -98,6 +99,25 @@ impl<'a> Sheet<'a> {
         });
         rows.filter(|row| !row.cells.is_empty())
     }
+}
+
+/// Whether quotes around a line break end in the middle of a cell. Then the second one opens a cell of a later row.
+fn is_closed_within_cell(row: &[u8], separator: u8) -> bool {
+    // The parts are outside and inside of quotes in turn. An empty one outside is the middle of `""`.
+    let mut parts = row.split(|byte| *byte == b'"').skip(1);
+    let mut has_line_break = false;
+    while let (Some(inside), Some(outside)) = (parts.next(), parts.next()) {
+        has_line_break |= inside.contains(&b'\n');
+        if outside.is_empty() {
+            continue;
+        }
+        let next = outside.iter().find(|byte| **byte != b' ');
+        if std::mem::take(&mut has_line_break) && next.is_some_and(|byte| ![separator, b'\n'].contains(byte))
+        {
+            return true;
+        }
+    }
+    false
 }
 
 /// After a blank, as in `web01, "Rack 1"`, a quote is no quote in CSV. People mean one.
