@@ -28,6 +28,8 @@ const OWN_WEIGHT: i64 = 3;
 const RESTART_MS: i64 = 10_000;
 /// The session of a peer that has died ends within this time.
 const SESSION_END_MS: i64 = 60_000;
+/// A majority starts within this time after the first peer. If no session is known from then, its event is too old.
+const STARTING_MS: i64 = 600_000;
 /// After a control plane has started, the sessions of its former processes end within this time.
 const SETTLING_MS: i64 = 5000;
 
@@ -146,8 +148,8 @@ pub(super) fn losses_count_from(peers: &Peers) -> i64 {
     }
     let started = peers.values().filter_map(|known| known.record.as_ref()).flat_map(Record::starts).min();
     let Some(started) = started else { return i64::MAX };
-    let opened =
-        peers.values().flat_map(|known| &known.sessions_opened).filter(|at| **at > started - LEAD_MS);
+    let starting = started - LEAD_MS..started + STARTING_MS;
+    let opened = peers.values().flat_map(|known| &known.sessions_opened).filter(|at| starting.contains(at));
     opened.min().map_or(started, |first| started.max(*first)) + SETTLING_MS
 }
 

@@ -10,7 +10,10 @@ impl Plane {
     fn new() -> Plane {
         let known = |id| {
             let record = Some(Record { since: 0, until: NOW, incidents: Vec::new() });
-            (PeerId(id), Known { name: format!("p{id}"), record, ..Known::default() })
+            (
+                PeerId(id),
+                Known { name: format!("p{id}"), record, sessions_opened: vec![500], ..Known::default() },
+            )
         };
         Plane([1, 2, 3].map(known).into())
     }
