@@ -54,7 +54,7 @@ pub(crate) fn any_attempt_reports_is_found() {
         "any-attempt-reports",
         "sessions",
         1..=20,
-        &["counts as done", "goes on", "after Execution", "must not be"],
+        &["counts as done", "goes on", "after Execution", "must not be", "panicked"],
     );
 }
 

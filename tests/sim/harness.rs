@@ -15,7 +15,7 @@ pub(crate) fn main(tests: &[Test]) -> ExitCode {
         Some("run") => return run_one(&args),
         Some("torture") => {
             let minutes = number(&args, "--minutes").unwrap_or(10);
-            return super::torture::run(number(&args, "--seed").unwrap_or(1), minutes);
+            return super::torture::run(number(&args, "--seed").unwrap_or(1), minutes, text(&args, "--plan"));
         }
         _ => {}
     }

@@ -6,31 +6,63 @@ use std::sync::Arc;
 use rand::Rng;
 use rand::rngs::StdRng;
 use rscaler_raft::command::{Command, Reply, StartRun, StartStep, What};
-use rscaler_raft::model::{Cause, OnFailure, RunId, Scope, Target, TaskState};
+use rscaler_raft::model::{Cause, OnFailure, RunId, Scope, Target, Task, TaskState};
 use rscaler_raft::state::State;
 
 use super::asking::Asking;
 use super::chance;
 use super::objects::{self, name, node};
-use super::work::Ledger;
+use super::work::{Ledger, true_ending};
 use super::world::World;
 
 /// How many runs are being started at once.
 const STARTING_MAX: usize = 2;
 
+/// What may happen to a task if its executor is lost.
+#[derive(Clone, Copy)]
+struct Promise {
+    /// Another peer follows it to its end.
+    is_command: bool,
+    may_repeat: bool,
+}
+
+/// How many tasks there are.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Tasks {
+    pub(crate) all: u64,
+    pub(crate) lost: u64,
+    /// Those that were started more than once.
+    pub(crate) repeated: u64,
+}
+
+impl Tasks {
+    pub(crate) fn count(state: &State, ledger: &Ledger) -> Tasks {
+        let mut tasks = Tasks::default();
+        for task in state.tasks_before(None) {
+            tasks.all += 1;
+            tasks.lost += u64::from(task.state == TaskState::Lost);
+            tasks.repeated += u64::from(ledger.of(task.id).iter().filter(|one| !one.is_attached).count() > 1);
+        }
+        tasks
+    }
+}
+
 /// Starts runs and checks their tasks.
 pub(crate) struct Jobs {
     chance: StdRng,
-    starting: Vec<(Asking, bool)>,
-    /// Acknowledged runs, and whether their tasks may be repeated.
-    started: BTreeMap<RunId, bool>,
+    /// Whether no peer dies, so that every task must run exactly once and end with its true result.
+    is_strict: bool,
+    starting: Vec<(Asking, Promise)>,
+    /// Acknowledged runs.
+    started: BTreeMap<RunId, Promise>,
     problem: Option<String>,
 }
 
 impl Jobs {
-    pub(crate) fn new(seed: u64) -> Jobs {
+    pub(crate) fn new(seed: u64, is_strict: bool) -> Jobs {
         Jobs {
             chance: chance::source(seed, "jobs"),
+            is_strict,
             starting: Vec::new(),
             started: BTreeMap::new(),
             problem: None,
@@ -41,29 +73,33 @@ impl Jobs {
     pub(crate) fn step(&mut self, world: &World) {
         self.collect(world);
         if self.starting.len() < STARTING_MAX && self.chance.random_ratio(1, 150) {
-            let is_repeatable = self.chance.random_bool(0.5);
+            let promise = Promise {
+                is_command: self.chance.random_bool(0.4),
+                may_repeat: self.chance.random_bool(0.5),
+            };
+            let kind = if promise.is_command { objects::command() } else { objects::fabric() };
             let target = node(self.chance.random_range(0..objects::NODES));
             let start = StartRun {
                 scope: Scope { cluster: None, node: Some(name(&target)) },
                 steps: vec![StartStep {
-                    what: What::Inline(Arc::new(objects::action(is_repeatable))),
+                    what: What::Inline(Arc::new(objects::action(kind, promise.may_repeat))),
                     target: Target::Node,
                     on_failure: OnFailure::Stop,
                     with: Default::default(),
                 }],
             };
-            self.starting.push((Asking::new(Command::StartRun(start), &mut self.chance), is_repeatable));
+            self.starting.push((Asking::new(Command::StartRun(start), &mut self.chance), promise));
         }
     }
 
     /// Collects answers.
     pub(crate) fn collect(&mut self, world: &World) {
         let starting = std::mem::take(&mut self.starting);
-        for (mut asking, is_repeatable) in starting {
+        for (mut asking, promise) in starting {
             match asking.step(world, &mut self.chance) {
-                None => self.starting.push((asking, is_repeatable)),
+                None => self.starting.push((asking, promise)),
                 Some(Ok(Reply::Run(run))) => {
-                    if self.started.insert(run, is_repeatable).is_some() {
+                    if self.started.insert(run, promise).is_some() {
                         self.problem = Some(format!("two requests were answered with run {run}"));
                     }
                 }
@@ -97,26 +133,30 @@ impl Jobs {
         if let Some(double) = by_people.iter().find(|run| !self.started.contains_key(run)) {
             return Err(format!("run {double} was started by nobody, or twice"));
         }
-        for task in state.tasks_before(None) {
-            let executions = ledger.of(task.id);
-            let may_repeat = self.started.get(&task.run).copied().unwrap_or(true);
-            if !may_repeat && executions.len() > 1 {
-                return Err(format!("task {} must not be repeated, and was: {executions:?}", task.id));
-            }
-            if task.state == TaskState::Succeeded
-                && !executions.iter().any(|execution| execution.attempt == task.attempt && execution.is_done)
-            {
-                return Err(format!(
-                    "task {} counts as done in attempt {}, which was not: {executions:?}",
-                    task.id, task.attempt
-                ));
-            }
-            if may_repeat && task.state != TaskState::Succeeded {
-                return Err(format!("task {} ended as {:?}: {:?}", task.id, task.state, task.reason));
-            }
-            if task.state == TaskState::Failed {
-                return Err(format!("task {} failed, which none does: {:?}", task.id, task.reason));
-            }
+        state.tasks_before(None).try_for_each(|task| self.check(task, ledger))
+    }
+
+    fn check(&self, task: &Task, ledger: &Ledger) -> Result<(), String> {
+        let Task { id, attempt, state, reason, history, .. } = task;
+        let executions = ledger.of(*id);
+        let of_trigger = Promise { is_command: true, may_repeat: true };
+        let promise = self.started.get(&task.run).copied().unwrap_or(of_trigger);
+        let starts = executions.iter().filter(|execution| !execution.is_attached).count();
+        if starts > 1 && (self.is_strict || !promise.may_repeat) {
+            return Err(format!("task {id} must not be repeated, and was: {executions:?}, {history:?}"));
+        }
+        if *state == TaskState::Lost && !(self.is_strict || promise.is_command || promise.may_repeat) {
+            return Ok(());
+        }
+        let code = true_ending(*id).exit_code;
+        let true_state = if code == Some(0) { TaskState::Succeeded } else { TaskState::Failed };
+        if (*state, task.exit_code) != (true_state, code) {
+            return Err(format!("task {id} ended as {state:?}: {reason:?}, {executions:?}, {history:?}"));
+        }
+        if !executions.iter().any(|execution| execution.attempt == *attempt && execution.is_done) {
+            return Err(format!(
+                "task {id} counts as done in attempt {attempt}, which was not: {executions:?}"
+            ));
         }
         Ok(())
     }

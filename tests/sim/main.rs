@@ -13,6 +13,7 @@
 //! cargo test --test sim -- run --seed 7        repeats one run exactly; SIM_TRACE=1 prints its events,
 //!                                              SIM_LOG=debug the peers' logs
 //! scripts/torture --simulation --minutes 60     many runs
+//! scripts/torture --simulation --stalls         many runs whose only faults are stalls and starvation
 //! ```
 #![allow(clippy::unwrap_used, missing_docs)]
 
@@ -28,6 +29,7 @@ mod clock;
 mod faults;
 mod harness;
 mod jobs;
+mod late;
 mod log;
 mod members;
 mod nemesis;
@@ -36,6 +38,7 @@ mod objects;
 mod peer;
 mod scenario;
 mod spikes;
+mod stalls;
 mod tests;
 mod torture;
 mod trace;

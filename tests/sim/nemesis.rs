@@ -10,6 +10,7 @@ use tokio::time::Instant;
 use super::faults::{DiskFault, FaultPlan};
 use super::members::Replacement;
 use super::net::Weather;
+use super::stalls::Stalls;
 use super::world::World;
 use super::{chance, clock, trace};
 
@@ -44,6 +45,19 @@ pub(crate) enum Fault {
     ForgetVote,
     /// All disks are slow for a while, so that a power failure meets writes that are not synced.
     SlowDisks,
+    /// The leader, any peer, a majority or all do not run for 1 to 30 s.
+    Stall,
+    /// They run only for some ms at a time.
+    Starve,
+    /// A peer is frozen or cut off for about as long as the others wait for it.
+    Silence,
+}
+
+impl Fault {
+    /// Whether no task may be lost through it.
+    pub(crate) fn is_harmless(self) -> bool {
+        matches!(self, Fault::Stall | Fault::Starve)
+    }
 }
 
 /// All faults, each with its share in per cent.
@@ -67,6 +81,8 @@ pub(crate) const ALL: &[(Fault, u32)] = &[
     (Fault::Transfer, 4),
     (Fault::Replace, 4),
     (Fault::LoseLog, 2),
+    (Fault::Stall, 2),
+    (Fault::Starve, 2),
 ];
 
 enum Undo {
@@ -97,28 +113,38 @@ pub(crate) struct Nemesis {
     faults: Vec<(Fault, u32)>,
     next: u64,
     every: u64,
+    /// No fault begins after this time.
+    last: u64,
     undo: Vec<(u64, Undo)>,
     replacement: Option<Replacement>,
     replaced: usize,
     awaited_vote: Option<AwaitedVote>,
-    /// The faults that were caused.
+    pub(crate) stalls: Stalls,
+    /// The other faults that were caused.
     pub(crate) done: Vec<Fault>,
 }
 
 impl Nemesis {
-    /// Causes random faults from this list, about every `every` ms.
-    pub(crate) fn new(seed: u64, faults: &[(Fault, u32)], every: u64) -> Nemesis {
+    /// Causes random faults from this list, about every `every` ms, for `ms`.
+    pub(crate) fn new(seed: u64, faults: &[(Fault, u32)], every: u64, ms: u64) -> Nemesis {
         Nemesis {
             chance: chance::source(seed, "nemesis"),
             faults: faults.to_vec(),
             next: clock::now() + every,
             every,
+            last: clock::now() + ms,
             undo: Vec::new(),
             replacement: None,
             replaced: 0,
             awaited_vote: None,
+            stalls: Stalls::new(seed),
             done: Vec::new(),
         }
+    }
+
+    /// Whether its time is over, and no stall is under way.
+    pub(crate) fn is_done(&self) -> bool {
+        clock::now() >= self.last && !self.stalls.is_busy()
     }
 
     /// Starts and ends the faults that are due.
@@ -130,6 +156,7 @@ impl Nemesis {
         }
         self.replace(world);
         self.forget_vote(world);
+        self.stalls.step(world);
         // A process that can't continue exits, and is started again.
         let failed: Vec<u64> = world
             .hosts
@@ -148,7 +175,7 @@ impl Nemesis {
             world.kill(host, false);
             self.later(500..3000, Undo::Start(host));
         }
-        if now >= self.next {
+        if now >= self.next && now < self.last {
             self.next = now + self.chance.random_range(self.every / 4..=self.every * 2);
             let all: u32 = self.faults.iter().map(|(_, share)| share).sum();
             let mut drawn = self.chance.random_range(0..all);
@@ -171,6 +198,9 @@ impl Nemesis {
         let ids: Vec<u64> = world.hosts.keys().copied().collect();
         for id in ids {
             self.undo(world, Undo::Calm(id));
+            if let Some(process) = world.hosts.get_mut(&id).and_then(|host| host.process.as_mut()) {
+                process.thaw(clock::now());
+            }
             let process = world.hosts[&id].process.as_ref();
             if process.is_some_and(|process| process.has_failed() || process.is_ending()) {
                 world.kill(id, false);
@@ -251,8 +281,23 @@ impl Nemesis {
         let any = ids[self.chance.random_range(0..ids.len())];
         let leader = world.leader().unwrap_or(any);
         trace::told(&format!("fault {fault:?} {any} {leader}"));
-        self.done.push(fault);
+        if !fault.is_harmless() {
+            self.done.push(fault);
+        }
         match fault {
+            Fault::Stall => self.stalls.stall(world),
+            Fault::Starve => self.stalls.starve(world),
+            Fault::Silence => {
+                let ms = self.chance.random_range(33_000..48_000);
+                if self.chance.random_bool(0.5) {
+                    return world.freeze(any, clock::now() + ms);
+                }
+                for other in ids.iter().filter(|id| **id != any) {
+                    world.net.cut(any, *other);
+                    world.net.cut(*other, any);
+                }
+                self.later(ms..ms + 1, Undo::Heal);
+            }
             Fault::Kill => self.kill(world, any, false),
             Fault::KillLeader => self.kill(world, leader, false),
             Fault::PowerLoss => self.kill(world, any, true),
@@ -266,13 +311,7 @@ impl Nemesis {
                     process.shut_down();
                 }
             }
-            Fault::Freeze => {
-                let (now, ms) = (clock::now(), self.chance.random_range(50..4000));
-                if let Some(process) = world.hosts.get_mut(&any).and_then(|host| host.process.as_mut()) {
-                    process.stop_until(now + ms, now);
-                    world.common.ledger.freeze(any, now + ms);
-                }
-            }
+            Fault::Freeze => world.freeze(any, clock::now() + self.chance.random_range(50..4000)),
             Fault::CutLeaderOff => {
                 for other in ids.iter().filter(|id| **id != leader) {
                     world.net.cut(leader, *other);

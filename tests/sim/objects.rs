@@ -7,8 +7,8 @@ use std::time::Duration;
 use rscaler_raft::command::{Change, Command, Expect};
 use rscaler_raft::model::{
     Action, ActionKind, Aggregate, Cluster, ClusterSelector, CommandAction, Condition, Counter,
-    CounterSource, Credential, HostKeyPolicy, Matching, Name, NoData, Node, OnExecutorLoss, OnFailure,
-    Operator, Per, Retry, RetryOn, Sealed, Spec, Spread, SshProfile, Step, Target, Trigger, Value,
+    CounterSource, Credential, FabricAction, HostKeyPolicy, Matching, Name, NoData, Node, OnExecutorLoss,
+    OnFailure, Operator, Per, Retry, RetryOn, Sealed, Spec, Spread, SshProfile, Step, Target, Trigger, Value,
 };
 
 /// The number of nodes.
@@ -25,18 +25,32 @@ pub(crate) fn node(nth: u64) -> String {
     format!("n{nth}")
 }
 
-/// A command. `is_repeatable` tells whether it is repeated if its executor is lost.
-pub(crate) fn action(is_repeatable: bool) -> Action {
-    let command = CommandAction {
+/// A command, which runs on its node.
+pub(crate) fn command() -> ActionKind {
+    ActionKind::Command(CommandAction {
         script: Value::Inline("true".to_string()),
         args: Vec::new(),
         env: BTreeMap::new(),
         stdin: None,
         sudo: false,
-    };
+    })
+}
+
+/// A Fabric task, which runs on its peer.
+pub(crate) fn fabric() -> ActionKind {
+    ActionKind::Fabric(FabricAction {
+        fabfile: Value::Inline("def deploy(): pass".to_string()),
+        tasks: vec!["deploy".to_string()],
+        files: Vec::new(),
+        network: false,
+    })
+}
+
+/// `is_repeatable` tells whether the action is repeated if its executor is lost.
+pub(crate) fn action(kind: ActionKind, is_repeatable: bool) -> Action {
     Action {
-        kind: ActionKind::Command(command),
-        timeout: Duration::from_secs(20),
+        kind,
+        timeout: Duration::from_secs(120),
         retry: Retry {
             attempts: 1,
             backoff: Duration::from_millis(200),
@@ -109,7 +123,7 @@ pub(crate) fn all() -> Command {
         put("web", Spec::Cluster(Cluster::default())),
         put("ops", Spec::SshProfile(Box::new(profile))),
         put("load", Spec::Counter(Arc::new(counter))),
-        put("tidy", Spec::Action(Arc::new(action(true)))),
+        put("tidy", Spec::Action(Arc::new(action(command(), true)))),
     ];
     for nth in 0..NODES {
         let spec = Node {

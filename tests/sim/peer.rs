@@ -199,11 +199,12 @@ impl Process {
         match self.stopped {
             Some((until, _)) if now < until => return,
             Some((_, since)) => {
-                // The clocks advanced while it was frozen.
+                // The clocks advanced while it was frozen. The last millisecond follows below.
                 self.stopped = None;
-                self.own_ms += now - since;
+                let passed_ms = now - since - 1;
+                self.own_ms += passed_ms;
                 clock::enter(wall_error_ms, self.own_ms);
-                let passed = Duration::from_millis(now - since);
+                let passed = Duration::from_millis(passed_ms);
                 self.runtime.block_on(async { tokio::time::advance(passed).await });
             }
             None => {}
@@ -242,7 +243,13 @@ impl Process {
 
     /// Freezes the process until this time, like SIGSTOP.
     pub(crate) fn stop_until(&mut self, until: u64, now: u64) {
-        self.stopped = Some((until, now));
+        let (earlier, since) = self.stopped.unwrap_or((0, now));
+        self.stopped = Some((until.max(earlier), since));
+    }
+
+    /// Lets a frozen process continue.
+    pub(crate) fn thaw(&mut self, now: u64) {
+        self.stopped = self.stopped.map(|(until, since)| (until.min(now), since));
     }
 
     /// Runs a future in the process.

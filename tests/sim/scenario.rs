@@ -1,19 +1,19 @@
 //! A complete run: a control plane, a workload, faults and the final checks.
 
 use super::clients::Clients;
-use super::jobs::Jobs;
+use super::jobs::{Jobs, Tasks};
 use super::nemesis::{ALL, Fault, Nemesis};
 use super::spikes::Spikes;
 use super::world::{Setup, World};
-use super::{chance, clock, objects, trace};
+use super::{chance, clock, late, objects, trace};
 
 /// How long peers may take to agree after the last fault, in ms. A connection that transfers a snapshot and has lost a frame is
 /// closed after 20 s.
 const CONVERGENCE_MS: u64 = 30_000;
 /// How long clients may then wait for answers. This is longer than their own time limit.
 const ANSWERS_MS: u64 = 15_000;
-/// How long tasks may then take. A lost task waits for its deadline and for the control plane's time limit.
-const TASKS_MS: u64 = 60_000;
+/// How long tasks may then take. Those of a silent peer wait until its session ends.
+const TASKS_MS: u64 = 90_000;
 
 /// The result of a run.
 #[derive(Clone, Debug)]
@@ -21,11 +21,14 @@ pub(crate) struct Report {
     pub(crate) problem: Option<String>,
     pub(crate) world_ms: u64,
     pub(crate) faults: usize,
+    pub(crate) stalls: u64,
+    pub(crate) starvations: u64,
     pub(crate) terms: usize,
     pub(crate) entries: u64,
     pub(crate) digests: usize,
     pub(crate) done: u64,
     pub(crate) unknown: u64,
+    pub(crate) tasks: Tasks,
     pub(crate) executions: usize,
     pub(crate) samples: usize,
     pub(crate) firings: usize,
@@ -40,12 +43,17 @@ impl Report {
     pub(crate) fn line(&self) -> String {
         let figures = [
             ("simulated-ms", self.world_ms),
-            ("faults", self.faults as u64),
+            ("stalls", self.stalls),
+            ("starvations", self.starvations),
+            ("other-faults", self.faults as u64),
             ("terms", self.terms as u64),
             ("entries", self.entries),
             ("digests-compared", self.digests as u64),
             ("operations", self.done),
             ("operations-unknown", self.unknown),
+            ("tasks", self.tasks.all),
+            ("tasks-lost", self.tasks.lost),
+            ("tasks-repeated", self.tasks.repeated),
             ("executions", self.executions as u64),
             ("samples", self.samples as u64),
             ("firings", self.firings as u64),
@@ -98,6 +106,10 @@ impl Plan {
             "five" => Plan { setup: Setup { voters: 5, ..Setup::default() }, ..Plan::default() },
             "clocks" => Plan { faults: CLOCKS, fault_every: 1000, ..Plan::default() },
             "sessions" => Plan { faults: SESSIONS, fault_every: 1500, ..Plan::default() },
+            "stalls" => Plan { faults: STALLS, fault_every: 600, clients: 2, ms: 60_000, ..Plan::default() },
+            "silences" => {
+                Plan { faults: SILENCES, fault_every: 8000, clients: 2, ms: 70_000, ..Plan::default() }
+            }
             _ => return None,
         })
     }
@@ -112,6 +124,8 @@ const ELECTIONS: &[(Fault, u32)] = &[
     (Fault::KillLeader, 3),
     (Fault::Transfer, 2),
 ];
+const STALLS: &[(Fault, u32)] = &[(Fault::Stall, 5), (Fault::Starve, 1)];
+const SILENCES: &[(Fault, u32)] = &[(Fault::Silence, 2), (Fault::Kill, 1), (Fault::Transfer, 1)];
 const CLOCKS: &[(Fault, u32)] = &[
     (Fault::ClockLeap, 10),
     (Fault::WrongClock, 3),
@@ -147,12 +161,11 @@ fn run_here(seed: u64, plan: Plan) -> Report {
     }
     let mut work = Workload {
         clients: Clients::new(seed, plan.clients),
-        jobs: Jobs::new(seed),
+        jobs: Jobs::new(seed, plan.faults.iter().all(|(fault, _)| fault.is_harmless())),
         spikes: Spikes::new(seed),
     };
-    let mut nemesis = Nemesis::new(seed, plan.faults, plan.fault_every);
-    let end = clock::now() + plan.ms;
-    while clock::now() < end && world.problem.is_none() {
+    let mut nemesis = Nemesis::new(seed, plan.faults, plan.fault_every, plan.ms);
+    while !nemesis.is_done() && world.problem.is_none() {
         nemesis.step(&mut world);
         work.step(&world);
         world.step();
@@ -174,11 +187,16 @@ fn run_here(seed: u64, plan: Plan) -> Report {
             0
         }
     };
+    let inside = world.hosts.values().find_map(|host| host.inside());
+    let tasks = inside.map(|inside| inside.handle.read(|state| Tasks::count(state, world.ledger())));
     let (frames, lost) = world.net.figures();
     let (events, digest) = trace::end();
     Report {
         world_ms: clock::now(),
         faults: nemesis.done.len(),
+        stalls: nemesis.stalls.stalls,
+        starvations: nemesis.stalls.starvations,
+        tasks: tasks.unwrap_or_default(),
         terms: world.checks.terms(),
         entries: world.checks.last_committed(),
         digests: world.checks.digests(),
@@ -207,6 +225,7 @@ impl Workload {
         self.clients.step(world);
         self.jobs.step(world);
         self.spikes.step(world);
+        late::step(world);
     }
 
     /// Waits until everything is answered, all peers have applied the same entries, and all tasks have ended.

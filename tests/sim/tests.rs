@@ -10,6 +10,7 @@ pub(crate) const ALL: &[Test] = &[
     ("nothing_is_lost_whatever_fails", whatever_fails),
     ("nothing_is_lost_where_power_fails", where_power_fails),
     ("work_is_done_once_where_sessions_break", where_sessions_break),
+    ("no_task_is_lost_where_peers_stall_or_starve", where_peers_stall),
     ("clocks_that_leap_by_weeks_mislead_nobody", clocks_leap),
     ("five_peers_survive_too", five_peers),
     ("the_same_seed_is_the_same_run", same_seed),
@@ -59,6 +60,10 @@ fn where_power_fails() {
 
 fn where_sessions_break() {
     survive("sessions", 1..=4);
+}
+
+fn where_peers_stall() {
+    survive("stalls", 1..=2);
 }
 
 fn clocks_leap() {

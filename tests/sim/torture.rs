@@ -6,15 +6,22 @@ use std::time::{Duration, Instant};
 use super::harness::run_apart;
 use super::scenario::Report;
 
+/// The plans that take turns, unless one is chosen.
+const PLANS: [&str; 8] = ["all", "all", "stalls", "silences", "all", "all", "all", "all"];
+
 /// Runs seeds for this many minutes, starting with `first`, two at a time.
-pub(crate) fn run(first: u64, minutes: u64) -> ExitCode {
+pub(crate) fn run(first: u64, minutes: u64, chosen: Option<&str>) -> ExitCode {
+    let plan_of = |seed: u64| chosen.unwrap_or(PLANS[seed as usize % PLANS.len()]).to_string();
     let begun = Instant::now();
     let until = begun + Duration::from_secs(minutes * 60);
     let mut total = Total::default();
     let mut next = first;
     while Instant::now() < until {
-        let threads: Vec<_> =
-            (next..next + 2).map(|seed| (seed, std::thread::spawn(move || run_apart(seed, &[])))).collect();
+        let start = |seed| {
+            let plan = plan_of(seed);
+            (seed, std::thread::spawn(move || run_apart(seed, &["--plan", &plan])))
+        };
+        let threads: Vec<_> = (next..next + 2).map(start).collect();
         next += 2;
         for (seed, thread) in threads {
             let said = thread.join().unwrap_or_else(|_| Err("it panicked".to_string()));
@@ -29,6 +36,9 @@ pub(crate) fn run(first: u64, minutes: u64) -> ExitCode {
         }
     }
     total.print(first, next, begun.elapsed());
+    for (seed, _) in &total.failed {
+        println!("  again, exactly: scripts/torture --simulation --seed {seed} --plan {}", plan_of(*seed));
+    }
     if total.failed.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
@@ -56,8 +66,5 @@ impl Total {
             println!("{name:<28} {sum:>14}");
         }
         println!("{:<28} {:>14}", "seeds that failed", self.failed.len());
-        for (seed, _) in &self.failed {
-            println!("  again, exactly: scripts/torture --simulation --seed {seed}");
-        }
     }
 }

@@ -17,6 +17,21 @@ use tokio_util::sync::CancellationToken;
 use super::{clock, trace};
 
 const TASKS_MAX: u32 = 16;
+/// The time between two steps of a task, in ms.
+const STEP_MS: u64 = 70;
+
+/// The true result of a task. Some fail, so that a result that was only guessed is found.
+pub(crate) fn true_ending(task: TaskId) -> Ending {
+    if task.0.is_multiple_of(7) {
+        ending(EndingResult::Failed, Some(3))
+    } else {
+        ending(EndingResult::Succeeded, Some(0))
+    }
+}
+
+fn ending(result: EndingResult, exit_code: Option<i32>) -> Ending {
+    Ending { result, exit_code, reason: None, added_node: None }
+}
 
 /// The signals that stop the futures in a process.
 pub(crate) struct Stops {
@@ -32,7 +47,7 @@ pub(crate) fn start(handle: &Handle, ledger: &Arc<Ledger>) -> Stops {
         renew_every: Duration::from_millis(400),
         election_timeout: rscaler_raft::consensus::Timers::default().election_timeout(),
         capabilities: Capabilities {
-            work: ["ssh".to_string()].into(),
+            work: [Capabilities::SSH, Capabilities::PYTHON].map(str::to_string).into(),
             tasks_max: TASKS_MAX,
             version: "0".to_string(),
         },
@@ -54,6 +69,8 @@ pub(crate) fn start(handle: &Handle, ledger: &Arc<Ledger>) -> Stops {
 #[derive(Default)]
 pub(crate) struct Ledger {
     entries: Mutex<BTreeMap<TaskId, Vec<Execution>>>,
+    /// When each command ends on its node, whatever happens to the peer that started it.
+    markers: Mutex<BTreeMap<TaskId, u64>>,
     problems: Mutex<Vec<String>>,
     /// Until when a peer is frozen. The tasks that it had started continue meanwhile, because it only notices afterwards that
     /// it should have stopped them.
@@ -67,7 +84,10 @@ const NOTICE_MS: u64 = 150;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Execution {
     pub(crate) peer: u64,
+    pub(crate) session: u64,
     pub(crate) attempt: u32,
+    /// Whether it only follows a command that an earlier attempt has started.
+    pub(crate) is_attached: bool,
     /// When it last did something.
     pub(crate) acted: u64,
     /// When it ended, by itself or with its process.
@@ -78,7 +98,7 @@ pub(crate) struct Execution {
 impl Ledger {
     /// Records that a peer is frozen until this time.
     pub(crate) fn freeze(&self, peer: u64, until: u64) {
-        self.frozen.lock().insert(peer, until);
+        self.frozen.lock().entry(peer).and_modify(|known| *known = until.max(*known)).or_insert(until);
     }
 
     /// Whether a peer has noticed the current time.
@@ -86,8 +106,9 @@ impl Ledger {
         self.frozen.lock().get(&peer).is_none_or(|until| clock::now() > until + NOTICE_MS)
     }
 
-    fn begin(&self, task: TaskId, peer: u64, attempt: u32) -> usize {
+    fn begin(&self, task: TaskId, peer: u64, session: u64, attempt: u32) -> usize {
         let now = clock::now();
+        let is_attached = self.markers.lock().contains_key(&task);
         let mut entries = self.entries.lock();
         let executions = entries.entry(task).or_default();
         if let Some(other) =
@@ -103,7 +124,15 @@ impl Ledger {
             ));
         }
         trace::told(&format!("task {task} attempt {attempt} begins on {peer}"));
-        executions.push(Execution { peer, attempt, acted: now, ended: None, is_done: false });
+        executions.push(Execution {
+            peer,
+            session,
+            attempt,
+            is_attached,
+            acted: now,
+            ended: None,
+            is_done: false,
+        });
         executions.len() - 1
     }
 
@@ -169,16 +198,31 @@ impl Executor<ActionKind> for SimExecutor {
         if let ActionKind::Pause(pause) = action {
             return PauseExecutor.execute(pause, work).await;
         }
+        if !work.may_act().await {
+            return ending(EndingResult::HandedBack, None);
+        }
         let task = work.task.id;
-        let nth = self.ledger.begin(task, self.peer, work.task.attempt);
+        let session = work.task.executor.map_or(0, |executor| executor.session);
+        let nth = self.ledger.begin(task, self.peer, session, work.task.attempt);
         let mut going = Going { ledger: &self.ledger, task, nth, is_done: false };
         // The duration depends only on the task, not on the peer.
         let steps = 1 + task.0 % 23;
-        for _ in 0..steps {
-            tokio::time::sleep(Duration::from_millis(70)).await;
-            self.ledger.act(task, nth);
+        if let ActionKind::Command(_) = action {
+            let ends = *self.ledger.markers.lock().entry(task).or_insert(clock::now() + steps * STEP_MS);
+            while clock::now() < ends {
+                tokio::time::sleep(Duration::from_millis(STEP_MS)).await;
+            }
+        } else {
+            for step in 1..=steps {
+                tokio::time::sleep(Duration::from_millis(STEP_MS)).await;
+                // Now and then the script opens another channel to its node.
+                if step.is_multiple_of(5) && !work.may_act().await {
+                    return ending(EndingResult::Unknown, None);
+                }
+                self.ledger.act(task, nth);
+            }
         }
         going.is_done = true;
-        Ending { result: EndingResult::Succeeded, exit_code: Some(0), reason: None, added_node: None }
+        true_ending(task)
     }
 }

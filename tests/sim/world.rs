@@ -286,6 +286,14 @@ impl World {
         }
     }
 
+    /// Freezes the process of a host until this time, like SIGSTOP.
+    pub(crate) fn freeze(&mut self, host: u64, until: u64) {
+        if let Some(process) = self.hosts.get_mut(&host).and_then(|host| host.process.as_mut()) {
+            process.stop_until(until, clock::now());
+            self.common.ledger.freeze(host, until);
+        }
+    }
+
     /// The record of all executions of tasks.
     pub(crate) fn ledger(&self) -> &work::Ledger {
         &self.common.ledger

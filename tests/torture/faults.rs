@@ -4,6 +4,7 @@ mod clocks;
 mod disks;
 mod links;
 mod members;
+mod stalls;
 
 use std::time::{Duration, Instant};
 
@@ -77,6 +78,10 @@ pub(crate) enum Fault {
     Mixed,
     /// The clocks of peers run at speeds that differ by up to a fifth.
     ClockRate,
+    /// The leader, any peer, a majority or all are frozen with SIGSTOP for 1 to 30 s.
+    Stall,
+    /// They run only for some ms at a time.
+    Starve,
 }
 
 /// All faults with their names on the command line.
@@ -110,6 +115,8 @@ pub(crate) const FAULTS: &[(&str, Fault)] = &[
     ("mixed", Fault::Mixed),
     ("clock-jump", Fault::ClockJump),
     ("clock-rate", Fault::ClockRate),
+    ("stall", Fault::Stall),
+    ("starve", Fault::Starve),
 ];
 
 const MIXED: &[Fault] = &[
@@ -158,6 +165,11 @@ impl Fault {
     /// Whether the fault is repeated without a pause.
     pub(crate) fn is_relentless(self) -> bool {
         self == Fault::Firings
+    }
+
+    /// Whether no peer dies or is silent for long, so that every task must run exactly once and end with its true result.
+    pub(crate) fn is_harmless(self) -> bool {
+        matches!(self, Fault::None | Fault::PauseLeader | Fault::PauseAny | Fault::Stall | Fault::Starve)
     }
 
     /// Whether peers may end by themselves.
@@ -239,6 +251,8 @@ impl Fault {
                 plane.peers[0].note(&format!("---- {}", any.name()));
                 Box::pin(any.strike(plane, rng)).await?;
             }
+            Fault::Stall => stalls::stall(plane, rng).await,
+            Fault::Starve => stalls::starve(plane, rng).await,
             Fault::ClockJump => clocks::jump(plane, rng, time).await?,
             Fault::ClockRate => clocks::rate(plane, rng, time).await?,
         }

@@ -83,13 +83,18 @@ fn effects(rounds: &[&Round]) -> String {
         rounds.iter().flat_map(|round| round.effects.takeovers.iter().copied()).collect();
     takeovers.sort();
     let fired = |of: fn(&Fired) -> usize| rounds.iter().map(|round| of(&round.fired)).sum::<usize>();
+    let struck = |fault| {
+        rounds.iter().filter(|round| round.setup.fault == fault).map(|round| round.gaps.len()).sum::<usize>()
+    };
     format!(
-        "tasks: {} succeeded, {} lost with their executor, {} failed, {} begun again as they may, {} attempts lost \
+        "stalls: {}, starvations: {}\ntasks: {} ended with their true result, {} lost with their executor, {} ended otherwise, {} begun again as they may, {} attempts lost \
          with an executor that nobody had disturbed; taken over {} times, ms \
          from kill -9: p50 {}, p99 {}, max {}\ntriggers: {} fired, {} acted, {} lost with their executor\n",
-        sum(|effects| effects.succeeded),
+        struck(Fault::Stall),
+        struck(Fault::Starve),
+        sum(|effects| effects.ended_truly),
         sum(|effects| effects.lost),
-        sum(|effects| effects.failed),
+        sum(|effects| effects.ended_otherwise),
         sum(|effects| effects.repeated),
         sum(|effects| effects.undisturbed.len() as u64),
         takeovers.len(),

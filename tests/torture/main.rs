@@ -107,7 +107,8 @@ fn programme(arguments: &[String]) -> bool {
         }
         let Some(fault) = waiting.pop() else { break };
         let peers = asked.peers.unwrap_or(if order.random_bool(0.3) { 5 } else { 3 });
-        let setup = Setup { seed, peers, fault, time: Duration::from_secs(25), triggers: fault.triggers() };
+        let time = Duration::from_secs(if fault == Fault::Stall { 75 } else { 25 });
+        let setup = Setup { seed, peers, fault, time, triggers: fault.triggers() };
         let round = runtime.block_on(round::run(setup));
         println!(
             "seed {seed}, {peers} peers, {}: {} operations, {} unknown, {} violations, {:.0} s",

@@ -88,7 +88,7 @@ pub(crate) async fn run(setup: Setup) -> Round {
     judged.add(sets.judge(&plane).await);
     let (beats, longest_silence) = beats::judge(&plane, fleet.hosts.len(), begun_ms).await;
     judged.add(beats);
-    let mut effects = tasks.judge(&plane, &fleet).await;
+    let mut effects = tasks.judge(&plane, &fleet, fault.is_harmless()).await;
     judged.add(std::mem::take(&mut effects.judged));
     let mut fired = Fired::default();
     if let Some(firings) = firings {

@@ -19,6 +19,7 @@ const TESTS: &[(&str, fn())] = &[
     ("a_leader_whose_clock_leaps_by_weeks_misleads_nobody", a_leader_whose_clock_leaps_misleads_nobody),
     ("what_was_promised_holds_while_peers_are_killed_and_cut_off", || short(Fault::Mixed, 22, 0)),
     ("what_was_promised_holds_while_power_fails_everywhere", || short(Fault::PowerAll, 10, 0)),
+    ("no_task_is_lost_while_peers_stall", || short(Fault::Stall, 8, 0)),
     ("triggers_fire_once_and_at_their_sample_while_leaders_are_killed", || short(Fault::Firings, 10, 60)),
 ];
 

@@ -7,6 +7,7 @@
 //! - Two attempts at a task never run at the same time.
 //! - A task is only reported as lost if its executor was disturbed or has given up its session by itself.
 //! - Every task ends.
+//! - If peers only stall, every task runs exactly once, and ends with the exit code of its script.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -45,6 +46,8 @@ pub(crate) struct Tasks {
 struct Asked {
     token: String,
     may_repeat: bool,
+    /// Some scripts fail, so that a result that was only guessed is found.
+    exit_code: u64,
     /// The id of the run, if it was acknowledged.
     run: Option<u64>,
     /// Whether all attempts to start it were certainly unsuccessful.
@@ -55,9 +58,10 @@ struct Asked {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Effects {
     pub(crate) judged: Judged,
-    pub(crate) succeeded: u64,
+    /// Tasks that ended with the exit code of their script.
+    pub(crate) ended_truly: u64,
     pub(crate) lost: u64,
-    pub(crate) failed: u64,
+    pub(crate) ended_otherwise: u64,
     /// Lost attempts whose executor was not disturbed: when that was, and why the executor gave up its session.
     pub(crate) undisturbed: Vec<String>,
     /// How many tasks started more than once. All of them may be repeated.
@@ -68,7 +72,7 @@ pub(crate) struct Effects {
 }
 
 const SCRIPT: &str =
-    r#"echo "B $1" >> "$RSCALER_DIR/ledger"; sleep 0.$2; echo "E $1" >> "$RSCALER_DIR/ledger""#;
+    r#"echo "B $1" >> "$RSCALER_DIR/ledger"; sleep $2; echo "E $1" >> "$RSCALER_DIR/ledger"; exit $3"#;
 
 impl Tasks {
     /// Starts `count` clients.
@@ -83,8 +87,9 @@ impl Tasks {
         Tasks { clients: clients.collect(), asked }
     }
 
-    /// Waits until all clients and tasks have ended, and checks the results. At this time, all peers agree.
-    pub(crate) async fn judge(self, plane: &Plane, fleet: &Fleet) -> Effects {
+    /// Waits until all clients and tasks have ended, and checks the results. At this time, all peers agree. If it
+    /// `is_strict`, no task may be lost or repeated.
+    pub(crate) async fn judge(self, plane: &Plane, fleet: &Fleet, is_strict: bool) -> Effects {
         for client in self.clients {
             client.await.unwrap();
         }
@@ -102,7 +107,7 @@ impl Tasks {
         for one in &asked {
             let marks = ledger.remove(&one.token).unwrap_or_default();
             let task = one.run.and_then(|run| tasks.get(&run));
-            if let Some(wrong) = judge(one, task, &marks) {
+            if let Some(wrong) = judge(one, task, &marks, is_strict) {
                 let task = task.map(Value::to_string).unwrap_or_default();
                 effects.judged.violations.push(format!("{}: {wrong}; ledger {marks}; {task}", one.token));
             }
@@ -112,9 +117,9 @@ impl Tasks {
             }
             let Some(task) = task else { continue };
             match task["state"].as_str() {
-                Some("succeeded") => effects.succeeded += 1,
+                _ if one.has_true_result(task) => effects.ended_truly += 1,
                 Some("lost") => effects.lost += 1,
-                _ => effects.failed += 1,
+                _ => effects.ended_otherwise += 1,
             }
             effects.look_at_losses(plane, &places, task);
         }
@@ -125,13 +130,20 @@ impl Tasks {
     }
 }
 
+impl Asked {
+    fn has_true_result(&self, task: &Value) -> bool {
+        task["state"] == (if self.exit_code == 0 { "succeeded" } else { "failed" })
+            && task["exit_code"] == self.exit_code
+    }
+}
+
 /// Checks one task. `marks` contains the starts and ends that its scripts have recorded, in order.
-fn judge(asked: &Asked, task: Option<&Value>, marks: &str) -> Option<String> {
+fn judge(asked: &Asked, task: Option<&Value>, marks: &str, is_strict: bool) -> Option<String> {
     let (begun, ended) = (marks.matches('B').count(), marks.matches('E').count());
     if asked.never && begun > 0 {
         return Some("it was said not to have happened, and did".to_string());
     }
-    if begun > 1 && !asked.may_repeat {
+    if begun > 1 && (is_strict || !asked.may_repeat) {
         return Some(format!("it began {begun} times and may not be repeated"));
     }
     // A script that was killed has recorded its start but not its end. If two ran at the same time, one of them would end
@@ -139,8 +151,13 @@ fn judge(asked: &Asked, task: Option<&Value>, marks: &str) -> Option<String> {
     if marks.contains("EE") || marks.starts_with('E') {
         return Some("two attempts ran at a time".to_string());
     }
-    if task.is_some_and(|task| task["state"] == "succeeded") && ended == 0 {
-        return Some("it succeeded and did not run to its end".to_string());
+    let task = task?;
+    let is_true = asked.has_true_result(task);
+    if is_true && ended == 0 {
+        return Some("it has its result and did not run to its end".to_string());
+    }
+    if !is_true && (is_strict || task["state"] == "succeeded") {
+        return Some(format!("it did not end with the exit code {} of its script", asked.exit_code));
     }
     None
 }
@@ -246,8 +263,11 @@ async fn run(
         count += 1;
         let token = format!("t{client_number}-{count}");
         let may_repeat = rng.random_bool(0.5);
-        let args = json!([token, rng.random_range(1..9).to_string()]);
-        let mut one = Asked { token: token.clone(), may_repeat, run: None, never: true };
+        let exit_code: u64 = if rng.random_ratio(1, 7) { 3 } else { 0 };
+        // Some outlast a lease.
+        let tenths = if rng.random_ratio(1, 8) { rng.random_range(20..80) } else { rng.random_range(1..9) };
+        let args = json!([token, format!("{}.{}", tenths / 10, tenths % 10), exit_code.to_string()]);
+        let mut one = Asked { token: token.clone(), may_repeat, exit_code, run: None, never: true };
         let body = if may_repeat {
             let action = json!({
                 "type": "command", "script": SCRIPT, "args": args, "timeout": "20s", "on_executor_loss": "retry",
