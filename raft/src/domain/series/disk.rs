@@ -9,6 +9,8 @@ use super::store::SeriesStore;
 
 /// What a segment needs to find a block, in bytes.
 const INDEX_BYTES: u64 = 20;
+/// What the rows of a series take besides its samples, in bytes.
+const SERIES_BYTES: u64 = 96;
 /// Blocks are added up by periods of this length, in ms. No rollup is shorter.
 const PERIOD_MS: i64 = Resolution::FiveMinutes.width_ms();
 /// Eleven years, which is longer than anything is kept.
@@ -34,13 +36,13 @@ impl DiskUse {
         DiskUse { now: now_ms.div_euclid(PERIOD_MS), by_age: Vec::new(), bytes: 0, next_group: 0 }
     }
 
-    /// The bytes of all blocks and open samples.
+    /// The bytes of all blocks, open samples and names of series.
     pub fn bytes(&self) -> u64 {
         self.bytes
     }
 
     /// The earliest time in ms such that at most `bytes_max` are left if all samples before it are deleted. A block is deleted
-    /// only as a whole, and open samples not at all: if those alone take more, it is the time after the last block. `None` if
+    /// only as a whole, and the open samples of present nodes not at all: if those alone take more, it is the time after the last block. `None` if
     /// everything fits, or if there are no blocks.
     pub fn cut_to(&self, bytes_max: u64) -> Option<i64> {
         let (mut left, mut cut) = (self.bytes, None);
@@ -70,7 +72,13 @@ impl SeriesStore {
     pub fn measure(&self, used: &mut DiskUse) -> bool {
         let groups = self.groups.iter().skip(used.next_group).take(GROUPS_MAX);
         for series in groups.flatten().flat_map(|group| group.slots.iter().flatten()) {
-            used.bytes += series.head.stream().len() as u64;
+            let rows = SERIES_BYTES + (series.head.stream().len() + series.tail.bytes.len()) as u64;
+            if !series.is_former {
+                used.bytes += rows;
+            } else if series.last >= self.kept_since() {
+                // The series is removed with its last sample.
+                used.add_block(series.last, rows);
+            }
             for resolution in Resolution::ALL {
                 let floor = self.floors.of(resolution);
                 for block in series.blocks[resolution.index()].iter().filter(|block| block.end >= floor) {
