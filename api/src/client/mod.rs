@@ -15,6 +15,7 @@ pub mod json;
 mod calls;
 mod failure;
 mod fingerprint;
+mod stall;
 mod stream;
 mod trust;
 
@@ -479,7 +480,12 @@ impl Client {
             request = request.timeout(ANSWER_MAX);
         }
         let begin_max = if call.streams { BEGIN_MAX } else { ANSWER_MAX };
-        match tokio::time::timeout(begin_max, request.send()).await {
+        let sent = tokio::select! {
+            biased;
+            sent = tokio::time::timeout(begin_max, request.send()) => sent,
+            () = self.stands_still(endpoint) => return Tried::Broken("it stands still".to_string()),
+        };
+        match sent {
             Ok(Ok(response)) => {
                 self.note_seen(applied(&response));
                 Tried::Answered(response)

@@ -31,6 +31,22 @@ async fn another_peer_is_asked_when_one_does_not_answer() {
     assert_eq!(client.get::<Resource<Cluster>>(Kind::Cluster, "web").await.unwrap().version, 1);
 }
 
+#[tokio::test]
+async fn a_peer_that_stands_still_is_left_long_before_its_answer_is_overdue() {
+    let fixture = start().await;
+    let still = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let builder = Client::builder().endpoint(format!("http://{}", still.local_addr().unwrap()));
+    let client = builder.endpoint(fixture.url()).token(ADMIN).trust(Trust::Insecure).build().unwrap();
+    client.create(Kind::Cluster, &Resource::draft(name("web"), Cluster::default())).await.unwrap();
+
+    still.set_nonblocking(true).unwrap();
+    assert_eq!(
+        still.incoming().map_while(Result::ok).count(),
+        2,
+        "the request, and the question whether it runs"
+    );
+}
+
 /// Starts a proxy that forwards one request to the peer, and closes the connection before the whole answer is sent.
 async fn gone_while_it_answers(peer: SocketAddr) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
