@@ -11,16 +11,20 @@ use tokio::time::Instant;
 const STEP: Duration = Duration::from_millis(500);
 /// If a timer is this late, the process stood still.
 const LATE: Duration = Duration::from_secs(1);
-/// How long it takes after a stall to read what has arrived.
-pub(crate) const CATCH_UP: Duration = Duration::from_secs(3);
+/// The longest time that it takes after a stall to read what has arrived.
+const CATCH_UP_MAX: Duration = Duration::from_secs(3);
+/// Timers are this late without a stall.
+const JITTER: Duration = Duration::from_millis(30);
 
 /// The time of a [`timeout`] is over.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Elapsed;
 
-/// Whether a timer that was set to `deadline`, and is due now, was held up by a stall.
-pub(crate) fn is_late(deadline: Instant) -> bool {
-    deadline.elapsed() > LATE
+/// How much longer to wait for an answer, if a timer that was set to `deadline` is due now. `None` if it is on time. A timer that
+/// is a little late may have fallen into the end of a long stall.
+pub(crate) fn catch_up(deadline: Instant) -> Option<Duration> {
+    let late = deadline.elapsed();
+    (late > JITTER).then(|| (late * 10).min(CATCH_UP_MAX))
 }
 
 /// Waits until this process has run for `duration`.
@@ -30,17 +34,17 @@ pub(crate) async fn sleep(duration: Duration) {
         let begun = Instant::now();
         let until = begun + left.min(STEP);
         tokio::time::sleep_until(until).await;
-        if !is_late(until) {
+        if until.elapsed() <= LATE {
             left = left.saturating_sub(begun.elapsed());
         }
     }
 }
 
-/// Waits until `deadline`. If that passes during a stall, waits for [`CATCH_UP`] more.
+/// Waits until `deadline`. If that passes during a stall, waits a little longer ([`catch_up`]).
 pub(crate) async fn sleep_until(deadline: Instant) {
     tokio::time::sleep_until(deadline).await;
-    if is_late(deadline) {
-        sleep(CATCH_UP).await;
+    if let Some(more) = catch_up(deadline) {
+        sleep(more).await;
     }
 }
 
@@ -75,7 +79,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_stall_does_not_count() {
         assert_eq!(with_a_stall(timeout(SECOND * 10, pending::<()>())).await, 40);
-        assert_eq!(with_a_stall(sleep_until(Instant::now() + SECOND * 10)).await, 31 + CATCH_UP.as_secs());
+        assert_eq!(with_a_stall(sleep_until(Instant::now() + SECOND * 10)).await, 34);
+        assert_eq!(with_a_stall(sleep_until(Instant::now() + SECOND * 31)).await, 33);
         assert_eq!(with_a_stall(sleep_until(Instant::now() + SECOND * 50)).await, 50);
     }
 }

@@ -103,9 +103,7 @@ impl AttemptRunner {
             place = self.places.acquire_many(takes_place.into()) => place.ok(),
         };
         if self.signals.cancel.is_cancelled() {
-            return self
-                .finish(None, ending(EndingResult::Cancelled, None, self.task.why_cancelled_early()))
-                .await;
+            return self.cancel_early().await;
         }
         let Some(_place) = place.filter(|_| !self.signals.drain.is_cancelled()) else {
             return self
@@ -118,15 +116,33 @@ impl AttemptRunner {
             // Either the task no longer belongs to this peer; then the attempt is revoked. Or the task was cancelled first. The
             // state here may be behind, so the cancellation may not have arrived yet.
             if awake::timeout(CANCEL_TIMEOUT, self.signals.cancel.cancelled()).await.is_ok() {
-                let reason = self.task.why_cancelled_early();
-                self.finish(None, ending(EndingResult::Cancelled, None, reason)).await;
+                self.cancel_early().await;
             }
             return;
         }
         if !self.permit.granted().await {
             return;
         }
-        let work = Work {
+        let work = self.work();
+        let ending = self.carry_out(&work).await;
+        self.finish(Some(&work.output), ending).await;
+    }
+
+    /// Ends a task that was cancelled before this attempt began. What a lost attempt has begun on its node is ended there.
+    async fn cancel_early(&self) {
+        if self.task.lost_attempt().is_none() || !self.action.kind.content().is_resumable() {
+            return self
+                .finish(None, ending(EndingResult::Cancelled, None, self.task.why_cancelled_early()))
+                .await;
+        }
+        let work = self.work();
+        work.cancel.cancel();
+        let ending = self.carry_out(&work).await;
+        self.finish(Some(&work.output), ending).await;
+    }
+
+    fn work(&self) -> Work {
+        Work {
             task: Arc::clone(&self.task),
             action: Arc::clone(&self.action),
             output: OutputSink::new(),
@@ -135,9 +151,7 @@ impl AttemptRunner {
             cancel: CancellationToken::new(),
             deadline: Instant::now() + self.action.timeout,
             permit: self.permit.clone(),
-        };
-        let ending = self.carry_out(&work).await;
-        self.finish(Some(&work.output), ending).await;
+        }
     }
 
     fn reports(&self) -> Reports {

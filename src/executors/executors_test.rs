@@ -367,6 +367,38 @@ async fn a_later_attempt_gets_what_the_command_of_a_dead_executor_prints_and_its
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_command_that_is_cancelled_after_its_executor_died_is_ended_on_its_node() {
+    let (host, world, dispatching) = world().await;
+    let file = host.dir().join("orphan");
+    let task = world.run("web01", command(&long(&file, 900))).await;
+    let pid = until_begun(&world, task, &file).await;
+    die(&host, &world, dispatching).await;
+    world.handle.submit(Actor::System, Command::CancelTask(task)).await.unwrap();
+
+    let _second = dispatch(&world);
+    assert_eq!(world.ended(task).await.state, TaskState::Cancelled);
+    until("the process is gone", || !is_alive(pid), || world.task(task)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_command_that_may_have_got_only_a_part_of_its_input_does_not_count_as_a_success() {
+    let (host, world, dispatching) = world().await;
+    let (file, go) = (host.dir().join("cut"), host.dir().join("go"));
+    world.put("input", Spec::File(File { content: vec![b'x'; 1 << 20].into() })).await;
+    let mut action = command(&waiting(&file, &go, "wc -c"));
+    let ActionKind::Command(parts) = &mut action.kind else { panic!("it is one") };
+    parts.stdin = Some(Value::File(name("input")));
+    let task = world.run("web01", action).await;
+    until_begun(&world, task, &file).await;
+    die(&host, &world, dispatching).await;
+    std::fs::write(go, "").unwrap();
+
+    let _second = dispatch(&world);
+    let ended = world.ended(task).await;
+    assert_eq!((ended.state, ended.exit_code), (TaskState::Lost, Some(0)), "{:?}", ended.reason);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_command_that_its_dead_executor_never_sent_is_started_unless_its_marker_could_be_elsewhere() {
     for (stage, expected) in
         [(None, TaskState::Succeeded), (Some(super::command::VOLATILE_MARKER), TaskState::Lost)]

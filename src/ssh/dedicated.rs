@@ -34,11 +34,15 @@ pub enum ChannelTarget {
 
 impl Pool {
     /// Opens a connection that the pool does not share, through connections of its own to the jump hosts. It is closed when its
-    /// last clone is dropped. Takes at most the `dial_timeout` of the options.
+    /// last clone is dropped. Takes as long as [`Pool::connection`] with `Urgency::Now`.
     ///
     /// # Errors
     /// Like [`Pool::connection`].
     pub async fn dedicated(&self, endpoint: &Arc<Endpoint>) -> Result<Connection, Error> {
+        self.dialer()?.once_recorded(|| self.dial_hops(endpoint)).await
+    }
+
+    async fn dial_hops(&self, endpoint: &Arc<Endpoint>) -> Result<Connection, Error> {
         let dialer = self.dialer()?;
         let limit = dialer.options.dial_timeout;
         let hops: Vec<_> = std::iter::successors(Some(endpoint), |hop| hop.jump.as_ref()).collect();

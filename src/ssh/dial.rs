@@ -34,6 +34,8 @@ const HOSTS_SWEEP: usize = 1024;
 const READ_BUFFER_BYTES: usize = 512;
 /// The maximum number of hosts that are remembered as silent.
 const SILENT_MAX: usize = 100_000;
+/// How often a host is dialled again because its key could not be recorded.
+const RECORD_RETRIES_MAX: u32 = 3;
 
 /// How often to try a server that ends the connection during the handshake.
 const HANG_UPS_MAX: u32 = 4;
@@ -145,6 +147,23 @@ impl Dialer {
             matches!(dialled, Err(Error::Unreachable { .. } | Error::Timeout { .. })),
         );
         dialled
+    }
+
+    /// Connects, and does it again if the key of a new host could not be recorded for a while. That takes a majority of the
+    /// peers, and no server waits in its handshake until they are back from a stall.
+    pub(super) async fn once_recorded<T, F>(&self, connect: impl Fn() -> F) -> Result<T, Error>
+    where
+        F: Future<Output = Result<T, Error>>,
+    {
+        for _ in 0..RECORD_RETRIES_MAX {
+            let connected = connect().await;
+            let is_unrecorded =
+                matches!(connected, Err(Error::HostKey(HostKeyError::RecordUnavailable { .. })));
+            if !is_unrecorded || !self.host_keys.recovers().await {
+                return connected;
+            }
+        }
+        connect().await
     }
 
     fn remember_silence(&self, host: HostPath, is_silent: bool) {

@@ -228,6 +228,7 @@ impl Pool {
     /// Returns the connection to `node`. Dials if there is none, or if the existing one belongs to another endpoint. Concurrent
     /// callers share one dial. Takes at most the `dial_timeout` of the options. Cancel safe: the dial continues for the next
     /// caller. If another caller passes a new endpoint during the dial, all callers get the connection to the new endpoint.
+    /// With [`Urgency::Now`] it also waits until the key of a new host can be recorded, which may take longer.
     ///
     /// # Errors
     /// All but [`Error::ConnectionLost`] and [`Error::Fenced`]; nothing was started.
@@ -237,7 +238,8 @@ impl Pool {
         endpoint: &Arc<Endpoint>,
         urgency: Urgency,
     ) -> Result<Connection, Error> {
-        Shared::connection(&self.0, Key::Node(node.to_owned()), endpoint, urgency, 0).await
+        let connect = || Shared::connection(&self.0, Key::Node(node.to_owned()), endpoint, urgency, 0);
+        if urgency == Urgency::Now { self.0.dialer.once_recorded(connect).await } else { connect().await }
     }
 
     /// [`Connection::run_check`] on the connection of `node`.

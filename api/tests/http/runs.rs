@@ -301,11 +301,12 @@ async fn output_is_text_by_stream_or_in_chunks() {
     // The peer is lost: the control plane adds a line about it to the output.
     let epoch = fixture.handle.read(|state| state.session(rscaler_raft::model::PeerId(1)).unwrap().epoch);
     let close = Command::CloseSession { peer: rscaler_raft::model::PeerId(1), epoch, draining: false };
-    fixture.handle.submit(Actor::System, close).await.unwrap();
+    fixture.handle.submit(Actor::Peer(rscaler_raft::model::PeerId(1)), close).await.unwrap();
     let text = client.output_text(task, None).await.unwrap();
     let tail = String::from_utf8_lossy(&text[9..]).into_owned();
     assert!(tail.starts_with("\n[rscaler: peer solo was lost"), "{tail}");
-    assert_eq!(client.task(task).await.unwrap().state, TaskState::Lost);
+    let task = client.task(task).await.unwrap();
+    assert_eq!((task.history[0].state, task.state), (TaskState::Lost, TaskState::Queued));
 }
 
 #[tokio::test]

@@ -77,7 +77,8 @@ impl History {
             Probe::NeverStarted => Next::Start,
             Probe::Running { .. } => Next::Wait,
             Probe::Finished { epoch, code } => {
-                let is_counted = epoch / STARTS < self.attempt && !self.is_lost(epoch);
+                let is_counted =
+                    Some(epoch) <= self.known || epoch / STARTS < self.attempt && !self.is_lost(epoch);
                 if is_counted || (self.may_repeat && was_ended(code)) {
                     return self.pass(epoch);
                 }
@@ -225,6 +226,13 @@ mod tests {
             [(1, TaskState::Failed, false), (2, TaskState::Queued, false), (3, TaskState::Failed, true)];
         assert_eq!((known(&all[..2]), known(&all)), (Some(47), Some(63)));
         assert_eq!(known(&[(9, TaskState::Failed, false)]), None, "the first may be going on");
+    }
+
+    #[test]
+    fn a_result_is_adopted_only_once() {
+        let past = [(1, TaskState::Lost, true), (2, TaskState::Failed, true), (3, TaskState::Lost, true)];
+        let mut history = History::new(&task(&past), &action(OnExecutorLoss::Fail));
+        assert_eq!(history.after_fence(Probe::Finished { epoch: 16, code: 1 }), Next::Start);
     }
 
     #[test]

@@ -30,7 +30,7 @@ use self::history::History;
 use super::variables::Variables;
 use super::{Executor, Work, ending};
 use crate::inventory::Targets;
-use crate::ssh::exec::{CommandEnd, Finished, OutputPiece, Request, Running};
+use crate::ssh::exec::{CommandEnd, Finished, OutputPiece, Prepared, Request, Running};
 use crate::ssh::{Connection, Endpoint, Error, Pool, Urgency};
 
 /// How long a script has to end between SIGTERM and SIGKILL.
@@ -116,7 +116,7 @@ impl CommandExecutor {
 
 /// The result of starting the script.
 enum Started {
-    Running(Running),
+    Ready(Box<Prepared>),
     Over(Ending),
     /// Start again: the marker has changed what may be done.
     Again,
@@ -150,13 +150,13 @@ impl ScriptAttempt<'_> {
             return ending;
         }
         for start in 0..STARTS_MAX {
-            let running = match self.start(start).await {
-                Started::Running(running) => running,
+            let prepared = match self.start(start).await {
+                Started::Ready(prepared) => prepared,
                 Started::Over(ending) => return ending,
                 Started::Again => continue,
             };
-            let has_volatile_marker = running.has_volatile_marker();
-            match self.follow(running).await {
+            let has_volatile_marker = prepared.has_volatile_marker();
+            match self.follow(prepared.run()).await {
                 // Not a note in the output, which programs read.
                 Ok(Finished { outcome: CommandEnd::Exited(0), left_processes: true, .. }) => {
                     return ending(EndingResult::Succeeded, Some(0), LEFT_IN_BACKGROUND);
@@ -180,7 +180,7 @@ impl ScriptAttempt<'_> {
         ending(EndingResult::Failed, None, "the connection was lost too often before the script started")
     }
 
-    /// Starts the script, unless another attempt's marker prevents it.
+    /// Prepares the start of the script, unless another attempt's marker prevents it.
     async fn start(&mut self, start: u64) -> Started {
         let connection = match self.connect().await {
             Ok(connection) => connection,
@@ -194,16 +194,10 @@ impl ScriptAttempt<'_> {
         let started = tokio::select! {
             biased;
             () = self.work.cancel.cancelled() => return Started::Over(cancelled()),
-            started = async {
-                if !self.work.may_act().await {
-                    // The attempt is being dropped.
-                    std::future::pending::<()>().await;
-                }
-                connection.exec(request).await
-            } => started,
+            started = async { Ok::<_, Error>(self.permit(connection.prepare(request).await?).await) } => started,
         };
         match started {
-            Ok(running) => Started::Running(running),
+            Ok(prepared) => Started::Ready(Box::new(prepared)),
             Err(Error::Fenced { other, state, .. }) => {
                 debug!(node = %self.node, other, state, "an earlier attempt's marker stands in the way");
                 self.resume().await.map_or(Started::Again, Started::Over)
@@ -216,13 +210,20 @@ impl ScriptAttempt<'_> {
         }
     }
 
+    /// Waits until the script may be sent. If that is never, the attempt is about to be dropped.
+    async fn permit(&self, prepared: Prepared) -> Prepared {
+        let is_recorded =
+            !prepared.has_volatile_marker() || self.work.reports.reached(VOLATILE_MARKER.to_string()).await;
+        if !is_recorded || !self.work.may_act().await {
+            std::future::pending::<()>().await;
+        }
+        prepared
+    }
+
     /// Forwards output until the script has ended. Cancels the script if the task is cancelled.
     async fn follow(&self, running: Running) -> Result<Finished, Error> {
         let mut followed = Followed { running, attempt: self };
         let running = &mut followed.running;
-        if running.has_volatile_marker() {
-            self.work.reports.reached(VOLATILE_MARKER.to_string()).await;
-        }
         let mut is_cancelled = false;
         loop {
             tokio::select! {

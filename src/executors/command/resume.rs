@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use rscaler_raft::command::{Ending, EndingResult};
-use rscaler_raft::model::{Kind, Spec, Timestamp};
+use rscaler_raft::model::{ActionKind, Kind, Spec, Timestamp};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tracing::debug;
 
@@ -19,12 +19,16 @@ const SEARCH_OVERTIME: Duration = Duration::from_secs(6);
 /// How long it may take to end a script by way of its marker. This is shorter than the time that an executor has to end after
 /// it was cancelled.
 const END_PATIENCE: Duration = Duration::from_secs(9);
+/// How long it may take to find a script that is to be ended.
+const FIND_TIMEOUT: Duration = Duration::from_secs(5);
 /// The node's own time limit has certainly ended a script this long after the attempt's deadline.
 const NODE_OVERTIME: Duration = Duration::from_secs(60);
 /// How long to read output after the script has ended. A process that it left behind may keep its output open.
 const LAST_OUTPUT: Duration = Duration::from_secs(3);
 /// For how long a missing marker proves that nothing was started. Markers are kept far longer, but hosts are also set up anew.
 const PROOF_MAX: Duration = Duration::from_secs(3600);
+/// This much input is sent in one packet, right behind the script.
+const INPUT_AT_ONCE: usize = 32 << 10;
 /// The exit code of `timeout`.
 const TIMED_OUT: i32 = 124;
 const BY_SIGHUP: i32 = 129;
@@ -77,12 +81,21 @@ impl ScriptAttempt<'_> {
             TIMED_OUT if self.is_overdue() => {
                 Ending { exit_code: Some(code), ..judge(&CommandEnd::TimedOut, self.work) }
             }
+            0 if self.may_lack_input() => {
+                let reason = "the connection was lost, so the script may have got only a part of its input; its exit code was 0";
+                ending(EndingResult::Unknown, Some(0), reason)
+            }
             BY_SIGHUP | BY_SIGPIPE => {
                 let reason = format!("the connection was lost, which ended the script: exit code {code}");
                 ending(EndingResult::Failed, Some(code), reason)
             }
             _ => judge(&CommandEnd::Exited(code), self.work),
         }
+    }
+
+    /// A script takes the end of its connection for the end of its input. Those that copy files and run Puppet check it.
+    fn may_lack_input(&self) -> bool {
+        matches!(self.work.action.kind, ActionKind::Command(_)) && self.request.stdin.len() > INPUT_AT_ONCE
     }
 
     /// Whether the time limit has passed for the script: of this attempt, or of the lost one that it follows.
@@ -144,7 +157,7 @@ impl ScriptAttempt<'_> {
             () = awake::sleep_until(self.work.deadline + SEARCH_OVERTIME) => false,
         };
         if is_cancelled && runs.is_none() {
-            runs = timeout(PROBE_EVERY * 2, self.ask_marker()).await.ok().and_then(|probe| {
+            runs = timeout(FIND_TIMEOUT, self.ask_marker()).await.ok().and_then(|probe| {
                 is_reachable = probe.is_ok();
                 probe.ok()?.epoch()
             });

@@ -24,6 +24,6 @@ impl Connection {
         let request = Request { args, timeout, ..Request::new(script::ATTACH) };
         // It takes no place among the commands of the connection: those that read the marker need them.
         let deadline = Instant::now() + request.start_within;
-        start::begin(self.inner.clone(), request, deadline, None).await
+        start::begin(self.inner.clone(), request, deadline).await
     }
 }

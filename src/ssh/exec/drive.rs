@@ -54,13 +54,7 @@ pub(super) fn spawn(inner: Arc<Inner>, session: Session, request: Request, ready
         stop: None,
     };
     tokio::spawn(drive.run(session, send, finish));
-    Running {
-        output,
-        finished: Some(finished),
-        cancel,
-        address,
-        has_volatile_marker: ready.has_volatile_marker,
-    }
+    Running { output, finished: Some(finished), cancel, address }
 }
 
 struct Drive {
@@ -119,6 +113,8 @@ impl Drive {
         session: &mut Session,
         send: &mpsc::Sender<OutputPiece>,
     ) -> Result<Finished, Error> {
+        // Each deadline is put off only once.
+        let mut put_off = None;
         loop {
             while !self.waiting.is_empty() {
                 match send.try_reserve() {
@@ -139,8 +135,9 @@ impl Drive {
                     self.end(CommandEnd::Cancelled);
                 }
                 () = sleep_until(self.deadline) => {
-                    if awake::is_late(self.deadline) {
-                        self.deadline = Instant::now() + awake::CATCH_UP;
+                    if let Some(more) = awake::catch_up(self.deadline).filter(|_| put_off != Some(self.deadline)) {
+                        self.deadline = Instant::now() + more;
+                        put_off = Some(self.deadline);
                     } else if let Some(result) = self.time_is_over() {
                         return result;
                     }
@@ -255,13 +252,13 @@ async fn signal_with_sudo(inner: Arc<Inner>, signal: &str, group: u32, sudo: Sud
     };
     let sent = timeout(KILL_TIMEOUT, async {
         let soon = Instant::now() + KILL_TIMEOUT / 5;
-        match start::begin(inner.clone(), request.clone(), soon, None).await {
+        match start::begin(inner.clone(), request.clone(), soon).await {
             Ok(running) => running.wait().await,
             // If no session is free, use another connection.
             Err(refused) => {
                 let Some(another) = inner.another().await else { return Err(refused) };
                 let deadline = Instant::now() + KILL_TIMEOUT;
-                let sent = match start::begin(another.clone(), request, deadline, None).await {
+                let sent = match start::begin(another.clone(), request, deadline).await {
                     Ok(running) => running.wait().await,
                     Err(error) => Err(error),
                 };

@@ -12,7 +12,7 @@ use super::super::error::Error;
 /// The markers are in `~/.rscaler`, or in `/var/tmp/rscaler-UID` if the home is full or not writable. They are not in `/tmp` or
 /// `$XDG_RUNTIME_DIR`, because these are emptied by a reboot or the last logout, and a command that had run would then look as
 /// if it had not. Only if both places fail, the marker goes into memory, to `/dev/shm/rscaler-UID`: a full disk is when a command
-/// is needed most. [`super::Running::has_volatile_marker`] tells this. Markers are kept for a week.
+/// is needed most. [`super::Prepared::has_volatile_marker`] tells this. Markers are kept for a week.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fence {
     /// The command: a directory and a name, separated by a slash. Each has 1 to 64 characters from `A-Z a-z 0-9 . _ -` and does

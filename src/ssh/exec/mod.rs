@@ -48,6 +48,7 @@ pub(super) fn fuzz_answers(data: &[u8], nonce: &str) {
 pub(crate) use super::sudo::Sudo;
 pub(super) use end::end;
 pub(crate) use fence::Fence;
+pub(crate) use start::Prepared;
 
 /// The maximum size of a script, and of arguments and environment together.
 const TEXT_BYTES_MAX: usize = 1024 * 1024;
@@ -184,15 +185,9 @@ pub struct Running {
     finished: Option<oneshot::Receiver<Result<Finished, Error>>>,
     cancel: CancellationToken,
     address: String,
-    has_volatile_marker: bool,
 }
 
 impl Running {
-    /// Whether its marker is only in the node's memory. Then [`probe::Probe::NeverStarted`] proves nothing.
-    pub(crate) fn has_volatile_marker(&self) -> bool {
-        self.has_volatile_marker
-    }
-
     /// The next piece of output. `None` if there is no more. Cancel safe.
     pub async fn next(&mut self) -> Option<OutputPiece> {
         self.output.recv().await
@@ -277,7 +272,12 @@ impl Connection {
     ///
     /// Cancel safe: if the future is dropped, nothing is started, or the command is ended.
     pub async fn exec(&self, request: Request) -> Result<Running, Error> {
-        start::start(self, request).await
+        Ok(self.prepare(request).await?.run())
+    }
+
+    /// The part of [`Connection::exec`] that has no effect yet.
+    pub(crate) async fn prepare(&self, request: Request) -> Result<Prepared, Error> {
+        start::prepare(self, request).await
     }
 
     /// Reads from the markers on the node what happened to the command with this `token` ([`Fence`]).

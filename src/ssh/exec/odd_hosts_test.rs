@@ -47,9 +47,9 @@ async fn commands_run_once_while_any_place_has_room_for_their_marker() {
     for (place, is_volatile) in [("~", false), ("/var/tmp", true)] {
         node.run(fill(place)).await;
         let token = token("full");
-        let running = node.connection.exec(fenced("exit 7", &token, 1, None)).await.unwrap();
-        assert_eq!(running.has_volatile_marker(), is_volatile, "{place}");
-        assert_eq!(running.wait().await.unwrap().outcome, CommandEnd::Exited(7));
+        let prepared = node.connection.prepare(fenced("exit 7", &token, 1, None)).await.unwrap();
+        assert_eq!(prepared.has_volatile_marker(), is_volatile, "{place}");
+        assert_eq!(prepared.run().wait().await.unwrap().outcome, CommandEnd::Exited(7));
         assert_eq!(node.connection.probe(&token).await.unwrap(), Probe::Finished { epoch: 1, code: 7 });
         for epoch in [1, 2] {
             let again = node.connection.exec(fenced("exit 7", &token, epoch, None)).await;
@@ -152,6 +152,16 @@ async fn nothing_is_lost_on_dropbear_which_closes_new_sessions_when_others_end()
         }
     }))
     .await;
+
+    for (script, is_warned) in [("sleep 5 &", true), ("exec >/dev/null 2>&1; sleep 5 &", false)] {
+        let running = connection.exec(fenced(script, &token("dropbear"), 1, None)).await.unwrap();
+        let (_, _, stderr) = running.collect(1000).await.unwrap();
+        assert_eq!(
+            String::from_utf8_lossy(&stderr).contains("left in the background"),
+            is_warned,
+            "{script}"
+        );
+    }
 
     let mark = odd_seconds();
     let mut running = connection.exec(Request::new(format!("echo started; sleep {mark}"))).await.unwrap();

@@ -46,7 +46,7 @@ pub(super) async fn probe(connection: &Connection, token: &str) -> Result<Probe,
 /// Like [`probe()`], but does not count as one of the connection's commands.
 pub(super) async fn probe_aside(inner: &Arc<Inner>, token: &str) -> Result<Probe, Error> {
     let deadline = Instant::now() + PROBE_TIMEOUT;
-    answer(inner, start::begin(inner.clone(), request(token)?, deadline, None).await?).await
+    answer(inner, start::begin(inner.clone(), request(token)?, deadline).await?).await
 }
 
 fn request(token: &str) -> Result<Request, Error> {

@@ -32,6 +32,16 @@ const KEEP_PIPES: &str = r#"_k=/proc/$$/fd
 [ -p $_k/1 ] && [ -r $_k/1 ] && [ -p $_k/2 ] && [ -r $_k/2 ] && command exec 8<$_k/1 9<$_k/2 || _k=
 "#;
 
+/// Dropbear closes a session as soon as its shell ends. So the peer can't notice a program that still holds the output open.
+const WARN_OF_BACKGROUND: &str = r#"if [ $_c = 0 ] && { read -r _g </proc/$PPID/comm; } 2>/dev/null && [ "$_g" = dropbear ]; then
+    for _g in /proc/[0-9]*/fd/[12]; do
+      case $_g in /proc/$$/*) continue;; esac
+      [ "$_g" -ef /proc/$$/fd/1 ] || [ "$_g" -ef /proc/$$/fd/2 ] || continue
+      echo 'rscaler: a program that the script left in the background dies when it next prints. To keep it, redirect its output' >&2
+      break
+    done
+  fi"#;
+
 /// If the server's process is gone, keeps the last output in the pipes for ten minutes, or until somebody has read it.
 const KEEP_LAST_OUTPUT: &str = r#"if [ -n "$_k" ] && read -r _g </proc/$$/stat && set -- ${_g##*) } && [ "$2" != "$PPID" ]; then
     cd /; exec sleep 600 </dev/null >/dev/null 2>&1
@@ -119,6 +129,7 @@ if [ -n "$_f" ]; then
   _s=
   while read -r _w _x; do _s=$_w; done <"$_f"
   if [ "$_s" = started ]; then printf 'finished %s\n' "$_c"; else printf 'aborted\n'; _k=; fi >>"$_f"
+  {WARN_OF_BACKGROUND}
   {KEEP_LAST_OUTPUT}
 fi
 exit $_c

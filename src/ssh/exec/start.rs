@@ -20,7 +20,27 @@ use crate::awake;
 /// How many bytes the login may print before the script is ready.
 const NOISE_MAX: usize = 64 * 1024;
 
-pub(super) async fn start(connection: &Connection, mut request: Request) -> Result<Running, Error> {
+/// A command that waits on its node for its script. If this is dropped, nothing is started.
+pub(crate) struct Prepared {
+    inner: Arc<Inner>,
+    session: Session,
+    request: Request,
+    ready: Ready,
+}
+
+impl Prepared {
+    /// Whether its marker is only in the node's memory. Then [`super::probe::Probe::NeverStarted`] proves nothing.
+    pub(crate) fn has_volatile_marker(&self) -> bool {
+        self.ready.has_volatile_marker
+    }
+
+    /// Sends the script.
+    pub(crate) fn run(self) -> Running {
+        drive::spawn(self.inner, self.session, self.request, self.ready)
+    }
+}
+
+pub(super) async fn prepare(connection: &Connection, mut request: Request) -> Result<Prepared, Error> {
     request.validate()?;
     request.script = line_endings::to_unix(&request.script).into_owned();
     let inner = &connection.inner;
@@ -32,53 +52,59 @@ pub(super) async fn start(connection: &Connection, mut request: Request) -> Resu
             return Err(inner.took_too_long(what, request.start_within));
         }
     };
-    begin(inner.clone(), request, deadline, Some(place)).await
+    prepare_in(inner.clone(), request, deadline, Some(place)).await
 }
 
-/// Starts a request with the given place among the connection's commands, or without one. Boxed because it is recursive: ending
-/// a command that runs under sudo needs another command.
+/// Starts a request that takes no place among the connection's commands.
+/// Boxed because it is recursive: ending a command that runs under sudo needs another command.
 pub(super) fn begin(
     inner: Arc<Inner>,
     request: Request,
     deadline: Instant,
-    place: Option<OwnedSemaphorePermit>,
 ) -> Pin<Box<dyn Future<Output = Result<Running, Error>> + Send>> {
-    Box::pin(async move {
-        let within = deadline.saturating_duration_since(Instant::now());
-        let needs_terminal = request.sudo.is_some() && inner.sudo_needs_terminal.load(Ordering::SeqCst);
-        let mut terminal = if needs_terminal { Terminal::Yes } else { Terminal::No };
-        let mut spare = if place.is_some() { inner.spare.take().await } else { None };
-        loop {
-            let mut session = match spare.take() {
-                Some(session) => session,
-                None => inner.open_when_free(&script::command(), deadline).await?,
-            };
-            let mut dialogue = Dialogue::new(&inner, &request, &session);
-            let ready = match awake::timeout(within, dialogue.run(&mut session, terminal)).await {
-                Ok(Err(_)) if terminal == Terminal::No && dialogue.sudo_wants_terminal() => {
-                    terminal = Terminal::AfterRefusal;
-                    continue;
-                }
-                Ok(ready) => ready,
-                Err(_) => Err(inner.login_hangs("a command", dialogue.said(), request.start_within)),
-            };
-            if let Some(place) = place {
-                session.hold(place);
+    Box::pin(async move { Ok(prepare_in(inner, request, deadline, None).await?.run()) })
+}
+
+async fn prepare_in(
+    inner: Arc<Inner>,
+    request: Request,
+    deadline: Instant,
+    place: Option<OwnedSemaphorePermit>,
+) -> Result<Prepared, Error> {
+    let within = deadline.saturating_duration_since(Instant::now());
+    let needs_terminal = request.sudo.is_some() && inner.sudo_needs_terminal.load(Ordering::SeqCst);
+    let mut terminal = if needs_terminal { Terminal::Yes } else { Terminal::No };
+    let mut spare = if place.is_some() { inner.spare.take().await } else { None };
+    loop {
+        let mut session = match spare.take() {
+            Some(session) => session,
+            None => inner.open_when_free(&script::command(), deadline).await?,
+        };
+        let mut dialogue = Dialogue::new(&inner, &request, &session);
+        let ready = match awake::timeout(within, dialogue.run(&mut session, terminal)).await {
+            Ok(Err(_)) if terminal == Terminal::No && dialogue.sudo_wants_terminal() => {
+                terminal = Terminal::AfterRefusal;
+                continue;
             }
-            let ready = ready?;
-            if terminal == Terminal::AfterRefusal {
-                inner.sudo_needs_terminal.store(true, Ordering::SeqCst);
-            }
-            return Ok(drive::spawn(inner, session, request, ready));
+            Ok(ready) => ready,
+            Err(_) => Err(inner.login_hangs("a command", dialogue.said(), request.start_within)),
+        };
+        if let Some(place) = place {
+            session.hold(place);
         }
-    })
+        let ready = ready?;
+        if terminal == Terminal::AfterRefusal {
+            inner.sudo_needs_terminal.store(true, Ordering::SeqCst);
+        }
+        return Ok(Prepared { inner, session, request, ready });
+    }
 }
 
 /// The node waits for the script.
 pub(super) struct Ready {
     /// The process group that must be killed to end it.
     pub(super) group: u32,
-    pub(super) has_volatile_marker: bool,
+    has_volatile_marker: bool,
 }
 
 struct Dialogue<'a> {

@@ -92,6 +92,14 @@ impl State {
         }
     }
 
+    /// A peer that can do a task, whether it has room or not.
+    pub(super) fn any_taker(&self, id: TaskId) -> Option<Executor> {
+        let (_, needs) = self.line_of(id)?;
+        let takers = self.takers();
+        let taker = *able(&takers, |taker| &taker.session.capabilities, &needs).first()?;
+        Some(Executor { peer: taker.candidate.peer, session: taker.session.epoch })
+    }
+
     fn takers(&self) -> Vec<Taker> {
         self.working_sessions()
             .into_iter()

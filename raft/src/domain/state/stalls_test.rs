@@ -104,6 +104,20 @@ fn cancelling_between_two_attempts_does_not_claim_that_nothing_ran() {
 }
 
 #[test]
+fn a_command_that_is_cancelled_while_its_peer_is_away_is_ended_by_another_one() {
+    let (mut driver, first) = with_task(command(|_| ()));
+    driver.begin(1);
+    stall(&mut driver, first.peer, 2_000);
+    driver.apply(Command::CancelTask(TaskId(1))).unwrap();
+    driver.pass(15_000);
+    driver.restart();
+    assert_eq!((driver.task(1).state, driver.task(1).attempt), (TaskState::Assigned, 2));
+    assert!(!driver.report(1, Progress::Started));
+    driver.finish(1, EndingResult::Cancelled);
+    assert_eq!(driver.task(1).state, TaskState::Cancelled);
+}
+
+#[test]
 fn only_its_own_peer_closes_a_live_session() {
     let (mut driver, first) = with_task(command(|_| ()));
     assert_eq!(close(&mut driver, Actor::System, first).unwrap_err().kind, RejectionKind::Stale);

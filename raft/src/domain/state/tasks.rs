@@ -186,6 +186,9 @@ impl State {
         task.question = None;
         task.exit_code = exit_code;
         task.reason = reason;
+        let is_resumable = loss == Loss::Resumable && action.kind.content().is_resumable();
+        // Nobody else would end what it has begun on its node.
+        let needs_ending = is_resumable && began && task.cancel_requested;
         let again = match state {
             _ if task.cancel_requested || action.kind.content().is_interactive() => None,
             // A task that never began can be assigned again at once, but with pauses if this happens again and again.
@@ -194,7 +197,7 @@ impl State {
                 task.losses += 1;
                 let wanted = action.on_executor_loss == OnExecutorLoss::Retry
                     || action.retry.on.contains(&RetryOn::Lost)
-                    || loss == Loss::Resumable && action.kind.content().is_resumable();
+                    || is_resumable;
                 (wanted && task.losses <= Task::LOSSES_MAX).then_some(now.elapsed)
             }
             TaskState::Failed | TaskState::TimedOut => {
@@ -210,6 +213,9 @@ impl State {
             task.not_before = not_before;
         }
         self.index_question(id);
+        if needs_ending && let Some(executor) = self.any_taker(id) {
+            return self.assign(id, executor);
+        }
         match again {
             Some(not_before) => {
                 self.enqueue(id, not_before);
@@ -265,7 +271,9 @@ impl State {
     pub(super) fn lose_tasks(&mut self, session: u64, why: &str, loss: Loss) {
         for task in self.tasks_of_session(session) {
             if task.state == TaskState::Running {
-                self.note(task.id, &format!("{why}; the last second of its output may be missing"));
+                // A stalled session has not reported for much longer.
+                let missing = if loss == Loss::Resumable { "a part" } else { "the last second" };
+                self.note(task.id, &format!("{why}; {missing} of its output may be missing"));
             }
             self.end_attempt(task.id, TaskState::Lost, None, Some(why.to_string()), loss);
         }
@@ -302,6 +310,15 @@ impl State {
                 self.indexes.deadlines.pop_first();
                 continue;
             };
+            let is_stalled = task.executor.is_some_and(|executor| self.stalled.contains(&executor.peer));
+            if is_stalled
+                && task.cancel_requested
+                && self.action_of(id).is_some_and(|action| action.kind.content().is_resumable())
+            {
+                let reason = "it was cancelled while its peer did not answer".to_string();
+                self.end_attempt(id, TaskState::Lost, None, Some(reason), Loss::Resumable);
+                continue;
+            }
             let (state, reason) = if task.cancel_requested {
                 (TaskState::Cancelled, "it was cancelled, and its executor did not confirm")
             } else if task.state == TaskState::Assigned {
