@@ -4,13 +4,16 @@ use async_trait::async_trait;
 use rscaler_raft::command::{Command, Reply};
 use rscaler_raft::handle::Handle;
 use rscaler_raft::model::{self, Actor, Name};
-use rscaler_raft::state::State;
+use rscaler_raft::state::{STALL_GRACE, State};
 use tokio::time::Duration;
 
+use crate::awake;
 use crate::ssh::{HostKeys, HostKeysUnavailable, HostPath};
 
 /// How long to try to record a key. The dial that waits for it has its own time limit.
 const PATIENCE: Duration = Duration::from_secs(5);
+/// The pause before the next look for a leader.
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// The host keys that all peers share. The first key of a host is recorded by compare-and-set, so that two peers that see a new
 /// host at the same time agree on one key.
@@ -55,6 +58,15 @@ impl HostKeys for ReplicatedHostKeys {
             Ok(other) => Err(HostKeysUnavailable(format!("an unexpected answer: {other:?}"))),
             Err(error) => Err(HostKeysUnavailable(error.to_string())),
         }
+    }
+
+    async fn recovers(&self) -> bool {
+        let has_leader = async {
+            while self.handle.linearize().await.is_err() {
+                tokio::time::sleep(RETRY_PAUSE).await;
+            }
+        };
+        awake::timeout(STALL_GRACE, has_leader).await.is_ok()
     }
 
     fn node(&self, host: &HostPath) -> Option<String> {

@@ -19,6 +19,11 @@ pub trait HostKeys: Send + Sync + 'static {
     /// host at the same time, both get the key that was recorded first, and must compare it with the one they saw.
     async fn record_first(&self, host: &HostPath, key: &str) -> Result<Vec<String>, HostKeysUnavailable>;
 
+    /// Waits until keys can be recorded again after a failure. Returns false if that does not happen soon. Cancel safe.
+    async fn recovers(&self) -> bool {
+        false
+    }
+
     /// The name of the node that this host belongs to, if it is known.
     fn node(&self, _: &HostPath) -> Option<String> {
         None

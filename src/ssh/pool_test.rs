@@ -538,6 +538,35 @@ async fn who_loses_the_race_for_the_record_must_match_the_winner() {
     assert!(error.to_string().contains("no leader is known"), "{error}");
 }
 
+/// A store of host keys that is not available until somebody waits for it.
+#[derive(Default)]
+struct Stalled(std::sync::OnceLock<()>);
+
+#[async_trait::async_trait]
+impl HostKeys for Stalled {
+    async fn recorded(&self, _: &HostPath) -> Result<Vec<String>, HostKeysUnavailable> {
+        Ok(Vec::new())
+    }
+
+    async fn record_first(&self, _: &HostPath, key: &str) -> Result<Vec<String>, HostKeysUnavailable> {
+        self.0.get().map(|()| vec![key.to_string()]).ok_or(HostKeysUnavailable("no leader is known".into()))
+    }
+
+    async fn recovers(&self) -> bool {
+        self.0.set(()).is_ok()
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_task_waits_until_the_key_of_a_new_host_can_be_recorded() {
+    let sshd = Sshd::start(Setup::default());
+    let endpoint = Arc::new(sshd.endpoint());
+    let pool = || Pool::new(quick_options(), Arc::new(Stalled::default()));
+    assert!(pool().connection("web01", &endpoint, Urgency::Background).await.is_err());
+    pool().connection("web01", &endpoint, Urgency::Now).await.unwrap();
+    pool().dedicated(&endpoint).await.unwrap();
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn too_many_jump_hosts_are_refused() {
     let pool = Pool::new(quick_options(), Arc::new(MemoryHostKeys::default()));
