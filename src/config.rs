@@ -52,6 +52,11 @@ pub const SETTINGS: &[(&str, &str)] = &[
     ),
     ("python", "Python interpreter for Fabric and Ansible, or `none` [default: the system's]"),
     ("allow_unconfined", "run Fabric and Ansible even if this machine can't confine them [default: false]"),
+    (
+        "script_memory",
+        "memory for one Fabric script or playbook, such as 2GiB [default: half of the machine's]",
+    ),
+    ("script_disk", "disk space for one Fabric script or playbook [default: 8GiB]"),
     ("java_home", "directory of the Java runtime for JMX, or `none` [default: the first that is found]"),
     ("ssh_connect_timeout", "time limit for a TCP connection to a node [default: 5s]"),
     ("ssh_login_timeout", "time limit for the SSH handshake, and again for the login [default: 15s]"),
@@ -104,6 +109,8 @@ pub(crate) struct Config {
     pub python: crate::python::PythonChoice,
     /// Whether scripts run even if they can't be confined.
     pub allow_unconfined: bool,
+    /// The memory and disk space of each script.
+    pub script_limits: crate::confine::Limits,
 }
 
 /// A certificate chain and its key, PEM.
@@ -160,6 +167,7 @@ impl Config {
 
     /// The options for [`crate::server::run`]. `api_url` is where the API is reached.
     pub(crate) fn server_options(&self, api_url: impl Into<String>) -> crate::server::Options {
+        crate::confine::configure(&self.data_dir, self.allow_unconfined, self.script_limits);
         crate::server::Options {
             renew_every: self.renew_every,
             election_timeout: self.timers.election_timeout(),

@@ -116,6 +116,13 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
             ("timeout", |i| field(i, "timeout")),
             ("description", |i| field(i, "description")),
         ],
+        Kind::Project => &[
+            ("name", name),
+            ("repository", |i| field(i, "repository")),
+            ("ref", |i| field(i, "ref")),
+            ("sync", |i| field(i, "sync")),
+            ("age", age),
+        ],
         Kind::Ec2Profile => &[
             ("name", name),
             ("region", |i| field(i, "region")),

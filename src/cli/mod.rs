@@ -30,11 +30,13 @@ mod notifications;
 mod objects;
 mod output;
 mod peers;
+mod projects;
 mod query;
 mod questions;
 mod recover;
 mod run;
 mod runs;
+mod samples;
 mod scale;
 mod schedules;
 mod server;
@@ -114,7 +116,10 @@ enum Command {
     /// List and replay what people did in terminals on nodes
     #[command(subcommand)]
     Sessions(sessions::SessionsCommand),
-    /// Show what files contain, such as the tasks of a Fabric script
+    /// Upload and fetch projects: directories and git repositories that Fabric, Ansible and Puppet run in
+    #[command(subcommand, alias = "project")]
+    Projects(projects::ProjectsCommand),
+    /// Upload files, and show what they contain, such as the tasks of a Fabric script
     #[command(subcommand)]
     Files(files::FilesCommand),
     /// Show the last reading of each counter, and why it failed
@@ -129,6 +134,9 @@ enum Command {
     SshConfig,
     /// Show samples of a counter
     Query(query::QueryArgs),
+    /// Delete samples, and show how much room they take and which removed nodes have some
+    #[command(subcommand)]
+    Samples(samples::SamplesCommand),
     /// Show triggers, run them by hand, and test them against past data
     #[command(subcommand)]
     Trigger(triggers::TriggerCommand),
@@ -212,6 +220,8 @@ enum Command {
         /// Run it as a script: it ends with all its processes when the standard input is closed
         #[arg(long)]
         level: Option<crate::confine::Level>,
+        #[command(flatten)]
+        limits: crate::confine::Limits,
         /// The program and its arguments
         #[arg(last = true, required = true)]
         command: Vec<std::ffi::OsString>,
@@ -276,8 +286,8 @@ enum DemoCommand {
 pub fn main() -> ExitCode {
     complete::answer_shell();
     let cli = Cli::try_parse().unwrap_or_else(|error| with_hint(error).exit());
-    if let Command::Confined { confinement, level, command } = &cli.command {
-        return crate::confine::run(confinement, *level, command);
+    if let Command::Confined { confinement, level, limits, command } = &cli.command {
+        return crate::confine::run(confinement, *level, *limits, command);
     }
     if let Command::FillIn = &cli.command {
         return template::run();
@@ -381,6 +391,9 @@ async fn dispatch(cli: Cli) -> Done {
         Command::Sessions(command) => {
             shown(&connect()?, async |to| sessions::sessions(to, format, command).await).await
         }
+        Command::Projects(command) => {
+            shown(&connect()?, async |to| projects::projects(to, format, command).await).await
+        }
         Command::Files(command) => {
             shown(&connect()?, async |to| files::files(to, format, command).await).await
         }
@@ -413,6 +426,7 @@ async fn dispatch(cli: Cli) -> Done {
         Command::Token(command) => credentials::tokens(&connect()?, format, command).await,
         Command::Secret(command) => credentials::secrets(&connect()?, format, command).await,
         Command::HostKeys(command) => settings::host_keys(&connect()?, format, command).await,
+        Command::Samples(command) => samples::run(&connect()?, format, command).await,
         Command::Settings(command) => settings::settings(&connect()?, format, command).await,
     }
 }

@@ -243,6 +243,20 @@ fn steps(run: &Run) -> String {
 /// Everything that each step of a run does.
 fn details(run: &Run) -> Result<String, Failure> {
     let mut text = String::new();
+    for used in &run.projects {
+        let commit =
+            used.commit.as_ref().map(|hash| format!(", commit {}", printable(hash))).unwrap_or_default();
+        let stale = used
+            .sync_failure
+            .as_ref()
+            .map(|why| format!(", because it could not be fetched: {}", printable(why)));
+        text += &format!(
+            "\nproject {}, version {}{commit}{}\n",
+            used.project,
+            used.version,
+            stale.unwrap_or_default()
+        );
+    }
     for (step, number) in run.steps.iter().zip(1..) {
         let name = step.action.as_ref().map(|name| format!(", {name}")).unwrap_or_default();
         let target = match &step.target {

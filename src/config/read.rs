@@ -185,6 +185,10 @@ impl Layers {
         let java = self.parse("java_home", java).unwrap_or_default();
         let python = self.parse("python", python_choice).unwrap_or_default();
         let allow_unconfined = self.parse("allow_unconfined", boolean).unwrap_or(false);
+        let script_limits = crate::confine::Limits {
+            memory: self.parse("script_memory", script_size),
+            disk: self.parse("script_disk", script_size),
+        };
         if !self.errors.is_empty() {
             return Err(Mistakes(self.errors));
         }
@@ -210,6 +214,7 @@ impl Layers {
             java,
             python,
             allow_unconfined,
+            script_limits,
         })
     }
 
@@ -340,6 +345,15 @@ fn nearest(name: &str) -> Option<&'static str> {
 
 fn boolean(text: &str) -> Result<bool, String> {
     parse_flag(text).ok_or_else(|| format!("`{text}` is neither true nor false"))
+}
+
+fn script_size(text: &str) -> Result<u64, String> {
+    match text.parse::<rscaler_api::types::Size>().map_err(|error| error.to_string())?.0 {
+        bytes if bytes < 16 << 20 => {
+            Err(format!("`{text}` is less than 16MiB, with which no script can start"))
+        }
+        bytes => Ok(bytes),
+    }
 }
 
 /// Parses `none` or the path of a Python interpreter.

@@ -18,8 +18,10 @@
 //!
 //! An older kernel does not enforce all of this. If it has no Landlock at all, the peer logs a warning once.
 //!
-//! That is all for rscaler's own programs. The scripts of tasks get more: see [`Script`] and [`Level`].
+//! That is all for rscaler's own programs. The scripts of tasks get more: see [`Script`], [`Level`] and [`Limits`].
 
+mod home;
+mod limits;
 mod namespaces;
 mod script;
 mod supervisor;
@@ -46,7 +48,10 @@ use rustix::thread::{
 use tokio::process::Command;
 use tracing::warn;
 
-pub(crate) use self::script::{Level, Process, Script, User, best_level, is_exposed, may_run_scripts};
+pub(crate) use self::limits::{Limits, exceeded};
+pub(crate) use self::script::{
+    Level, Process, Script, User, best_level, configure, is_allowed, is_exposed, may_run_scripts,
+};
 
 /// The hidden command of rscaler that confines a program.
 pub const COMMAND: &str = "confined";
@@ -56,8 +61,18 @@ pub(crate) const SELF: &str = "/proc/self/exe";
 /// The Landlock features to request. An older kernel ignores those that it does not know.
 const ABI: ABI = ABI::V6;
 /// Directories of the system that every program can read.
-const SYSTEM: [&str; 9] =
-    ["/bin", "/sbin", "/usr", "/lib", "/lib32", "/lib64", "/nix/store", "/dev/random", "/dev/urandom"];
+const SYSTEM: [&str; 10] = [
+    "/bin",
+    "/sbin",
+    "/usr",
+    "/lib",
+    "/lib32",
+    "/lib64",
+    "/nix/store",
+    "/dev/random",
+    "/dev/urandom",
+    "/dev/zero",
+];
 /// What a program can read about the running machine, unless it has mounts of its own.
 const MACHINE: [&str; 5] = [
     // The target of the symbolic link `/etc/resolv.conf`.
@@ -143,13 +158,11 @@ impl Confinement {
     }
 
     /// Gives up the rights of this thread, and becomes `program`. Returns only if that fails.
-    fn exec(&self, level: Level, user: User, program: &OsStr, arguments: &[OsString]) -> io::Error {
+    fn exec(&self, level: Level, user: User, mut program: std::process::Command) -> io::Error {
         // If memory runs out, the kernel ends this program and not the peer. Not every system allows it.
         let _ = std::fs::write("/proc/self/oom_score_adj", "1000");
-        match self.enter(level, user, program) {
-            Ok(()) => {
-                std::process::Command::new(program).args(arguments).env_remove(script::ONE_THREAD.0).exec()
-            }
+        match self.enter(level, user, program.get_program()) {
+            Ok(()) => program.env_remove(script::ONE_THREAD.0).exec(),
             Err(error) => error,
         }
     }
@@ -227,13 +240,22 @@ pub fn is_supported() -> bool {
 }
 
 /// Runs `command` confined: as a script if it has a `level`, and else in the place of this process.
-pub(crate) fn run(confinement: &Confinement, level: Option<Level>, command: &[OsString]) -> ExitCode {
+pub(crate) fn run(
+    confinement: &Confinement,
+    level: Option<Level>,
+    limits: Limits,
+    command: &[OsString],
+) -> ExitCode {
     let Some((program, arguments)) = command.split_first() else { return ExitCode::from(2) };
     close_on_exec();
-    let why = match level.map(|level| supervisor::run(confinement, level, program, arguments)) {
-        Some(Ok(code)) => return code,
-        Some(Err(error)) => error,
-        None => confinement.exec(Level::Partial, User::nobody(), program, arguments),
+    let mut command = std::process::Command::new(program);
+    command.args(arguments);
+    let why = match level {
+        Some(level) => match supervisor::run(confinement, level, limits, command) {
+            Ok(code) => return code,
+            Err(error) => error,
+        },
+        None => confinement.exec(Level::Partial, User::nobody(), command),
     };
     eprintln!("{} can't be run confined: {why}", program.display());
     ExitCode::from(126)

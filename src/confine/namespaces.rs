@@ -7,11 +7,12 @@ use std::ffi::{CStr, CString};
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
-use std::{env, fs, io, ptr};
+use std::{env, fs, io};
 
 use rustix::fs::Mode;
 use rustix::process::{getegid, geteuid, pivot_root, umask};
 
+use super::home::{HOME, IN_MEMORY};
 use super::{Confinement, ETC, SYSTEM, User, checked, failed, java_settings};
 
 /// Where the new root is put together: a directory that every system has, and from which a script gets nothing.
@@ -32,8 +33,14 @@ pub(super) fn create(confinement: &Confinement) -> io::Result<()> {
     unshare(libc::CLONE_NEWPID | libc::CLONE_NEWIPC | network)
 }
 
-/// Gives this process, which is process 1, mounts of its own. All files keep their paths.
-pub(super) fn change_root(confinement: &Confinement, user: User, program: &Path) -> io::Result<()> {
+/// Gives this process, which is process 1, mounts of its own. All files keep their paths. `/tmp` and the like take
+/// `tmp_bytes` each.
+pub(super) fn change_root(
+    confinement: &Confinement,
+    user: User,
+    program: &Path,
+    tmp_bytes: u64,
+) -> io::Result<()> {
     let (directory, mask) = (env::current_dir()?, umask(Mode::from_raw_mode(0o022)));
     unshare(libc::CLONE_NEWNS)?;
     mount(c"none", "/".as_ref(), libc::MS_REC | libc::MS_PRIVATE)?;
@@ -46,9 +53,19 @@ pub(super) fn change_root(confinement: &Confinement, user: User, program: &Path)
     }
     // OpenSSH, Ansible and Fabric look up the name of their user.
     let (user, group) = user.id().map_or((geteuid().as_raw(), getegid().as_raw()), |id| (id, id));
-    let users = format!("root:x:0:0::/root:/bin/sh\nrscaler:x:{user}:{group}::/nonexistent:/bin/sh\n");
+    let users = format!("root:x:0:0::/root:/bin/sh\nrscaler:x:{user}:{group}::{HOME}:/bin/sh\n");
     fs::write(inside("/etc/passwd"), users)?;
     fs::write(inside("/etc/group"), format!("root:x:0:\nrscaler:x:{group}:\n"))?;
+    // These come first, because what the script is given may be below them.
+    for path in IN_MEMORY {
+        let owner =
+            if path == HOME { format!("mode=700,uid={user},gid={group}") } else { "mode=1777".to_string() };
+        let options =
+            CString::new(format!("size={tmp_bytes},nr_inodes={},{owner}", tmp_bytes / 8192 + 1024))?;
+        fs::create_dir_all(inside(path))?;
+        mount_with(c"tmpfs", &inside(path), libc::MS_NOSUID | libc::MS_NODEV, &options)
+            .map_err(failed(path))?;
+    }
 
     let java = java_settings();
     let system = SYSTEM.into_iter().chain(ETC).chain(["/dev/null"]).map(Path::new);
@@ -56,9 +73,17 @@ pub(super) fn change_root(confinement: &Confinement, user: User, program: &Path)
     for path in system.chain(given).chain([program]).filter(|path| path.exists()) {
         expose(path).map_err(failed(path.display()))?;
     }
-    set_attributes(NEW_ROOT.as_ref(), libc::MOUNT_ATTR_RDONLY | libc::MOUNT_ATTR_NOSUID, 0)?;
+    set_attributes(
+        NEW_ROOT.as_ref(),
+        libc::AT_RECURSIVE,
+        libc::MOUNT_ATTR_RDONLY | libc::MOUNT_ATTR_NOSUID,
+        0,
+    )?;
+    for path in IN_MEMORY {
+        set_attributes(&inside(path), 0, 0, libc::MOUNT_ATTR_RDONLY).map_err(failed(path))?;
+    }
     for path in &confinement.write {
-        set_attributes(&inside(path.canonicalize()?), 0, libc::MOUNT_ATTR_RDONLY)
+        set_attributes(&inside(path.canonicalize()?), libc::AT_RECURSIVE, 0, libc::MOUNT_ATTR_RDONLY)
             .map_err(failed(path.display()))?;
     }
     mount(c"proc", &inside("/proc"), libc::MS_NOSUID | libc::MS_NODEV | libc::MS_NOEXEC)
@@ -116,13 +141,19 @@ fn unshare(namespaces: libc::c_int) -> io::Result<()> {
 
 /// `source` is a path to bind, or the type of a new file system.
 fn mount(source: &CStr, target: &Path, flags: libc::c_ulong) -> io::Result<()> {
-    let target = c_path(target)?;
-    // SAFETY: the names are C strings, and the options may be null.
-    checked(unsafe { libc::mount(source.as_ptr(), target.as_ptr(), source.as_ptr(), flags, ptr::null()) })
+    mount_with(source, target, flags, c"")
 }
 
-/// Changes a mount and all below it.
-fn set_attributes(path: &Path, set: u64, clear: u64) -> io::Result<()> {
+fn mount_with(source: &CStr, target: &Path, flags: libc::c_ulong, options: &CStr) -> io::Result<()> {
+    let target = c_path(target)?;
+    // SAFETY: the names and the options are C strings.
+    checked(unsafe {
+        libc::mount(source.as_ptr(), target.as_ptr(), source.as_ptr(), flags, options.as_ptr().cast())
+    })
+}
+
+/// Changes a mount, and with the flag `AT_RECURSIVE` all below it.
+fn set_attributes(path: &Path, flags: libc::c_int, set: u64, clear: u64) -> io::Result<()> {
     let path = c_path(path)?;
     let change = libc::mount_attr { attr_set: set, attr_clr: clear, propagation: 0, userns_fd: 0 };
     // SAFETY: these are the arguments of mount_setattr(2), which only reads them.
@@ -131,7 +162,7 @@ fn set_attributes(path: &Path, set: u64, clear: u64) -> io::Result<()> {
             libc::SYS_mount_setattr,
             libc::AT_FDCWD,
             path.as_ptr(),
-            libc::AT_RECURSIVE,
+            flags,
             &raw const change,
             size_of_val(&change),
         )

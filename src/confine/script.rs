@@ -5,13 +5,13 @@ use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::sync::LazyLock;
+use std::sync::{LazyLock, OnceLock};
 
 use rustix::process::geteuid;
 use tokio::process::{Child, Command};
 use tracing::warn;
 
-use super::{Confinement, SELF, SYSTEM};
+use super::{Confinement, Limits, SELF, SYSTEM};
 
 /// The variable that keeps jemalloc from starting a thread. A process with threads can't create a user namespace.
 pub(super) const ONE_THREAD: (&str, &str) = ("_RJEM_MALLOC_CONF", "background_thread:false");
@@ -29,6 +29,25 @@ static BEST: LazyLock<(Level, String)> = LazyLock::new(|| {
     }
 });
 
+/// What the settings of the peer say about scripts.
+static SETTINGS: OnceLock<Settings> = OnceLock::new();
+
+struct Settings {
+    limits: Limits,
+    allow_unconfined: bool,
+    is_exposed: bool,
+}
+
+/// Takes over the settings of the peer, for all scripts of this process.
+pub(crate) fn configure(data_dir: &Path, allow_unconfined: bool, limits: Limits) {
+    SETTINGS.get_or_init(|| Settings { limits, allow_unconfined, is_exposed: is_exposed(data_dir) });
+}
+
+/// Like [`may_run_scripts`], with the settings of the peer and without warnings.
+pub(crate) fn is_allowed() -> bool {
+    SETTINGS.get().is_some_and(|it| it.allow_unconfined || !it.is_exposed && BEST.0 != Level::Partial)
+}
+
 /// How well a script is confined. If a part of its level fails, the script does not start.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
 #[value(rename_all = "verbatim")]
@@ -44,6 +63,11 @@ pub(crate) enum Level {
 impl Level {
     fn command(self, confinement: &Confinement, program: &Path) -> std::process::Command {
         let mut command = confinement.runner(SELF.as_ref());
+        let limits = SETTINGS.get().map_or_else(Limits::default, |settings| settings.limits);
+        command.args(limits.memory.map(|bytes| format!("--memory={bytes}")));
+        command.args(limits.disk.map(|bytes| format!("--disk={bytes}")));
+        // The supervisor may have to make the script's home there.
+        command.envs(std::env::var_os("TMPDIR").map(|directory| ("TMPDIR", directory)));
         command.arg(format!("--level={self:?}")).arg("--").arg(program).env(ONE_THREAD.0, ONE_THREAD.1);
         // A signal to the peer's group, such as Ctrl-C, must not end the supervisor before the script.
         command.process_group(0);

@@ -7,46 +7,57 @@
 //! Only the script gives up its rights, so it can neither signal nor inspect the other two. When init ends, the kernel kills all
 //! processes of its namespace. Without namespaces, the supervisor inherits and kills them.
 
-use std::ffi::{OsStr, OsString};
 use std::os::fd::{AsRawFd, RawFd};
-use std::process::ExitCode;
+use std::process::{Command, ExitCode};
 use std::{fs, io};
 
+use rustix::fs::Mode;
 use rustix::process::{
     Pid, PidfdFlags, Resource, Signal, WaitOptions, getpid, kill_process, pidfd_open, set_child_subreaper,
-    setsid, wait,
+    setsid, umask, wait,
 };
 
-use super::{Confinement, Level, User, checked, failed, limit, namespaces};
+use super::home::{Home, IN_MEMORY};
+use super::limits::{Exceeded, Meter};
+use super::{Confinement, Level, Limits, User, checked, failed, limit, namespaces};
 
 /// How many processes and threads a script may have. Fabric needs about five for each node.
 const PROCESSES_MAX: u64 = 4096;
-/// How often ended processes that had lost their parent are reaped.
-const REAP_EVERY_MS: i32 = 1000;
+/// How often the script is measured, and ended processes that had lost their parent are reaped.
+const CHECK_EVERY_MS: i32 = 250;
 const STDIN: RawFd = 0;
 
 /// Returns the exit code of the script. This process must have only one thread.
 pub(super) fn run(
     confinement: &Confinement,
     level: Level,
-    program: &OsStr,
-    arguments: &[OsString],
+    limits: Limits,
+    mut program: Command,
 ) -> io::Result<ExitCode> {
     let user = User::of_script(level, std::process::id());
     set_child_subreaper(Some(getpid()))?;
     if level == Level::Namespaces {
         namespaces::create(confinement).map_err(failed("creating namespaces"))?;
     }
+    // Init sees too little of the machine to work out the default.
+    let limits = Limits { memory: Some(limits.memory_bytes()), ..limits };
+    let home = Home::create(level, user).map_err(failed("creating its home"))?;
+    let mut with_home = confinement.clone();
+    with_home.write.extend(home.directories());
     if let Some(child) = fork()? {
-        // If there is an init, that watches the input.
-        let code = watch(child, (level != Level::Namespaces).then_some(STDIN));
+        // If there is an init, that watches the script.
+        let code =
+            watch(child, (level != Level::Namespaces).then(|| Meter::new(limits, with_home.write, &[])));
         kill_descendants();
+        home.delete();
         return code;
     }
     if level == Level::Namespaces {
-        namespaces::change_root(confinement, user, program.as_ref()).map_err(failed("mounting"))?;
+        let tmp_bytes = (limits.memory_bytes() / 2).min(limits.disk_bytes());
+        namespaces::change_root(confinement, user, program.get_program().as_ref(), tmp_bytes)
+            .map_err(failed("mounting"))?;
         if let Some(script) = fork()? {
-            let code = watch(script, Some(STDIN));
+            let code = watch(script, Some(Meter::new(limits, confinement.write.clone(), &IN_MEMORY)));
             kill_namespace();
             return code;
         }
@@ -57,7 +68,10 @@ pub(super) fn run(
     if level == Level::Namespaces || user.id().is_some() {
         limit(Resource::Nproc, PROCESSES_MAX)?;
     }
-    Err(confinement.exec(level, user, program, arguments))
+    // What it makes and copies to nodes gets the usual permissions, not those of the peer's own files.
+    umask(Mode::from_raw_mode(0o022));
+    program.envs(home.variables());
+    Err(with_home.exec(level, user, program))
 }
 
 /// Returns `None` in the child.
@@ -68,9 +82,11 @@ fn fork() -> io::Result<Option<Pid>> {
     checked(child).map(|()| Pid::from_raw(child))
 }
 
-/// Waits until `child` ends, or the other end of `input` is closed.
+/// Waits until `child` ends. With a `meter`, the child is the script: the wait also ends if it exceeds a limit, or the other end of
+/// the standard input is closed.
 #[allow(unsafe_code, reason = "the standard library has no poll")]
-fn watch(child: Pid, input: Option<RawFd>) -> io::Result<ExitCode> {
+fn watch(child: Pid, mut meter: Option<Meter>) -> io::Result<ExitCode> {
+    let input = meter.is_some().then_some(STDIN);
     // An old kernel has no such files. Then the end is noticed at the next reaping.
     let ended = pidfd_open(child, PidfdFlags::empty());
     let ended = ended.as_ref().map_or(-1, AsRawFd::as_raw_fd);
@@ -82,15 +98,20 @@ fn watch(child: Pid, input: Option<RawFd>) -> io::Result<ExitCode> {
             revents: 0,
         });
         // SAFETY: the array has two entries.
-        checked(unsafe { libc::poll(files.as_mut_ptr(), 2, REAP_EVERY_MS) })?;
+        checked(unsafe { libc::poll(files.as_mut_ptr(), 2, CHECK_EVERY_MS) })?;
         if files[0].revents != 0 {
             return Ok(ExitCode::FAILURE);
         }
         while let Some((process, status)) = wait(WaitOptions::NOHANG)? {
             if process == child {
                 let code = status.exit_status().or(status.terminating_signal().map(|signal| 128 + signal));
+                // The peer must not take the script's own code for a limit.
+                let code = code.filter(|code| meter.is_none() || Exceeded::of_code(*code).is_none());
                 return Ok(code.map_or(ExitCode::FAILURE, |code| ExitCode::from(code as u8)));
             }
+        }
+        if let Some(Err(exceeded)) = meter.as_mut().map(Meter::check) {
+            return Ok(ExitCode::from(exceeded as u8));
         }
     }
 }

@@ -12,18 +12,26 @@ use super::Work;
 
 /// How many names of files that are not kept are told.
 const TOLD_MAX: usize = 5;
-/// The home directory that Fabric scripts get in their own one begins with this.
-const HOME: &[u8] = b".home-";
 /// How many files and directories are looked at.
-const LOOKED_AT_MAX: usize = 10_000;
+const LOOKED_AT_MAX: usize = 100_000;
 
 /// Keeps the files below the directory `below` of `root` with the task. `root` itself belongs to this peer; everything below it may
 /// belong to scripts, which can replace files and directories by links to files of this peer.
 pub(super) async fn keep_files(root: &Path, below: &Path, work: &Work) {
+    keep_files_if(root, below, work, |_| true).await;
+}
+
+/// Like [`keep_files`], for those that `is_wanted` chooses by their path from `below`.
+pub(super) async fn keep_files_if(
+    root: &Path,
+    below: &Path,
+    work: &Work,
+    is_wanted: impl Fn(&Path) -> bool + Send + 'static,
+) {
     let (root, below) = (root.to_path_buf(), below.to_path_buf());
     let found = tokio::task::spawn_blocking({
         let directory = root.join(&below);
-        move || find(&directory)
+        move || find(&directory).into_iter().filter(|path| is_wanted(path)).collect::<Vec<_>>()
     });
     let mut refused = Vec::new();
     let (mut kept, mut left) = (0, TaskFile::BYTES_PER_TASK_MAX);
@@ -75,8 +83,7 @@ fn find(directory: &Path) -> Vec<PathBuf> {
                 return found;
             }
             let (path, Ok(known)) = (entry.path(), entry.metadata()) else { continue };
-            let is_home = next == directory && entry.file_name().as_encoded_bytes().starts_with(HOME);
-            if known.is_dir() && !is_home {
+            if known.is_dir() {
                 directories.push(path);
             } else if known.is_file() {
                 found.push(path.strip_prefix(directory).unwrap_or(&path).to_path_buf());
@@ -116,8 +123,6 @@ mod tests {
         std::fs::write(secret.path().join("key"), "secret").unwrap();
         let at = |name: &str| own.path().join("work").join(name);
         std::fs::create_dir_all(at("web01/log")).unwrap();
-        std::fs::create_dir_all(at(".home-1")).unwrap();
-        std::fs::write(at(".home-1/x"), "x").unwrap();
         std::fs::write(at("web01/log/.env"), "text").unwrap();
         std::fs::write(at("a"), "x").unwrap();
         symlink(secret.path().join("key"), at("b")).unwrap();

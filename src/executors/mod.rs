@@ -9,8 +9,8 @@
 //!
 //! Nothing polls: a task starts when the log entry that assigned it to this peer is applied here. An executor makes one
 //! attempt, with one deadline and bounded output. It keeps no state and does not retry; the control plane decides about retries
-//! when it applies the reports. Nothing runs before the control plane has accepted `Started`, and everything stops when the
-//! lease is over.
+//! when it applies the reports. Nothing runs before the control plane has accepted `Started`, and nothing new begins without a
+//! valid lease. Work in progress goes on until the session is over.
 //!
 //! For a new kind of action, add an [`Executor`] and its lines in [`Executors`]. If a command can do the work, as in `copy.rs`,
 //! build that command instead.
@@ -24,18 +24,24 @@ mod control;
 mod copy;
 mod data_lines;
 mod dispatch;
+mod download;
 pub(crate) mod fabric;
+mod inspection;
+mod installs;
 mod jmx_invoke;
 mod kept_files;
 mod machines;
 pub(crate) mod messages;
 mod output;
 mod pause;
+mod projects;
 mod prompts;
 mod puppet;
 mod report;
+mod requirements;
 mod temporary;
 mod terminal;
+mod tree;
 mod variables;
 mod workspace;
 
@@ -44,12 +50,13 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use rscaler_raft::command::{Ending, EndingResult};
 use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Action, ActionKind, Task};
+use rscaler_raft::model::{Action, ActionKind, Task, Tool};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::inventory::{JvmTargets, Targets};
 use crate::jvm::Jvms;
+use crate::lease::Permit;
 use crate::providers::Providers;
 use crate::python::Python;
 use crate::ssh::Pool;
@@ -88,6 +95,14 @@ pub struct Work {
     pub cancel: CancellationToken,
     /// When the attempt's time is over.
     pub deadline: Instant,
+    permit: Permit,
+}
+
+impl Work {
+    /// Waits until this peer may begin another effect. False if its session is over. Cancel safe.
+    pub async fn may_act(&self) -> bool {
+        self.permit.granted().await
+    }
 }
 
 /// The parts of a peer that executors work with.
@@ -108,9 +123,11 @@ pub(crate) struct Executors {
     jmx_invoke: jmx_invoke::JmxInvokeExecutor,
     fabric: fabric::FabricExecutor,
     ansible: ansible::AnsibleExecutor,
+    puppet: puppet::PuppetExecutor,
     add_node: add_node::AddNodeExecutor,
     machines: machines::MachineExecutor,
     messages: messages::MessageExecutor,
+    projects: projects::ProjectExecutor,
     terminals: Arc<Terminals>,
 }
 
@@ -126,9 +143,14 @@ impl Executors {
                 pool.clone(),
                 python.clone(),
             ),
+            puppet: puppet::PuppetExecutor::new(
+                command::CommandExecutor::new(handle.clone(), targets.clone(), pool.clone()),
+                python.clone(),
+            ),
             ansible: ansible::AnsibleExecutor::new(handle.clone(), targets.clone(), pool.clone(), python),
             add_node: add_node::AddNodeExecutor::new(handle.clone(), targets.clone(), pool.clone()),
             messages: messages::MessageExecutor(handle.clone()),
+            projects: projects::ProjectExecutor::new(handle.clone()),
             machines: machines::MachineExecutor::new(handle, targets, pool, providers),
             terminals,
         }
@@ -144,7 +166,7 @@ impl Executor<ActionKind> for Executors {
             ActionKind::JmxInvoke(action) => self.jmx_invoke.execute(action, work).await,
             ActionKind::Copy(action) => self.command.execute(&copy::command(action, &work.task), work).await,
             ActionKind::Fabric(action) => self.fabric.execute(action, work).await,
-            ActionKind::Puppet(action) => self.command.execute(action, work).await,
+            ActionKind::Puppet(action) => self.puppet.execute(action, work).await,
             ActionKind::Ansible(action) => self.ansible.execute(action, work).await,
             ActionKind::AddNode(action) => self.add_node.execute(action, work).await,
             ActionKind::Terminal(action) => self.terminals.execute(action, work).await,
@@ -152,6 +174,15 @@ impl Executor<ActionKind> for Executors {
             ActionKind::RemoveNode(action) => self.machines.execute(action, work).await,
             ActionKind::Webhook(action) => self.messages.execute(action, work).await,
             ActionKind::Email(action) => self.messages.execute(action, work).await,
+            ActionKind::SyncProject(action) => self.projects.execute(action, work).await,
+            ActionKind::InProject(action) => {
+                match (self.projects.prepare(&action.project, work).await, &action.tool) {
+                    (Err(ended), _) => ended,
+                    (Ok(()), Tool::Fabric(action)) => self.fabric.execute(action, work).await,
+                    (Ok(()), Tool::Ansible(action)) => self.ansible.execute(action, work).await,
+                    (Ok(()), Tool::Puppet(action)) => self.puppet.execute(action, work).await,
+                }
+            }
         };
         match &work.action.spread.health {
             Some(health) if ended.result == EndingResult::Succeeded => {

@@ -42,7 +42,7 @@ pub(super) fn clear(directory: &Path) -> bool {
 }
 
 /// Deletes what a script has left. The standard library does that recursively, so a deep tree would overflow this peer's stack.
-fn delete(directory: &Path) {
+pub(super) fn delete(directory: &Path) {
     let remove = || run(Command::new("rm").args(["-rf", "--"]).arg(directory));
     if remove() {
         return;

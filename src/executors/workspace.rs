@@ -1,19 +1,27 @@
-//! A temporary directory for a script that runs on this peer, with the files that its action names.
+//! A temporary directory for a script that runs on this peer, with its project and the files that its action names.
 //!
 //! ```text
 //! DIR/files/    the script, and its other files next to it; it can only read them
-//! DIR/work/     where it may write
+//! DIR/work/     where it may write; its copies of `files` are here
+//! DIR/staging/  copies that are being made
 //! DIR/gateways/ the sockets of its jobs, if it has several
 //! ```
 
 use std::fs::Permissions;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
 
+use anyhow::{Context, bail};
 use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Name, Value};
+use rscaler_raft::model::{Name, ProjectAction, ProjectVersion, Value};
 
-use super::{archive, temporary};
+use super::kept_files::keep_files_if;
+pub(super) use super::tree::Tree;
+use super::tree::{self, Modes};
+use super::{Work, archive, projects, temporary};
+use crate::confine::User;
 use crate::inventory;
 
 /// Is deleted when it is dropped.
@@ -23,23 +31,27 @@ pub(super) struct Workspace {
     pub(super) script: PathBuf,
     /// Why archives were not unpacked, for the output of each task.
     pub(super) notes: Vec<String>,
+    /// Where the script is in its project, and the version of that.
+    pub(super) project: Option<(ProjectAction, ProjectVersion)>,
+    modes: Arc<Modes>,
 }
 
 impl Workspace {
-    /// Writes `script`, which is named `default_name` if it is not a file object, and `files` next to it.
+    /// Writes the files of a task: its project, or else `script`, which is named `default_name` if it is not a file object. `files`
+    /// go where the tool starts.
     ///
     /// # Errors
-    /// A file object is missing, or the disk is full.
-    pub(super) async fn create(
+    /// A file is missing, or the disk is full.
+    pub(super) async fn of(
         handle: &Handle,
+        work: &Work,
         script: &Value,
         default_name: &'static str,
         files: &[Name],
     ) -> Result<Workspace, String> {
+        let project = work.action.kind.in_project().cloned().zip(projects::version_of(handle, work)?);
         let (handle, script, files) = (handle.clone(), script.clone(), files.to_vec());
-        let written =
-            tokio::task::spawn_blocking(move || Workspace::write(&handle, &script, default_name, &files));
-        written.await.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
+        blocking(move || Workspace::write(&handle, project, &script, default_name, &files)).await
     }
 
     /// Unpacks the archives among `files`, each into a directory next to it.
@@ -48,30 +60,39 @@ impl Workspace {
     /// An archive can't be read. If its content can't be unpacked, a note says so.
     pub(super) async fn unpack(mut self, files: &[Name]) -> Result<Workspace, String> {
         let files = files.to_vec();
-        let unpacked = tokio::task::spawn_blocking(move || -> std::io::Result<Workspace> {
+        blocking(move || {
             for file in &files {
                 let Some(name) = archive::directory_name(file.as_str()) else { continue };
-                let content = std::fs::read(self.files().join(file.as_str()))?;
+                let content = std::fs::read(self.directory().join(file.as_str()))?;
+                let target = self.directory().join(name);
                 // Most scripts that copy an archive to their hosts don't need its content here.
-                if let Err(why) = archive::unpack(&content, &self.files().join(name)) {
+                if self.is_project() && target.symlink_metadata().is_ok() {
+                    self.notes.push(format!("{file} is not unpacked: the project has its own {name}"));
+                } else if let Err(why) = archive::unpack(&content, &target) {
                     self.notes.push(format!("{file} is not unpacked: {why}"));
                 }
             }
             Ok(self)
-        });
-        unpacked.await.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
+        })
+        .await
     }
 
     fn write(
         handle: &Handle,
+        project: Option<(ProjectAction, ProjectVersion)>,
         script: &Value,
         default_name: &str,
         files: &[Name],
     ) -> anyhow::Result<Workspace> {
         let directory = temporary::create()?;
-        let name = if let Value::File(name) = script { name.as_str() } else { default_name };
-        let workspace =
-            Workspace { script: directory.path().join("files").join(name), directory, notes: Vec::new() };
+        let name = match (&project, script) {
+            (Some((action, _)), _) => action.path.as_str(),
+            (None, Value::File(name)) => name.as_str(),
+            (None, _) => default_name,
+        };
+        let path = directory.path().join("files").join(name).components().collect();
+        let mut workspace =
+            Workspace { script: path, directory, notes: Vec::new(), project, modes: Arc::default() };
         std::fs::create_dir(workspace.files())?;
         std::fs::create_dir(workspace.work())?;
         std::fs::create_dir(workspace.gateways())?;
@@ -87,11 +108,67 @@ impl Workspace {
             std::fs::write(path, inventory::bytes(handle, value, |_| ())?)?;
             Ok(allow(path, 0o644)?)
         };
-        put(&workspace.script, script)?;
+        match &workspace.project {
+            Some((action, version)) => {
+                workspace.modes = Arc::new(write_project(handle, action, version, &workspace.files())?)
+            }
+            None => put(&workspace.script, script)?,
+        }
         for file in files {
-            put(&workspace.files().join(file.as_str()), &Value::File(file.clone()))?;
+            let path = workspace.directory().join(file.as_str());
+            if workspace.is_project() && std::fs::remove_file(&path).is_ok() {
+                workspace.notes.push(format!("the file `{file}` takes the place of the project's own"));
+            }
+            put(&path, &Value::File(file.clone()))
+                .with_context(|| format!("the file `{file}` can't be written"))?;
         }
         Ok(workspace)
+    }
+
+    /// Makes a copy of [`Workspace::files`] that belongs to `user`, below the new directory `name` of [`Workspace::work`].
+    ///
+    /// # Errors
+    /// The disk is full.
+    pub(super) async fn copy(&self, name: &str, user: User) -> Result<Tree, String> {
+        let folder = self.project.as_ref().map_or("files", |(action, _)| action.project.as_str()).to_string();
+        let (files, modes, own) = (self.files(), Arc::clone(&self.modes), self.work().join(name));
+        let root = own.join(&folder);
+        let inside =
+            |path: &Path| root.join(path.strip_prefix(&files).unwrap_or(path)).components().collect();
+        let copy = Tree { directory: inside(&self.directory()), script: inside(&self.script), root };
+        // A script that runs already could put links into the way of this peer. So the copy is made where it can't write.
+        let staged = self.path().join("staging").join(name);
+        blocking(move || {
+            std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&staged)?;
+            tree::copy(&files, &staged.join(folder), &modes, user).context("its files can't be copied")?;
+            user.give(&staged)?;
+            Ok(std::fs::rename(staged, own)?)
+        })
+        .await?;
+        Ok(copy)
+    }
+
+    /// Keeps the files with the task that its script has made or changed in a copy.
+    pub(super) async fn keep_changes(&self, copy: &Tree, work: &Work) {
+        let (files, root) = (self.files(), copy.root.clone());
+        let is_changed = move |path: &Path| {
+            let state = |root: &Path| {
+                root.join(path).symlink_metadata().ok().map(|it| (it.len(), it.modified().ok()))
+            };
+            !path.iter().any(|part| part == ".git" || part == "__pycache__") && state(&files) != state(&root)
+        };
+        let below = copy.root.strip_prefix(self.path()).unwrap_or(&copy.root);
+        keep_files_if(self.path(), below, work, is_changed).await;
+    }
+
+    pub(super) fn is_project(&self) -> bool {
+        self.project.is_some()
+    }
+
+    /// Where the tool starts, in [`Workspace::files`].
+    pub(super) fn directory(&self) -> PathBuf {
+        let start = self.project.as_ref().map_or("", |(action, _)| action.directory.as_str());
+        self.files().join(start).components().collect()
     }
 
     pub(super) fn path(&self) -> &Path {
@@ -109,4 +186,38 @@ impl Workspace {
     pub(super) fn work(&self) -> PathBuf {
         self.path().join("work")
     }
+}
+
+/// Unpacks a project, and checks that it has what the action names.
+fn write_project(
+    handle: &Handle,
+    action: &ProjectAction,
+    version: &ProjectVersion,
+    root: &Path,
+) -> anyhow::Result<Modes> {
+    let (project, number) = (&action.project, version.number);
+    let pieces = handle.read(|state| state.project_pieces(&version.content));
+    let pieces =
+        pieces.with_context(|| format!("version {number} of project `{project}` is no longer kept"))?;
+    let modified = SystemTime::UNIX_EPOCH + Duration::from_secs(version.at.0.unsigned_abs() / 1000);
+    let modes = tree::unpack(&pieces, root, modified)
+        .with_context(|| format!("project `{project}` can't be unpacked"))?;
+    let mut paths = [&action.path].into_iter().chain(&action.inventory);
+    let missing = match paths.find(|path| !root.join(path).exists()) {
+        Some(path) => format!("`{path}`"),
+        None if !root.join(&action.directory).is_dir() => format!("directory `{}`", action.directory),
+        None => return Ok(modes),
+    };
+    bail!(
+        "version {number} of project `{project}` has no {missing}. Paths begin at its root: see `rscaler projects files {project}`"
+    )
+}
+
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> anyhow::Result<T> + Send + 'static,
+) -> Result<T, String> {
+    tokio::task::spawn_blocking(work)
+        .await
+        .map_err(|error| error.to_string())?
+        .map_err(|error| format!("{error:#}"))
 }

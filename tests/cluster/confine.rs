@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::{Command, Output, Stdio};
 
 use rscaler::for_tests::confine;
 use rustix::thread::{CapabilitySet, remove_capability_from_bounding_set};
@@ -118,7 +118,8 @@ fn a_peer_without_root_has_namespaces_too() {
     if rustix::process::geteuid().is_root() {
         command.uid(4321).gid(4321);
     }
-    let script = "id -un; echo /proc/[0-9]*; grep CapEff /proc/self/status; test ! -e /var";
+    let script =
+        "id -un; echo /proc/[0-9]*; grep CapEff /proc/self/status; test ! -e /var/lib; touch /tmp/a ~/b";
     command.args([confine::COMMAND, "--level=Namespaces", "--offline", "--", "/bin/sh", "-c", script]);
     let said = command.env("_RJEM_MALLOC_CONF", "background_thread:false").output().unwrap();
     assert!(said.status.success(), "{said:?}");
@@ -126,6 +127,39 @@ fn a_peer_without_root_has_namespaces_too() {
         String::from_utf8_lossy(&said.stdout),
         "rscaler\n/proc/1 /proc/2\nCapEff:\t0000000000000000\n"
     );
+}
+
+#[test]
+fn a_script_has_its_own_tmp_and_home_and_ends_at_its_limits() {
+    let own = tempfile::tempdir().unwrap();
+    open_to_all(own.path(), 0o777);
+    for level in ["Namespaces", "Landlock"] {
+        let run = |script: &str| {
+            let mut command = Command::new(binary());
+            command.args([
+                confine::COMMAND,
+                "--level",
+                level,
+                "--memory=100000000",
+                "--disk=20000000",
+                "--write",
+            ]);
+            command.arg(own.path()).args(["--", "/bin/sh", "-ec", script]).current_dir(own.path());
+            command.env("_RJEM_MALLOC_CONF", "background_thread:false").stdin(Stdio::piped());
+            let mut supervisor = command.spawn().unwrap();
+            // The script would be killed if its input ended.
+            let _input = supervisor.stdin.take();
+            supervisor.wait().unwrap().code().unwrap()
+        };
+        let first_time =
+            r#"test ! -e ~/a; test ! -e "$TMPDIR/a"; touch ~/a "$TMPDIR/a"; test "$(umask)" = 0022"#;
+        assert_eq!([run(first_time), run(first_time), run("exit 121")], [0, 0, 1], "{level}");
+        // Neither a process nor a file is too large by itself.
+        let holding = "for n in 1 2 3; do dd if=/dev/zero bs=50M count=1 | sleep 600 & done; wait";
+        let writing = "for n in 1 2 3; do head -c 10M /dev/zero >$$-$n; done; sleep 600";
+        assert_eq!([run(holding), run(writing)], [121, 122], "{level}");
+        fs::read_dir(own.path()).unwrap().for_each(|file| fs::remove_file(file.unwrap().path()).unwrap());
+    }
 }
 
 /// Runs a fabfile with this one line. Returns the task and its output.

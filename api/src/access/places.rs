@@ -73,7 +73,7 @@ pub(super) fn is_of_clusters(kind: Kind) -> bool {
     match kind {
         K::Cluster | K::Node | K::Trigger | K::Schedule | K::ScalingPolicy | K::MaintenanceWindow => true,
         K::Counter | K::Action | K::File | K::Secret | K::SshProfile | K::JvmProfile | K::Ec2Profile => false,
-        K::User | K::Token | K::Group | K::IdentityProvider => false,
+        K::Project | K::User | K::Token | K::Group | K::IdentityProvider => false,
     }
 }
 
@@ -140,6 +140,7 @@ pub(super) fn of_object<'a>(state: &'a State, name: &'a Name, object: &'a Object
         }
         Spec::Action(_)
         | Spec::File(_)
+        | Spec::Project(_)
         | Spec::User(_)
         | Spec::Token(_)
         | Spec::Group(_)

@@ -4,6 +4,7 @@
 //! | --- | --- |
 //! | `resources` | `GET POST /api/v1/{kind}`, `GET PUT PATCH DELETE /api/v1/{kind}/{name}`, `POST /api/v1/apply` |
 //! | `files` | `GET /api/v1/files/{name}/versions`, `GET PUT /api/v1/files/{name}/content` |
+//! | `projects` | `GET /api/v1/project-states`, `/projects/{name}/state`, `/files`, `/content`; `POST .../versions`, `/pieces`, `/sync` |
 //! | `puts` | `POST /api/v1/puts`: contents of files, one after the other |
 //! | `nodes` | `GET PUT DELETE /api/v1/nodes/{name}/host-keys`, `GET /api/v1/nodes/{name}/checks`, `GET /api/v1/checks` |
 //! | `node_states` | `GET /api/v1/node-states` |
@@ -11,6 +12,7 @@
 //! | `ec2_profiles` | `POST /api/v1/ec2-profiles/{name}/check`, `GET …/instances` |
 //! | `jvms` | `GET /api/v1/nodes/{name}/jvms/{jvm}/mbeans` |
 //! | `samples` | `GET /api/v1/series`, `GET /api/v1/clusters/{name}/counters/{counter}/samples` and of nodes and JVMs |
+//! | `stored_samples` | `GET /api/v1/former-nodes`, `/samples/usage`, `DELETE /api/v1/samples` |
 //! | `push` | `POST /api/v1/samples` |
 //! | `remote_write` | `POST /prometheus/api/v1/write` |
 //! | `act` | `POST /api/v1/clusters/{name}/run`, `/nodes/{name}/run`, `/nodes/run`, `GET /api/v1/selected-nodes` |
@@ -24,7 +26,7 @@
 //! | `scaling` | `GET /api/v1/clusters/{name}/scaling`, `POST /api/v1/clusters/{name}/scale`, `/clusters/{name}/renew` |
 //! | `triggers` | `GET /api/v1/trigger-states`, `/triggers/{name}/state`, `POST .../execute`, `.../test` |
 //! | `events` | `GET /api/v1/events`, `/events/export` |
-//! | `peers` | `GET /api/v1/peers`, `/peers/{id}/diagnosis`, `POST /peers/{id}/promote`, `/demote`, `/drain`, `/resume`, `DELETE /peers/{id}`, `POST /peers/leader`, `/peers/join-tokens`, `GET /backup` |
+//! | `peers` | `GET /api/v1/peers`, `/peers/{id}/diagnosis`, `POST /peers/{id}/promote`, `/demote`, `/drain`, `/resume`, `DELETE /peers/{id}`, `POST /peers/leader`, `/peers/join-tokens`, `GET /steadiness`, `/backup` |
 //! | `settings` | `GET PATCH /api/v1/settings` |
 //! | `usage` | `GET /api/v1/usage`, `/counts` |
 //! | `watch` | `GET /api/v1/watch` |
@@ -58,6 +60,8 @@ mod nodes;
 mod oidc_login;
 mod output;
 mod peers;
+mod project_scripts;
+mod projects;
 mod push;
 mod puts;
 mod remote_write;
@@ -70,6 +74,7 @@ mod scaling_test;
 mod schedules;
 mod session;
 mod settings;
+mod stored_samples;
 mod task_files;
 mod terminal_sessions;
 mod terminals;
@@ -83,6 +88,7 @@ use endpoint::Endpoint;
 pub use resources::hash_password;
 pub(crate) use resources::{describe_kinds, shape_of};
 pub(crate) use router::filter;
+pub(crate) use stored_samples::sample_usage;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use {push::fuzz_pushed, puts::fuzz_puts, resources::fuzz_documents, samples::fuzz_queries};
 
@@ -91,6 +97,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     [
         resources::endpoints(),
         files::endpoints(),
+        projects::endpoints(),
         puts::endpoints(),
         nodes::endpoints(),
         node_states::endpoints(),
@@ -100,6 +107,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         jvms::endpoints(),
         act::endpoints(),
         samples::endpoints(),
+        stored_samples::endpoints(),
         remote_write::endpoints(),
         runs::endpoints(),
         run_output::endpoints(),

@@ -14,7 +14,9 @@ use super::{act, arguments, reply};
 use crate::access::{About, Access, On};
 use crate::error::Problem;
 use crate::request::{Query, Request};
-use crate::types::{Decision, List, RetryRequest, Run, RunStarted, RunState, Task, TaskState, read};
+use crate::types::{
+    Decision, List, RetryRequest, Run, RunStarted, RunState, Task, TaskState, UsedProject, read,
+};
 
 /// Maximum number of runs or tasks that are looked at for one page, because the state is locked meanwhile.
 const SCANNED_MAX: usize = 20_000;
@@ -147,8 +149,13 @@ async fn list_runs(request: Request) -> Answer {
         let page = page(state.runs_before(before).map(|run| (run.id.0, run)), limit, passes);
         (page.found.into_iter().map(|run| Found::new(state, run)).collect::<Vec<_>>(), page.next)
     });
-    let items: Vec<Run> =
-        found.iter().map(|found| Run::new(&found.run, &found.actions, found.asking, found.clock)).collect();
+    let items: Vec<Run> = found
+        .into_iter()
+        .map(|found| Run {
+            projects: found.projects,
+            ..Run::new(&found.run, &found.actions, found.asking, found.clock)
+        })
+        .collect();
     reply::ok(&List { items, next: next.map(|id| id.to_string()) })
 }
 
@@ -164,13 +171,16 @@ struct Found {
     asking: u32,
     clock: model::Clock,
     actions: Vec<Option<Arc<model::Action>>>,
+    projects: Vec<UsedProject>,
 }
 
 impl Found {
     fn new(state: &State, run: &Arc<model::Run>) -> Found {
         let actions = run.steps.iter().map(|step| state.plan(&step.plan).cloned()).collect();
         let asking = u32::try_from(state.questions_in(run.id)).unwrap_or(u32::MAX);
-        Found { run: Arc::clone(run), asking, clock: state.clock(), actions }
+        let projects =
+            state.used_versions(run.id).into_iter().map(|(name, used)| UsedProject::new(name, &used));
+        Found { run: Arc::clone(run), asking, clock: state.clock(), actions, projects: projects.collect() }
     }
 }
 
@@ -183,7 +193,10 @@ async fn show_run(request: Request) -> Answer {
 fn find_run(request: &Request, id: RunId) -> Result<Run, Problem> {
     let found = request.ctx.handle().read(|state| state.run(id).map(|run| Found::new(state, run)));
     let found = found.ok_or_else(|| Problem::not_found("run", id))?;
-    Ok(Run::in_full(&found.run, &found.actions, found.asking, found.clock))
+    Ok(Run {
+        projects: found.projects,
+        ..Run::in_full(&found.run, &found.actions, found.asking, found.clock)
+    })
 }
 
 async fn cancel_run(mut request: Request) -> Answer {

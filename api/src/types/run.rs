@@ -190,6 +190,9 @@ pub struct Run {
     pub created: Time,
     /// When the run ended; absent while it is running.
     pub finished: Option<Time>,
+    /// The version of each project that its steps work in. One that has to be fetched is added when that has happened.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub projects: Vec<super::UsedProject>,
 }
 
 /// The state of a run.
@@ -425,6 +428,7 @@ impl Run {
             node: run.scope.node.clone(),
             steps: run.steps.iter().zip(actions).map(step).collect(),
             current: run.current,
+            projects: Vec::new(),
             asking,
             reason: run.reason.clone(),
             cancel_requested: run.cancel_requested,

@@ -79,6 +79,7 @@ async fn answers_are_as_the_description_says() {
     let pushed = json!({"samples": [{"counter": "queue", "node": "web01", "t": at, "v": 1.5}]});
     assert_eq!(fixture.post("/api/v1/samples", pushed).await.status, 200);
     assert_eq!(fixture.post("/api/v1/nodes/web01/run", json!({"action": "tidy"})).await.status, 202);
+    push_project(&fixture.client(ADMIN)).await;
     let description = fixture.get("/api/openapi.json").await.json();
     let all = description["components"]["schemas"].clone();
     let mut checked = 0;
@@ -165,4 +166,20 @@ async fn the_description_can_be_read_as_a_page() {
     let head = fixture.request(Method::HEAD, "/api/v1/clusters", ADMIN).send().await.unwrap();
     assert_eq!(head.status(), 200);
     assert!(head.bytes().await.unwrap().is_empty());
+}
+
+/// Creates the project `app` with one file, as a client other than the command line would.
+async fn push_project(client: &rscaler_api::client::Client) {
+    let mut archive =
+        tar::Builder::new(flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast()));
+    let mut header = tar::Header::new_gnu();
+    header.set_mode(0o644);
+    header.set_size(0);
+    archive.append_data(&mut header, "fabfile.py", std::io::empty()).unwrap();
+    let piece = archive.into_inner().unwrap().finish().unwrap();
+    let pieces = vec![hex::encode(rscaler_raft::model::Piece::digest(&piece))];
+    let push = rscaler_api::types::ProjectPush { pieces };
+    assert_eq!(client.push_project("app", &push).await.unwrap().missing, push.pieces);
+    client.add_project_piece("app", piece).await.unwrap();
+    assert_eq!(client.push_project("app", &push).await.unwrap().version, Some(1));
 }

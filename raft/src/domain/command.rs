@@ -4,6 +4,7 @@
 mod audit;
 mod level;
 mod packed;
+mod projects;
 mod readings;
 mod runs;
 mod scaling;
@@ -16,6 +17,7 @@ use serde::{Deserialize, Serialize};
 pub use self::audit::{Activity, FailedLogins, LoginEvent, Refusals};
 pub use self::packed::Packed;
 pub(crate) use self::packed::Readings;
+pub use self::projects::{NewVersion, ProjectChange};
 pub use self::readings::{CheckBatch, CheckReport, Collected, SampleBatch, SampleSource};
 pub use self::runs::{DueTimes, RetryRun, StartRun, StartStep, What};
 pub use self::scaling::{MachineSeen, MachineState, RenewalChange};
@@ -23,8 +25,8 @@ use crate::model::{
     Capabilities, File, Fingerprint, HostPath, Kind, LogPosition, MachineReport, Name, Origin, OutputChunk,
     PeerId, PeerRole, Question, RequestId, RunId, Sealed, Settings, Spec, TaskFile, TaskId, Timestamp,
 };
-use crate::series::QuotaExceeded;
 pub use crate::series::rows::{RowSeries, SampleRow};
+use crate::series::{QuotaExceeded, SeriesId};
 
 /// A command with its origin, as stored in the log.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -307,6 +309,33 @@ pub enum Command {
     Collected(Collected),
     /// [`Command::Samples`] or [`Command::Collected`], compressed.
     Packed(Packed),
+    /// Deletes series with all their samples. If there are more than about a thousand, the next ticks delete the rest.
+    DeleteSamples {
+        /// The series that the proposer has found, and for which it has checked the role. Unknown ones are ignored.
+        series: Vec<SeriesId>,
+        /// What was asked for, for the audit trail, such as ``of node `web01` ``.
+        what: String,
+    },
+    /// Like [`Command::ChangeSettings`], and also sets the limit on the disk space of samples.
+    ChangeSettingsAndLimit {
+        /// The new settings, all of them.
+        settings: Settings,
+        /// The new [`crate::state::SampleRoom::keep_bytes`].
+        keep_bytes: Option<u64>,
+        /// As in [`Command::ChangeSettings`].
+        version: Option<u64>,
+    },
+    /// Deletes the oldest samples, so that the others fit into their limit. Only the leader proposes it.
+    CutSamples {
+        /// The samples before this time are deleted, but never those of the last hour.
+        before: Timestamp,
+        /// The limit for which the time was computed. The command is refused if there is another one by now.
+        keep_bytes: u64,
+    },
+    /// Turns on what this feature level changes about older commands. The leader proposes it once all peers know the level.
+    UseLevel(u16),
+    /// Changes the files of a project, or which of them a run uses.
+    Project(ProjectChange),
 }
 
 /// An object's sealed values, sealed with another key.

@@ -5,7 +5,7 @@
 //! ([`crate::state::State::check_level`]).
 
 /// The highest level that this version supports. Increase it by one in each release that puts something new into the log.
-pub const FEATURE_LEVEL: u16 = FINAL_DOT;
+pub const FEATURE_LEVEL: u16 = PAST;
 /// The level that every version supports.
 pub(crate) const FIRST: u16 = 1;
 /// Samples may be compressed, and proposals may wait at the leader for its next write.
@@ -14,3 +14,13 @@ pub(crate) const COMPACT: u16 = 2;
 pub(crate) const FINAL_DOT: u16 = 3;
 /// An SSH profile may have a certificate, host authorities and old algorithms.
 pub(crate) const SSH_OPTIONS: u16 = 3;
+/// The samples of a node stay when it is removed. Samples can be deleted, and their disk space can be limited.
+pub(crate) const PAST: u16 = 4;
+/// A peer answers what has disturbed it. This is not in the log, but tells whom to ask.
+pub const STEADINESS: u16 = 4;
+/// A session outlasts a stall of its peer, and a command whose peer is lost is resumed by another one.
+pub(crate) const STALLS: u16 = 4;
+/// A person can test the script of an action, in a run that has no nodes.
+pub(crate) const SCRIPT_TESTS: u16 = 4;
+/// Projects, and actions that work in them.
+pub(crate) const PROJECTS: u16 = 4;

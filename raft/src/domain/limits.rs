@@ -11,13 +11,14 @@
 //!
 //! | data | budget |
 //! | --- | --- |
-//! | configuration, with old versions of files | [`CONFIG_BYTES`]: old versions are deleted, then larger changes are refused |
+//! | configuration, with the files of projects and old versions | [`CONFIG_BYTES`]: old versions are deleted, then larger changes are refused |
 //! | runs with their tasks and actions | [`RUNS_BYTES`], and at most 10,000 finished runs |
 //! | fired triggers whose run can't start yet | [`DUE_RUNS_BYTES`]: triggers that fire beyond it start no run |
 //! | output of tasks | [`OUTPUT_BYTES`], and 4 MiB for each task |
 //! | files that tasks leave behind | [`TASK_FILES_BYTES`], and 16 MiB for each task |
 //! | the audit trail | [`AUDIT_BYTES`], and as long as the settings say |
 //! | other events | [`EVENTS_BYTES`], and at most 20,000 |
+//! | nodes that were removed and still have samples | [`FORMER_NODES_BYTES`]: those that were removed first lose their samples |
 //! | outcomes of requests, to answer retries | [`REQUESTS_BYTES`] |
 //! | log entries before the last snapshot, for peers that lag a little | [`LOG_BYTES_KEPT`], and at most 20,000 entries |
 
@@ -49,6 +50,8 @@ pub const TASK_FILES_BYTES: u64 = if cfg!(test) { 24 << 20 } else { 64 << 20 };
 pub const AUDIT_BYTES: u64 = if cfg!(test) { 2 << 20 } else { 96 << 20 };
 /// Budget of all other events.
 pub const EVENTS_BYTES: u64 = 16 << 20;
+/// Budget of the descriptions of former nodes, without their samples.
+pub const FORMER_NODES_BYTES: u64 = if cfg!(test) { 128 << 10 } else { 16 << 20 };
 /// Budget of remembered outcomes of requests.
 pub const REQUESTS_BYTES: u64 = 64 << 20;
 /// How much of the log is kept although the last snapshot contains it.
@@ -62,6 +65,7 @@ pub const STATE_BYTES: u64 = CONFIG_BYTES
     + TASK_FILES_BYTES
     + AUDIT_BYTES
     + EVENTS_BYTES
+    + FORMER_NODES_BYTES
     + REQUESTS_BYTES;
 /// The disk space that a peer needs, not counting samples: eight times the size of the state. The files of the state
 /// take up to three times its size, and the same amount stays free for a snapshot or a copy of these files. The current
@@ -154,11 +158,16 @@ pub(crate) fn check(command: &Command) -> Result<(), Rejection> {
         | Command::RemovePeer(_)
         | Command::DrainPeer { .. }
         | Command::RotateKeys
+        | Command::UseLevel(_)
+        | Command::Project(_)
         | Command::HoldKey { .. }
         | Command::GoOnAlone { .. }
         // The new values have the size of the old ones.
         | Command::Reseal(_)
         | Command::ChangeSettings { .. }
+        | Command::ChangeSettingsAndLimit { .. }
+        | Command::DeleteSamples { .. }
+        | Command::CutSamples { .. }
         | Command::VerifyDigest { .. } => None,
     };
     too_large.map_or(Ok(()), |field| Err(rejection(field)))

@@ -81,6 +81,8 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         }
         Command::RunSchedules(due) => left_work + 30 * nodes + 100 * due.len() as u64,
         Command::CancelTask(_) => left_work,
+        Command::DeleteSamples { series, .. } => left_work + series.len() as u64 / 8,
+        Command::Project(_) => 50 + 5 * crate::model::ProjectVersion::PIECES_MAX as u64,
         Command::PutFiles(puts) => 20 + 40 * puts.len() as u64,
         Command::Reseal(objects) => 20 + 4 * objects.len() as u64,
         Command::RecordRefusals(all) => 20 + 4 * all.len() as u64,
@@ -95,7 +97,10 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         | Command::SetPeerRole { .. }
         | Command::AnnouncePeer { .. }
         | Command::ChangeSettings { .. }
+        | Command::ChangeSettingsAndLimit { .. }
+        | Command::CutSamples { .. }
         | Command::RotateKeys
+        | Command::UseLevel(_)
         | Command::HoldKey { .. }
         | Command::GoOnAlone { .. }
         | Command::RecordFailedLogins(_)
@@ -115,6 +120,7 @@ pub fn apply_all<'a>(fleet: Fleet, measure: &'a mut Measure<'a>) {
     work.turn_clock_back();
     work.change_peers();
     work.change_little();
+    work.push_project();
     work.put_files();
     work.change_all();
     work.delete_all();
@@ -513,7 +519,16 @@ impl Workload<'_> {
         self.apply("a host key", Command::RecordHostKey { node: node_name.clone(), path, key }).unwrap();
         self.apply("host keys", Command::SetHostKeys { node: node_name, keys }).unwrap();
         let settings = Settings { keep_raw: secs(86_400), ..Settings::default() };
-        self.apply("settings", Command::ChangeSettings { settings, version: None }).unwrap();
+        self.apply("settings", Command::ChangeSettings { settings: settings.clone(), version: None })
+            .unwrap();
+        let limit = Command::ChangeSettingsAndLimit { settings, keep_bytes: Some(1 << 20), version: None };
+        self.apply("a limit for samples", limit).unwrap();
+        let before = self.driver.state.clock().wall;
+        self.apply("samples are cut", Command::CutSamples { before, keep_bytes: 1 << 20 }).unwrap();
+        let series = self.driver.state.series().of_counter(&counter_name);
+        self.apply("samples are deleted", Command::DeleteSamples { series, what: String::new() }).unwrap();
+        self.settle("samples are deleted");
+        self.apply("a level is used", Command::UseLevel(crate::level::FEATURE_LEVEL)).unwrap();
         self.apply("a digest", Command::VerifyDigest { index: 1, digest: [0; 32] }).unwrap();
         self.configure("a node is changed", vec![put(&first, node_with("web", None))]);
         self.configure("a node is deleted", vec![delete(Kind::Node, &first)]);
@@ -552,6 +567,20 @@ impl Workload<'_> {
         self.apply("a login", login).unwrap();
         self.apply("a survivor goes on alone", Command::GoOnAlone { newest_key: key, wall: Timestamp(0) })
             .unwrap();
+    }
+
+    fn push_project(&mut self) {
+        self.configure("a project", vec![put("shop", Spec::Project(Box::default()))]);
+        let add = |content: &[u8]| Command::Project(ProjectChange::AddPiece(content.into()));
+        let largest = vec![7; Piece::BYTES_MAX];
+        self.apply("a piece of a project", add(&largest)).unwrap();
+        let mut pieces = vec![Piece::digest(&largest)];
+        for number in 1..ProjectVersion::PIECES_MAX {
+            self.driver.apply(add(&number.to_be_bytes())).unwrap();
+            pieces.push(Piece::digest(&number.to_be_bytes()));
+        }
+        let version = NewVersion { project: name("shop"), pieces, files: 1, bytes: 1, commit: None };
+        self.apply("a version of a project", Command::Project(ProjectChange::AddVersion(version))).unwrap();
     }
 
     /// Writes files until there is no room even for the smallest one.

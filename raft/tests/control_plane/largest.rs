@@ -224,6 +224,16 @@ fn largest(kind: Kind, more: usize) -> Spec {
                 ca: Some(ca),
             }))
         }),
+        Kind::Project => Spec::Project(Box::new(Project {
+            git: Some(GitSource {
+                repository: format!("git@git.example.com:{}", "r".repeat(1000)),
+                reference: Some("b".repeat(255)),
+                secret: None,
+                known_hosts: Some("k".repeat(GitSource::KNOWN_HOSTS_BYTES_MAX + more)),
+                ca: None,
+                sync: SyncPolicy::OnRequest,
+            }),
+        })),
         Kind::MaintenanceWindow => Spec::MaintenanceWindow(MaintenanceWindow {
             scope: WindowScope::Cluster(name("web")),
             from: Timestamp(1),

@@ -1,5 +1,5 @@
-import { type ChildProcess, spawn } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { type ChildProcess, execFileSync, spawn } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -52,6 +52,32 @@ test("a user is made, given another role and password, and deleted while logged 
   await theirs.reload();
   await expect(theirs.getByRole("button", { name: "Log in" })).toBeVisible();
   await theirs.context().close();
+});
+
+test("a pushed project shows its tasks, files and versions, and a task becomes an action", async ({ page }) => {
+  const directory = mkdtempSync(join(tmpdir(), "project-"));
+  writeFileSync(join(directory, "fabfile.py"), "from fabric.api import run\ndef deploy(): run('true')\n");
+  writeFileSync(join(directory, "site.yml"), "- hosts: all\n");
+  const env = { ...process.env, RSCALER_API: peer(0), RSCALER_TOKEN: plan.token };
+  execFileSync(plan.binary, ["projects", "push", "shop", directory], { env, stdio: "pipe" });
+  rmSync(directory, { recursive: true });
+  await logIn(page, "ada", 0, "/projects");
+  await page.getByRole("table", { name: "Projects" }).getByRole("link", { name: "shop" }).click();
+  await expect(page.getByRole("table", { name: "Scripts" })).toContainText("site.yml");
+  await expect(page.getByRole("table", { name: "Fabric tasks" })).toContainText("deploy");
+  await accessible(page);
+  await shot(page, "project");
+  await page.getByRole("tab", { name: "Versions" }).click();
+  await page.getByRole("link", { name: "Version 1" }).click();
+  await page.getByRole("button", { name: "Show site.yml" }).click();
+  await expect(page.getByRole("dialog")).toContainText("- hosts: all");
+  await page.getByRole("dialog").getByRole("button", { name: "Close" }).click();
+  await page.getByRole("tab", { name: "Scripts and tasks" }).click();
+  await page.getByRole("link", { name: "Make an action for deploy" }).click();
+  await page.getByRole("button", { name: "Create action" }).click();
+  await expect(page).toHaveURL(/actions\/shop-deploy$/);
+  const action = await (await ask("GET", "actions/shop-deploy?consistency=linearizable")).json();
+  expect(action).toMatchObject({ type: "fabric", project: "shop", path: "fabfile.py", tasks: ["deploy"] });
 });
 
 test("a token is made with its end, works, is listed, and is taken back", async ({ page }) => {

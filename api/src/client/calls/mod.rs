@@ -4,6 +4,7 @@ mod deprecated;
 mod nodes;
 mod objects;
 mod plane;
+mod projects;
 mod runs;
 mod samples;
 mod scaling;

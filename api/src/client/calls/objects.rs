@@ -105,6 +105,12 @@ impl Client {
         Ok(self.read(call.filter(&json!({"version": version}))?).await?.body)
     }
 
+    /// Replaces the content of a file, or creates the file.
+    pub async fn put_file_content(&self, name: &str, content: impl Into<Bytes>) -> Result<(), Error> {
+        let call = Call::new(Method::PUT, format!("{}/content", object_path(Kind::File, name)));
+        self.tell(call.body("application/octet-stream", content.into())).await
+    }
+
     /// The tasks of a Fabric script.
     pub async fn fabric_tasks(&self, file: &str) -> Result<FabricTasks, Error> {
         self.fetch(Call::get(format!("{}/tasks", object_path(Kind::File, file)))).await

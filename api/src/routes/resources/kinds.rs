@@ -53,6 +53,7 @@ impl DocumentType {
             Kind::Trigger => Self::new::<Trigger>(Automation, "trigger", "Triggers"),
             Kind::Schedule => Self::new::<Schedule>(Automation, "schedule", "Schedules"),
             Kind::Action => Self::new::<Action>(Automation, "action", "Actions"),
+            Kind::Project => Self::new::<types::Project>(Automation, "project", "Projects"),
             Kind::File => Self::new::<File>(Connections, "file", "Files"),
             Kind::Secret => Self::new::<Secret>(Connections, "secret", "Secrets"),
             Kind::User => Self::new::<User>(Access, "user", "Users"),

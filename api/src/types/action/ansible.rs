@@ -4,6 +4,7 @@ use rscaler_raft::model::{self, Name};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::in_project::{Place, is_no_script, no_script};
 use crate::types::Text;
 
 /// Runs an Ansible playbook once for all nodes of a step. Each cluster is a group of the inventory, and so is each label, such as
@@ -12,9 +13,28 @@ use crate::types::Text;
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AnsibleAction {
-    /// The playbook: its text, or `{file: NAME}`.
+    /// The playbook: its text, or `{file: NAME}`. Not with `project`.
+    #[serde(default = "no_script", skip_serializing_if = "is_no_script")]
     #[schema(example = json!({"file": "site.yml"}))]
     pub playbook: Text,
+    /// The project that has the script. The tool works in a copy of its files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub project: Option<Name>,
+    /// With `project`: the path of the playbook, from the project's root.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "site.yml")]
+    pub path: Option<String>,
+    /// With `project`: the directory in which the tool starts. Empty: the project's root.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<String>,
+    /// With `project`: the paths of inventories, as with `-i`. Empty: what `ansible.cfg` says.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub inventory: Vec<String>,
+    /// With `project`: the path of the file with the Python packages to install, or `none`. Empty: the `requirements.txt` in
+    /// `directory` or in the root, if there is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requirements: Option<String>,
     /// Names of file objects that are put next to the playbook. Archives (`.tar.gz`) with roles or collections are unpacked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
@@ -42,6 +62,18 @@ pub struct AnsibleAction {
     /// reaches the nodes.
     #[serde(default)]
     pub network: bool,
+}
+
+impl AnsibleAction {
+    pub(super) fn place(&self) -> Place {
+        Place {
+            project: self.project.clone(),
+            path: self.path.clone(),
+            directory: self.directory.clone(),
+            inventory: self.inventory.clone(),
+            requirements: self.requirements.clone(),
+        }
+    }
 }
 
 impl super::LongTexts for AnsibleAction {
@@ -72,6 +104,11 @@ impl From<&model::AnsibleAction> for AnsibleAction {
         let model::AnsibleAction { files, tags, skip_tags, check, diff, network, .. } = action.clone();
         AnsibleAction {
             playbook: (&action.playbook).into(),
+            project: None,
+            path: None,
+            directory: None,
+            inventory: Vec::new(),
+            requirements: None,
             files,
             variables: action.variables.iter().map(|(name, value)| (name.clone(), value.into())).collect(),
             tags,

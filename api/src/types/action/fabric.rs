@@ -2,6 +2,7 @@ use rscaler_raft::model::{self, Name};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::in_project::{Place, is_no_script, no_script};
 use crate::types::Text;
 
 /// Runs tasks of a Fabric script for a node. Scripts for Fabric 1 and for Fabric 2 and 3 run unchanged. They need no keys,
@@ -9,9 +10,25 @@ use crate::types::Text;
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct FabricAction {
-    /// The script: its text, or `{file: NAME}`.
+    /// The script: its text, or `{file: NAME}`. Not with `project`.
+    #[serde(default = "no_script", skip_serializing_if = "is_no_script")]
     #[schema(example = json!({"file": "deploy.py"}))]
     pub fabfile: Text,
+    /// The project that has the script. The tool works in a copy of its files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub project: Option<Name>,
+    /// With `project`: the path of the fabfile, or its directory if it is a package, from the project's root.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "fabfile.py")]
+    pub path: Option<String>,
+    /// With `project`: the directory in which the tool starts. Empty: the project's root.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<String>,
+    /// With `project`: the path of the file with the Python packages to install, or `none`. Empty: the `requirements.txt` in
+    /// `directory` or in the root, if there is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requirements: Option<String>,
     /// The tasks to run with their arguments, as on the command line of `fab`.
     #[schema(example = json!(["deploy:version=2.5"]))]
     pub tasks: Vec<String>,
@@ -24,6 +41,18 @@ pub struct FabricAction {
     pub network: bool,
 }
 
+impl FabricAction {
+    pub(super) fn place(&self) -> Place {
+        Place {
+            project: self.project.clone(),
+            path: self.path.clone(),
+            directory: self.directory.clone(),
+            requirements: self.requirements.clone(),
+            ..Place::default()
+        }
+    }
+}
+
 impl super::LongTexts for FabricAction {
     fn texts(&mut self) -> Vec<&mut Text> {
         vec![&mut self.fabfile]
@@ -32,7 +61,7 @@ impl super::LongTexts for FabricAction {
 
 impl From<FabricAction> for model::FabricAction {
     fn from(action: FabricAction) -> Self {
-        let FabricAction { fabfile, tasks, files, network } = action;
+        let FabricAction { fabfile, tasks, files, network, .. } = action;
         model::FabricAction { fabfile: fabfile.into(), tasks, files, network }
     }
 }
@@ -40,6 +69,15 @@ impl From<FabricAction> for model::FabricAction {
 impl From<&model::FabricAction> for FabricAction {
     fn from(action: &model::FabricAction) -> Self {
         let model::FabricAction { fabfile, tasks, files, network } = action.clone();
-        FabricAction { fabfile: (&fabfile).into(), tasks, files, network }
+        FabricAction {
+            fabfile: (&fabfile).into(),
+            project: None,
+            path: None,
+            directory: None,
+            requirements: None,
+            tasks,
+            files,
+            network,
+        }
     }
 }

@@ -8,11 +8,13 @@ mod copy;
 mod deploy_node;
 mod email;
 mod fabric;
+mod in_project;
 mod jmx_invoke;
 mod pause;
 mod puppet;
 mod remove_node;
 mod retry;
+mod sync_project;
 mod terminal;
 mod webhook;
 
@@ -41,6 +43,7 @@ pub use self::pause::PauseAction;
 pub use self::puppet::PuppetAction;
 pub use self::remove_node::{Choose, RemoveNodeAction};
 pub use self::retry::{Retry, RetryOn};
+pub use self::sync_project::SyncProjectAction;
 pub use self::terminal::TerminalAction;
 pub use self::webhook::{Preset, WebhookAction};
 use super::typed::Typed;
@@ -81,6 +84,8 @@ pub enum ActionKind {
     Webhook(WebhookAction),
     /// Sends a message by mail.
     Email(EmailAction),
+    /// Fetches the git repository of a project.
+    SyncProject(SyncProjectAction),
 }
 
 /// A request to send a test message.
@@ -121,6 +126,7 @@ impl ActionKind {
             ActionKind::RemoveNode(action) => action,
             ActionKind::Webhook(action) => action,
             ActionKind::Email(action) => action,
+            ActionKind::SyncProject(action) => action,
         }
     }
 }
@@ -132,15 +138,16 @@ impl From<ActionKind> for model::ActionKind {
             ActionKind::Pause(action) => model::ActionKind::Pause(action.into()),
             ActionKind::JmxInvoke(action) => model::ActionKind::JmxInvoke(action.into()),
             ActionKind::Copy(action) => model::ActionKind::Copy(action.into()),
-            ActionKind::Fabric(action) => model::ActionKind::Fabric(action.into()),
-            ActionKind::Puppet(action) => model::ActionKind::Puppet(action.into()),
-            ActionKind::Ansible(action) => model::ActionKind::Ansible(action.into()),
+            ActionKind::Fabric(action) => action.place().with(model::Tool::Fabric(action.into())),
+            ActionKind::Puppet(action) => action.place().with(model::Tool::Puppet(action.into())),
+            ActionKind::Ansible(action) => action.place().with(model::Tool::Ansible(action.into())),
             ActionKind::AddNode(action) => model::ActionKind::AddNode(action.into()),
             ActionKind::Terminal(action) => model::ActionKind::Terminal(action.into()),
             ActionKind::DeployNode(action) => model::ActionKind::DeployNode(action.into()),
             ActionKind::RemoveNode(action) => model::ActionKind::RemoveNode(action.into()),
             ActionKind::Webhook(action) => model::ActionKind::Webhook(action.into()),
             ActionKind::Email(action) => model::ActionKind::Email(action.into()),
+            ActionKind::SyncProject(action) => model::ActionKind::SyncProject(action.into()),
         }
     }
 }
@@ -161,6 +168,8 @@ impl From<&model::ActionKind> for ActionKind {
             model::ActionKind::RemoveNode(action) => ActionKind::RemoveNode(action.into()),
             model::ActionKind::Webhook(action) => ActionKind::Webhook(action.into()),
             model::ActionKind::Email(action) => ActionKind::Email(action.into()),
+            model::ActionKind::InProject(action) => (&**action).into(),
+            model::ActionKind::SyncProject(action) => ActionKind::SyncProject(action.into()),
         }
     }
 }
@@ -173,15 +182,16 @@ pub struct ActionOptions {
     /// The values that it asks for when it is run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parameters: Vec<Parameter>,
-    /// How long it may take on one node before it is stopped: 1s to 24h. Empty: 60s, but 5m for Ansible, Puppet and
-    /// `add-node`, and 15m for `deploy-node` and `remove-node`.
+    /// How long it may take on one node before it is stopped: 1s to 24h. Empty: 60s, but 5m for Ansible, Puppet,
+    /// `add-node` and all that name a project, and 15m for `deploy-node` and `remove-node`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Span>,
     /// Whether, how often and after which pause it is tried again if it fails.
     #[serde(default)]
     pub retry: Retry,
-    /// What to do if the peer that runs it crashes or is cut off. `retry`: another peer runs it again, so it must do no
-    /// harm if it runs twice. `fail`: the task ends as `lost`.
+    /// What to do if the peer that runs it is lost, and its result can't be found out. `retry`: another peer runs it again, so
+    /// it must do no harm if it runs twice. `fail`: the task ends as `lost`. Commands, copies and Puppet go on at their node, and
+    /// another peer reports their results.
     #[serde(default)]
     pub on_executor_loss: ExecutorLoss,
     /// On how many nodes it runs at the same time. 0: as many as the peers can handle.
@@ -235,6 +245,7 @@ impl Document for Action {
             let detail = "name the `ec2_profile` of the machines (in `rscaler demo`: `provider: demo`)";
             return Err(vec![FieldError::new("/ec2_profile", detail)]);
         }
+        in_project::check(&self.of).map_err(|error| vec![error])?;
         Ok(Fields::Ready(Spec::Action(Arc::new(self.into()))))
     }
 
@@ -243,7 +254,7 @@ impl Document for Action {
     }
 }
 
-/// What happens to a task if the peer that runs it crashes or is cut off: `retry` runs it again on another peer, `fail`
+/// What happens to a task if its peer is lost and its result can't be found out: `retry` runs it again on another peer, `fail`
 /// ends it as `lost`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]

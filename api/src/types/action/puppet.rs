@@ -4,6 +4,7 @@ use rscaler_raft::model::{self, Name};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::in_project::{Place, is_no_script, no_script};
 use crate::types::Text;
 
 /// Applies a Puppet manifest to a node. The output shows each resource that changed or failed, with its difference. The action's
@@ -11,9 +12,21 @@ use crate::types::Text;
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PuppetAction {
-    /// The manifest: its text, or `{file: NAME}`.
+    /// The manifest: its text, or `{file: NAME}`. Not with `project`.
+    #[serde(default = "no_script", skip_serializing_if = "is_no_script")]
     #[schema(example = json!({"file": "site.pp"}))]
     pub manifest: Text,
+    /// The project that has the script. The tool works in a copy of its files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub project: Option<Name>,
+    /// With `project`: the path of a manifest, or a directory of them, from the project's root.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "manifests/site.pp")]
+    pub path: Option<String>,
+    /// With `project`: the directory in which the tool starts. Empty: the project's root.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<String>,
     /// Names of file objects with modules: archives as `puppet module build` makes them, or of a module's directory.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
@@ -43,6 +56,17 @@ fn yes() -> bool {
     true
 }
 
+impl PuppetAction {
+    pub(super) fn place(&self) -> Place {
+        Place {
+            project: self.project.clone(),
+            path: self.path.clone(),
+            directory: self.directory.clone(),
+            ..Place::default()
+        }
+    }
+}
+
 impl super::LongTexts for PuppetAction {
     fn texts(&mut self) -> Vec<&mut Text> {
         vec![&mut self.manifest]
@@ -51,7 +75,7 @@ impl super::LongTexts for PuppetAction {
 
 impl From<PuppetAction> for model::PuppetAction {
     fn from(action: PuppetAction) -> Self {
-        let PuppetAction { manifest, modules, hiera, facts, noop, install, sudo } = action;
+        let PuppetAction { manifest, modules, hiera, facts, noop, install, sudo, .. } = action;
         model::PuppetAction { manifest: manifest.into(), modules, hiera, facts, noop, install, sudo }
     }
 }
@@ -59,6 +83,17 @@ impl From<PuppetAction> for model::PuppetAction {
 impl From<&model::PuppetAction> for PuppetAction {
     fn from(action: &model::PuppetAction) -> Self {
         let model::PuppetAction { manifest, modules, hiera, facts, noop, install, sudo } = action.clone();
-        PuppetAction { manifest: (&manifest).into(), modules, hiera, facts, noop, install, sudo }
+        PuppetAction {
+            manifest: (&manifest).into(),
+            project: None,
+            path: None,
+            directory: None,
+            modules,
+            hiera,
+            facts,
+            noop,
+            install,
+            sudo,
+        }
     }
 }

@@ -18,7 +18,12 @@ impl Command {
                 });
                 inline.max().unwrap_or(FIRST)
             }
+            Command::Project(_) => crate::level::PROJECTS,
             Command::Packed(_) => COMPACT,
+            Command::UseLevel(level) => *level,
+            Command::DeleteSamples { .. }
+            | Command::ChangeSettingsAndLimit { .. }
+            | Command::CutSamples { .. } => crate::level::PAST,
             // Logs have it with this level, although the first versions do not know it. So it is now proposed only in its packed form.
             Command::Collected(_) => FIRST,
             Command::Tick { .. }

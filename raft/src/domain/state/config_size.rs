@@ -1,5 +1,5 @@
-//! The size of the configuration, which is all objects together. It has a budget ([`CONFIG_BYTES`]), since every peer holds
-//! it in memory and in each snapshot. Once three quarters of the budget are used, earlier versions of files are deleted, the
+//! The size of the configuration, which is all objects and the files of projects. It has a budget ([`CONFIG_BYTES`]), since every
+//! peer holds it in memory and in each snapshot. Once three quarters of the budget are used, earlier versions are deleted, the
 //! oldest first. Once all of it is used, changes that would make the configuration larger are refused. Objects can always be
 //! deleted or made smaller.
 
@@ -20,7 +20,7 @@ impl State {
     pub(super) fn check_config_size(&self, objects: &[(Before, After)]) -> Result<(), Rejection> {
         // No command can add more than this. If that fits the budget, the objects don't have to be measured.
         let most = COMMAND_BYTES_MAX + objects.len() * OBJECT_BYTES;
-        if self.objects.bytes() + most as u64 <= CONFIG_BYTES {
+        if self.objects.bytes() + self.project_bytes() + most as u64 <= CONFIG_BYTES {
             return Ok(());
         }
         let size =
@@ -32,11 +32,12 @@ impl State {
 
     /// Checks that objects may grow from `before` to `after` bytes.
     pub(super) fn check_growth(&self, before: u64, after: u64) -> Result<(), Rejection> {
-        let all = (self.objects.bytes() + after).saturating_sub(before);
+        let all = (self.objects.bytes() + self.project_bytes() + after).saturating_sub(before);
         if after <= before || all <= CONFIG_BYTES {
             return Ok(());
         }
         let mut kinds = Kind::ALL.map(|kind| (self.objects.bytes_of(kind as usize), kind));
+        kinds[Kind::Project as usize].0 += self.project_bytes();
         kinds.sort_unstable_by(|a, b| b.cmp(a));
         let mib = |bytes: u64| bytes.div_ceil(1 << 20);
         let [(most, first), (more, second), ..] = kinds;
@@ -50,10 +51,16 @@ impl State {
         )))
     }
 
-    /// Deletes earlier versions of files if the configuration comes near its budget.
+    /// Deletes earlier versions of projects, and then of files, if the configuration comes near its budget.
     pub(super) fn trim_config(&mut self) {
+        let is_full = |state: &mut State| {
+            state.objects.settle() + state.file_versions.settle() + state.project_bytes_settled()
+                > CONFIG_BYTES / 4 * 3
+        };
+        let was_full = is_full(self);
+        self.trim_projects(was_full);
         for _ in 0..FORGOTTEN_MAX {
-            if self.objects.settle() + self.file_versions.settle() <= CONFIG_BYTES / 4 * 3 {
+            if !is_full(self) || !self.indexes.old_projects.is_empty() {
                 break;
             }
             let Some((_, name, version)) = self.indexes.old_contents.first().cloned() else { break };

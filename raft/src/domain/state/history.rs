@@ -194,6 +194,7 @@ impl State {
 
     /// Deletes a run that has ended and whose tasks are already deleted.
     pub(super) fn forget_run(&mut self, id: RunId) {
+        self.forget_used_versions(id);
         let Some(run) = self.runs.remove(&id) else { return };
         let owner = run.cause.owner();
         let mut bytes = own_bytes(&run);
@@ -335,7 +336,7 @@ impl State {
         let usage = |what, count, bytes, bytes_max| Usage { what, count, bytes, bytes_max };
         let History { events, audit, audit_details, .. } = &self.indexes.history;
         let runs = self.runs.bytes() + self.tasks.bytes() + self.plans.bytes();
-        let config = self.objects.bytes() + self.file_versions.bytes();
+        let config = self.objects.bytes() + self.file_versions.bytes() + self.project_bytes();
         let objects = self.objects.len() + self.file_versions.len();
         [
             usage("configuration", objects, config, limits::CONFIG_BYTES),

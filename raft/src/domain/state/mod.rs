@@ -8,7 +8,8 @@
 //!
 //! - objects: `config`, `config_size`, `validate`, `files` (their versions), `host_keys`, `logins`, `settings`,
 //!   `pending_deletions` (data of deleted objects);
-//! - samples and checks: `samples`;
+//! - projects: `projects` (their versions, and which a run uses), `project_contents` (their files);
+//! - samples and checks: `samples`, `former_nodes` (whose samples stay), `sample_deletions`, `sample_room` (their limit);
 //! - triggers: `triggers`, `watches` (building what evaluates them), `forget`, `firing` (its words), `due` (runs that
 //!   wait for room);
 //! - messages to people: `alerts` (when a trigger sends one), `notifications` (their runs);
@@ -37,6 +38,7 @@ mod events;
 mod files;
 mod firing;
 mod forget;
+mod former_nodes;
 #[cfg(any(test, feature = "fuzz"))]
 #[path = "../../testing/fuzz/state.rs"]
 pub(crate) mod fuzz;
@@ -59,6 +61,8 @@ mod peers;
 mod pending_deletions;
 mod places;
 mod plans;
+mod project_contents;
+mod projects;
 mod queue;
 mod renewal;
 mod requests;
@@ -66,6 +70,8 @@ mod results;
 mod retries;
 mod rotation;
 mod runs;
+mod sample_deletions;
+mod sample_room;
 mod samples;
 mod scaling;
 mod scaling_history;
@@ -74,6 +80,7 @@ mod sessions;
 mod settings;
 mod shares;
 mod sizes;
+mod stalls;
 mod table;
 mod targets;
 mod task_files;
@@ -98,11 +105,15 @@ mod config_test;
 #[cfg(test)]
 mod due_test;
 #[cfg(test)]
+mod former_nodes_test;
+#[cfg(test)]
 mod host_keys_test;
 #[cfg(test)]
 mod jvms_test;
 #[cfg(test)]
 mod needs_test;
+#[cfg(test)]
+mod projects_test;
 #[cfg(test)]
 mod runs_test;
 #[cfg(test)]
@@ -115,6 +126,8 @@ mod schedules_test;
 mod sessions_test;
 #[cfg(test)]
 mod shares_test;
+#[cfg(test)]
+mod stalls_test;
 #[cfg(test)]
 mod steps_test;
 #[cfg(test)]
@@ -141,6 +154,7 @@ pub use machines::ClusterSize;
 pub use notice::Notice;
 use pending_deletions::PendingDeletion;
 use requests::Remembered;
+pub use sample_room::SampleRoom;
 pub use scaling_history::{ACTUAL, DESIRED, SCALING_COUNTER, measure_instance, scaling_place};
 pub use schedules::ScheduleProgress;
 use table::Rows;
@@ -157,11 +171,14 @@ use crate::model::{
     RecordedKeys, RequestId, Run, RunId, RunOwner, Scaling, SeriesId, Session, Settings, Subject,
     SubjectState, Task, TaskFile, TaskId, Timestamp, TokenHash, Watched,
 };
+use crate::model::{Digest, Piece, ProjectHistory, UsedVersion};
 use crate::planted::{Bug, is_planted};
 use crate::series::{self, BlockMeta, MakeValue, RowChange, SeriesStore};
 
-/// A peer's session ends if it is not renewed for this long.
+/// A peer's session is stalled if it is not renewed for this long.
 pub const SESSION_TTL: std::time::Duration = std::time::Duration::from_secs(2);
+/// How long a stalled session keeps its running tasks.
+pub const STALL_GRACE: std::time::Duration = std::time::Duration::from_secs(40);
 
 /// The whole replicated state of the control plane. See the module's documentation for what may change it.
 pub struct State {
@@ -179,6 +196,8 @@ pub struct State {
     acknowledged: Table<PeerId, LogPosition>,
     join_tokens: Table<[u8; 32], JoinToken>,
     sessions: Table<PeerId, Session>,
+    /// Sessions that were not renewed in time. A peer has a row in at most one of the two tables.
+    stalled: Table<PeerId, Session>,
     assignments: Table<Name, Assignment>,
     runs: Table<RunId, Run>,
     tasks: Table<TaskId, Task>,
@@ -209,6 +228,18 @@ pub struct State {
     alerting: Table<Name, alerts::Alerting>,
     /// Failed runs that wait for their message, by what started them.
     failures: Table<(Kind, Name), notifications::Failures>,
+    /// Nodes that were removed or have moved and still have samples, by name and the number of their departure.
+    former_nodes: Table<(Name, u64), crate::model::FormerNode>,
+    /// Series that wait to be deleted, in parts.
+    sample_deletions: Table<u64, Vec<SeriesId>>,
+    sample_room: Table<(), SampleRoom>,
+    /// The versions of each project.
+    projects: Table<Name, ProjectHistory>,
+    /// The pieces of each archive that a version or a run uses.
+    project_archives: Table<Digest, Vec<Digest>>,
+    project_pieces: Table<Digest, Piece>,
+    /// The version of each project that a run uses.
+    used_versions: Table<(RunId, Name), UsedVersion>,
     series: SeriesStore,
 
     indexes: Indexes,
@@ -286,6 +317,7 @@ struct Indexes {
     nodes_by_age: BTreeMap<Name, BTreeSet<(u64, Name)>>,
     /// Nodes by host name and port. The port is absent if the node leaves it to its SSH profile.
     nodes_at: BTreeMap<(String, Option<u16>), BTreeSet<Name>>,
+    former_nodes: former_nodes::ByCluster,
     /// Tokens by hash.
     tokens: BTreeMap<TokenHash, Name>,
     /// Triggers by their cluster.
@@ -328,6 +360,10 @@ struct Indexes {
     actions: BTreeMap<Name, PlanId>,
     /// Earlier versions of files, oldest first.
     old_contents: BTreeSet<(Timestamp, Name, u64)>,
+    /// Projects that have earlier versions, by the time of the oldest.
+    old_projects: BTreeSet<(Timestamp, Name)>,
+    /// Who uses the archives and pieces of projects.
+    contents: project_contents::ContentUses,
     /// How much of the budgets for unfinished runs each caller and each trigger uses.
     shares: shares::Shares,
     /// How many steps of runs use each plan.
@@ -378,6 +414,14 @@ mod prefix {
     pub(super) const ALERTS: u8 = b'c';
     pub(super) const ALERTING: u8 = b'e';
     pub(super) const FAILURES: u8 = b'f';
+    pub(super) const STALLED: u8 = b'k';
+    pub(super) const FORMER_NODES: u8 = b't';
+    pub(super) const SAMPLE_DELETIONS: u8 = b'u';
+    pub(super) const SAMPLE_ROOM: u8 = b'v';
+    pub(super) const PROJECTS: u8 = b'w';
+    pub(super) const PROJECT_ARCHIVES: u8 = b'x';
+    pub(super) const PROJECT_PIECES: u8 = b'y';
+    pub(super) const USED_VERSIONS: u8 = b'z';
 }
 
 /// Whether a row is a measurement: the name or the open samples of a series, or the result of a check. These are stored apart from the
@@ -393,7 +437,9 @@ macro_rules! tables {
         tables!($state;
             objects file_versions host_keys checks peers join_tokens sessions assignments runs tasks outputs events requests watched
             tracked alarms drained plans pending_deletions due_runs partly_watched
-            forgetting acknowledged task_files machines scaling schedules alerts alerting failures;
+            forgetting acknowledged task_files machines scaling schedules alerts alerting failures stalled
+            former_nodes sample_deletions sample_room
+            projects project_archives project_pieces used_versions;
             globals globals_changed series indexes memories watching notices tasks_made changes_made views)
     };
     ($state:expr; $($table:ident)*; $($other:ident)*) => {{
@@ -423,6 +469,7 @@ impl State {
             acknowledged: Table::new(prefix::ACKNOWLEDGED),
             join_tokens: Table::new(prefix::JOIN_TOKENS),
             sessions: Table::new(prefix::SESSIONS),
+            stalled: Table::new(prefix::STALLED),
             assignments: Table::new(prefix::ASSIGNMENTS),
             runs: Table::sized(prefix::RUNS, 640),
             tasks: Table::sized(prefix::TASKS, 640),
@@ -444,6 +491,13 @@ impl State {
             alerts: Table::new(prefix::ALERTS),
             alerting: Table::new(prefix::ALERTING),
             failures: Table::new(prefix::FAILURES),
+            former_nodes: Table::sized(prefix::FORMER_NODES, 256),
+            sample_deletions: Table::new(prefix::SAMPLE_DELETIONS),
+            sample_room: Table::new(prefix::SAMPLE_ROOM),
+            projects: Table::sized(prefix::PROJECTS, project_contents::ROW_BYTES),
+            project_archives: Table::sized(prefix::PROJECT_ARCHIVES, project_contents::ROW_BYTES),
+            project_pieces: Table::sized(prefix::PROJECT_PIECES, project_contents::ROW_BYTES),
+            used_versions: Table::new(prefix::USED_VERSIONS),
             series: SeriesStore::new(),
             indexes: Indexes::default(),
             memories: requests::Memories::default(),
@@ -470,6 +524,7 @@ impl State {
         }
         let outcome = limits::check(&proposal.command).and_then(|()| self.apply_command(index, proposal));
         let outcome = outcome.map_err(Rejection::bounded);
+        self.settle_former_nodes();
         self.trim_history();
         if let Some(request) = proposal.request {
             self.remember(request, proposal, outcome.clone());
@@ -496,7 +551,9 @@ impl State {
                 self.open_session(*peer, *boot, capabilities, api_url, *wall)
             }
             Command::RenewSession { peer, epoch, wall } => self.renew_session(*peer, *epoch, *wall),
-            Command::CloseSession { peer, epoch, draining } => self.close_session(*peer, *epoch, *draining),
+            Command::CloseSession { peer, epoch, draining } => {
+                self.close_session(&origin.actor, *peer, *epoch, *draining)
+            }
             Command::StartRun(start) => self.start_run(origin, start),
             Command::ExecuteTrigger { trigger, node } => self.execute_trigger(origin, trigger, node.as_ref()),
             Command::CancelRun(run) => self.cancel_run_for(origin, *run),
@@ -525,8 +582,16 @@ impl State {
             Command::AnnouncePeer { peer, peer_addr, feature_level } => {
                 self.announce_peer(*peer, peer_addr, *feature_level)
             }
+            Command::Project(change) => self.change_project(origin, change),
             Command::PutFiles(puts) => self.put_files(index, origin, puts),
-            Command::ChangeSettings { settings, version } => self.change_settings(origin, settings, *version),
+            Command::ChangeSettings { settings, version } => {
+                self.change_settings(origin, settings, self.sample_room().keep_bytes, *version)
+            }
+            Command::ChangeSettingsAndLimit { settings, keep_bytes, version } => {
+                self.change_settings(origin, settings, *keep_bytes, *version)
+            }
+            Command::DeleteSamples { series, what } => self.delete_samples(origin, series, what),
+            Command::CutSamples { before, keep_bytes } => self.cut_samples(*before, *keep_bytes),
             Command::ChangeLogins { event, changes } => self.change_logins(index, origin, *event, changes),
             Command::RecordFailedLogins(failed) => self.record_failed_logins(failed),
             Command::RecordRefusals(refusals) => self.record_refusals(refusals),
@@ -543,6 +608,8 @@ impl State {
             Command::SeeMachines(seen) => self.see_machines(seen),
             // `consensus/machine.rs` compares the digests. The state does not change.
             Command::VerifyDigest { .. } => Ok(Reply::Done),
+            // The level of each command is recorded.
+            Command::UseLevel(_) => Ok(Reply::Done),
         }
     }
 
@@ -555,11 +622,11 @@ impl State {
         std::mem::take(&mut self.notices)
     }
 
-    fn tables(&self) -> [&dyn Rows; 30] {
+    fn tables(&self) -> [&dyn Rows; 38] {
         tables!(self)
     }
 
-    fn tables_mut(&mut self) -> [&mut dyn Rows; 30] {
+    fn tables_mut(&mut self) -> [&mut dyn Rows; 38] {
         tables!(self)
     }
 
@@ -610,8 +677,10 @@ impl State {
             self.index_object(name, object);
         }
         self.index_old_contents();
+        self.index_former_nodes();
         self.index_host_keys();
         self.index_runs();
+        self.index_projects();
         self.index_task_files();
         self.index_due_runs();
         self.index_machines();

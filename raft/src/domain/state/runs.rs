@@ -164,6 +164,7 @@ impl State {
         };
         self.runs.insert(id, run);
         self.indexes.open_runs.insert(id);
+        self.use_projects(id);
         self.indexes.shares.add(&owner, Budget::Runs, 1);
         self.record_revision(&origin, event, message, || details);
         self.notify(Notice::Run(id));
@@ -451,6 +452,7 @@ impl State {
         self.record(Actor::System, EventKind::RunFinished(id), format!("run {id} {verdict}"));
         self.notify(Notice::Run(id));
         self.close_plans(id);
+        self.release_projects(id);
         self.leave_machines(id);
         self.notify_after(id);
     }

@@ -204,6 +204,11 @@ variants!(pub(crate) commands: Command {
         rows: vec![SampleRow { series: RowSeries::New(0), at: 1000, value: 12.34 }, SampleRow { series: RowSeries::New(0), at: 2000, value: 0.1 + 0.2 }],
     }).packed(),
     Command::Packed(_) => Command::Collected(Collected::default()).packed(),
+    Command::DeleteSamples { .. } => Command::DeleteSamples { series: vec![SeriesId(3), SeriesId(300)], what: "of it".to_string() },
+    Command::ChangeSettingsAndLimit { .. } => Command::ChangeSettingsAndLimit { settings: settings(), keep_bytes: Some(1 << 33), version: Some(3) },
+    Command::CutSamples { .. } => Command::CutSamples { before: Timestamp(7), keep_bytes: 1 << 33 },
+    Command::UseLevel(_) => Command::UseLevel(4),
+    Command::Project(_) => Command::Project(super::projects::changes().remove(0)),
 });
 variants!(activities: Activity {
     Activity::Answer(_) => Activity::Answer(TaskId(8)),
@@ -236,6 +241,7 @@ pub(super) fn family() -> Vec<Entry> {
     all.extend(entries("sample-source", sample_sources()));
     all.extend(entries("ending-result", ending_results()));
     all.extend(entries("activity", activities()));
+    all.extend(entries("project-change", super::projects::changes()));
     all.extend(entries("login-event", login_events()));
     all.extend(entries("machine-report", machine_reports()));
     all.extend(entries("renewal-change", renewal_changes()));

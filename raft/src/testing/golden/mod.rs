@@ -12,6 +12,7 @@ pub(crate) mod access;
 mod commands;
 mod files;
 mod model;
+pub(crate) mod projects;
 mod wire;
 
 use std::collections::BTreeMap;

@@ -140,6 +140,8 @@ variants!(pub(crate) action_kinds: ActionKind {
         subject: Some("hot".to_string()),
         body: Some("very".to_string()),
     }),
+    ActionKind::InProject(_) => ActionKind::InProject(Box::new(super::projects::action())),
+    ActionKind::SyncProject(_) => ActionKind::SyncProject(SyncProjectAction { project: name("shop") }),
 });
 variants!(presets: Preset {
     Preset::Slack => Preset::Slack,
@@ -535,6 +537,7 @@ variants!(pub(crate) specs: Spec {
     })),
     Spec::Group(_) => Spec::Group(Box::new(Group { rights: rights(Role::Viewer) })),
     Spec::IdentityProvider(_) => Spec::IdentityProvider(Box::new(identity_provider())),
+    Spec::Project(_) => Spec::Project(Box::new(super::projects::project())),
 });
 fn measure() -> ScalingMeasure {
     ScalingMeasure { counter: name("load1"), instance: Some("0".to_string()), aggregate: Aggregate::Avg }
@@ -708,6 +711,7 @@ variants!(pub(crate) event_kinds: EventKind {
     EventKind::TerminalOpened(..) => EventKind::TerminalOpened(name("web01"), RunId(7)),
     EventKind::JoinTokenCreated => EventKind::JoinTokenCreated,
     EventKind::BackupTaken => EventKind::BackupTaken,
+    EventKind::SamplesDeleted => EventKind::SamplesDeleted,
 });
 variants!(pub(crate) causes: Cause {
     Cause::Person(_) => Cause::Person(origin(Actor::User(name("ada")))),
@@ -860,6 +864,8 @@ pub(super) fn family() -> Vec<Entry> {
         entries("choose", choices()),
         entries("machine-stage", stages()),
         entries("replace-reason", replace_reasons()),
+        entries("sync-policy", super::projects::sync_policies()),
+        entries("tool", super::projects::tools()),
         vec![entry("settings", &settings()), entry("check-output", &check_output())],
     ]
     .into_iter()

@@ -278,7 +278,8 @@ pub(crate) fn family() -> Vec<Entry> {
     let acknowledged = LogPosition { term: 4, index: 300 };
     all.push(row("acknowledged", prefix::ACKNOWLEDGED, PeerId(3), acknowledged));
     all.push(row("join-token", prefix::JOIN_TOKENS, [9u8; 32], token));
-    all.push(row("session", prefix::SESSIONS, PeerId(3), session));
+    all.push(row("session", prefix::SESSIONS, PeerId(3), session.clone()));
+    all.push(row("stalled-session", prefix::STALLED, PeerId(4), session));
     all.push(row("assignment", prefix::ASSIGNMENTS, name("web01"), assignment));
     all.push(row("run", prefix::RUNS, RunId(7), run()));
     all.push(row("plan", prefix::PLANS, PlanId::of(&action()), action()));
@@ -335,6 +336,32 @@ pub(crate) fn family() -> Vec<Entry> {
     all.push(row("machine", prefix::MACHINES, name("web01"), samples::machine()));
     all.push(row("scaling", prefix::SCALING, name("web"), samples::scaling()));
     all.push(row("pending-deletion", prefix::PENDING_DELETIONS, (Kind::Counter, name("load1")), pending));
+    let former = FormerNode {
+        name: name("web01"),
+        number: 17,
+        cluster: name("web"),
+        cluster_uid: 9,
+        labels: meta.labels.clone(),
+        joined: Timestamp(1),
+        left: Timestamp(2),
+        renamed_below: Some(SeriesId(300)),
+    };
+    all.push(row("former-node", prefix::FORMER_NODES, (name("web01"), 17u64), former));
+    all.push(row("sample-deletion", prefix::SAMPLE_DELETIONS, 2u64, vec![SeriesId(3), SeriesId(300)]));
+    let room = super::SampleRoom {
+        keep_bytes: Some(1 << 33),
+        cut_before: Some(Timestamp(1)),
+        given_way: 300,
+        given_way_at: Some(Timestamp(2)),
+        told: [Some(Timestamp(3)), None],
+        departures: 17,
+    };
+    all.push(row("sample-room", prefix::SAMPLE_ROOM, (), room));
+    let (history, piece, used) = crate::golden::projects::rows();
+    all.push(row("project", prefix::PROJECTS, name("shop"), history));
+    all.push(row("project-archive", prefix::PROJECT_ARCHIVES, [4u8; 32], vec![[5u8; 32]]));
+    all.push(row("project-piece", prefix::PROJECT_PIECES, [5u8; 32], piece));
+    all.push(row("used-version", prefix::USED_VERSIONS, (RunId(7), name("shop")), used));
 
     // Every table needs a row here, also a new one.
     let state = State::new();

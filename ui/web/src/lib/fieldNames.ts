@@ -31,6 +31,7 @@ export function refersTo(name: string): Kind | null {
     files: "file",
     modules: "file",
     hiera: "file",
+    project: "project",
   };
   return kinds[name] ?? null;
 }

@@ -28,6 +28,10 @@ export function schedulePath(schedule: string): string {
   return `/schedules/${name(schedule)}`;
 }
 
+export function projectPath(project: string): string {
+  return `/projects/${name(project)}`;
+}
+
 /** The events about an object. */
 export function historyPath(kind: string, object: string): string {
   return `/events?object=${kind}&name=${name(object)}`;

@@ -167,7 +167,7 @@ function ownDetailsOf(action: Action, stdinBytes?: number | null): { script: str
       const { fabfile, tasks, files = [], network } = action;
       const isHere = typeof fabfile === "string";
       const options = [
-        isHere ? `tasks: ${tasks.join(" ")}` : `fabfile: ${textOf(fabfile)}`,
+        isHere ? `tasks: ${tasks.join(" ")}` : `fabfile: ${fabfile ? textOf(fabfile) : action.path}`,
         files.length > 0 && `files: ${files.join(", ")}`,
         network && "may open TCP connections",
       ];

@@ -64,7 +64,7 @@ it("begins a new object with what it needs", () => {
 
 it("takes the tasks of a Fabric script line by line, because they have commas and spaces", () => {
   const offered = fields("Action").filter((field) => isOffered(field, { type: "fabric" }));
-  expect(offered.slice(0, 5).map(({ name }) => name)).toEqual(["name", "type", "fabfile", "tasks", "files"]);
+  expect(offered.slice(2, 6).map(({ name }) => name)).toEqual(["fabfile", "project", "path", "tasks"]);
   expect(one(offered, "tasks")).toMatchObject({ type: "lines", required: true, example: "deploy:version=2.5" });
   expect(one(offered, "fabfile")).toMatchObject({ type: "variants", free: true });
   expect(refersTo("files")).toBe("file");
@@ -76,8 +76,8 @@ it("begins the form of each action with what it runs, and offers no terminals", 
       .filter((field) => isOffered(field, { type }))
       .slice(2, 5)
       .map(({ name }) => name);
-  expect(first("ansible")).toEqual(["playbook", "files", "variables"]);
-  expect(first("puppet")).toEqual(["manifest", "noop", "modules"]);
+  expect(first("ansible")).toEqual(["playbook", "project", "path"]);
+  expect(first("puppet")).toEqual(["manifest", "project", "path"]);
   expect(first("add-node")).toEqual(["hostname_from", "ssh_profile", "timeout"]);
   expect(one(fields("Action"), "type")).toMatchObject({ options: expect.not.arrayContaining(["terminal"]) });
 });

@@ -84,6 +84,7 @@ const MULTILINE = new Set([
   "reason",
   "body",
   "user_data",
+  "known_hosts",
   "ca",
 ]);
 
@@ -225,7 +226,7 @@ export function fieldOf(name: string, given: Schema, all: Schemas, required = fa
 const NOT_OFFERED = new Set(["terminal"]);
 
 /** Types of actions that run on no host or on one machine. */
-const SINGLE = new Set(["pause", "add-node", "deploy-node", "remove-node", "webhook", "email"]);
+const SINGLE = new Set(["pause", "add-node", "deploy-node", "remove-node", "webhook", "email", "sync-project"]);
 /** Fields that say how an action goes through many hosts. */
 const ROLLING = new Set(["canary", "batch", "batch_pause", "order", "health", "parallelism", "max_failures"]);
 
@@ -277,6 +278,10 @@ const FIRST = [
     "fabfile",
     "playbook",
     "manifest",
+    "project",
+    "path",
+    "repository",
+    "ref",
     "tasks",
     "files",
     "variables",

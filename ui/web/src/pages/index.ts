@@ -8,6 +8,7 @@ import { page as jmx } from "./jmx/page";
 import { page as monitor } from "./monitor/page";
 import { page as outputs } from "./outputs/page";
 import { page as peers } from "./peers/page";
+import { page as projects } from "./projects/page";
 import { page as schedules } from "./schedules/page";
 import { page as settings } from "./settings/page";
 import { page as terminals } from "./terminals/page";
@@ -23,6 +24,7 @@ export const PAGES = [
   triggers,
   control,
   schedules,
+  projects,
   terminals,
   jmx,
   settings,

@@ -13,6 +13,7 @@ mod identity_provider;
 mod jvm_profile;
 mod maintenance_window;
 mod node;
+mod project;
 mod scaling_policy;
 mod schedule;
 mod secret;
@@ -38,6 +39,7 @@ pub use self::identity_provider::IdentityProvider;
 pub use self::jvm_profile::{JvmProfile, JvmTransport};
 pub use self::maintenance_window::{MaintenanceWindow, WindowScope};
 pub use self::node::Node;
+pub use self::project::{GitSource, Project, SyncPolicy};
 pub use self::scaling_policy::{ScalingChange, ScalingMeasure, ScalingPolicy, ScalingRule};
 pub use self::schedule::{Missed, Overlap, Schedule, Times};
 pub use self::secret::Secret;
@@ -71,11 +73,12 @@ pub enum Kind {
     Schedule,
     Group,
     IdentityProvider,
+    Project,
 }
 
 impl Kind {
     /// All kinds, in the order of the variants.
-    pub const ALL: [Kind; 17] = [
+    pub const ALL: [Kind; 18] = [
         Kind::Cluster,
         Kind::Node,
         Kind::SshProfile,
@@ -93,6 +96,7 @@ impl Kind {
         Kind::Schedule,
         Kind::Group,
         Kind::IdentityProvider,
+        Kind::Project,
     ];
 
     /// What all objects of this kind have in common.
@@ -115,6 +119,7 @@ impl Kind {
             Kind::Schedule => Schedule::info(),
             Kind::Group => Group::info(),
             Kind::IdentityProvider => IdentityProvider::info(),
+            Kind::Project => Project::info(),
         }
     }
 
@@ -203,6 +208,7 @@ pub enum Spec {
     Schedule(Box<Schedule>),
     Group(Box<Group>),
     IdentityProvider(Box<IdentityProvider>),
+    Project(Box<Project>),
 }
 
 impl Spec {
@@ -253,6 +259,7 @@ impl Spec {
             Spec::Schedule(schedule) => (Kind::Schedule, &**schedule),
             Spec::Group(group) => (Kind::Group, &**group),
             Spec::IdentityProvider(provider) => (Kind::IdentityProvider, &**provider),
+            Spec::Project(project) => (Kind::Project, &**project),
         }
     }
 }

@@ -17,10 +17,11 @@ export const action: Hints = {
       "remove-node": "Takes a host out of service and deletes its machine.",
       webhook: "Sends a message to a chat, a pager or a program of your own.",
       email: "Sends a message by mail.",
+      "sync-project": "Fetches the git repository of a project, for example on a schedule.",
     },
   },
   timeout:
-    "Each attempt is stopped after this time, at most 24h. If empty, 60s; 5m for Ansible, Puppet and adding a host; 15m for launching or removing one.",
+    "Each attempt is stopped after this time, at most 24h. If empty, 60s; 5m for Ansible, Puppet, projects and adding a host; 15m for launching or removing one.",
   batch: {
     label: "Batch size",
     hint: "For a rolling change: each group of this many hosts waits for the one before. If empty, there are no groups.",
@@ -64,6 +65,12 @@ export const action: Hints = {
   "retry.on": { label: "Try again after", hint: "If empty, after a failure or a timeout." },
   ssh_profile: "How to log in to the new host.",
   jvms: "To read Java applications on the new host, choose a JVM profile for each.",
+  project: "If the script is part of a project. Then leave the field above empty.",
+  directory: { label: "Start in", hint: "A directory of the project. If empty, its root." },
+  requirements: {
+    label: "Python packages",
+    hint: "The path of a requirements file in the project, or none. If empty, its requirements.txt.",
+  },
 
   "command:script":
     "It runs in sh, unless its first line says otherwise, such as #!/bin/bash. Every viewer can read it.",
@@ -96,6 +103,7 @@ export const action: Hints = {
   "copy:sudo": { label: "Write as root (sudo)" },
 
   "fabric:fabfile": "For Fabric 1, 2 or 3.",
+  "fabric:path": { label: "Path in the project", hint: "The fabfile, or its directory if it is a package." },
   "fabric:tasks": "With their arguments, as you would type them after fab.",
   "fabric:files": "Stored files that the script imports or uploads.",
   "fabric:network": {
@@ -104,6 +112,7 @@ export const action: Hints = {
   },
 
   "puppet:manifest": "",
+  "puppet:path": { label: "Path in the project", hint: "A manifest, or a directory of them." },
   "puppet:noop": { label: "Only show what would change" },
   "puppet:modules": "Stored archives of the modules that the manifest uses.",
   "puppet:hiera": { label: "Hiera data", hint: "A stored YAML file, or an archive that has a hiera.yaml." },
@@ -112,6 +121,8 @@ export const action: Hints = {
   "puppet:sudo": { label: "Run as root (sudo)" },
 
   "ansible:playbook": "",
+  "ansible:path": { label: "Path in the project" },
+  "ansible:inventory": "Paths in the project. If empty, what ansible.cfg says.",
   "ansible:files": "Stored files that the playbook needs. Archives of roles or collections (.tar.gz) are unpacked.",
   "ansible:variables": {
     label: "Extra variables",
@@ -127,6 +138,8 @@ export const action: Hints = {
     label: "Allow network access",
     hint: "Only if tasks on localhost call other services. The playbook always reaches the hosts.",
   },
+
+  "sync-project:project": "",
 
   "add-node:hostname_from": {
     label: "Address from",

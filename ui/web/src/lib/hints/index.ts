@@ -11,6 +11,7 @@ import { identityProvider } from "./identityProvider";
 import { jvmProfile } from "./jvmProfile";
 import { maintenanceWindow } from "./maintenanceWindow";
 import { node } from "./node";
+import { project } from "./project";
 import { RIGHTS } from "./rights";
 import { scalingPolicy } from "./scalingPolicy";
 import { schedule } from "./schedule";
@@ -30,6 +31,7 @@ export const HINTS: Partial<Record<Kind, Hints>> = {
   "jvm-profile": jvmProfile,
   "maintenance-window": maintenanceWindow,
   node,
+  project,
   "scaling-policy": scalingPolicy,
   schedule,
   "ssh-profile": sshProfile,

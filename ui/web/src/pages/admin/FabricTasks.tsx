@@ -3,7 +3,7 @@ import { api, must, type Schemas } from "../../api/client";
 import { Empty, Loaded } from "../../components/parts";
 import { type Column, Table } from "../../components/Table";
 
-const COLUMNS: Column<Schemas["FabricTask"]>[] = [
+export const TASK_COLUMNS: Column<Schemas["FabricTask"]>[] = [
   {
     title: "Task",
     cell: ({ name, aliases = [] }) => (
@@ -34,7 +34,7 @@ export function FabricTasks({ name, version }: { name: string; version: number |
           {tasks.length === 0 ? (
             <Empty title="No tasks were found in this script." />
           ) : (
-            <Table label="Fabric tasks" items={tasks} id={(task) => task.name} columns={COLUMNS} />
+            <Table label="Fabric tasks" items={tasks} id={(task) => task.name} columns={TASK_COLUMNS} />
           )}
           <p className="quiet small">Tasks that the script imports, or creates while it runs, are not listed.</p>
         </div>

@@ -7,7 +7,7 @@ import { HistoryButton } from "../../components/HistoryButton";
 import { Icon } from "../../components/Icon";
 import { Empty, Head } from "../../components/parts";
 import { MESSAGE_TYPES } from "../../lib/messages";
-import { clusterPath, mbeansPath, scalingPath } from "../../lib/paths";
+import { clusterPath, mbeansPath, projectPath, scalingPath } from "../../lib/paths";
 import { needToChange } from "../../lib/rights";
 import { TestMessage } from "./TestMessage";
 
@@ -46,6 +46,7 @@ export function ObjectLinks({ kind, object, isDirty }: { kind: Kind; object: Doc
   return (
     <>
       {kind === "cluster" && <LinkButton to={clusterPath(object.name)}>Cluster page</LinkButton>}
+      {kind === "project" && <LinkButton to={projectPath(object.name)}>Files and versions</LinkButton>}
       {kind === "scaling-policy" && <LinkButton to={scalingPath(String(object["cluster"]))}>State</LinkButton>}
       {kind === "node" && <LinkButton to={`/hosts/${name}`}>Host page</LinkButton>}
       {kind === "node" &&

@@ -11,11 +11,13 @@ mod copy;
 mod deploy_node;
 mod email;
 mod fabric;
+mod in_project;
 mod jmx_invoke;
 mod pause;
 mod puppet;
 mod remove_node;
 mod spread;
+mod sync_project;
 mod terminal;
 mod webhook;
 
@@ -31,11 +33,13 @@ pub use self::copy::CopyAction;
 pub use self::deploy_node::{DeployNodeAction, DeployPart};
 pub use self::email::{EmailAction, SmtpSecurity};
 pub use self::fabric::FabricAction;
+pub use self::in_project::{ProjectAction, Tool};
 pub use self::jmx_invoke::JmxInvokeAction;
 pub use self::pause::PauseAction;
 pub use self::puppet::PuppetAction;
 pub use self::remove_node::{Choose, RemoveNodeAction, RemovePart};
 pub use self::spread::{Order, Spread};
+pub use self::sync_project::SyncProjectAction;
 pub use self::terminal::TerminalAction;
 pub use self::webhook::{Preset, WebhookAction};
 use super::{KindInfo, ObjectContent};
@@ -152,6 +156,10 @@ pub enum ActionKind {
     Webhook(WebhookAction),
     /// Sends a message by mail.
     Email(EmailAction),
+    /// Runs Fabric, Ansible or Puppet with a script of a project.
+    InProject(Box<ProjectAction>),
+    /// Fetches the repository of a project.
+    SyncProject(SyncProjectAction),
 }
 
 /// What a kind of action has to define. Other code uses this trait, so that it does not depend on the kinds.
@@ -196,6 +204,12 @@ pub trait ActionContent {
         self.is_message()
     }
 
+    /// Whether it runs on its node without its peer, and leaves its result there. If its executor dies, another peer then follows
+    /// it to its end.
+    fn is_resumable(&self) -> bool {
+        false
+    }
+
     /// Whether it sends a message, and so can be named in `notify`.
     fn is_message(&self) -> bool {
         false
@@ -225,6 +239,11 @@ pub trait ActionContent {
 }
 
 impl ActionKind {
+    /// The project and the path of its script, if that is part of a project.
+    pub fn in_project(&self) -> Option<&ProjectAction> {
+        if let ActionKind::InProject(action) = self { Some(action) } else { None }
+    }
+
     /// Whether it adds or removes a node.
     pub fn changes_nodes(&self) -> bool {
         matches!(self, ActionKind::DeployNode(_) | ActionKind::RemoveNode(_) | ActionKind::AddNode(_))
@@ -251,6 +270,8 @@ impl ActionKind {
             ActionKind::RemoveNode(remove) => remove,
             ActionKind::Webhook(webhook) => webhook,
             ActionKind::Email(email) => email,
+            ActionKind::InProject(action) => &**action,
+            ActionKind::SyncProject(sync) => sync,
         }
     }
 }
@@ -322,6 +343,6 @@ impl RetryOn {
 pub enum OnExecutorLoss {
     /// Another peer runs it again.
     Retry,
-    /// The task stays lost. It may have changed the host, and a person has to check that.
+    /// It never runs again. If its result can't be found out, the task is lost, and a person has to check the host.
     Fail,
 }

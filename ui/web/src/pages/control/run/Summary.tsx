@@ -2,7 +2,7 @@ import { Link } from "react-router";
 import { When, Words } from "../../../components/parts";
 import { Took } from "../../../components/Took";
 import { isMessage, titleOf } from "../../../lib/messages";
-import { scalingPath, schedulePath } from "../../../lib/paths";
+import { projectPath, scalingPath, schedulePath } from "../../../lib/paths";
 import { searchOf } from "../../../lib/range";
 import { causeText, detailsOf, evidenceText, firingRange, placeText, reasonText } from "../../../lib/runs";
 import type { Run } from "../Runs";
@@ -42,6 +42,16 @@ export function Summary({ run, tasks }: { run: Run; tasks: Task[] }) {
           </span>
         )}
       </div>
+      {run.projects?.map(({ project, version, commit, sync_failure: failure }) => (
+        <p key={project} className="quiet small">
+          Project{" "}
+          <Link className="link" to={projectPath(project)}>
+            {project}
+          </Link>
+          , version {version}
+          {commit && `, commit ${commit.slice(0, 12)}`}.{failure && ` It could not be fetched for this run: ${failure}`}
+        </p>
+      ))}
       {cause.evidence && cause.evidence.length > 0 && (
         <p className="quiet small">
           {cause.trigger} saw {evidenceText(cause.evidence)}.

@@ -1,0 +1,78 @@
+//! Which files of a directory git ignores. Git itself is asked, so that every rule means what it means there.
+
+use std::collections::BTreeSet;
+use std::ffi::OsStr;
+use std::io;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+/// The paths below a directory that are no part of its project.
+pub(super) struct Ignored {
+    root: PathBuf,
+    paths: BTreeSet<PathBuf>,
+    has_git: bool,
+}
+
+impl Ignored {
+    pub(super) fn below(root: &Path) -> io::Result<Ignored> {
+        let has_git =
+            !git(root, &["--version"], None).is_err_and(|error| error.kind() == io::ErrorKind::NotFound);
+        let mut ignored = Ignored { root: root.to_path_buf(), paths: BTreeSet::new(), has_git };
+        if has_git {
+            ignored.ask_git("".as_ref())?;
+        }
+        Ok(ignored)
+    }
+
+    /// Whether a path is ignored. Ask for a directory before you ask for what is in it.
+    pub(super) fn has(&mut self, path: &Path) -> io::Result<bool> {
+        if self.paths.contains(path) || path.ends_with(".git") {
+            return Ok(true);
+        }
+        if !self.has_git && path.ends_with(".gitignore") {
+            return Err(io::Error::other(
+                "git is needed to read .gitignore: install it, or push every file with --all",
+            ));
+        }
+        // A submodule has its own rules.
+        let full = self.root.join(path);
+        if self.has_git && !full.is_symlink() && full.join(".git").exists() {
+            self.ask_git(path)?;
+        }
+        Ok(false)
+    }
+
+    fn ask_git(&mut self, below: &Path) -> io::Result<()> {
+        let directory = self.root.join(below);
+        // A checkout further up only counts if the directory is a part of it. It may ignore the directory as a whole.
+        let is_checkout = directory.join(".git").exists()
+            || git(&directory, &["ls-files"], None).is_ok_and(|tracked| !tracked.is_empty());
+        let empty = if is_checkout { None } else { Some(tempfile::tempdir()?) };
+        let repository = empty.as_ref().map(tempfile::TempDir::path);
+        if let Some(repository) = repository {
+            git(repository, &["init", "--quiet", "--bare"], None)?;
+        }
+        let listed = ["ls-files", "-z", "--others", "--ignored", "--exclude-standard", "--directory"];
+        let listed = git(&directory, &listed, repository)?;
+        let paths = listed.split(|byte| *byte == 0).filter(|path| !path.is_empty());
+        self.paths.extend(paths.map(|path| below.join(OsStr::from_bytes(path))));
+        Ok(())
+    }
+}
+
+/// Runs git in `directory`, as if that were a checkout of `repository`, and returns its output.
+fn git(directory: &Path, arguments: &[&str], repository: Option<&Path>) -> io::Result<Vec<u8>> {
+    let mut git = Command::new("git");
+    // In a hook, these name the repository that runs the hook.
+    git.current_dir(directory).env_remove("GIT_DIR").env_remove("GIT_WORK_TREE").env_remove("GIT_INDEX_FILE");
+    if let Some(repository) = repository {
+        git.arg("--git-dir").arg(repository).arg("--work-tree=.");
+    }
+    let ended = git.args(arguments).stdin(Stdio::null()).output()?;
+    if !ended.status.success() {
+        let said = String::from_utf8_lossy(&ended.stderr);
+        return Err(io::Error::other(format!("git can't tell which files are ignored: {}", said.trim())));
+    }
+    Ok(ended.stdout)
+}

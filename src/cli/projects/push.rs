@@ -1,0 +1,121 @@
+//! `projects push`: uploads a directory. Only the pieces that the control plane lacks are sent.
+
+use std::collections::BTreeMap;
+use std::io::{self, IsTerminal};
+use std::path::{Path, PathBuf};
+
+use bytes::Bytes;
+use futures::{StreamExt, stream};
+use rscaler_api::client::Client;
+use rscaler_api::project_archive::{self, Entry, EntryKind};
+use rscaler_api::types::{Kind, Name, ProjectPush};
+use rscaler_raft::model::Piece;
+
+use super::ignored::Ignored;
+use super::size;
+use crate::cli::failure::{Done, Failure};
+use crate::cli::output::{self, Format};
+use crate::cli::{complete, values};
+use crate::pack;
+
+/// How many pieces are on their way at the same time.
+const AT_ONCE: usize = 4;
+/// How often missing pieces are sent. An earlier version may be deleted meanwhile, with pieces that this one shares.
+const ROUNDS_MAX: usize = 4;
+
+#[derive(clap::Args, Debug)]
+pub(crate) struct PushArgs {
+    /// The name of the project. It is created if it does not exist
+    #[arg(value_parser = values::name, add = complete::names(Kind::Project))]
+    project: Name,
+    /// The directory to upload
+    #[arg(default_value = ".", value_hint = clap::ValueHint::DirPath)]
+    directory: PathBuf,
+    /// Also upload what git ignores
+    #[arg(long)]
+    all: bool,
+    /// Also upload `.git`, for scripts that call git
+    #[arg(long)]
+    with_git: bool,
+}
+
+pub(super) async fn push(client: &Client, format: Format, args: PushArgs) -> Done {
+    let (project, directory) = (args.project.as_str(), &args.directory);
+    if !directory.is_dir() {
+        return Err(Failure::Usage(format!(
+            "{} is no directory: for one file, use `rscaler files put`",
+            directory.display()
+        )));
+    }
+    let failed =
+        |error: io::Error| Failure::Failed(format!("{} can't be pushed: {error}", directory.display()));
+    let entries = chosen(&args).map_err(failed)?;
+    let (files, bytes) = project_archive::totals(&entries);
+    if files == 0 {
+        return Err(failed(io::Error::other("it has no files, or git ignores all of them")));
+    }
+    eprintln!("packing {files} files, {}", size(bytes));
+    let pieces = pack::pack(directory, &entries).map_err(failed)?;
+    let hashes: Vec<String> = pieces.iter().map(|piece| hex::encode(Piece::digest(piece))).collect();
+    let pieces: BTreeMap<String, Bytes> =
+        hashes.iter().cloned().zip(pieces.into_iter().map(Bytes::from)).collect();
+    let push = ProjectPush { pieces: hashes };
+    for _ in 0..ROUNDS_MAX {
+        let pushed = client.push_project(project, &push).await?;
+        let Some(version) = pushed.version else {
+            let missing = pieces.iter().filter(|(hash, _)| pushed.missing.contains(hash));
+            send(client, project, missing.map(|(_, piece)| piece.clone()).collect()).await?;
+            continue;
+        };
+        return match format {
+            Format::Table if pushed.changed => {
+                output::say(&format!("project/{project} has a new version, {version}"))
+            }
+            Format::Table => output::say(&format!("project/{project} is unchanged, at version {version}")),
+            _ => output::object(format, &pushed),
+        };
+    }
+    Err(failed(io::Error::other("the control plane has no room to keep its pieces: see `rscaler status`")))
+}
+
+/// What belongs to the project.
+fn chosen(args: &PushArgs) -> io::Result<Vec<Entry>> {
+    let mut ignored = if args.all { None } else { Some(Ignored::below(&args.directory)?) };
+    let entries = pack::list(&args.directory, |path: &Path| match &mut ignored {
+        _ if path.iter().any(|part| part == ".git") => Ok(!args.with_git),
+        Some(ignored) => ignored.has(path),
+        None => Ok(false),
+    })?;
+    if let Some(Entry { path, kind: EntryKind::Link(target), .. }) =
+        project_archive::links_to_outside(&entries).first()
+    {
+        return Err(io::Error::other(format!(
+            "{} links to {}, which is outside of it. Push a directory that has both, with a relative link, or add the link to .gitignore",
+            path.display(),
+            target.display()
+        )));
+    }
+    Ok(entries)
+}
+
+/// Sends pieces. On a terminal, one line shows how far that has come; elsewhere there is a line for each quarter.
+async fn send(client: &Client, project: &str, pieces: Vec<Bytes>) -> Done {
+    let all: u64 = pieces.iter().map(|piece| piece.len() as u64).sum();
+    let send_one = |piece: Bytes| async move {
+        let bytes = piece.len() as u64;
+        client.add_project_piece(project, piece).await.map(|()| bytes)
+    };
+    let mut sending = stream::iter(pieces).map(send_one).buffer_unordered(AT_ONCE);
+    let (mut sent, is_terminal) = (0, io::stderr().is_terminal());
+    while let Some(bytes) = sending.next().await {
+        let before = sent;
+        sent += bytes.inspect_err(|_| eprint!("{}", if is_terminal && before > 0 { "\n" } else { "" }))?;
+        let line = format!("sent {} of {} ({}%)", size(sent), size(all), sent * 100 / all);
+        if is_terminal {
+            eprint!("\r{line}\x1b[K{}", if sent == all { "\n" } else { "" });
+        } else if sent * 4 / all > before * 4 / all {
+            eprintln!("{line}");
+        }
+    }
+    Ok(())
+}

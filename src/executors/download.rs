@@ -1,0 +1,100 @@
+//! Runs a program that fetches something from the network into one directory, such as git or pip. What it fetches may be code
+//! that it runs, so it is confined like a script.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
+use tokio::process::Command;
+
+use crate::confine::{self, Confinement, Process, Script};
+
+/// Waits until the directory belongs to the program's user, which is known only after the start.
+const WAIT: &str = r#"read -r _ && exec "$@" </dev/null 2>&1"#;
+/// How much of the end of the output is the reason for a failure.
+const SAID_BYTES_MAX: usize = 700;
+/// Variables of the peer that say how to reach servers.
+const PROXIES: [&str; 4] = ["HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "NO_PROXY"];
+/// Variables of the peer that name the certificates to trust.
+const TRUST: [&str; 5] =
+    ["SSL_CERT_FILE", "SSL_CERT_DIR", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", "GIT_SSL_CAINFO"];
+
+pub(super) struct Download {
+    script: Script,
+    /// The directory, and the files that were put into it for the program.
+    given: Vec<PathBuf>,
+}
+
+impl Download {
+    /// `program` will start in `directory`, and may write only there. It can `read` these paths.
+    pub(super) fn new(program: &Path, directory: &Path, mut read: Vec<PathBuf>) -> Download {
+        let trust = TRUST.into_iter().filter_map(|name| Some((name, PathBuf::from(std::env::var_os(name)?))));
+        let trust: Vec<_> = trust.filter(|(_, path)| path.is_absolute()).collect();
+        read.extend(
+            trust
+                .iter()
+                .map(|(_, path)| path.clone())
+                .chain(program.is_absolute().then(|| program.to_path_buf())),
+        );
+        let confinement = Confinement { read, write: vec![directory.to_path_buf()], offline: false };
+        let mut script = Script::new(&confinement, "/bin/sh".as_ref());
+        script.command.args(["-c", WAIT, "sh"]).arg(program).current_dir(directory).envs(trust);
+        let is_proxy = |name: &str| PROXIES.iter().any(|proxy| proxy.eq_ignore_ascii_case(name));
+        script.command.envs(std::env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_proxy)));
+        Download { script, given: vec![directory.to_path_buf()] }
+    }
+
+    /// For the program's arguments and variables.
+    pub(super) fn command(&mut self) -> &mut Command {
+        &mut self.script.command
+    }
+
+    /// Puts a file into the directory, which the program can change.
+    pub(super) fn give(&mut self, name: &str, content: &[u8]) -> io::Result<()> {
+        let path = self.given[0].join(name);
+        std::fs::write(&path, content)?;
+        self.given.push(path);
+        Ok(())
+    }
+
+    /// Runs the program until all its processes have ended. They are killed if this is dropped.
+    ///
+    /// # Errors
+    /// The end of what it said, in one line.
+    pub(super) async fn run(mut self) -> Result<(), String> {
+        let failed = |error: io::Error| format!("it can't be started: {error}");
+        self.script.command.stdout(Stdio::piped()).stderr(Stdio::piped());
+        let Process { mut supervisor, mut input, user } = self.script.start().map_err(failed)?;
+        self.given.iter().try_for_each(|path| user.give(path)).map_err(failed)?;
+        // If the program has ended already, its output says why.
+        let _ = input.write_all(b"\n").await;
+        let (said, of_supervisor) =
+            tokio::join!(end_of(supervisor.stdout.take()), end_of(supervisor.stderr.take()));
+        let status = supervisor.wait().await.map_err(failed)?;
+        if status.success() {
+            return Ok(());
+        }
+        let said = format!("{said} {of_supervisor}").split_whitespace().collect::<Vec<_>>().join(" ");
+        Err(match confine::exceeded(status) {
+            Some(limit) => limit.to_string(),
+            None if said.is_empty() => format!("it ended with {status}"),
+            None => said,
+        })
+    }
+}
+
+/// The last whole lines of a stream.
+async fn end_of(stream: Option<impl AsyncRead + Unpin>) -> String {
+    let Some(mut stream) = stream else { return String::new() };
+    let (mut end, mut buffer) = (Vec::new(), vec![0; 8 << 10]);
+    while let Ok(count @ 1..) = stream.read(&mut buffer).await {
+        end.extend_from_slice(&buffer[..count]);
+        if let Some(excess @ 1..) = end.len().checked_sub(SAID_BYTES_MAX) {
+            // Half a line may begin with half a secret, which could not be masked.
+            let line = end[excess..].trim_ascii_end().iter().position(|byte| *byte == b'\n');
+            end.drain(..excess + line.unwrap_or(0));
+        }
+    }
+    String::from_utf8_lossy(&end).into_owned()
+}

@@ -1,0 +1,160 @@
+//! Checks out a repository with the `git` program, confined. It gets the project's own secret, and nothing else of this peer.
+
+use std::io::{self, Read};
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
+use std::path::Path;
+
+use rscaler_api::project_archive::{self, EntryKind};
+use rscaler_raft::handle::Handle;
+use rscaler_raft::model::{Commit, GitSource, Name, Value};
+
+use crate::executors::download::Download;
+use crate::executors::{OutputSink, temporary};
+use crate::{confine, inventory, pack};
+
+const SCRIPT: &str = include_str!("fetch.sh");
+/// How many characters of a commit's subject are kept.
+const SUBJECT_CHARS_MAX: usize = 120;
+/// The user for a token if the URL names none. GitHub, GitLab and Gitea accept any.
+const TOKEN_USER: &str = "x-access-token";
+
+/// The files of a commit. They are deleted when this is dropped.
+pub(super) struct Checkout {
+    directory: temporary::Directory,
+    pub commit: Commit,
+    /// The keys of SSH servers that were seen for the first time.
+    pub new_known_hosts: String,
+}
+
+/// # Errors
+/// What git said, or what is missing.
+pub(super) async fn fetch(
+    handle: &Handle,
+    project: &Name,
+    git: &GitSource,
+    output: &OutputSink,
+) -> Result<Checkout, String> {
+    if !confine::is_allowed() {
+        return Err("this peer can't confine git: see `rscaler doctor`".to_string());
+    }
+    let text = |value: Value| {
+        inventory::text(handle, &value, |secret| output.hide(secret)).map_err(|error| error.to_string())
+    };
+    let secret = git.secret.clone().map(Value::Secret).map(text).transpose()?;
+    let ca = git.ca.clone().map(Value::File).map(text).transpose()?;
+    let recorded = || handle.read(|state| Some(state.project_history(project)?.known_hosts.clone()));
+    let known_hosts = git.known_hosts.clone().or_else(recorded).unwrap_or_default();
+
+    let failed = |error: io::Error| format!("a temporary directory can't be written: {error}");
+    let directory = temporary::create().map_err(failed)?;
+    let work = directory.path().join("work");
+    std::fs::set_permissions(directory.path(), PermissionsExt::from_mode(0o711)).map_err(failed)?;
+    std::fs::create_dir(&work).map_err(failed)?;
+    let mut download = Download::new("/bin/sh".as_ref(), &work, Vec::new());
+    let command = download.command();
+    command.args(["-c", SCRIPT, "sh", &git.repository, git.reference.as_deref().unwrap_or_default()]);
+    command.envs([
+        ("GIT_TERMINAL_PROMPT", "0"),
+        ("GIT_ALLOW_PROTOCOL", "https:http:ssh:git"),
+        ("LC_ALL", "C"),
+    ]);
+    command.envs([
+        ("GIT_CONFIG_NOSYSTEM", "1"),
+        ("GIT_HTTP_LOW_SPEED_LIMIT", "1"),
+        ("GIT_HTTP_LOW_SPEED_TIME", "60"),
+    ]);
+    let checking = if git.known_hosts.is_some() { "yes" } else { "accept-new" };
+    let ssh = format!(
+        "ssh -F /dev/null -o BatchMode=yes -o ConnectTimeout=15 -o LogLevel=ERROR -o HashKnownHosts=no -o UpdateHostKeys=no \
+         -o CheckHostIP=no -o StrictHostKeyChecking={checking} -o 'UserKnownHostsFile=\"{}/known_hosts\"'",
+        work.display()
+    );
+    command.env("GIT_SSH_COMMAND", ssh);
+    match secret {
+        Some(key) if git.is_ssh() => _ = command.env("SSH_KEY", key),
+        Some(token) => _ = command.env("TOKEN", token.trim()).envs(credential_helper(&git.repository)),
+        None => {}
+    }
+    if let Some(ca) = ca {
+        download.command().env("GIT_SSL_CAINFO", work.join("ca.pem"));
+        download.give("ca.pem", ca.as_bytes()).map_err(failed)?;
+    }
+    download.give("known_hosts", known_hosts.as_bytes()).map_err(failed)?;
+    download.run().await.map_err(explained)?;
+
+    let line = read(&work.join("commit")).map_err(failed)?;
+    let (hash, subject) = line.trim_end().split_once(' ').unwrap_or((line.trim_end(), ""));
+    let subject = subject.chars().filter(|c| !c.is_control()).take(SUBJECT_CHARS_MAX).collect();
+    let (repository, reference) = (git.repository.clone(), git.reference.clone());
+    let commit = Commit { repository, reference, hash: hash.to_string(), subject };
+    let now_known = read(&work.join("known_hosts")).map_err(failed)?;
+    let new_known_hosts = now_known.strip_prefix(&known_hosts).unwrap_or_default().to_string();
+    Ok(Checkout { directory, commit, new_known_hosts })
+}
+
+/// Variables that make git send `$TOKEN` to the server of the repository, and not to those of submodules.
+fn credential_helper(repository: &str) -> [(&'static str, String); 3] {
+    let (scheme, rest) = repository.split_once("://").unwrap_or_default();
+    let server = rest.split('/').next().unwrap_or_default();
+    let (user, server) = match server.rsplit_once('@') {
+        Some((_, server)) => (String::new(), server),
+        None => (format!("echo username={TOKEN_USER};"), server),
+    };
+    [
+        ("GIT_CONFIG_COUNT", "1".to_string()),
+        ("GIT_CONFIG_KEY_0", format!("credential.{scheme}://{server}.helper")),
+        ("GIT_CONFIG_VALUE_0", format!("!answer() {{ {user} printf 'password=%s\\n' \"$TOKEN\"; }}; answer")),
+    ]
+}
+
+/// Puts what to do before the failures that git's own words don't explain.
+fn explained(said: String) -> String {
+    if said.contains("Host key verification failed") {
+        return "the server's SSH key is not the one that is known: check it, and give it in the project's `known_hosts`".to_string();
+    }
+    let is_login = [
+        "could not read Username",
+        "could not read Password",
+        "Authentication failed",
+        "Permission denied (",
+    ];
+    if is_login.iter().any(|words| said.contains(words)) {
+        return format!("the server refused the login: check the project's `secret`. {said}");
+    }
+    said
+}
+
+/// Reads a small file that a confined program has written.
+fn read(path: &Path) -> io::Result<String> {
+    let file =
+        std::fs::File::options().read(true).custom_flags(libc::O_NOFOLLOW | libc::O_NONBLOCK).open(path)?;
+    let mut content = Vec::new();
+    file.take(2 * GitSource::KNOWN_HOSTS_BYTES_MAX as u64).read_to_end(&mut content)?;
+    Ok(String::from_utf8_lossy(&content).into_owned())
+}
+
+impl Checkout {
+    /// The pieces of its archive, and the number and size of its files. It includes `.git`, for scripts that call git.
+    ///
+    /// # Errors
+    /// It is too large for a project.
+    pub(super) fn pack(&self, output: &OutputSink) -> io::Result<(Vec<Vec<u8>>, (u32, u64))> {
+        let tree = self.directory.path().join("work/tree");
+        if tree.is_symlink() {
+            return Err(io::Error::other("git has left no checkout"));
+        }
+        let mut entries = pack::list(&tree, |_| Ok(false))?;
+        // What these lead to is missing in every new checkout.
+        let outside: Vec<_> = project_archive::links_to_outside(&entries).into_iter().cloned().collect();
+        for link in &outside {
+            if let EntryKind::Link(target) = &link.kind {
+                let (path, target) = (link.path.display(), target.display());
+                output.note(&format!(
+                    "{path} is left out: it links to {target}, which is outside of the repository"
+                ));
+            }
+        }
+        entries.retain(|entry| outside.binary_search_by(|link| link.path.cmp(&entry.path)).is_err());
+        Ok((pack::pack(&tree, &entries)?, project_archive::totals(&entries)))
+    }
+}

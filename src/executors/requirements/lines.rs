@@ -1,0 +1,141 @@
+//! Reads a requirements file of pip with those that it includes, so that one text says what is to be installed.
+
+use std::path::Path;
+
+/// The packages that rscaler's own code builds on. They stay the versions that it is tested with.
+pub(super) const OWN: [&str; 9] = [
+    "fabric",
+    "fabric2",
+    "fabric3",
+    "fab-classic",
+    "invoke",
+    "paramiko",
+    "paramiko-ng",
+    "ansible-core",
+    "ansible-base",
+];
+/// The size of all files. The text has to fit into a variable.
+const BYTES_MAX: usize = 120 << 10;
+const FILES_MAX: usize = 32;
+
+#[derive(Default, PartialEq, Debug)]
+pub(super) struct Requirements {
+    /// Lines for `--requirement`, with the options among them.
+    pub packages: Vec<String>,
+    /// Lines for `--constraint`.
+    pub constraints: Vec<String>,
+    /// What was asked for of [`OWN`].
+    pub left_out: Vec<String>,
+    /// Whether a line names files of the project. The result then depends on all of them.
+    pub has_paths: bool,
+    files: usize,
+}
+
+impl Requirements {
+    /// # Errors
+    /// A file is missing, is not below `root`, or is too large.
+    pub(super) fn read(root: &Path, file: &Path) -> Result<Requirements, String> {
+        let mut all = Requirements::default();
+        all.add(root, file, false)?;
+        if all.packages.iter().chain(&all.constraints).map(|line| line.len() + 1).sum::<usize>() > BYTES_MAX {
+            return Err(format!("the requirements take more than {} KiB", BYTES_MAX >> 10));
+        }
+        Ok(all)
+    }
+
+    pub(super) fn has_packages(&self) -> bool {
+        self.packages.iter().any(|line| !line.starts_with('-'))
+    }
+
+    fn add(&mut self, root: &Path, file: &Path, is_constraint: bool) -> Result<(), String> {
+        let shown = file.strip_prefix(root).unwrap_or(file).display();
+        let real = file
+            .canonicalize()
+            .ok()
+            .filter(|real| root.canonicalize().is_ok_and(|root| real.starts_with(root)));
+        let real = real.ok_or_else(|| format!("the project has no {shown}"))?;
+        self.files += 1;
+        if self.files > FILES_MAX || real.metadata().is_ok_and(|it| it.len() > 8 * BYTES_MAX as u64) {
+            return Err(format!("{shown} is too large, or includes itself"));
+        }
+        let text =
+            std::fs::read_to_string(real).map_err(|error| format!("{shown} can't be read: {error}"))?;
+        for line in text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace("\\\n", "").lines() {
+            let words: Vec<&str> =
+                line.split_whitespace().take_while(|word| !word.starts_with('#')).collect();
+            let line = words.join(" ");
+            let beside = |other: &str| file.with_file_name(other);
+            if let Some(other) = option(&line, "-r", "--requirement").filter(|it| !it.contains("://")) {
+                self.add(root, &beside(other), is_constraint)?;
+            } else if let Some(other) = option(&line, "-c", "--constraint").filter(|it| !it.contains("://")) {
+                self.add(root, &beside(other), true)?;
+            } else if !line.is_empty() {
+                // A package that is only linked would be gone with the copy that it was installed from.
+                self.add_line(option(&line, "-e", "--editable").unwrap_or(&line), is_constraint);
+            }
+        }
+        Ok(())
+    }
+
+    fn add_line(&mut self, line: &str, is_constraint: bool) {
+        let is_in_name = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
+        let (name, rest) = line.split_at(line.find(|c| !is_in_name(c)).unwrap_or(line.len()));
+        let name =
+            if rest.starts_with('/') { String::new() } else { name.to_lowercase().replace(['_', '.'], "-") };
+        let first_word = || line.split(' ').next().unwrap_or(line).to_string();
+        let lines = if is_constraint { &mut self.constraints } else { &mut self.packages };
+        if OWN.contains(&name.as_str()) {
+            self.left_out.extend((!is_constraint).then(first_word));
+        } else if name == "ansible" {
+            // It brings collections. pip chooses those that fit this peer's Ansible.
+            self.left_out.extend((!is_constraint && !rest.is_empty()).then(first_word));
+            lines.push(name);
+        } else {
+            let is_path = |word: &str| {
+                word.contains("file:")
+                    || !word.contains("://")
+                        && (word.starts_with('.')
+                            || word.contains('/')
+                            || [".whl", ".gz", ".zip"].iter().any(|it| word.ends_with(it)))
+            };
+            let links = option(line, "-f", "--find-links");
+            self.has_paths |=
+                line.split(' ').any(is_path) || links.is_some_and(|place| !place.contains("://"));
+            lines.push(line.to_string());
+        }
+    }
+}
+
+/// The value of an option that is alone on its line.
+fn option<'a>(line: &'a str, short: &str, long: &str) -> Option<&'a str> {
+    let long = line.strip_prefix(long).and_then(|rest| rest.strip_prefix([' ', '=']));
+    long.or_else(|| line.strip_prefix(short)).map(str::trim)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn included_files_count_and_the_tools_themselves_do_not() {
+        let own = tempfile::tempdir().unwrap();
+        let root = own.path().join("shop");
+        std::fs::create_dir_all(root.join("needs")).unwrap();
+        std::fs::write(own.path().join("other.txt"), "boto").unwrap();
+        let read = |text: &str| {
+            std::fs::write(root.join("requirements.txt"), text).unwrap();
+            Requirements::read(&root, &root.join("requirements.txt"))
+        };
+        std::fs::write(root.join("needs/base.txt"), "Jinja2>=3 # pages\r\n-c pins.txt\nFabric3==1.14\n")
+            .unwrap();
+        std::fs::write(root.join("needs/pins.txt"), "markupsafe<4\nparamiko==2.0\n").unwrap();
+        let all = read("# all\n--requirement=needs/base.txt\nansible==2.9\nrequests \\\n  ==2.32\n").unwrap();
+        assert_eq!(all.packages, ["Jinja2>=3", "ansible", "requests ==2.32"]);
+        assert_eq!(all.constraints, ["markupsafe<4"]);
+        assert_eq!(all.left_out, ["Fabric3==1.14", "ansible==2.9"]);
+        assert!(!all.has_paths && !read("git+https://git.example.com/a.git#egg=a").unwrap().has_paths);
+        assert!(read("-e .").unwrap().has_paths && !read("fabric\n--pre").unwrap().has_packages());
+        assert!(read("-r ../other.txt").unwrap_err().contains("has no ../other.txt"));
+        assert!(read("-r requirements.txt").unwrap_err().contains("includes itself"));
+    }
+}

@@ -1,0 +1,86 @@
+//! Installs the Python packages that a project asks for, on top of those of Fabric or Ansible.
+
+mod lines;
+
+use std::path::{Path, PathBuf};
+
+use self::lines::Requirements;
+use super::OutputSink;
+use super::installs::Install;
+use super::workspace::Workspace;
+use crate::python::{self, Runtime};
+
+const INSTALL: &str = include_str!("install.py");
+const DEFAULT: &str = "requirements.txt";
+/// The settings of pip for the whole machine.
+const PIP_SETTINGS: &str = "/etc/pip.conf";
+
+impl Workspace {
+    /// An interpreter that also has the packages of the project's requirements. `runtime` itself if there are none.
+    ///
+    /// # Errors
+    /// They can't be read or installed.
+    pub(super) async fn with_requirements(
+        &self,
+        runtime: Runtime,
+        output: &OutputSink,
+    ) -> Result<Runtime, String> {
+        let Some((action, version)) = &self.project else { return Ok(runtime) };
+        let root = self.files();
+        let file = match action.requirements.as_deref() {
+            Some("") => None,
+            Some(path) => Some(root.join(path)),
+            None => [self.directory(), root.clone()]
+                .into_iter()
+                .map(|it| it.join(DEFAULT))
+                .find(|it| it.is_file()),
+        };
+        let Some(file) = file else { return Ok(runtime) };
+        let advice = |why: String| {
+            format!(
+                "{why}. If the script needs other packages or none, say so in the action's `requirements`"
+            )
+        };
+        // The place of the file itself, not of a link to it, is where pip would be started.
+        let start = file.parent().and_then(|it| it.strip_prefix(&root).ok()).unwrap_or("".as_ref());
+        let wanted = Requirements::read(&root, &file).map_err(advice)?;
+        if !wanted.left_out.is_empty() {
+            output.note(&format!("this peer's own versions are used for: {}", wanted.left_out.join(", ")));
+        }
+        if !wanted.has_packages() {
+            return Ok(runtime);
+        }
+        let (packages, constraints) = (wanted.packages.join("\n"), wanted.constraints.join("\n"));
+        let of_project = wanted.has_paths.then_some((version.content, start));
+        let key = format!("{:?}", (INSTALL, &runtime.interpreter, &packages, &constraints, of_project))
+            .into_bytes();
+        let read =
+            runtime.read.iter().cloned().chain(pip_files()).chain(wanted.has_paths.then(|| root.clone()));
+        let install = Install { name: DEFAULT, key, read: read.collect() };
+        let installed = install.run(output, &runtime.interpreter, |command, _| {
+            command.args(["-Ic", INSTALL]).env("REQUIREMENTS", &packages).env("CONSTRAINTS", &constraints);
+            command.env("OWN", lines::OWN.join(" "));
+            if wanted.has_paths {
+                command.env("PROJECT", &root).env("START", start);
+            }
+        });
+        let directory = installed.await.map_err(advice)?;
+        let interpreter = python::interpreter(&directory);
+        Ok(Runtime { interpreter, read: runtime.read.into_iter().chain([directory]).collect() })
+    }
+}
+
+/// The settings of pip on this machine, and the certificates and directories of packages that they name.
+pub(super) fn pip_files() -> Vec<PathBuf> {
+    let own = std::env::var("PIP_CONFIG_FILE").ok();
+    let mut values: Vec<String> = own.into_iter().chain([PIP_SETTINGS.to_string()]).collect();
+    let settings: Vec<String> = values.iter().filter_map(|file| std::fs::read_to_string(file).ok()).collect();
+    let pairs = settings.iter().flat_map(|text| text.lines()).filter_map(|line| line.split_once('='));
+    let named = pairs.filter(|(name, _)| ["cert", "find-links", "index-url"].contains(&name.trim()));
+    values.extend(named.map(|(_, value)| value.to_string()));
+    let variables = ["PIP_CERT", "PIP_FIND_LINKS", "PIP_INDEX_URL", "PIP_CONSTRAINT"];
+    values.extend(variables.into_iter().filter_map(|name| std::env::var(name).ok()));
+    let words = values.iter().flat_map(|value| value.split_whitespace());
+    let paths = words.map(|word| Path::new(word.strip_prefix("file://").unwrap_or(word)));
+    paths.filter(|path| path.is_absolute()).map(Path::to_path_buf).collect()
+}

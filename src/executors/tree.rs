@@ -1,0 +1,97 @@
+//! The files of a script on this peer's disk: unpacks a project, and makes the copies that scripts work in.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File, Permissions};
+use std::io::{self, Read};
+use std::os::unix::fs::{PermissionsExt, symlink};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use rscaler_api::project_archive::{self, Entry, EntryKind};
+
+use crate::confine::User;
+use crate::python::create_readable;
+
+/// The permissions that paths of a project have there, if they differ from those with which they are unpacked.
+pub(super) type Modes = BTreeMap<PathBuf, u32>;
+
+/// A script's own copy of its files, which it can change.
+#[derive(Clone, Debug)]
+pub(super) struct Tree {
+    pub root: PathBuf,
+    /// Where the tool starts.
+    pub directory: PathBuf,
+    pub script: PathBuf,
+}
+
+/// Unpacks a version of a project into an empty directory. Every user can read the files, because scripts have other users.
+///
+/// # Errors
+/// The disk is full.
+pub(super) fn unpack(pieces: &[Arc<[u8]>], root: &Path, modified: SystemTime) -> io::Result<Modes> {
+    let mut modes = Modes::new();
+    let write = |Entry { path, mode, kind }: &Entry, content: &mut dyn Read| {
+        let target = root.join(path);
+        create_readable(if *kind == EntryKind::Directory {
+            &target
+        } else {
+            target.parent().unwrap_or(root)
+        })?;
+        let readable = if *kind == EntryKind::Directory || mode & 0o100 != 0 { 0o755 } else { 0o644 };
+        if let EntryKind::File(_) = kind {
+            let mut file = File::create_new(&target)?;
+            io::copy(content, &mut file)?;
+            file.set_permissions(Permissions::from_mode(readable))?;
+            file.set_modified(modified)?;
+        }
+        if *mode != readable {
+            modes.insert(path.clone(), *mode);
+        }
+        Ok(())
+    };
+    for Entry { path, kind, .. } in project_archive::read(pieces, write)? {
+        match kind {
+            EntryKind::Link(target) => symlink(target, root.join(path))?,
+            EntryKind::Directory | EntryKind::File(_) => {}
+        }
+    }
+    Ok(modes)
+}
+
+/// Copies a directory, with the times of its files. No script may be able to write to either of the two.
+///
+/// # Errors
+/// The disk is full.
+pub(super) fn copy(from: &Path, to: &Path, modes: &Modes, user: User) -> io::Result<()> {
+    let mut directories = vec![PathBuf::new()];
+    while let Some(directory) = directories.pop() {
+        let (original, new) = (from.join(&directory), to.join(&directory));
+        fs::create_dir(&new)?;
+        for entry in fs::read_dir(&original)? {
+            let entry = entry?;
+            let (path, known) = (directory.join(entry.file_name()), entry.metadata()?);
+            let target = to.join(&path);
+            if known.is_dir() {
+                directories.push(path);
+                continue;
+            } else if known.is_symlink() {
+                symlink(fs::read_link(entry.path())?, &target)?;
+            } else {
+                let mut file = File::create_new(&target)?;
+                io::copy(&mut File::open(entry.path())?, &mut file)?;
+                file.set_modified(known.modified()?)?;
+                file.set_permissions(
+                    modes.get(&path).map_or(known.permissions(), |mode| Permissions::from_mode(*mode)),
+                )?;
+            }
+            user.give(&target)?;
+        }
+        fs::set_permissions(
+            &new,
+            Permissions::from_mode(modes.get(&directory).map_or(0o755, |mode| mode | 0o700)),
+        )?;
+        user.give(&new)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,19 @@
+import { expect, it } from "vitest";
+import { actionFor, scriptsOf } from "./projects";
+
+it("starts each script where a person would, and names its action after it", () => {
+  const scripts = scriptsOf([
+    { path: "README.md" },
+    { path: "fabfile/__init__.py", tool: "fabric" },
+    { path: "ops/ansible.cfg" },
+    { path: "ops/plays/Web Servers.yml", tool: "ansible" },
+    { path: "manifests/site.pp", tool: "puppet" },
+  ]);
+  expect(
+    scripts.map((script) => actionFor("shop", script, script.type === "fabric" ? "db.migrate" : undefined)),
+  ).toEqual([
+    { name: "shop-db.migrate", project: "shop", type: "fabric", path: "fabfile", tasks: ["db.migrate"] },
+    { name: "shop-web-servers", project: "shop", type: "ansible", path: "ops/plays/Web Servers.yml", directory: "ops" },
+    { name: "shop-site", project: "shop", type: "puppet", path: "manifests/site.pp" },
+  ]);
+});

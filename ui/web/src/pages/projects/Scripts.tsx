@@ -1,0 +1,117 @@
+import { Button } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { Link } from "react-router";
+import { api, must } from "../../api/client";
+import { projectFiles } from "../../api/projects";
+import { objects } from "../../api/queries";
+import { useMay } from "../../api/rights";
+import { Empty, Loaded, Section } from "../../components/parts";
+import { Table } from "../../components/Table";
+import { actionFor, type Script, scriptsOf } from "../../lib/projects";
+import { needToChange } from "../../lib/rights";
+import { TASK_COLUMNS } from "../admin/FabricTasks";
+
+/** A peer reads one fabfile at a time, so the tasks of further ones are not asked for. */
+const FABFILES_READ = 1;
+
+/** What can be run in a project, and the actions that do so. */
+export function Scripts({ name, version }: { name: string; version: number }) {
+  const query = useQuery(projectFiles(name, version));
+  const scripts = scriptsOf(query.data?.files ?? []);
+  const read = scripts
+    .filter(({ type }) => type === "fabric")
+    .sort((a, b) => a.path.length - b.path.length)
+    .slice(0, FABFILES_READ);
+  const others = scripts.filter((script) => !read.includes(script));
+  return (
+    <Loaded query={query}>
+      {() => (
+        <>
+          {scripts.length === 0 && (
+            <Empty title="No fabfile, playbook or manifest was found.">
+              An action can still name any of its files.
+            </Empty>
+          )}
+          {read.map((script) => (
+            <Tasks key={script.path} name={name} version={version} script={script} />
+          ))}
+          {others.length > 0 && (
+            <Section title="Scripts">
+              <Table
+                label="Scripts"
+                items={others}
+                id={({ path }) => path}
+                columns={[
+                  { title: "Script", cell: ({ path }) => <code>{path}</code> },
+                  { title: "Type", cell: ({ type }) => type },
+                  { title: "Actions", tight: true, cell: (script) => <Actions project={name} script={script} /> },
+                ]}
+              />
+            </Section>
+          )}
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+function Tasks({ name, version, script }: { name: string; version: number; script: Script }) {
+  const params = { path: { name }, query: { path: script.path } };
+  const query = useQuery({
+    queryKey: ["project", "tasks", name, version, script.path],
+    queryFn: () => must(api.GET("/api/v1/projects/{name}/tasks", { params })),
+  });
+  return (
+    <Section title={`Tasks of ${script.path}`}>
+      <Loaded query={query}>
+        {({ tasks }) => (
+          <Table
+            label="Fabric tasks"
+            items={tasks}
+            id={(task) => task.name}
+            columns={[
+              ...TASK_COLUMNS,
+              {
+                title: "Actions",
+                tight: true,
+                cell: (task) => <Actions project={name} script={script} task={task.name} />,
+              },
+            ]}
+          />
+        )}
+      </Loaded>
+    </Section>
+  );
+}
+
+/** The actions that run a script or a task, and a button that fills in the form for another one. */
+function Actions({ project, script, task }: { project: string; script: Script; task?: string }) {
+  const mayConfigure = useMay(...needToChange("action"));
+  const existing = (useQuery(objects("action")).data ?? []).filter(
+    (action) =>
+      "path" in action &&
+      action.project === project &&
+      action.path === script.path &&
+      (!task || ("tasks" in action && action.tasks.some((called) => called.split(/[: ]/)[0] === task))),
+  );
+  return (
+    <span className="row tight nowrap">
+      {existing.map(({ name }) => (
+        <Link key={name} className="link" to={`/admin/actions/${encodeURIComponent(name)}`}>
+          {name}
+        </Link>
+      ))}
+      {mayConfigure && (
+        <Button
+          size="compact-xs"
+          component={Link}
+          to="/admin/actions/+new"
+          state={{ start: actionFor(project, script, task) }}
+          aria-label={`Make an action for ${task ?? script.path}`}
+        >
+          Make an action
+        </Button>
+      )}
+    </span>
+  );
+}

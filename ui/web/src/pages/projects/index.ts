@@ -1,0 +1,2 @@
+export { ProjectPage } from "./ProjectPage";
+export { Projects } from "./Projects";
