@@ -155,6 +155,8 @@ impl Dialer {
     where
         F: Future<Output = Result<T, Error>>,
     {
+        // The future of a login is so large that the copies which its callers hold would overflow the stack.
+        let connect = || Box::pin(connect());
         for _ in 0..RECORD_RETRIES_MAX {
             let connected = connect().await;
             let is_unrecorded =
