@@ -228,8 +228,7 @@ fn batch(
     latest: i64,
 ) -> Result<(SampleBatch, Untimely), Vec<FieldError>> {
     let keep_ms = i64::try_from(state.settings().keep_raw.as_millis()).unwrap_or(i64::MAX);
-    // The limit on their disk space may have ended the retention of samples earlier.
-    let oldest = now.saturating_sub(keep_ms).max(state.series().kept_since());
+    let oldest = now.saturating_sub(keep_ms);
     let mut untimely = Untimely::default();
     let mut looked_up = 0;
     let mut errors = Vec::new();
@@ -253,6 +252,11 @@ fn batch(
             untimely
                 .late
                 .get_or_insert_with(|| sender.too_old(&sender.name(position, sample), t, oldest..=latest));
+        } else if sample.t.is_some_and(|t| t < state.series().kept_since()) {
+            untimely.left_out += 1;
+            let why =
+                "is of a time whose samples were deleted, because of `keep_bytes` or an earlier retention";
+            untimely.late.get_or_insert_with(|| format!("{} {why}", sender.name(position, sample)));
         } else {
             let series = match state.series().id(sample.key()) {
                 Some(id) => {

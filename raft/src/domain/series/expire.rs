@@ -128,6 +128,13 @@ impl SeriesStore {
         (renamed, next)
     }
 
+    /// Removes a series, and gives its key to a new one without samples.
+    pub(crate) fn begin_anew(&mut self, at: At, id: SeriesId) -> Option<SeriesId> {
+        let Entry { key, client, .. } = self.dictionary.entry(id).cloned()?;
+        self.remove(id);
+        self.add_new(at, key.parts(), client.as_deref()).ok()
+    }
+
     fn expire_blocks(&mut self, id: SeriesId) -> usize {
         let floors = self.floors;
         let is_old = |resolution: Resolution, block: &Stored| block.end < floors.of(resolution);

@@ -152,6 +152,25 @@ fn deleted_samples_go_in_parts_and_are_not_taken_for_silence() {
 }
 
 #[test]
+fn deleting_the_samples_that_made_a_trigger_fire_is_no_recovery() {
+    for no_data in [NoData::Ignore, NoData::FireAfter(secs(60))] {
+        let mut driver = begin(&["web01"]);
+        driver.put("hot", trigger(|trigger| trigger.no_data = no_data));
+        driver.push(&[("web01", 0, 9.0)]);
+        let series = driver.state.series().of_node("web01");
+        driver.apply(Command::DeleteSamples { series, what: String::new() }).unwrap();
+        assert_eq!(graph(&driver, "web"), []);
+        driver.restart();
+        for (at, value, recoveries) in [(10, 9.0, 0), (20, 1.0, 1)] {
+            driver.until(at);
+            driver.push(&[("web01", at, value)]);
+            let recovered = driver.events(|kind| matches!(kind, EventKind::TriggerRecovered(_)));
+            assert_eq!((fired(&driver), recovered.len()), (1, recoveries), "at {at}");
+        }
+    }
+}
+
+#[test]
 fn former_nodes_give_way_to_new_series_and_to_their_budget_the_oldest_first() {
     for (all, churned) in [(10, 30), (Quotas::default().all, 600)] {
         let mut driver = begin(&[]);

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use super::State;
 use super::tasks::shorten;
 use crate::command::{Outcome, Reply};
-use crate::model::{EventKind, Name, NoData, Origin, SeriesId, SeriesKey};
-use crate::series::SERIES_MAX;
+use crate::model::{EventKind, Name, NoData, Origin, SeriesId, SeriesKey, Subject};
+use crate::series::{At, SERIES_MAX};
 
 /// The most series in a row, which one entry deletes. Takes about 5 ms.
 const PART: usize = if cfg!(test) { 16 } else { 1_024 };
@@ -39,15 +39,35 @@ impl State {
     pub(super) fn delete_some_samples(&mut self) {
         let Some(first) = self.sample_deletions.iter().next().map(|(first, _)| *first) else { return };
         let Some(part) = self.sample_deletions.remove(&first) else { return };
-        let mut present = Vec::new();
+        let (mut present, mut gone) = (Vec::new(), Vec::new());
+        // No sample is sealed here, so the index is not needed.
+        let at = At { index: 0, now_ms: self.globals.clock.wall.0 };
         for &id in part.iter() {
             let key = self.series.key(id).filter(|_| !self.series.is_former(id)).map(Arc::clone);
-            present.extend(key.map(|key| (id, key)));
+            if let Some(key) = key {
+                // An alarm goes on in a new series, because deleting its samples is no recovery.
+                match self.is_tracked(id, &key).then(|| self.series.begin_anew(at, id)).flatten() {
+                    Some(successor) => self.series_replaced(id, successor, &key),
+                    None => gone.push((id, Arc::clone(&key))),
+                }
+                present.push((id, key));
+            }
             self.forget_readers(&[id]);
             self.series.remove(id);
         }
-        self.series_forgotten(&present);
+        self.series_forgotten(&gone);
         self.await_new_samples(&present);
+    }
+
+    /// Whether a trigger is pending or fires because of this series.
+    fn is_tracked(&self, series: SeriesId, key: &SeriesKey) -> bool {
+        self.indexes.triggers.get(&*key.counter).into_iter().flatten().any(|name| {
+            let conditions = self.trigger(name).map_or(0, |trigger| trigger.conditions.len());
+            let mut positions = (0..conditions).filter_map(|position| u8::try_from(position).ok());
+            positions.any(|condition| {
+                self.tracked.contains(&(name.clone(), Subject::Series { condition, series }))
+            })
+        })
     }
 
     /// Without their last samples, nodes would seem to have been silent for long. So the triggers that fire on missing data
