@@ -49,11 +49,18 @@ pub(crate) async fn sleep_until(deadline: Instant) {
 }
 
 /// Like [`tokio::time::timeout`].
-pub(crate) async fn timeout<F: Future>(duration: Duration, future: F) -> Result<F::Output, Elapsed> {
-    tokio::select! {
-        biased;
-        output = future => Ok(output),
-        () = sleep(duration) => Err(Elapsed),
+pub(crate) fn timeout<F: Future>(
+    duration: Duration,
+    future: F,
+) -> impl Future<Output = Result<F::Output, Elapsed>> {
+    // Logins nest several of these, and a build without optimisation would copy each large future to the stack more than once.
+    let future = Box::pin(future);
+    async move {
+        tokio::select! {
+            biased;
+            output = future => Ok(output),
+            () = sleep(duration) => Err(Elapsed),
+        }
     }
 }
 

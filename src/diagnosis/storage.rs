@@ -42,8 +42,7 @@ fn space(data_dir: &Path) -> anyhow::Result<Finding> {
 
 fn judge(data_dir: &Path, free: u64, needed: u64) -> Finding {
     let message = format!("{} free for {}; the peer needs {}", size(free), data_dir.display(), size(needed));
-    let advice =
-        "free space or enlarge the disk. To keep fewer samples, lower `keep_raw` or `keep_bytes` with `rscaler settings set`";
+    let advice = "free space or enlarge the disk. To keep fewer samples, lower `keep_raw` or `keep_bytes` with `rscaler settings set`";
     if free < needed {
         Finding::failed(CHECK, message, advice)
     } else if free - needed < SPARE_BYTES_MIN {

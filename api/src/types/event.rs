@@ -195,6 +195,8 @@ pub enum EventType {
     JoinTokenCreated,
     /// A person has downloaded a backup.
     BackupTaken,
+    /// Samples were deleted before their retention ended: by a person, or for lack of room.
+    SamplesDeleted,
 }
 
 impl From<&EventKind> for EventType {
@@ -234,6 +236,7 @@ impl From<&EventKind> for EventType {
             EventKind::TerminalOpened { .. } => EventType::TerminalOpened,
             EventKind::JoinTokenCreated => EventType::JoinTokenCreated,
             EventKind::BackupTaken => EventType::BackupTaken,
+            EventKind::SamplesDeleted => EventType::SamplesDeleted,
         }
     }
 }

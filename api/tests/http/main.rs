@@ -13,6 +13,7 @@ mod grants;
 mod limits;
 mod mistakes;
 mod nodes;
+mod past;
 mod peers;
 mod resources;
 mod runs;

@@ -43,6 +43,10 @@ impl ActionContent for PuppetAction {
         Duration::from_secs(300)
     }
 
+    fn is_resumable(&self) -> bool {
+        true
+    }
+
     fn level(&self) -> u16 {
         crate::level::FIRST
     }
