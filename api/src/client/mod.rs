@@ -394,7 +394,8 @@ impl Client {
     }
 
     async fn send_patiently(&self, call: Call) -> Result<Answer, Error> {
-        let deadline = Instant::now() + self.patience;
+        let begun = Instant::now();
+        let mut deadline = begun + self.patience;
         let mut rounds = 1;
         let mut failures: Vec<(String, NotReached)> = Vec::new();
         let mut tries = 0usize;
@@ -430,7 +431,13 @@ impl Client {
                     }
                     Error::Unreachable(told)
                 }
-                Tried::Broken(why) => call.broken(endpoint, why),
+                Tried::Broken(why) => {
+                    // A peer that wakes from a stall closes the connections that have waited for it, and then answers again.
+                    if tries == 1 && begun.elapsed() < ANSWER_MAX {
+                        deadline = Instant::now() + self.patience;
+                    }
+                    call.broken(endpoint, why)
+                }
             };
             let error = match told.take() {
                 Some(before) if before.weight() > last.weight() => before,

@@ -47,6 +47,29 @@ async fn a_peer_that_stands_still_is_left_long_before_its_answer_is_overdue() {
     );
 }
 
+#[tokio::test]
+async fn a_request_is_repeated_if_a_peer_drops_it_after_a_long_stall() {
+    let fixture = start().await;
+    let patience = Duration::from_millis(300);
+    let door = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = fixture.url().replace(&fixture.address.to_string(), &door.local_addr().unwrap().to_string());
+    let client = Client::builder().endpoint(url).token(ADMIN).patience(patience).build().unwrap();
+    let peer = async {
+        let waiting = door.accept().await.unwrap();
+        // The stall itself.
+        tokio::time::sleep(patience * 2).await;
+        drop(waiting);
+        let (mut near, _) = door.accept().await.unwrap();
+        let mut far = tokio::net::TcpStream::connect(fixture.address).await.unwrap();
+        let _ = tokio::io::copy_bidirectional(&mut near, &mut far).await;
+        std::future::pending::<()>().await;
+    };
+    tokio::select! {
+        answer = client.get::<Resource<Cluster>>(Kind::Cluster, "web") => assert_eq!(answer.unwrap_err().status(), Some(404)),
+        () = peer => {}
+    }
+}
+
 /// Starts a proxy that forwards one request to the peer, and closes the connection before the whole answer is sent.
 async fn gone_while_it_answers(peer: SocketAddr) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
