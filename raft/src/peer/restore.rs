@@ -53,7 +53,7 @@ pub async fn restore(
     if let Some(path) = setup.data.stored().first() {
         return Err(Error::left_over(path));
     }
-    let restored = restore_into(&setup, old, Box::new(source)).await;
+    let restored = Box::pin(restore_into(&setup, old, Box::new(source))).await;
     for path in setup.data.stored().iter().filter(|_| restored.is_err()) {
         // If this fails, the next attempt says that files are left.
         let _ = std::fs::remove_file(path).or_else(|_| std::fs::remove_dir_all(path));

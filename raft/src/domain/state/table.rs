@@ -49,7 +49,8 @@ pub struct Table<K, V> {
 }
 
 /// What changed, for each purpose.
-struct Changed<K, V>([Changes<K, V>; 2]);
+/// Boxed, because a state has dozens of tables, and is moved through futures when it is loaded.
+struct Changed<K, V>(Box<[Changes<K, V>; 2]>);
 
 struct Changes<K, V> {
     purpose: Purpose,
@@ -87,7 +88,7 @@ impl<K: Ord + Clone, V> Changed<K, V> {
     /// has.
     fn note(&mut self, key: &K, row: Option<&Row<V>>) -> Marks {
         let mut marks = row.map_or(0, |row| row.marks);
-        for changes in &mut self.0 {
+        for changes in self.0.iter_mut() {
             let (listed, viewed) = (changes.listed_mark(), changes.viewed_mark());
             if let Some(row) = row
                 && marks & viewed != 0
@@ -150,7 +151,7 @@ impl<V: Clone> Row<V> {
 impl<K: RowKey, V: Clone> Table<K, V> {
     /// An empty table that is stored under `prefix`.
     pub fn new(prefix: u8) -> Self {
-        let changed = Changed([Changes::new(Purpose::Checkpoint), Changes::new(Purpose::Digest)]);
+        let changed = Changed(Box::new([Changes::new(Purpose::Checkpoint), Changes::new(Purpose::Digest)]));
         Table { prefix, rows: BTreeMap::new(), changed, sizes: None }
     }
 
