@@ -356,7 +356,8 @@ def give_up():
     plane.apply(&format!(
             "{{kind: action, name: attack, type: fabric, fabfile: {{file: attack.py}}, tasks: ['attack:{gateway}'], timeout: 5m}}"
 ));
-    let task = ended(&plane, &start(&plane, "attack").await).await;
+    let attack = plane.post("nodes/web00/run", json!({"action": "attack"})).await.unwrap()["run"].take();
+    let task = ended(&plane, &attack).await;
     let output = plane.cli_ok(&["tasks", "output", &task["id"].to_string()]);
     assert_eq!(task["state"], "succeeded", "{task} {output}");
     assert!(data.join("keyring").exists() && std::fs::exists(gateway).unwrap());
