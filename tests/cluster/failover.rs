@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use reqwest::Method;
+use rscaler_raft::state::STALL_GRACE;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
@@ -295,15 +296,13 @@ async fn a_peer_that_stands_still_is_replaced_and_does_no_harm_when_it_goes_on()
         let began = Instant::now();
         writer.goes_on(20).await;
         println!("20 writes after {:?} of standing still", began.elapsed());
-        // The follower comes back at once, and keeps its task. The leader stays away until it has lost it.
-        let taken = until("its task to be taken over", STARTING * 2, || async {
+        let taken = until("its task to be taken over", STALL_GRACE + STARTING, || async {
             let tasks = tasks_of(&plane, asked, run).await?;
             let now = tasks.into_iter().find(|now| now["id"] == task["id"]).unwrap_or_default();
-            let is_taken = now["peer"] != json!(id) && now["attempt"] != task["attempt"];
-            if is_taken || still != leader { Ok(now) } else { Err(now) }
+            if now["peer"] != json!(id) && now["attempt"] != task["attempt"] { Ok(now) } else { Err(now) }
         })
         .await;
-        println!("with peer {} after {:?}", taken["peer"], began.elapsed());
+        println!("taken over by peer {} after {:?}", taken["peer"], began.elapsed());
 
         plane.peers[still].signal(Signal::CONT);
         plane.ready(still).await;
@@ -316,7 +315,7 @@ async fn a_peer_that_stands_still_is_replaced_and_does_no_harm_when_it_goes_on()
         assert_eq!(ended["steps"][0]["failed"], 0, "{ended}");
         let last = tasks_of(&plane, asked, run).await.unwrap();
         let last = last.iter().find(|last| last["id"] == task["id"]).unwrap();
-        assert_eq!(last["attempt"], taken["attempt"], "it was not taken over again: {last}");
+        assert_eq!(last["attempt"], taken["attempt"], "it was taken over once: {last}");
         for host in &hosts {
             let ran = host.read("ran");
             assert_eq!(times_said(host, "done"), round + 1, "each script ended well once: {ran:?}");
