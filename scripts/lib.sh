@@ -100,7 +100,7 @@ web() {
 
 # Installs moto, a local EC2 API, in the directory in which the tests look for it.
 moto() {
-    local requirements=src/providers/ec2/testing/requirements.txt version home
+    local requirements=tests/support/ec2/requirements.txt version home
     version=$(sed -n 's/^moto==//p' "$requirements")
     home=${XDG_CACHE_HOME:-$HOME/.cache}/rscaler/moto-$version
     [ -d "$home" ] && return 0

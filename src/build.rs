@@ -13,7 +13,7 @@ const DIGITS: usize = 8;
 
 fn main() {
     println!("cargo::rerun-if-env-changed={VARIABLE}");
-    for sources in ["src", "api/src", "raft/src"] {
+    for sources in ["src", "api", "raft"] {
         watch_sources(Path::new(sources));
     }
     // Without this check, git would answer for any repository that the sources were unpacked in.

@@ -13,8 +13,8 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::ssh::Secret;
 use crate::telemetry::LogFormat;
+use rscaler_ssh::Secret;
 
 pub(crate) use read::{Layers, Mistakes, join_token_in};
 
@@ -39,7 +39,7 @@ pub const SETTINGS: &[(&str, &str)] = &[
     ("join_token", "join token from `rscaler peers token`"),
     ("join_token_file", "file with the join token; `-`: standard input"),
     ("log_format", "text or json [default: text]"),
-    ("log", "filter for log lines, such as `info,rscaler::ssh=debug` [default: info]"),
+    ("log", "filter for log lines, such as `info,rscaler_ssh=debug` [default: info]"),
     ("heartbeat", "time between two heartbeats of the leader [default: 50ms]"),
     ("election_timeout", "after this time without a heartbeat another leader is elected [default: 200ms]"),
     ("renew_every", "how often this peer renews its session [default: 400ms]"),
@@ -90,7 +90,7 @@ pub(crate) struct Config {
     /// The filter for log lines.
     pub log: String,
     /// The times of heartbeats and elections.
-    pub timers: rscaler_raft::consensus::Timers,
+    pub timers: rscaler_raft::engine::consensus::Timers,
     /// How often the peer's session is renewed: 50 ms to 1 s.
     pub renew_every: Duration,
     /// How many tasks run at once: 1 to 10,000.
@@ -102,15 +102,15 @@ pub(crate) struct Config {
     /// The average number of requests per second for one token: 1 to 10 million.
     pub requests_per_second: u32,
     /// Limits for connections to nodes.
-    pub ssh: crate::ssh::Options,
+    pub ssh: rscaler_ssh::Options,
     /// The Java runtime for JMX.
-    pub java: crate::jvm::JavaChoice,
+    pub java: rscaler_jvm::JavaChoice,
     /// Which Python interpreter to use for scripts.
-    pub python: crate::python::PythonChoice,
+    pub python: rscaler_sandbox::python::PythonChoice,
     /// Whether scripts run even if they can't be confined.
     pub allow_unconfined: bool,
     /// The memory and disk space of each script.
-    pub script_limits: crate::confine::Limits,
+    pub script_limits: rscaler_sandbox::Limits,
 }
 
 /// A certificate chain and its key, PEM.
@@ -167,7 +167,7 @@ impl Config {
 
     /// The options for [`crate::server::run`]. `api_url` is where the API is reached.
     pub(crate) fn server_options(&self, api_url: impl Into<String>) -> crate::server::Options {
-        crate::confine::configure(&self.data_dir, self.allow_unconfined, self.script_limits);
+        rscaler_sandbox::configure(&self.data_dir, self.allow_unconfined, self.script_limits);
         crate::server::Options {
             renew_every: self.renew_every,
             election_timeout: self.timers.election_timeout(),
@@ -175,10 +175,10 @@ impl Config {
             labels: self.labels.clone(),
             grace: self.grace,
             ssh: self.ssh.clone(),
-            java: crate::jvm::Options::new(&self.java),
-            python: crate::python::find(&self.python)
-                .filter(|_| crate::confine::may_run_scripts(&self.data_dir, self.allow_unconfined)),
-            demo: std::env::var_os(crate::demo::SOCKET_VARIABLE).map(PathBuf::from),
+            java: rscaler_jvm::Options::new(&self.java),
+            python: rscaler_sandbox::python::find(&self.python)
+                .filter(|_| rscaler_sandbox::may_run_scripts(&self.data_dir, self.allow_unconfined)),
+            demo: std::env::var_os(rscaler_demo::SOCKET_VARIABLE).map(PathBuf::from),
             machine: Some(crate::diagnosis::Machine::new(self)),
             ..crate::server::Options::new(api_url)
         }
@@ -232,7 +232,7 @@ pub(crate) struct Flags {
     /// Format of log lines: text or json
     #[arg(long, value_name = "FORMAT")]
     pub log_format: Option<String>,
-    /// Filter for log lines, such as `info,rscaler::ssh=debug`
+    /// Filter for log lines, such as `info,rscaler_ssh=debug`
     #[arg(long, value_name = "FILTER")]
     pub log: Option<String>,
     /// How many tasks this peer runs at once [default: 64]

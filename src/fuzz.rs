@@ -1,16 +1,17 @@
 //! Fuzz targets for the code that parses the output of managed hosts, and what SSH clients send to a gateway. See
-//! `tests/fuzz`; `rscaler_raft::fuzz` has the targets of that package.
+//! `tests/fuzz`; `rscaler_raft::testing::fuzz` has the targets of that package.
 #![allow(clippy::unwrap_used)]
 
-use crate::collectors::parse::{self, INSTANCE_BYTES_MAX, INSTANCES_MAX, Parse, Printed};
+use rscaler_collectors::parse;
+use rscaler_collectors::parse::{INSTANCE_BYTES_MAX, INSTANCES_MAX, Parse, Printed};
 
 /// The targets of this package.
-pub const TARGETS: &[rscaler_raft::fuzz::Target] = &[
-    ("command_output", crate::executors::fuzz_output),
+pub const TARGETS: &[rscaler_codec::fuzz::Target] = &[
+    ("command_output", rscaler_executors::fuzz_output),
     ("parse_forms", parse_forms),
-    ("shell_output", crate::ssh::fuzz_shell),
-    ("ssh_keys", crate::ssh::fuzz_keys),
-    ("ssh_server", crate::gateway::fuzz_server),
+    ("shell_output", rscaler_ssh::fuzz_shell),
+    ("ssh_keys", rscaler_ssh::fuzz_keys),
+    ("ssh_server", rscaler_gateway::fuzz_server),
 ];
 
 /// Runs the target with this name.
@@ -54,13 +55,13 @@ mod tests {
 
     #[test]
     fn what_fuzzers_begin_with_and_what_they_found_harms_nobody() {
-        rscaler_raft::fuzz::replay(TARGETS);
+        rscaler_codec::fuzz::replay(TARGETS);
     }
 
     #[test]
     fn every_target_has_its_fuzzer() {
         let manifest = include_str!("../tests/fuzz/Cargo.toml");
-        let all = [TARGETS, rscaler_raft::fuzz::TARGETS, rscaler_api::fuzz::TARGETS].concat();
+        let all = [TARGETS, rscaler_raft::testing::fuzz::TARGETS, rscaler_api::fuzz::TARGETS].concat();
         for (name, _) in &all {
             assert!(manifest.contains(&format!("name = \"{name}\"\npath = \"targets/{name}.rs\"")), "{name}");
         }

@@ -6,6 +6,12 @@ use std::path::{Path, PathBuf};
 
 /// The maximum length of a file, so that each file has one subject.
 const LINES_MAX: usize = 700;
+/// The most source files in a folder, so that it can be taken in at a glance.
+const FILES_MAX: usize = 25;
+
+fn is_test(path: &str) -> bool {
+    path.contains("test")
+}
 
 fn sources(root: &Path, out: &mut Vec<PathBuf>) {
     for entry in std::fs::read_dir(root).unwrap() {
@@ -44,8 +50,8 @@ fn offenders(found: impl Fn(&str, &str) -> Option<String>) -> Vec<String> {
 fn files_stay_small() {
     let long = offenders(|path, text| {
         let lines = text.lines().count();
-        let tests = path.contains("test") || path.starts_with("tests/");
-        (lines > LINES_MAX && !tests).then(|| format!("{lines} lines; at most {LINES_MAX}: is it one idea?"))
+        (lines > LINES_MAX && !is_test(path))
+            .then(|| format!("{lines} lines; at most {LINES_MAX}: is it one idea?"))
     });
     assert!(long.is_empty(), "{long:#?}");
 }
@@ -65,11 +71,10 @@ fn nothing_is_left_undone() {
 
 #[test]
 fn one_module_each_names_what_has_to_go_through_it() {
-    let homes: [(&str, &[&str]); 6] = [
-        ("bincode::", &["raft/src/codec.rs"]),
+    let homes: [(&str, &[&str]); 5] = [
         ("raft_log::", &["raft/src/engine/store/wal"]),
         ("sled::", &["raft/src/engine/store/"]),
-        ("openraft::", &["raft/src/engine/consensus/", "raft/src/testing/golden/consensus.rs"]),
+        ("openraft::", &["raft/src/engine/consensus/"]),
         // Responses that don't end are counted, and end when the caller loses its rights.
         ("reply::stream(", &["api/src/routes/stream.rs"]),
         ("sse::reply(", &["api/src/routes/stream.rs"]),
@@ -87,11 +92,11 @@ fn one_module_each_names_what_has_to_go_through_it() {
 #[test]
 fn apply_reads_no_clock_and_no_unordered_map() {
     let banned = ["SystemTime", "Instant::now", "HashMap", "HashSet", "rand::", "std::env"];
+    let is_pure = |path: &str| ["raft/state/", "raft/decide/"].iter().any(|folder| path.starts_with(folder));
+    assert!(all().keys().any(|path| is_pure(path)), "the state machine has moved");
     let impure = offenders(|path, text| {
-        let pure =
-            ["state", "decide"].iter().any(|part| path.starts_with(&format!("raft/src/domain/{part}/")));
-        let code = text.split("#[cfg(test)]").next().unwrap_or_default();
-        (pure && !path.contains("test"))
+        let code = text.split("#[cfg(test)]\nmod tests").next().unwrap_or_default();
+        (is_pure(path) && !is_test(path))
             .then(|| banned.iter().find(|word| code.contains(**word)))
             .flatten()
             .map(|word| format!("names `{word}`"))
@@ -100,72 +105,95 @@ fn apply_reads_no_clock_and_no_unordered_map() {
 }
 
 #[test]
-fn arrows_between_packages_point_one_way() {
-    let wrong = offenders(|path, text| {
-        let banned: &[&str] = match path.split('/').next().unwrap() {
-            "raft" => &["rscaler_api", "rscaler_ui", "warp::", "russh"],
-            "api" => &["use rscaler::", "russh"],
-            "ui" => &["rscaler_api", "rscaler_raft"],
-            _ => &[],
-        };
-        banned.iter().find(|name| text.contains(**name)).map(|name| format!("reaches for `{name}`"))
-    });
-    assert!(wrong.is_empty(), "{wrong:#?}");
+fn folders_stay_small() {
+    let mut counts = BTreeMap::<&Path, usize>::new();
+    let files = all();
+    for path in files.keys() {
+        *counts.entry(Path::new(path).parent().unwrap()).or_default() += 1;
+    }
+    counts.retain(|_, count| *count > FILES_MAX);
+    assert!(counts.is_empty(), "more than {FILES_MAX} files; group them by topic: {counts:?}");
 }
 
-/// The modules of `raft/src`, from the lowest to the highest. A module may only use those before it. So a new decision can be
-/// added without reading the engine, and the engine can be read without the code that uses it.
-const RAFT_MODULES: [&str; 25] = [
-    "backoff",
-    "codec",
-    "planted",
-    "work",
-    "series",
-    "level",
-    "model",
-    "decide",
-    "command",
-    "payload",
-    "limits",
-    "secrets",
-    "state",
-    "shared_state",
-    "engine",
-    "durable",
-    "priority",
-    "wakeups",
-    "identity",
-    "network",
-    "store",
-    "consensus",
-    "backup",
-    "handle",
-    "peer",
-];
+/// The manifest of each crate of the workspace but the program's, by its folder.
+fn manifests() -> BTreeMap<String, String> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let read = |folder: &str| std::fs::read_to_string(root.join(folder).join("Cargo.toml")).unwrap();
+    let workspace = read(".");
+    let members = workspace.split("members = [").nth(1).unwrap().split(']').next().unwrap();
+    members.split('"').skip(1).step_by(2).map(|folder| (folder.to_string(), read(folder))).collect()
+}
+
+/// The lines of a manifest's `[dependencies]`.
+fn dependencies(manifest: &str) -> impl Iterator<Item = &str> {
+    manifest.lines().skip_while(|line| *line != "[dependencies]").skip(1).take_while(|line| !line.is_empty())
+}
 
 #[test]
-fn modules_of_the_control_plane_know_only_those_below_them() {
-    let level = |name: &str| RAFT_MODULES.iter().position(|module| *module == name);
-    let wrong = offenders(|path, text| {
-        let place = path.strip_prefix("raft/src/")?;
-        let place = ["domain/", "engine/"].iter().find_map(|half| place.strip_prefix(half)).unwrap_or(place);
-        let module = place.split(['/', '.']).next().unwrap();
-        if path.contains("test") || ["lib", "mod"].contains(&module) {
-            return None;
+fn one_crate_each_knows_what_has_to_go_through_it() {
+    let manifests = manifests();
+    for (library, home) in
+        [("aws-", "src/ec2"), ("bincode", "raft/codec"), ("openraft", "raft"), ("sled", "raft")]
+    {
+        let uses = |manifest: &str| dependencies(manifest).any(|line| line.starts_with(library));
+        let users: Vec<&str> =
+            manifests.iter().filter(|(_, it)| uses(it)).map(|(folder, _)| &**folder).collect();
+        assert_eq!(users, [home], "{library}");
+    }
+}
+
+#[test]
+fn each_crate_says_which_others_it_uses() {
+    let files = all();
+    for (folder, manifest) in
+        manifests().iter().filter(|(folder, _)| !["ui", "tests/features"].contains(&folder.as_str()))
+    {
+        let text =
+            files.get(&format!("{folder}/lib.rs")).unwrap_or_else(|| &files[&format!("{folder}/src/lib.rs")]);
+        let said = text.split("//! Of our crates it uses").nth(1).and_then(|rest| rest.split('.').next());
+        let said =
+            said.unwrap_or_else(|| panic!("{folder}: `lib.rs` lacks the line \"Of our crates it uses\""));
+        let said: BTreeSet<&str> = said.split('`').skip(1).step_by(2).collect();
+        let (mut needed, mut possible) = (BTreeSet::new(), BTreeSet::new());
+        for line in dependencies(manifest).filter_map(|line| line.strip_prefix("rscaler-")) {
+            let name = line.split(['.', ' ']).next().unwrap();
+            possible.insert(name);
+            needed.extend((!line.contains("optional")).then_some(name));
         }
-        let Some(own) = level(module) else { return Some("is missing in RAFT_MODULES".to_string()) };
-        let code = text.split("#[cfg(test)]\nmod tests").next().unwrap();
-        let code: Vec<&str> = code.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
-        let code = code.join("\n");
-        let named = code.split("crate::").skip(1).flat_map(|after| match after.strip_prefix('{') {
-            Some(list) => list.split('}').next().unwrap().split(',').map(str::trim).collect(),
-            None => vec![after],
+        assert!(said.is_superset(&needed) && said.is_subset(&possible), "{folder}: {said:?}, but {needed:?}");
+    }
+}
+
+#[test]
+fn a_module_is_named_where_its_folder_is() {
+    let own: [(&str, &[&str]); 2] = [
+        ("rscaler_raft::", &["engine", "peer", "testing", "fuzz"]),
+        (
+            "rscaler_api::",
+            &[
+                "context",
+                "Context",
+                "fuzz",
+                "hash_password",
+                "metrics",
+                "node_access",
+                "openapi",
+                "routes",
+                "server",
+            ],
+        ),
+    ];
+    let detours = offenders(|path, text| {
+        let is_about_paths = ["tests/public_paths.rs", "tests/tidy.rs", "src/telemetry.rs"].contains(&path)
+            || path.starts_with("tests/cluster/releases/");
+        let named = own.iter().flat_map(|(prefix, own)| {
+            names_after(text, prefix).into_iter().filter(|name| !own.contains(name))
         });
-        let names = named.map(|path| path.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap());
-        let above: Vec<&str> = names.filter(|name| level(name) > Some(own)).collect();
-        (!above.is_empty()).then(|| format!("names {above:?}, which stand above it"))
+        let named: Vec<&str> = named.collect();
+        (!is_about_paths && !named.is_empty())
+            .then(|| format!("names {named:?} by a path that is for other programs"))
     });
-    assert!(wrong.is_empty(), "{wrong:#?}");
+    assert!(detours.is_empty(), "{detours:#?}");
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {
@@ -183,10 +211,17 @@ fn names_after<'a>(code: &'a str, prefix: &str) -> Vec<&'a str> {
 
 /// Which modules of a folder use which others, directly or through a `pub use` of its `mod.rs`. Tests don't count.
 fn imports(files: &BTreeMap<String, String>, folder: &str) -> BTreeSet<(String, String)> {
-    let exports = files[&format!("{folder}mod.rs")].split("pub use ").skip(1);
+    let exports = files
+        .get(&format!("{folder}mod.rs"))
+        .unwrap_or_else(|| &files[&format!("{folder}lib.rs")])
+        .split("pub use ")
+        .skip(1);
     let exports: Vec<Vec<&str>> =
         exports.map(|rest| words(rest.split(';').next().unwrap()).collect()).collect();
-    let absolute = format!("crate::{}::", words(folder).last().unwrap());
+    let absolute = match folder.strip_prefix("raft/src/") {
+        Some(inner) => format!("crate::{}", inner.replace('/', "::")),
+        None => "crate::".to_string(),
+    };
     let mut found = BTreeSet::new();
     for (path, text) in files {
         let Some(place) = path.strip_prefix(folder).filter(|place| !place.contains("test")) else { continue };
@@ -207,7 +242,7 @@ fn imports(files: &BTreeMap<String, String>, folder: &str) -> BTreeSet<(String, 
 #[test]
 fn modules_around_a_shared_struct_form_no_cycle() {
     let files = all();
-    for folder in ["raft/src/engine/consensus/", "raft/src/engine/store/", "src/ssh/"] {
+    for folder in ["raft/src/engine/consensus/", "raft/src/engine/store/", "src/ssh/", "api/src/"] {
         let mut left = imports(&files, folder);
         assert!(!left.is_empty(), "no imports were found in {folder}");
         // An import can only be part of a cycle if another one leads to it and another one continues it.

@@ -8,7 +8,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use rscaler_raft::model::Actor;
+use rscaler_model::Actor;
 
 use crate::auth::network;
 

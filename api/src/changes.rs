@@ -5,15 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use rscaler_raft::handle::Handle;
-use rscaler_raft::shared_state::Committed;
-use rscaler_raft::state::Notice;
+use rscaler_handle::Handle;
+use rscaler_handle::shared_state::Committed;
+use rscaler_state::Notice;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use crate::types::{Change, Changes};
+use rscaler_types::{Change, Changes};
 
 /// Maximum number of batches: a few minutes of a busy control plane.
 const BATCHES_MAX: usize = 8192;
@@ -152,7 +152,7 @@ impl Ring {
 }
 
 fn change(notice: &Notice) -> Option<Change> {
-    let named = |kind: &str, name: &rscaler_raft::model::Name| Change {
+    let named = |kind: &str, name: &rscaler_model::Name| Change {
         kind: kind.to_string(),
         name: Some(name.clone()),
         id: None,
@@ -185,7 +185,7 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use std::collections::BTreeSet;
 
-    use rscaler_raft::model::RunId;
+    use rscaler_model::RunId;
 
     use super::*;
 

@@ -6,9 +6,9 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use rscaler_raft::command::{Command, FailedLogins};
-use rscaler_raft::handle::{Handle, SubmitError};
-use rscaler_raft::model::{Actor, Name, RequestId};
+use rscaler_command::{Command, FailedLogins};
+use rscaler_handle::{Handle, SubmitError};
+use rscaler_model::{Actor, Name, RequestId};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
-use rscaler_raft::model::Actor;
+use rscaler_model::Actor;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::error::Problem;
+use rscaler_types::Problem;
 
 /// A semaphore with a limit for each caller.
 pub(crate) struct FairSemaphore {
@@ -54,7 +54,7 @@ impl FairSemaphore {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use futures::FutureExt;
-    use rscaler_raft::model::Name;
+    use rscaler_model::Name;
 
     use super::*;
 

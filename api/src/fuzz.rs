@@ -1,20 +1,20 @@
-//! Fuzz targets for everything that clients can send over HTTP. `tests/fuzz` runs them; `rscaler_raft::fuzz` has those
+//! Fuzz targets for everything that clients can send over HTTP. `tests/fuzz` runs them; `rscaler_raft::testing::fuzz` has those
 //! for the layers below. Whatever the bytes are, they must be either read or refused.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::types::{
+use rscaler_types::{
     Action, Cluster, Counter, ExecuteTrigger, File, HostKeys, JoinToken, Login, MaintenanceWindow, NewLeader,
     Node, Pushed, RunRequest, Secret, Settings, Span, SshProfile, TestTrigger, Time, Token, Trigger, User,
 };
 
 /// All fuzz targets of this package.
-pub const TARGETS: &[rscaler_raft::fuzz::Target] = &[
+pub const TARGETS: &[rscaler_codec::fuzz::Target] = &[
     ("bodies", bodies),
     ("documents", crate::routes::fuzz_documents),
-    ("event_lines", crate::client::fuzz_events),
+    ("event_lines", rscaler_client::fuzz_events),
     ("queries", crate::routes::fuzz_queries),
 ];
 
@@ -27,9 +27,9 @@ pub fn run(name: &str, data: &[u8]) {
 /// If the body can be read as a `T`, it must be the same after it was written and read again.
 fn stable<T: Serialize + DeserializeOwned>(body: &[u8]) {
     let Ok(value) = serde_json::from_slice::<serde_json::Value>(body) else { return };
-    let Ok(read) = crate::types::read::<T>(value) else { return };
+    let Ok(read) = rscaler_types::read::<T>(value) else { return };
     let written = serde_json::to_value(&read).unwrap();
-    let again = crate::types::read::<T>(written.clone()).unwrap();
+    let again = rscaler_types::read::<T>(written.clone()).unwrap();
     assert_eq!(serde_json::to_value(&again).unwrap(), written);
 }
 
@@ -82,6 +82,6 @@ mod tests {
 
     #[test]
     fn what_fuzzers_begin_with_and_what_they_found_harms_nobody() {
-        rscaler_raft::fuzz::replay(TARGETS);
+        rscaler_codec::fuzz::replay(TARGETS);
     }
 }

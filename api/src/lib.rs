@@ -1,27 +1,23 @@
-//! The HTTP API of rscaler, and a typed client for it.
+//! The HTTP API of rscaler.
+//!
+//! Of our crates it uses `archive`, `client`, `command`, `decide`, `documents`, `handle`, `model`, `access`, `series`, `state`,
+//! `trust`, `types` and `ui`.
 //!
 //! Request handlers read the replicated state or submit commands to it. They never run anything on hosts, and they make
-//! no decisions. What they have access to is in [`context`]. The request and response bodies in [`types`] are separate
+//! no decisions. What they have access to is in [`context`]. The request and response bodies of `rscaler-types` are separate
 //! from the replicated types, so that each can change without the other. Start reading at `routes`, which lists every
 //! endpoint. A request goes from `server` to `routes::endpoint` (authentication, role, consistency) and from there to
 //! its handler.
 
-pub mod client;
 pub mod context;
-pub mod cron;
-pub mod documents;
-pub mod error;
 #[cfg(any(test, feature = "fuzz"))]
 #[doc(hidden)]
 pub mod fuzz;
 pub mod metrics;
 pub mod node_access;
 pub mod openapi;
-pub mod project_archive;
 pub mod server;
-pub mod types;
 
-mod access;
 mod auth;
 mod bodies;
 mod changes;
@@ -37,8 +33,18 @@ mod shared;
 mod streams;
 mod untaken;
 
-pub use access::may_operate;
 pub use context::Context;
-pub use error::Problem;
 #[allow(deprecated)]
 pub use routes::hash_password;
+
+// Paths for other programs. Our own code names each module where its folder is.
+pub use rscaler_access::may_operate;
+pub use rscaler_archive as project_archive;
+pub use rscaler_client as client;
+pub use rscaler_documents as documents;
+pub use rscaler_types::{self as types, Problem, cron};
+
+/// Errors of the API.
+pub mod error {
+    pub use rscaler_types::Problem;
+}

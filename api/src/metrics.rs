@@ -12,9 +12,9 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::Kind;
-use rscaler_raft::series::{MEMORY_MAX, SERIES_MAX};
+use rscaler_handle::Handle;
+use rscaler_model::Kind;
+use rscaler_series::{MEMORY_MAX, SERIES_MAX};
 
 /// Labels of an answered request. `route` is the template of the path, so there are few different values.
 #[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]

@@ -2,11 +2,11 @@
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use rscaler_raft::model::{Name, Origin};
+use rscaler_model::{Name, Origin};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::mpsc;
 
-use crate::types::{TerminalEnd, TerminalSize};
+use rscaler_types::{TerminalEnd, TerminalSize};
 
 /// Who wants to connect to which node.
 #[derive(Clone, Debug)]

@@ -18,14 +18,14 @@ use openidconnect::{
     RedirectUrl, RequestTokenError, Scope, UserInfoClaims,
 };
 use reqwest::Url;
-use rscaler_raft::model::IdentityProvider;
-use rscaler_raft::secrets::sha256;
+use rscaler_model::IdentityProvider;
+use rscaler_model::secrets::sha256;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use self::claims::Claims;
 pub(crate) use self::claims::Person;
-use crate::client::Trust;
+use rscaler_types::is_protected;
 
 /// How long one request to a provider may take. A login makes up to four.
 const TIMEOUT: Duration = Duration::from_secs(8);
@@ -138,9 +138,9 @@ impl Attempt<'_> {
     }
 
     async fn discover(&self) -> Result<(Http, CoreProviderMetadata), Error> {
-        let trust = self.provider.ca.clone().map_or(Trust::System, |pem| Trust::Named(pem.into_bytes()));
+        let tls = rscaler_trust::named(self.provider.ca.as_deref().map(str::as_bytes));
         let client = reqwest::Client::builder()
-            .tls_backend_preconfigured(trust.client_config().map_err(|error| unusable(&error))?)
+            .tls_backend_preconfigured(tls.map_err(|error| unusable(&error))?)
             // A redirect would take the client's secret elsewhere.
             .redirect(reqwest::redirect::Policy::none())
             .timeout(TIMEOUT);
@@ -162,12 +162,6 @@ impl Attempt<'_> {
     fn derived(&self, purpose: &str) -> String {
         URL_SAFE_NO_PAD.encode(sha256(&[purpose.as_bytes(), b"/", self.seed.as_bytes()]))
     }
-}
-
-/// Whether nobody on the way to this address can read or change what is sent.
-pub(crate) fn is_protected(url: &Url) -> bool {
-    let is_local = matches!(url.host_str(), Some("localhost" | "127.0.0.1" | "[::1]"));
-    url.scheme() == "https" || url.scheme() == "http" && is_local
 }
 
 #[derive(Debug, Serialize, Deserialize)]

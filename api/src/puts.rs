@@ -5,9 +5,9 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use rscaler_raft::command::{Command, FilePut, Rejection, Reply, Stored};
-use rscaler_raft::handle::{EngineError, Handle, SubmitError};
-use rscaler_raft::model::Origin;
+use rscaler_command::{Command, FilePut, Rejection, Reply, Stored};
+use rscaler_handle::{EngineError, Handle, SubmitError};
+use rscaler_model::Origin;
 use tokio::sync::oneshot;
 
 /// Larger contents are written on their own, so that small ones do not have to wait for them.
@@ -140,9 +140,9 @@ async fn commit(puts: Arc<Puts>, handle: Handle) {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use rscaler_raft::command::{Effect, Expect, RejectionKind};
-    use rscaler_raft::in_memory::InMemoryEngine;
-    use rscaler_raft::model::{Actor, File, Name};
+    use rscaler_command::{Effect, Expect, RejectionKind};
+    use rscaler_handle::in_memory::InMemoryEngine;
+    use rscaler_model::{Actor, File, Name};
 
     use super::*;
 

@@ -5,8 +5,8 @@ use std::str::FromStr;
 
 use serde::de::DeserializeOwned;
 
-use crate::error::Problem;
-use crate::types::read;
+use rscaler_types::Problem;
+use rscaler_types::read;
 
 /// A query string. Handlers take the parameters they know; any that is left over is an error.
 pub(crate) struct Query {
@@ -125,7 +125,7 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use proptest::prelude::*;
 
-    use rscaler_raft::model::LabelSelector;
+    use rscaler_model::LabelSelector;
 
     use super::*;
 

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use rscaler_raft::command::{Command, Refusals};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Actor, Origin};
+use rscaler_command::{Command, Refusals};
+use rscaler_handle::Handle;
+use rscaler_model::{Actor, Origin};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
@@ -56,7 +56,7 @@ impl RefusedRequests {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use rscaler_raft::model::Name;
+    use rscaler_model::Name;
 
     use super::*;
 

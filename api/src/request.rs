@@ -8,24 +8,26 @@ use std::sync::Arc;
 
 use bytes::{Buf, Bytes, BytesMut};
 use futures::{Stream, StreamExt};
-use rscaler_raft::command::{Activity, Change, Command, Expect, Reply};
-use rscaler_raft::handle::SubmitError;
-use rscaler_raft::limits::size_text;
-use rscaler_raft::model::{Actor, Kind, Name, Object, Origin, RequestId};
-use rscaler_raft::secrets::sha256;
-use rscaler_raft::state::State;
+use rscaler_access::caller;
+use rscaler_command::{Activity, Change, Command, Expect, Reply};
+use rscaler_handle::SubmitError;
+use rscaler_model::secrets::sha256;
+use rscaler_model::{Actor, Kind, Name, Object, Origin, RequestId};
+use rscaler_state::State;
+use rscaler_state::limits::size_text;
 use serde::de::DeserializeOwned;
 use warp::http::{HeaderMap, Method, header};
 
-use crate::access::{ADMINISTER, Access, Permit};
-use crate::auth::{self, Caller};
+use crate::auth;
 use crate::bodies::{BodyRoom, Client};
 use crate::context::Context;
-use crate::documents::{self, Node};
-use crate::error::Problem;
 pub(crate) use crate::query::{Query, unescape};
 use crate::shared::Shared;
-use crate::types::{self, FieldError, UniqueFields};
+use rscaler_access::caller::Caller;
+use rscaler_access::{ADMINISTER, Access, Permit};
+use rscaler_documents::Node;
+use rscaler_types::Problem;
+use rscaler_types::{FieldError, UniqueFields};
 
 /// A request body while it arrives.
 pub(crate) type BodyStream = Pin<Box<dyn Stream<Item = Result<Bytes, warp::Error>> + Send + Sync>>;
@@ -332,7 +334,7 @@ impl Request {
 
     /// Like [`Request::json_value`], for a configuration document.
     pub(crate) async fn document(&mut self, bytes_max: usize, also: Option<&str>) -> Result<Node, Problem> {
-        Ok(documents::parse_json_body(&self.json_body(bytes_max, also).await?)?)
+        Ok(rscaler_documents::parse_json_body(&self.json_body(bytes_max, also).await?)?)
     }
 
     /// Reads a JSON body without parsing it.
@@ -392,7 +394,7 @@ pub(crate) fn json_of(body: &[u8]) -> Result<serde_json::Value, Problem> {
 
 /// Deserializes a value strictly. A wrong field is reported with status 422.
 pub(crate) fn read_as<T: DeserializeOwned>(value: serde_json::Value) -> Result<T, Problem> {
-    types::read(value).map_err(|error| Problem::invalid(vec![error]))
+    rscaler_types::read(value).map_err(|error| Problem::invalid(vec![error]))
 }
 
 /// Converts the chunks of a body to `Bytes`.
@@ -418,7 +420,7 @@ pub(crate) fn labels(
     mut said: BTreeMap<String, String>,
     existing: Option<&Object>,
 ) -> Result<BTreeMap<String, String>, FieldError> {
-    let own = |key: &str| key.starts_with(crate::auth::OWN_LABELS);
+    let own = |key: &str| key.starts_with(caller::OWN_LABELS);
     let there = existing.map(|object| &object.meta.labels);
     for (key, value) in said.iter().filter(|(key, _)| own(key)) {
         if there.and_then(|labels| labels.get(key)) != Some(value) {

@@ -15,13 +15,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use rscaler_raft::handle::Handle;
+use rscaler_handle::Handle;
 use tokio::sync::{oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
-use crate::access::{ADMINISTER, Permit};
 use crate::context::Limits;
-use crate::error::Problem;
+use rscaler_access::{ADMINISTER, Permit};
+use rscaler_types::Problem;
 
 /// How often tokens are checked for having expired. Changes of tokens and users are checked at once.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -144,13 +144,13 @@ impl Streams {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use rscaler_raft::model::{Actor, Name};
+    use rscaler_model::{Actor, Name};
 
-    use rscaler_raft::model::Role;
+    use rscaler_model::Role;
 
     use super::*;
-    use crate::access::{On, VIEW};
-    use crate::auth::Caller;
+    use rscaler_access::caller::Caller;
+    use rscaler_access::{On, VIEW};
 
     fn permit(user: &str, role: Role) -> Permit {
         let name = Name::new(user).unwrap();

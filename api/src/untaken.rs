@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use rscaler_raft::model::Actor;
+use rscaler_model::Actor;
 
 use crate::context::Limits;
-use crate::error::Problem;
+use rscaler_types::Problem;
 
 /// Smaller answers are not counted, because the socket buffers of the operating system take them at once.
 const COUNTED_BYTES_MIN: u64 = 64 << 10;
@@ -93,7 +93,7 @@ impl Untaken {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use rscaler_raft::model::Name;
+    use rscaler_model::Name;
 
     use super::*;
 

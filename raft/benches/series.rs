@@ -1,7 +1,7 @@
 //! Measures the cost of samples: the time to add, encode and query them, and the memory and disk space that they take.
 //!
 //! `cargo bench -p rscaler-raft --bench series [-- FILTER]`. The data is generated from a seed and resembles typical
-//! monitoring data; see `tests/bench/fleet_data.rs`. Each host has twenty counters with a sample every 10 s. Nothing is
+//! monitoring data; see `tests/support/fleet_data.rs`. Each host has twenty counters with a sample every 10 s. Nothing is
 //! asserted except that answers are correct.
 
 use std::collections::BTreeMap;
@@ -9,12 +9,9 @@ use std::hint::black_box;
 use std::sync::Arc;
 use std::time::Instant;
 
-use rscaler_raft::series::*;
+use rscaler_series::*;
 
-#[path = "../../tests/bench/fleet_data.rs"]
-mod fleet_data;
-
-use fleet_data::{HOST, NAMES, Random, Source};
+use rscaler_test_support::fleet_data::{HOST, NAMES, Random, Source};
 
 const START: i64 = 1_700_000_000_000;
 const STEP: i64 = 10_000;

@@ -14,10 +14,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use rscaler_raft::command::{Command, Proposal};
-use rscaler_raft::consensus::Timers;
-use rscaler_raft::model::{Actor, PeerRole, Timestamp};
-use rscaler_raft::payload::Payload;
+use rscaler_command::payload::Payload;
+use rscaler_command::{Command, Proposal};
+use rscaler_model::{Actor, PeerRole, Timestamp};
+use rscaler_raft::engine::consensus::Timers;
 use rscaler_raft::peer::{Peer, PeerConfig};
 use tokio::time::Instant;
 

@@ -17,7 +17,7 @@ mod start;
 
 use std::path::Path;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -32,20 +32,26 @@ pub use recover::{Survivor, recover, survey};
 pub use restore::{read_keyring, restore};
 
 use self::start::start;
-use crate::command::{Command, Outcome, Proposal};
-use crate::consensus::{RaftEngine, RaftRuntime, Upkeep};
-use crate::engine::{Engine, EngineError};
-use crate::handle::Handle;
-use crate::identity::{ControlPlaneId, DataDir, Identity, Origin};
-use crate::model::{Actor, PeerId, PeerRole, RequestId, Timestamp};
-use crate::network::certificate;
-use crate::network::join::{self, Applicant, JoinToken};
-use crate::payload::Payload;
-use crate::secrets::{self, Keyring, SharedKeyring};
-use crate::series::BlockSource;
-use crate::shared_state::SharedState;
-use crate::store::wal::{Expected, SyncTimes, Wal, WalConfig};
-use crate::store::{self, Blocks, Fatal, Space, Store};
+use crate::engine::consensus::{RaftEngine, RaftRuntime, Upkeep};
+use crate::engine::identity::{ControlPlaneId, DataDir, Identity, Origin};
+use crate::engine::network::certificate;
+use crate::engine::network::join;
+use crate::engine::network::join::Applicant;
+use crate::engine::store;
+use crate::engine::store::wal::{Expected, SyncTimes, Wal, WalConfig};
+use crate::engine::store::{Blocks, Fatal, Space, Store};
+use rscaler_command::payload::Payload;
+use rscaler_command::{Command, Outcome, Proposal};
+use rscaler_handle::Handle;
+use rscaler_handle::shared_state::SharedState;
+pub use rscaler_handle::wall_clock;
+use rscaler_handle::{Engine, EngineError};
+use rscaler_model::secrets;
+use rscaler_model::secrets::join_token;
+use rscaler_model::secrets::join_token::JoinToken;
+use rscaler_model::secrets::{Keyring, SharedKeyring};
+use rscaler_model::{Actor, PeerId, PeerRole, RequestId};
+use rscaler_series::BlockSource;
 
 /// How long a join is retried while the control plane is unavailable.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
@@ -277,9 +283,9 @@ impl Peer {
         let unavailable = |error: secrets::Error| EngineError::Unavailable(error.to_string());
         let token = JoinToken::generate().map_err(unavailable)?;
         let proof = token.seal_proof(&self.keyring()).map_err(unavailable)?;
-        let ttl_ms = u32::try_from(life.min(join::TOKEN_LIFE_MAX).as_millis()).unwrap_or(u32::MAX);
+        let ttl_ms = u32::try_from(life.min(join_token::TOKEN_LIFE_MAX).as_millis()).unwrap_or(u32::MAX);
         let command = Command::CreateJoinToken { hash: token.hash(), ttl_ms, role, proof };
-        match submit(&self.consensus, None, command, Instant::now() + crate::handle::TIMEOUT).await? {
+        match submit(&self.consensus, None, command, Instant::now() + rscaler_handle::TIMEOUT).await? {
             Ok(_) => Ok(token),
             Err(rejection) => Err(EngineError::Refused(rejection.message)),
         }
@@ -330,14 +336,6 @@ impl Peer {
         let _ = closed.await;
         drop(data);
     }
-}
-
-/// The time of this machine's clock, for commands that are proposed. Code that applies entries uses the replicated
-/// clock instead.
-#[expect(clippy::disallowed_methods, reason = "proposers tell the control plane the time")]
-pub fn wall_clock() -> Timestamp {
-    let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    Timestamp(i64::try_from(since.as_millis()).unwrap_or(i64::MAX))
 }
 
 /// Commits a command on behalf of the system, not of a user.

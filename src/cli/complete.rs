@@ -3,19 +3,19 @@
 
 use std::ffi::{OsStr, OsString};
 use std::path::Path;
+use std::sync::OnceLock;
 use std::time::Duration;
 
-use clap::{Command, CommandFactory, FromArgMatches};
+use clap::{Command, FromArgMatches};
 use clap_complete::Shell;
 use clap_complete::engine::{
     ArgValueCandidates, ArgValueCompleter, CompletionCandidate, PathCompleter, ValueCompleter,
 };
 use clap_complete::env::{CompleteEnv, Shells};
-use rscaler_api::client::{Client, Error, RunFilter, TaskFilter};
-use rscaler_api::types::Kind;
+use rscaler_client::{Client, Error, RunFilter, TaskFilter};
+use rscaler_types::Kind;
 use serde_json::Value;
 
-use super::Cli;
 use super::connection;
 use super::context::{self, Where};
 use super::failure::Failure;
@@ -29,20 +29,23 @@ const NAMES_MAX: usize = 2000;
 /// The most runs and tasks that are offered: the newest ones.
 const NUMBERS_MAX: usize = 20;
 
-/// If a shell asks how a line could continue, answers it and ends the process.
-pub(crate) fn answer_shell() {
-    CompleteEnv::with_factory(offered).complete();
+/// Makes the tree of all commands. Completers need it, but clap gives them no argument.
+static COMMANDS: OnceLock<fn() -> Command> = OnceLock::new();
+
+/// If a shell asks how a line of these commands could continue, answers it and ends the process.
+pub fn answer_shell(commands: fn() -> Command) {
+    COMMANDS.get_or_init(|| commands);
+    CompleteEnv::with_factory(|| offered(&commands())).complete();
 }
 
 /// All commands but the hidden ones, which clap would offer if no other command begins with the typed text.
-fn offered() -> Command {
-    let all = Cli::command();
+fn offered(all: &Command) -> Command {
     let shown = all.get_subcommands().filter(|command| !command.is_hide_set()).cloned();
     Command::new("rscaler").args(all.get_arguments().cloned()).subcommands(shown)
 }
 
 /// The script that lets a shell ask this program.
-pub(crate) fn script(shell: Shell) -> Result<String, Failure> {
+pub fn script(shell: Shell) -> Result<String, Failure> {
     // The script calls the program as it was called now: by its name, or by its absolute path.
     let called = std::env::args_os().next().unwrap_or_default();
     let program = match Path::new(&called).components().count() {
@@ -131,7 +134,7 @@ fn candidate(text: String, help: String) -> CompletionCandidate {
 fn ask<T>(question: impl AsyncFnOnce(&Client) -> Result<Vec<T>, Error>) -> Vec<T> {
     let answer = || {
         // The line is not complete, so it is read with errors. It may have `--api` or `--context`.
-        let line = Cli::command().ignore_errors(true).try_get_matches_from(words()).ok()?;
+        let line = COMMANDS.get()?().ignore_errors(true).try_get_matches_from(words()).ok()?;
         let client = connection::open(&Where::from_arg_matches(&line).ok()?).ok()?;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
         runtime.block_on(async { tokio::time::timeout(ANSWER_MAX, question(&client)).await.ok()?.ok() })

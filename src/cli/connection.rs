@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rscaler_api::client::{Builder, Client, Error, Trust};
+use rscaler_client::{Builder, Client, Error, Trust};
 
 use super::context::{Context, Where};
 use super::failure::Failure;
@@ -15,22 +15,22 @@ const TRUST: &str = "say with --ca (or RSCALER_CA, or a context) which certifica
 directory of any peer, or that of your own authority. A peer of an earlier release has only its own `api.crt` there";
 
 /// A client for the peers that `at` names. It sends nothing yet.
-pub(crate) fn open(at: &Where) -> Result<Client, Failure> {
+pub fn open(at: &Where) -> Result<Client, Failure> {
     connect(at.resolve()?)
 }
 
 /// The same, but every peer is asked only once.
-pub(crate) fn open_hurried(at: &Where) -> Result<Client, Failure> {
+pub fn open_hurried(at: &Where) -> Result<Client, Failure> {
     connect_hurried(at.resolve()?)
 }
 
 /// A client for the peers of a context. It sends nothing yet.
-pub(crate) fn connect(context: Context) -> Result<Client, Failure> {
+pub fn connect(context: Context) -> Result<Client, Failure> {
     Ok(builder(context)?.build()?)
 }
 
 /// The same, but every peer is asked only once.
-pub(crate) fn connect_hurried(context: Context) -> Result<Client, Failure> {
+pub fn connect_hurried(context: Context) -> Result<Client, Failure> {
     Ok(builder(context)?.patience(Duration::ZERO).build()?)
 }
 

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::{Args, Subcommand};
-use rscaler_raft::durable;
+use rscaler_util::durable;
 use serde::{Deserialize, Serialize};
 
 use super::complete;
@@ -22,7 +22,7 @@ const HEADING: &str = "Where to and as whom";
 /// would show an option whose variable is set in every usage as if it were required, and `RSCALER_API` would also
 /// become the address where `server --api` listens.
 #[derive(Args, Clone, Debug)]
-pub(crate) struct Where {
+pub struct Where {
     /// URLs of one or more peers, separated by commas [env: RSCALER_API]
     #[arg(long, global = true, value_name = "URLS", help_heading = HEADING)]
     api: Option<String>,
@@ -42,16 +42,16 @@ pub(crate) struct Where {
 /// A control plane and a token for it, as the context file keeps them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Context {
+pub struct Context {
     /// URLs of peers, separated by commas.
-    pub(crate) api: String,
+    pub api: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) token: Option<String>,
+    pub token: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) ca: Option<String>,
+    pub ca: Option<String>,
     /// The user whose login created the token, if there was a login.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) user: Option<String>,
+    pub user: Option<String>,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -65,7 +65,7 @@ struct ContextFile {
 
 /// Manage the context file
 #[derive(Subcommand, Debug)]
-pub(crate) enum ContextCommand {
+pub enum ContextCommand {
     /// List contexts
     List,
     /// Switch to a context
@@ -119,7 +119,7 @@ pub(crate) fn names() -> Vec<String> {
 
 impl Where {
     /// The context that flags, environment and context file result in.
-    pub(crate) fn resolve(&self) -> Result<Context, Failure> {
+    pub fn resolve(&self) -> Result<Context, Failure> {
         let file = read()?;
         // The token of the current context must not be sent to another control plane that `--api` names.
         let elsewhere = |name: &String| {
@@ -158,7 +158,7 @@ impl Where {
     }
 
     /// The certificates that flag or environment name.
-    pub(crate) fn ca(&self) -> Option<String> {
+    pub fn ca(&self) -> Option<String> {
         given(&self.ca, "RSCALER_CA")
     }
 

@@ -2,11 +2,11 @@
 
 use std::fmt::Write as _;
 
-use rscaler_api::Problem;
+use rscaler_types::Problem;
 
 /// Why a command failed.
 #[derive(Debug)]
-pub(crate) enum Failure {
+pub enum Failure {
     /// A peer refused the request or could not carry it out. Exit status 3 if the control plane was unavailable, else 1.
     Refused(Box<Problem>),
     /// The command failed by itself, or the work that it waited for. Exit status 1.
@@ -21,7 +21,7 @@ pub(crate) enum Failure {
 
 impl Failure {
     /// The process's exit status.
-    pub(crate) fn exit_status(&self) -> u8 {
+    pub fn exit_status(&self) -> u8 {
         match self {
             Failure::Refused(problem) if problem.status == 503 => 3,
             Failure::Refused(_) | Failure::Failed(_) => 1,
@@ -32,7 +32,7 @@ impl Failure {
     }
 
     /// The message for standard error, if there is anything left to say.
-    pub(crate) fn message(&self) -> Option<String> {
+    pub fn message(&self) -> Option<String> {
         match self {
             Failure::Refused(problem) => Some(told(problem, field_of)),
             Failure::Failed(text) | Failure::Usage(text) | Failure::NoAnswer(text) => Some(text.clone()),
@@ -70,7 +70,7 @@ impl Failure {
     }
 
     /// Adds text to the message.
-    pub(crate) fn and(self, more: &str) -> Failure {
+    pub fn and(self, more: &str) -> Failure {
         let said = self.message().unwrap_or_default() + more;
         match self.exit_status() {
             2 => Failure::Usage(said),
@@ -135,7 +135,7 @@ impl From<anyhow::Error> for Failure {
 }
 
 /// The result of a command.
-pub(crate) type Done = Result<(), Failure>;
+pub type Done = Result<(), Failure>;
 
 #[cfg(test)]
 mod tests {

@@ -11,7 +11,7 @@ use super::failure::{Done, Failure};
 
 /// How data is printed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
-pub(crate) enum Format {
+pub enum Format {
     /// For people.
     #[default]
     Table,
@@ -55,7 +55,7 @@ pub(crate) fn yaml(document: &impl Serialize) -> Result<String, Failure> {
 }
 
 /// Prints one object: as a table with a row for each field that is not null, or with all fields.
-pub(crate) fn object(format: Format, object: &impl Serialize) -> Done {
+pub fn object(format: Format, object: &impl Serialize) -> Done {
     let object = value(object)?;
     match format {
         Format::Json => json(&object),
@@ -77,7 +77,7 @@ fn json(value: &Value) -> Done {
 }
 
 /// Writes a line to standard output. If the pipe is closed, the program ends without a message, as other tools do.
-pub(crate) fn say(text: &str) -> Done {
+pub fn say(text: &str) -> Done {
     let mut out = std::io::stdout().lock();
     let text = if out.is_terminal() { printable_with_colours(text) } else { text.to_string() };
     match writeln!(out, "{text}").and_then(|()| out.flush()) {
@@ -123,12 +123,12 @@ pub(crate) fn cell(data: &(impl Serialize + ?Sized)) -> String {
 }
 
 /// The cell of a field of a document.
-pub(crate) fn field(document: &Value, name: &str) -> String {
+pub fn field(document: &Value, name: &str) -> String {
     cell(&document[name])
 }
 
 /// At most `max` characters of a text, and a sign if there are more.
-pub(crate) fn shortened(text: &str, max: usize) -> String {
+pub fn shortened(text: &str, max: usize) -> String {
     match text.char_indices().nth(max) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_string(),
@@ -136,7 +136,7 @@ pub(crate) fn shortened(text: &str, max: usize) -> String {
 }
 
 /// Replaces control characters by their escape sequences, so that text from hosts and peers can't control the terminal.
-pub(crate) fn printable(text: &str) -> String {
+pub fn printable(text: &str) -> String {
     text.chars()
         .flat_map(|c| {
             let shown: Vec<char> =
@@ -186,13 +186,13 @@ pub(crate) fn local(at: jiff::Timestamp) -> String {
 }
 
 /// The cell of a moment: how long ago it was.
-pub(crate) fn ago(at: &impl Serialize) -> String {
+pub fn ago(at: &impl Serialize) -> String {
     let at = cell(at).parse::<jiff::Timestamp>();
     at.map_or("-".to_string(), |at| age(jiff::Timestamp::now().duration_since(at).as_secs()))
 }
 
 /// A number of seconds in a unit that people can read at a glance.
-pub(crate) fn age(seconds: i64) -> String {
+pub fn age(seconds: i64) -> String {
     match seconds.max(0) {
         seconds @ 0..120 => format!("{seconds}s"),
         seconds @ 120..7200 => format!("{}m", seconds / 60),
@@ -202,7 +202,7 @@ pub(crate) fn age(seconds: i64) -> String {
 }
 
 /// Adds colour codes to `text` if standard output is a terminal and NO_COLOR is not set.
-pub(crate) fn coloured(text: &str, code: u8) -> String {
+pub fn coloured(text: &str, code: u8) -> String {
     let plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
     if plain || !std::io::stdout().is_terminal() {
         text.to_string()

@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use rscaler_api::types::{Expiry, Name, Percent, Span, Stream};
+use rscaler_types::{Expiry, Name, Percent, Span, Stream};
 
 fn read<T: FromStr>(text: &str, right: &str) -> Result<T, String> {
     text.parse().map_err(|_| format!("it takes {right}"))

@@ -7,11 +7,11 @@
 
 use std::time::Duration;
 
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::Timestamp;
+use rscaler_handle::Handle;
+use rscaler_model::Timestamp;
 use tokio::time::Instant;
 
-use crate::scheduler::wall_clock;
+use rscaler_handle::wall_clock;
 
 /// If a clock and the monotonic clock drift apart by this much, the clock was set.
 const CLOCK_SET: Duration = Duration::from_secs(2);
@@ -102,9 +102,9 @@ fn distance(one: Timestamp, other: Timestamp) -> Duration {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use rscaler_raft::command::Command;
-    use rscaler_raft::in_memory::InMemoryEngine;
-    use rscaler_raft::model::Actor;
+    use rscaler_command::Command;
+    use rscaler_handle::in_memory::InMemoryEngine;
+    use rscaler_model::Actor;
 
     use super::*;
 

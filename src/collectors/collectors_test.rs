@@ -1,14 +1,14 @@
 #![allow(clippy::unwrap_used)]
 use std::time::Duration;
 
-use rscaler_raft::command::{Command, RowSeries, SampleBatch, SampleRow, SampleSource};
-use rscaler_raft::model::{Actor, EventKind, FailureKind, Parse, SeriesKey};
+use rscaler_command::{Command, RowSeries, SampleBatch, SampleRow, SampleSource};
+use rscaler_model::{Actor, EventKind, FailureKind, Parse, SeriesKey};
 
 use super::schedule::Cadence;
 use super::*;
-use crate::scheduler::wall_clock;
-use crate::ssh::testing::{Setup, Sshd};
-use crate::testing::{World, name, until};
+use rscaler_handle::wall_clock;
+use rscaler_inventory::testing::{World, name, until};
+use rscaler_test_support::sshd::{Setup, Sshd};
 
 fn collect(world: &World) -> CancellationToken {
     let stop = CancellationToken::new();
@@ -204,10 +204,10 @@ async fn a_counter_that_changes_or_goes_is_followed_at_once() {
     world.add_counter("one", "echo 2", Parse::Number).await;
     let last = || world.samples("one", "web01", None).last().copied();
     until("the new script counts", || last().is_some_and(|(_, value)| value == 2.0), last).await;
-    let delete = rscaler_raft::command::Change::Delete {
-        kind: rscaler_raft::model::Kind::Counter,
+    let delete = rscaler_command::Change::Delete {
+        kind: rscaler_model::Kind::Counter,
         name: name("one"),
-        expect: rscaler_raft::command::Expect::Any,
+        expect: rscaler_command::Expect::Any,
     };
     world.handle.submit(Actor::System, Command::Configure(vec![delete])).await.unwrap();
     until("nothing is read", || world.metrics.checks_in_flight.get() == 0, || ()).await;

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{FailureKind, Kind, Name, Timestamp};
-use rscaler_raft::shared_state::Committed;
-use rscaler_raft::state::{Notice, State};
+use rscaler_handle::Handle;
+use rscaler_handle::shared_state::Committed;
+use rscaler_model::{FailureKind, Kind, Name, Timestamp};
+use rscaler_state::{Notice, State};
 use tokio::sync::Semaphore;
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::{RecvError, TryRecvError};
@@ -27,8 +27,8 @@ use super::round::{Due, Ended, Pace, Results, Round};
 use super::schedule::{Agenda, Cadence};
 use super::ssh::Reader;
 use super::status::{CheckLog, Urgency, calm_pause};
-use crate::lease::Lease;
-use crate::metrics::Metrics;
+use rscaler_lease::Lease;
+use rscaler_metrics::Metrics;
 
 /// The longest sleep. It bounds the time until a change of the wall clock is noticed.
 const SLEEP_MAX: Duration = Duration::from_millis(500);

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use parking_lot::Mutex;
-use rscaler_raft::model::{FailureKind, JmxCounter, Name};
+use rscaler_model::{FailureKind, JmxCounter, Name};
 use tokio::time::{Instant, sleep};
 
 use super::parse::instance_name;
 use super::read_result::{Failure, Measured, ReadResult};
-use crate::inventory::JvmTargets;
-use crate::jvm::{Fault, FaultKind, Jvms, Readings};
+use rscaler_inventory::JvmTargets;
+use rscaler_jvm::{Fault, FaultKind, Jvms, Readings};
 
 /// How many JVMs a failure's reason lists.
 const NAMED_MAX: usize = 3;
@@ -199,11 +199,12 @@ fn failure_kind(kind: FaultKind) -> FailureKind {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use rscaler_raft::model::{JvmProfile, JvmTransport, Node, Spec};
+    use rscaler_model::{JvmProfile, JvmTransport, Node, Spec};
     use serde_json::json;
 
     use super::*;
-    use crate::testing::{World, jolokia, name};
+    use rscaler_inventory::testing::{World, name};
+    use rscaler_test_support::jolokia::jolokia;
 
     #[tokio::test(flavor = "multi_thread")]
     async fn the_first_reading_of_a_rate_is_a_sample() {

@@ -9,21 +9,21 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use rscaler_raft::command::{
+use rscaler_command::{
     CheckBatch, CheckReport, Collected, Command, Reply, RowSeries, SampleBatch, SampleRow, SampleSource,
 };
-use rscaler_raft::handle::{EngineError, Handle, SubmitError};
-use rscaler_raft::model::{Actor, Name, SeriesKey};
-use rscaler_raft::series::KeyRef;
-use rscaler_raft::state::State;
+use rscaler_handle::{EngineError, Handle, SubmitError};
+use rscaler_model::{Actor, Name, SeriesKey};
+use rscaler_series::KeyRef;
+use rscaler_state::State;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 
 use super::status::join;
-use crate::metrics::Metrics;
-use crate::scheduler::tick;
+use rscaler_metrics::Metrics;
+use rscaler_scheduler::tick;
 
 /// How long samples are gathered after an entry was committed. That happens with a tick, so the next entry is at the leader just
 /// before the next tick.

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use rscaler_raft::model::{Counter, CounterSource, JmxCounter, Kind, Name, Node, PeerId, Value};
-use rscaler_raft::state::State;
+use rscaler_model::{Counter, CounterSource, JmxCounter, Kind, Name, Node, PeerId, Value};
+use rscaler_state::State;
 
 use super::parse;
 
@@ -42,7 +42,7 @@ pub(super) enum Work {
 #[derive(Debug)]
 pub(super) struct Check {
     pub(super) script: Value,
-    parse: rscaler_raft::model::Parse,
+    parse: rscaler_model::Parse,
     form: OnceLock<Result<parse::Parse, String>>,
 }
 
@@ -52,7 +52,7 @@ impl Check {
     /// # Errors
     /// The reason why the pattern is invalid.
     pub(super) fn form(&self) -> Result<&parse::Parse, &str> {
-        use rscaler_raft::model::Parse;
+        use rscaler_model::Parse;
         let make = || {
             Ok(match &self.parse {
                 Parse::Number => parse::Parse::Number,

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use rscaler_raft::model::{CheckOutput, FailureKind, Name};
+use rscaler_model::{CheckOutput, FailureKind, Name};
 
 use super::parse::Reading;
-use crate::mask::Secrets;
+use rscaler_ssh::mask::Secrets;
 
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Measured {

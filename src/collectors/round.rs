@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
-use rscaler_raft::model::{FailureKind, Name, Timestamp};
+use rscaler_model::{FailureKind, Name, Timestamp};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{Instant, timeout_at};
 
@@ -17,7 +17,7 @@ use super::jmx::Rates;
 use super::plan::{Job, Work};
 use super::read_result::{Failure, ReadResult};
 use super::ssh::{Reader, Visit};
-use crate::metrics::Metrics;
+use rscaler_metrics::Metrics;
 
 /// All scripts of a round begin within this fraction of their interval, 1 / `SPREAD`, and within [`SPREAD_MAX`].
 const SPREAD: u32 = 8;

@@ -3,8 +3,8 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{CheckOutput, FailureKind, Name, Timestamp};
+use rscaler_handle::Handle;
+use rscaler_model::{CheckOutput, FailureKind, Name, Timestamp};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
@@ -12,9 +12,9 @@ use super::jmx::{JmxReader, Rates};
 use super::parse::{self, ParseError, Parsed, Warnings};
 use super::plan::{Check, Job, Work};
 use super::read_result::{Failure, ReadResult};
-use crate::inventory::{self, Targets};
-use crate::mask::Secrets;
-use crate::ssh::{self, CheckEnd, CheckLimits, Endpoint, Error, HostKeyError, Pool, Urgency};
+use rscaler_inventory::Targets;
+use rscaler_ssh::mask::Secrets;
+use rscaler_ssh::{CheckEnd, CheckLimits, Endpoint, Error, HostKeyError, Pool, Urgency};
 
 /// How many bytes of a script's output are parsed.
 const OUTPUT_BYTES_MAX: usize = 512 << 10;
@@ -96,7 +96,7 @@ impl<'a> Visit<'a> {
         endpoint: &Arc<Endpoint>,
         job: &Job,
         check: &Check,
-    ) -> Result<ssh::CheckOutput, Option<Failure>> {
+    ) -> Result<rscaler_ssh::CheckOutput, Option<Failure>> {
         let configuration = |reason: String| Some(Failure::new(FailureKind::Configuration, reason));
         if let Err(reason) = check.form() {
             return Err(configuration(reason.to_string()));
@@ -115,7 +115,7 @@ impl<'a> Visit<'a> {
             return Err(Some(Failure::new(FailureKind::TimedOut, reason)));
         };
         // Nothing to hide: validation refuses a secret as a script.
-        let script = inventory::text(&self.reader.handle, &check.script, |_| ());
+        let script = rscaler_inventory::text(&self.reader.handle, &check.script, |_| ());
         let script = script.map_err(|e| configuration(e.to_string()))?;
         let limits = CheckLimits { kept_bytes: OUTPUT_BYTES_MAX, output_bytes_max: FLOOD_BYTES_MAX };
         connection.run_check(&script, job.timeout, limits).await.map_err(|error| match error {
@@ -143,7 +143,7 @@ async fn judge(
     job: &Job,
     check: &Check,
     tick: Timestamp,
-    output: ssh::CheckOutput,
+    output: rscaler_ssh::CheckOutput,
     secrets: &mut Secrets,
 ) -> ReadResult {
     let exit_code = match output.end {
@@ -183,7 +183,7 @@ async fn judge(
 
 async fn read_output(
     check: &Check,
-    output: ssh::CheckOutput,
+    output: rscaler_ssh::CheckOutput,
     exit_code: Option<i32>,
     secrets: &mut Secrets,
 ) -> Result<Parsed, Failure> {
@@ -191,7 +191,7 @@ async fn read_output(
         Ok(form) => form.clone(),
         Err(reason) => return Err(Failure::new(FailureKind::Configuration, reason)),
     };
-    let ssh::CheckOutput { stdout, stderr, without_shell, .. } = output;
+    let rscaler_ssh::CheckOutput { stdout, stderr, without_shell, .. } = output;
     let may_be_login = without_shell && matches!(form, parse::Parse::Nagios);
     if may_be_login && !parse::is_of_plugin(&parse::Printed { stdout: &stdout, exit_code }) {
         let said = first_line(&stdout, secrets).unwrap_or_else(|| "nothing".to_string());

@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-use rscaler_raft::command::CheckReport;
-use rscaler_raft::model::{CheckOutput, FailureKind, Name, Timestamp};
+use rscaler_command::CheckReport;
+use rscaler_model::{CheckOutput, FailureKind, Name, Timestamp};
 
 use super::read_result::ReadResult;
 

@@ -7,18 +7,19 @@ use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use rscaler_api::documents::{decode, parse_flag};
-use rscaler_api::types::Span;
-use rscaler_raft::consensus::Timers;
-use rscaler_raft::identity::is_taken;
-use rscaler_raft::model::Capabilities;
+use rscaler_documents::{decode, parse_flag};
+use rscaler_model::Capabilities;
+use rscaler_raft::engine::consensus::Timers;
+use rscaler_raft::engine::identity::is_taken;
+use rscaler_types::Span;
 
 use super::{Config, ENV_PREFIX, Flags, SETTINGS, Start, TlsFiles};
-use crate::jvm::{JavaChoice, libjvm};
-use crate::prompt;
-use crate::python::{self, PythonChoice};
-use crate::ssh::Secret;
 use crate::telemetry::{self, LogFormat};
+use rscaler_cli::prompt;
+use rscaler_jvm::{JavaChoice, libjvm};
+use rscaler_sandbox::python;
+use rscaler_sandbox::python::PythonChoice;
+use rscaler_ssh::Secret;
 
 /// The maximum size of a settings file.
 const FILE_BYTES_MAX: u64 = 1 << 20;
@@ -170,7 +171,7 @@ impl Layers {
             Ok(requests @ 1..=10_000_000) => Ok(requests),
             _ => Err(format!("`{text}` is not a number from 1 to 10000000")),
         });
-        let mut ssh = crate::ssh::Options::default();
+        let mut ssh = rscaler_ssh::Options::default();
         let times = [
             ("ssh_connect_timeout", &mut ssh.connect_timeout, ms(100), second * 300),
             ("ssh_login_timeout", &mut ssh.login_timeout, ms(100), second * 300),
@@ -185,7 +186,7 @@ impl Layers {
         let java = self.parse("java_home", java).unwrap_or_default();
         let python = self.parse("python", python_choice).unwrap_or_default();
         let allow_unconfined = self.parse("allow_unconfined", boolean).unwrap_or(false);
-        let script_limits = crate::confine::Limits {
+        let script_limits = rscaler_sandbox::Limits {
             memory: self.parse("script_memory", script_size),
             disk: self.parse("script_disk", script_size),
         };
@@ -348,7 +349,7 @@ fn boolean(text: &str) -> Result<bool, String> {
 }
 
 fn script_size(text: &str) -> Result<u64, String> {
-    match text.parse::<rscaler_api::types::Size>().map_err(|error| error.to_string())?.0 {
+    match text.parse::<rscaler_types::Size>().map_err(|error| error.to_string())?.0 {
         bytes if bytes < 16 << 20 => {
             Err(format!("`{text}` is less than 16MiB, with which no script can start"))
         }
@@ -405,7 +406,7 @@ fn url(text: &str) -> Result<String, String> {
 }
 
 fn peer_name(text: &str) -> Result<String, String> {
-    rscaler_raft::model::Name::new(text).map(|name| name.to_string()).map_err(|error| error.to_string())
+    rscaler_model::Name::new(text).map(|name| name.to_string()).map_err(|error| error.to_string())
 }
 
 /// A valid peer name that is similar to this machine's host name.

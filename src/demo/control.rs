@@ -64,7 +64,7 @@ pub(super) enum Answer {
 
 /// The state of a demo.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub(crate) struct Status {
+pub struct Status {
     pub dir: PathBuf,
     pub pid: u32,
     /// The file with the admin token.
@@ -77,7 +77,7 @@ pub(crate) struct Status {
 
 /// A peer of a demo.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub(crate) struct PeerStatus {
+pub struct PeerStatus {
     pub name: String,
     /// The URL of its API.
     pub api: String,
@@ -95,7 +95,7 @@ pub(crate) struct PeerStatus {
 
 /// A simulated host of a demo.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub(crate) struct HostStatus {
+pub struct HostStatus {
     /// Its name, which is also the name of its node.
     pub name: String,
     /// The address of its SSH server.
@@ -253,7 +253,7 @@ async fn write_line<T: Serialize>(stream: &mut UnixStream, value: &T) -> anyhow:
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::demo::registry::{Entry, Listed};
+    use crate::registry::{Entry, Listed};
 
     fn demo(registry: &Registry, pid: u32) -> (Listed, Control) {
         let entry = Entry { dir: format!("/demo/{pid}").into(), temporary: false, pid };

@@ -11,7 +11,7 @@ use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
 use super::seed::CLUSTER;
-use crate::jvm::{JavaChoice, SHOP_COMMAND, libjvm};
+use rscaler_jvm::{JavaChoice, SHOP_COMMAND, libjvm};
 
 /// The name of the JVM's profile.
 pub(super) const PROFILE: &str = "shop";
@@ -90,7 +90,6 @@ impl DemoJvm {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use rscaler_api::types as api;
 
     use super::*;
 
@@ -99,9 +98,13 @@ mod tests {
         let process = Command::new("true").spawn().unwrap();
         for document in (DemoJvm { _process: process, port: 1 }).documents() {
             let read = match document["kind"].as_str().unwrap() {
-                "jvm-profile" => api::read_document::<api::JvmProfile>(document.clone()).map(|_| ()),
-                "counter" => api::read_document::<api::Counter>(document.clone()).map(|_| ()),
-                _ => api::read_document::<api::Action>(document.clone()).map(|_| ()),
+                "jvm-profile" => {
+                    rscaler_types::read_document::<rscaler_types::JvmProfile>(document.clone()).map(|_| ())
+                }
+                "counter" => {
+                    rscaler_types::read_document::<rscaler_types::Counter>(document.clone()).map(|_| ())
+                }
+                _ => rscaler_types::read_document::<rscaler_types::Action>(document.clone()).map(|_| ()),
             };
             assert_eq!(read, Ok(()), "{document}");
         }

@@ -11,8 +11,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use rscaler_api::client::Client;
-use rscaler_api::types::{ApplyOptions, JoinToken, Kind, PeerRole};
+use rscaler_client::Client;
+use rscaler_types::{ApplyOptions, JoinToken, Kind, PeerRole};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
@@ -31,7 +31,8 @@ use super::view::Viewer;
 use super::watch::Watch;
 use super::welcome::Installed;
 use super::{Options, seed, welcome};
-use crate::python::{self, PythonChoice};
+use rscaler_sandbox::python;
+use rscaler_sandbox::python::PythonChoice;
 
 /// How long a peer may take to start. With loopback connections and an empty log this takes seconds, even on a slow machine.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
@@ -58,7 +59,7 @@ const PEERS_MAX: usize = 7;
 ///
 /// # Errors
 /// If the demo can't be started. If a peer is the reason, the error contains the end of its log.
-pub(crate) async fn run(options: Options) -> anyhow::Result<()> {
+pub async fn run(options: Options) -> anyhow::Result<()> {
     if !(1..=HOSTS_MAX).contains(&options.nodes) {
         bail!("a demo has 1 to {HOSTS_MAX} nodes, not {}", options.nodes);
     }

@@ -76,12 +76,11 @@ mod tests {
     use std::collections::BTreeSet;
     use std::process::Command;
 
-    use rscaler_api::types as api;
     use serde::Deserialize;
 
     use super::*;
-    use crate::collectors::parse::{Parse, Printed, parse};
-    use crate::demo::hosts::Fleet;
+    use crate::hosts::Fleet;
+    use rscaler_collectors::parse::{Parse, Printed, parse};
 
     fn parsed(text: &str) -> Vec<Value> {
         let documents = serde_norway::Deserializer::from_str(text);
@@ -110,7 +109,7 @@ mod tests {
     /// A key, a running fleet that accepts it, and their directory.
     async fn world(count: usize) -> (tempfile::TempDir, PrivateKey, Fleet) {
         let dir = tempfile::tempdir().unwrap();
-        let (demo, _) = crate::demo::directory::Directory::open(Some(dir.path())).unwrap();
+        let (demo, _) = crate::directory::Directory::open(Some(dir.path())).unwrap();
         let key = demo.key().unwrap();
         let fleet = Fleet::start(dir.path(), &host_names(count), key.public_key()).await.unwrap();
         (dir, key, fleet)
@@ -146,23 +145,23 @@ mod tests {
 
     #[tokio::test]
     async fn every_document_is_one_of_the_api() {
-        fn check<T: api::Document>(document: &Value) {
-            if let Err(errors) = api::read_document::<T>(document.clone()) {
+        fn check<T: rscaler_types::Document>(document: &Value) {
+            if let Err(errors) = rscaler_types::read_document::<T>(document.clone()) {
                 panic!("{}: {errors:?}", document["name"]);
             }
         }
         let (_dir, key, fleet) = world(2).await;
         for document in parsed(&all(&key, fleet.hosts()).unwrap()) {
             match document["kind"].as_str().unwrap() {
-                "secret" => check::<api::Secret>(&document),
-                "ssh-profile" => check::<api::SshProfile>(&document),
-                "cluster" => check::<api::Cluster>(&document),
-                "counter" => check::<api::Counter>(&document),
-                "action" => check::<api::Action>(&document),
-                "trigger" => check::<api::Trigger>(&document),
-                "schedule" => check::<api::Schedule>(&document),
-                "node" => check::<api::Node>(&document),
-                "scaling-policy" => check::<api::ScalingPolicy>(&document),
+                "secret" => check::<rscaler_types::Secret>(&document),
+                "ssh-profile" => check::<rscaler_types::SshProfile>(&document),
+                "cluster" => check::<rscaler_types::Cluster>(&document),
+                "counter" => check::<rscaler_types::Counter>(&document),
+                "action" => check::<rscaler_types::Action>(&document),
+                "trigger" => check::<rscaler_types::Trigger>(&document),
+                "schedule" => check::<rscaler_types::Schedule>(&document),
+                "node" => check::<rscaler_types::Node>(&document),
+                "scaling-policy" => check::<rscaler_types::ScalingPolicy>(&document),
                 other => panic!("{other}"),
             }
         }

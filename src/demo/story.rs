@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use rscaler_api::types::{
+use rscaler_types::{
     Event, EventType, PeerRole, Resource, RunState, SeriesInfo, Standing, Task, TaskState, Trigger,
     TriggerSubject,
 };
-use rscaler_raft::model;
 
 use super::screen::{Line, Tag};
 use super::seed::{LOAD, SCALED_CLUSTER};
@@ -281,7 +280,7 @@ fn pending_text(trigger: &Resource<Trigger>, subject: &TriggerSubject) -> String
     let condition = subject.condition.and_then(|position| trigger.spec.when.get(usize::from(position)));
     let mut text = format!("{}{} is pending", trigger.name, on(subject));
     if let (Some(condition), Some(value)) = (condition, subject.value) {
-        let op = model::Operator::from(condition.op).as_str();
+        let op = rscaler_model::Operator::from(condition.op).as_str();
         text.push_str(&format!(": {} is {value:.2}, {op} {}", condition.counter, condition.threshold));
     }
     format!("{text}; it fires when that holds for {}", trigger.spec.hold)

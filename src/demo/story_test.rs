@@ -1,5 +1,5 @@
 #![allow(clippy::unwrap_used)]
-use rscaler_api::types::{Peer, SeriesInfo, TriggerState};
+use rscaler_types::{Peer, SeriesInfo, TriggerState};
 use serde_json::{Value, json};
 
 use super::*;

@@ -4,10 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Context;
-use rscaler_api::client::{Client, EventFilter, TaskFilter};
-use rscaler_api::types::{
-    Event, EventType, Kind, Peer, Resource, Run, SeriesInfo, Task, Trigger, TriggerState,
-};
+use rscaler_client::{Client, EventFilter, TaskFilter};
+use rscaler_types::{Event, EventType, Kind, Peer, Resource, Run, SeriesInfo, Task, Trigger, TriggerState};
 use tokio::time::timeout;
 
 use super::seed::{CLUSTER, SCALED_CLUSTER};

@@ -120,7 +120,7 @@ pub(super) fn quoted(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::demo::control::{HostStatus, PeerStatus};
+    use crate::control::{HostStatus, PeerStatus};
 
     fn status(peers: u16) -> Status {
         let peer = |n: u16| PeerStatus {

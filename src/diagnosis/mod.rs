@@ -9,12 +9,13 @@ mod storage;
 use std::path::PathBuf;
 
 use rscaler_api::server::{Certificate, server_config};
-use rscaler_api::types::{Diagnosis, DiagnosisFinding as Finding, Time};
-use rscaler_raft::model::Timestamp;
+use rscaler_model::Timestamp;
+use rscaler_types::{Diagnosis, DiagnosisFinding as Finding, Time};
 
 use crate::config::{Config, TlsFiles};
-use crate::jvm::{self, JavaChoice};
-use crate::python::{self, PythonChoice};
+use rscaler_jvm::JavaChoice;
+use rscaler_sandbox::python;
+use rscaler_sandbox::python::PythonChoice;
 
 /// A certificate that expires within this number of days is reported.
 const EXPIRY_DAYS_NEAR: i64 = 30;
@@ -40,7 +41,7 @@ impl Machine {
             java: config.java.clone(),
             python: config.python.clone(),
             allow_unconfined: config.allow_unconfined,
-            had_java: jvm::libjvm(&config.java).is_some(),
+            had_java: rscaler_jvm::libjvm(&config.java).is_some(),
             had_python: python::find(&config.python).is_some(),
         }
     }

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use rscaler_api::types::DiagnosisFinding as Finding;
+use rscaler_types::DiagnosisFinding as Finding;
 use tokio::time::timeout;
 
 use super::Machine;
-use crate::confine::{self, Level};
-use crate::jvm::{self, JavaChoice};
-use crate::python::{self, Python, PythonChoice};
+use rscaler_jvm::JavaChoice;
+use rscaler_sandbox::Level;
+use rscaler_sandbox::python;
+use rscaler_sandbox::python::{Python, PythonChoice};
 
 /// How long Java and Python may take to answer.
 const START_TIMEOUT: Duration = Duration::from_secs(30);
@@ -16,7 +17,7 @@ const RESTART: &str = "restart the peer: `sudo systemctl restart rscaler`";
 
 pub(super) async fn check_java(machine: &Machine) -> Finding {
     const CHECK: &str = "java";
-    let options = jvm::Options::new(&machine.java);
+    let options = rscaler_jvm::Options::new(&machine.java);
     let Some(libjvm) = &options.libjvm else {
         return match machine.java {
             _ if machine.had_java => Finding::failed(CHECK, "Java was removed or replaced", RESTART),
@@ -27,7 +28,7 @@ pub(super) async fn check_java(machine: &Machine) -> Finding {
     if !machine.had_java {
         return Finding::warning(CHECK, "Java was installed after the peer had started", RESTART);
     }
-    let started = timeout(START_TIMEOUT, jvm::probe(&options.program, libjvm)).await;
+    let started = timeout(START_TIMEOUT, rscaler_jvm::probe(&options.program, libjvm)).await;
     match started.unwrap_or_else(|_| Err("it takes too long".to_string())) {
         Ok(version) => Finding::ok(CHECK, format!("Java {version} starts")),
         Err(why) => Finding::failed(
@@ -90,13 +91,13 @@ pub(super) fn check_confinement(machine: &Machine) -> (Finding, bool) {
         };
         (Finding::warning(CHECK, format!("{effect}: {why}"), advice), machine.allow_unconfined)
     };
-    if confine::is_exposed(&machine.data_dir) {
+    if rscaler_sandbox::is_exposed(&machine.data_dir) {
         return unconfined(
             "the data directory is among the system's files",
             "move it, for example to /var/lib/rscaler",
         );
     }
-    match confine::best_level() {
+    match rscaler_sandbox::best_level() {
         (Level::Namespaces, _) => (Finding::ok(CHECK, "scripts get Landlock and their own namespaces"), true),
         (Level::Landlock, why) => {
             let advice = "allow unprivileged user namespaces (sysctl `user.max_user_namespaces`; on Ubuntu, an AppArmor profile \

@@ -3,8 +3,8 @@
 use std::io;
 use std::path::Path;
 
-use rscaler_api::types::DiagnosisFinding as Finding;
-use rscaler_raft::store::{damaged_states, enough_bytes};
+use rscaler_raft::engine::store::{damaged_states, enough_bytes};
+use rscaler_types::DiagnosisFinding as Finding;
 
 const CHECK: &str = "disks";
 /// With less than this above what the peer needs, there is little time left to act.
@@ -58,7 +58,7 @@ fn size(bytes: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use rscaler_api::types::DiagnosisStatus;
+    use rscaler_types::DiagnosisStatus;
 
     use super::*;
 

@@ -4,14 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use rscaler_raft::command::{Change, Command, Ending, EndingResult, Expect, RejectionKind};
-use rscaler_raft::handle::{Handle, SubmitError};
-use rscaler_raft::model::{AddNodeAction, Kind, Name, Node, Origin, Spec};
+use rscaler_command::{Change, Command, Ending, EndingResult, Expect, RejectionKind};
+use rscaler_handle::{Handle, SubmitError};
+use rscaler_model::{AddNodeAction, Kind, Name, Node, Origin, Spec};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{Executor, Work, ending};
-use crate::inventory::Targets;
-use crate::ssh::Pool;
+use rscaler_inventory::Targets;
+use rscaler_ssh::Pool;
 
 /// How long to wait until the machine is tried again.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -78,7 +78,7 @@ impl AddNodeExecutor {
 
     /// The cluster's name with the lowest number that no node has.
     fn free_name(&self, cluster: &Name) -> Result<Name, String> {
-        let free = |state: &rscaler_raft::state::State| {
+        let free = |state: &rscaler_state::State| {
             let names = (1..).map(|number| Name::new(&format!("{cluster}-{number}")));
             names.into_iter().find(|name| name.as_ref().map_or(true, |name| state.node(name).is_none()))
         };
@@ -129,7 +129,7 @@ impl AddNodeExecutor {
 
     async fn delete(&self, name: &Name) -> String {
         let change = Change::Delete { kind: Kind::Node, name: name.clone(), expect: Expect::Any };
-        let actor = rscaler_raft::model::Actor::System;
+        let actor = rscaler_model::Actor::System;
         match self.handle.submit(actor, Command::Configure(vec![change])).await {
             Ok(_) => format!("node `{name}` was deleted again"),
             Err(error) => format!("node `{name}` could not be deleted: {error}"),

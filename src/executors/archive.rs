@@ -8,7 +8,7 @@ use std::path::{Component, Path, PathBuf};
 use flate2::read::MultiGzDecoder;
 use tar::{Archive, EntryType};
 
-use crate::python::create_readable;
+use rscaler_sandbox::python::create_readable;
 
 /// How long the content of an archive may be.
 const BYTES_MAX: u64 = 64 << 20;

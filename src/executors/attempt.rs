@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
 use std::time::Duration;
 
-use rscaler_raft::command::{Ending, EndingResult, Progress};
-use rscaler_raft::model::{ActionKind, OutputChunk, Task, TaskId};
+use rscaler_command::{Ending, EndingResult, Progress};
+use rscaler_model::{ActionKind, OutputChunk, Task, TaskId};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
@@ -14,9 +14,9 @@ use tracing::{debug, info, instrument};
 use super::output::{Allowance, Batch, FIRST_LINGER, LINGER};
 use super::report::{Reporter, Reports, Verdict};
 use super::{Asker, Executor, OutputSink, Prompts, Work, ending};
-use crate::awake;
-use crate::lease::Permit;
-use crate::metrics::Metrics;
+use rscaler_lease::Permit;
+use rscaler_lease::awake;
+use rscaler_metrics::Metrics;
 
 /// How long after its deadline an executor may take to end. This is shorter than the control plane waits (15 s), so that this
 /// peer reports the result first.
@@ -43,7 +43,7 @@ pub(super) struct Signals {
 /// Runs one attempt of a task on this peer.
 pub(super) struct AttemptRunner {
     pub(super) task: Arc<Task>,
-    pub(super) action: Arc<rscaler_raft::model::Action>,
+    pub(super) action: Arc<rscaler_model::Action>,
     pub(super) session: u64,
     pub(super) executor: Arc<dyn Executor<ActionKind>>,
     pub(super) reporter: Reporter,

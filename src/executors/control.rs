@@ -9,17 +9,17 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rscaler_raft::command::{Ending, EndingResult};
-use rscaler_raft::model::Name;
+use rscaler_command::{Ending, EndingResult};
+use rscaler_model::Name;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt};
 use tokio_util::sync::CancellationToken;
 
 use super::{Work, ending};
-use crate::gateway::{self, Address, Control, Gateway};
-use crate::inventory::Targets;
-use crate::ssh::Pool;
+use rscaler_gateway::{Address, Control, Gateway};
+use rscaler_inventory::Targets;
+use rscaler_ssh::Pool;
 
 /// The longest line that a program may send: a question with its default answer, or a result.
 const LINE_BYTES_MAX: u64 = 64 << 10;
@@ -57,7 +57,7 @@ pub(super) fn open_gateway(
         }
     };
     let targets = Arc::clone(targets);
-    let options = gateway::Options {
+    let options = rscaler_gateway::Options {
         directory: directory.to_path_buf(),
         pool: pool.clone(),
         endpoint: Arc::new(move |node: &str| targets.endpoint_of(node)),

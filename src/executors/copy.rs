@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rscaler_raft::model::{CommandAction, CopyAction, Task, Value};
+use rscaler_model::{CommandAction, CopyAction, Task, Value};
 
 /// Writes stdin to a temporary file next to the target and renames it when it is complete, so that nobody ever sees
 /// a partial file.

@@ -3,11 +3,11 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use rscaler_raft::command::{EndingResult, Progress};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Action, ActionKind, Task, TaskId, TaskState};
-use rscaler_raft::shared_state::Committed;
-use rscaler_raft::state::{Notice, State};
+use rscaler_command::{EndingResult, Progress};
+use rscaler_handle::Handle;
+use rscaler_handle::shared_state::Committed;
+use rscaler_model::{Action, ActionKind, Task, TaskId, TaskState};
+use rscaler_state::{Notice, State};
 use tokio::sync::Semaphore;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::task::{JoinError, JoinSet};
@@ -17,8 +17,8 @@ use tracing::{error, info};
 use super::attempt::{AttemptRunner, Signals};
 use super::report::{ReportLoop, Reporter, reporter};
 use super::{Executor, Prompts, ending};
-use crate::lease::Lease;
-use crate::metrics::Metrics;
+use rscaler_lease::Lease;
+use rscaler_metrics::Metrics;
 
 /// Limits of a [`Dispatcher`].
 #[derive(Clone, Debug, Default)]

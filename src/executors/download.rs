@@ -8,7 +8,7 @@ use std::process::Stdio;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::Command;
 
-use crate::confine::{self, Confinement, Process, Script};
+use rscaler_sandbox::{Confinement, Process, Script};
 
 /// Waits until the directory belongs to the program's user, which is known only after the start.
 const WAIT: &str = r#"read -r _ && exec "$@" </dev/null 2>&1"#;
@@ -76,7 +76,7 @@ impl Download {
             return Ok(());
         }
         let said = format!("{said} {of_supervisor}").split_whitespace().collect::<Vec<_>>().join(" ");
-        Err(match confine::exceeded(status) {
+        Err(match rscaler_sandbox::exceeded(status) {
             Some(limit) => limit.to_string(),
             None if said.is_empty() => format!("it ended with {status}"),
             None => said,

@@ -2,8 +2,8 @@
 use std::path::Path;
 use std::time::Duration;
 
-use rscaler_raft::command::{Command, Progress, Reply, TaskReport};
-use rscaler_raft::model::{
+use rscaler_command::{Command, Progress, Reply, TaskReport};
+use rscaler_model::{
     Actor, Credential, File, Kind, OnExecutorLoss, PauseAction, RetryOn, Spec, Stream, TaskId, TaskState,
     Value,
 };
@@ -11,8 +11,8 @@ use rscaler_raft::model::{
 use tokio::time::sleep;
 
 use super::*;
-use crate::ssh::testing::{Setup, Sshd, is_alive};
-use crate::testing::{World, command, name, until};
+use rscaler_inventory::testing::{World, command, name, until};
+use rscaler_test_support::sshd::{Setup, Sshd, is_alive};
 
 /// A running dispatcher and its signals.
 pub(super) struct Dispatching {

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncReadExt};
 
-use crate::awake::timeout;
-use crate::confine::{self, Process, Script};
+use rscaler_lease::awake::timeout;
+use rscaler_sandbox::{Process, Script};
 
 const TIME_MAX: Duration = Duration::from_secs(120);
 /// For each of its two streams. The output has to fit into an argument of another program.
@@ -26,7 +26,7 @@ pub(super) async fn run(mut script: Script) -> Result<String, String> {
         if status.success() {
             Ok(output)
         } else {
-            Err(confine::exceeded(status).map_or(errors, String::from))
+            Err(rscaler_sandbox::exceeded(status).map_or(errors, String::from))
         }
     };
     timeout(TIME_MAX, ended).await.map_err(|_| "reading its files took more than 2 minutes")?

@@ -17,7 +17,7 @@ use tokio::time::{sleep, timeout};
 
 use super::download::Download;
 use super::{OutputSink, temporary};
-use crate::{confine, python};
+use rscaler_sandbox::python;
 
 /// How long an installation may take. It goes on if its task ends, so that the next one finds the result.
 const TIME_MAX: Duration = Duration::from_secs(900);
@@ -128,7 +128,8 @@ async fn install(download: Download, target: PathBuf) -> io::Result<()> {
         }
     }
     let mark = target.with_extension("done");
-    let bytes = tokio::task::spawn_blocking(move || confine::size_of_files(vec![target], u64::MAX)).await?;
+    let bytes =
+        tokio::task::spawn_blocking(move || rscaler_sandbox::size_of_files(vec![target], u64::MAX)).await?;
     fs::write(mark, bytes.to_string())
 }
 

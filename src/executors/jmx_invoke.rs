@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use rscaler_raft::command::{Ending, EndingResult};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{JmxInvokeAction, Name, Stream};
+use rscaler_command::{Ending, EndingResult};
+use rscaler_handle::Handle;
+use rscaler_model::{JmxInvokeAction, Name, Stream};
 use tokio::time::Instant;
 
 use super::{Executor, Work, ending};
-use crate::inventory::{self, JvmTargets};
-use crate::jvm::{Fault, FaultKind, Invocation, Jvms};
+use rscaler_inventory::JvmTargets;
+use rscaler_jvm::{Fault, FaultKind, Invocation, Jvms};
 
 /// Executes [`JmxInvokeAction`]s. The result of the operation is the task's output.
 pub(super) struct JmxInvokeExecutor {
@@ -44,7 +44,7 @@ impl JmxInvokeExecutor {
         let wrong = |why: String| ending(EndingResult::Failed, None, why);
         let jvm = self.jvm(node, action).map_err(wrong)?;
         let address = self.targets.address(node, &jvm).map_err(|error| wrong(error.to_string()))?;
-        let text = |arg| inventory::text(&self.handle, arg, |secret| work.output.hide(secret));
+        let text = |arg| rscaler_inventory::text(&self.handle, arg, |secret| work.output.hide(secret));
         let args = action.args.iter().map(text).collect::<Result<_, _>>();
         let invocation = Invocation {
             mbean: action.mbean.clone(),

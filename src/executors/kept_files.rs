@@ -5,7 +5,7 @@ use std::io::Read;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use rscaler_raft::model::TaskFile;
+use rscaler_model::TaskFile;
 use rustix::fs::{Mode, OFlags, openat};
 
 use super::Work;

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use rscaler_raft::model::{OutputChunk, Stream};
+use rscaler_model::{OutputChunk, Stream};
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout_at};
 
 use super::data_lines::DataLines;
-use crate::mask::{Held, Secrets};
+use rscaler_ssh::mask::{Held, Secrets};
 
 /// How many bytes of the beginning are kept while the log accepts nothing.
 const HEAD_BYTES_MAX: usize = 512 << 10;
@@ -62,7 +62,7 @@ impl OutputSink {
         OutputSink { shared: Arc::new(Shared { mask, buffer, changed: Notify::new() }) }
     }
 
-    /// Masks a secret that the task receives, from now on; see [`crate::mask`]. Call this before the task can print it.
+    /// Masks a secret that the task receives, from now on; see [`rscaler_ssh::mask`]. Call this before the task can print it.
     pub fn hide(&self, secret: &[u8]) {
         self.shared.mask.lock().secrets.add(secret);
     }
@@ -332,9 +332,9 @@ impl Allowance {
     }
 }
 
-/// For `crate::fuzz`: adds output and takes batches in any order. Each step has two bytes: what to do, and how much.
+/// For `rscaler::fuzz`: adds output and takes batches in any order. Each step has two bytes: what to do, and how much.
 #[cfg(any(test, feature = "fuzz"))]
-pub(crate) fn fuzz_output(data: &[u8]) {
+pub fn fuzz_output(data: &[u8]) {
     let output = OutputSink::new();
     let (mut printed, mut sent) = (0, 0);
     let mut collect = |batch: Batch| {

@@ -1,8 +1,8 @@
 //! Executes pauses.
 
 use async_trait::async_trait;
-use rscaler_raft::command::{Ending, EndingResult};
-use rscaler_raft::model::PauseAction;
+use rscaler_command::{Ending, EndingResult};
+use rscaler_model::PauseAction;
 use tokio::time::sleep;
 
 use super::{Executor, Work, ending};

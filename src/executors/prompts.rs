@@ -13,15 +13,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use parking_lot::Mutex;
-use rscaler_raft::command::Progress;
-use rscaler_raft::model::{Question, TaskId};
-use rscaler_raft::peer::wall_clock;
+use rscaler_command::Progress;
+use rscaler_handle::wall_clock;
+use rscaler_model::{Question, TaskId};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::report::{Reports, Verdict};
-use crate::ssh::Secret;
+use rscaler_ssh::Secret;
 
 /// The tasks of this peer that wait for an answer.
 #[derive(Clone, Default, Debug)]

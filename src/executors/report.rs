@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
-use rscaler_raft::command::{Command, Progress, Reply, TaskReport};
-use rscaler_raft::handle::{EngineError, Handle, SubmitError};
-use rscaler_raft::model::{Actor, RequestId, TaskFile, TaskId};
+use rscaler_command::{Command, Progress, Reply, TaskReport};
+use rscaler_handle::{EngineError, Handle, SubmitError};
+use rscaler_model::{Actor, RequestId, TaskFile, TaskId};
 use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 use tracing::{debug, error};
 
 use super::output::PIECE_COST;
-use crate::lease::Lease;
-use crate::metrics::Metrics;
+use rscaler_lease::Lease;
+use rscaler_metrics::Metrics;
 
 /// How many reports can wait. Each attempt sends one at a time, so this limit is rarely reached.
 const WAITING_MAX: usize = 256;

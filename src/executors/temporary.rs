@@ -62,7 +62,7 @@ fn run(command: &mut Command) -> bool {
 
 /// Deletes the directories of peers that have ended. Call it before the first task runs:
 /// in a container, this peer may have the same process id as the one before it.
-pub(crate) fn delete_abandoned() {
+pub fn delete_abandoned() {
     let entries = fs::read_dir(std::env::temp_dir()).into_iter().flatten().flatten();
     for directory in entries.filter(|entry| is_abandoned(&entry.file_name())).map(|entry| entry.path()) {
         delete(&directory);

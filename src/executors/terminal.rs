@@ -6,21 +6,21 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
-use rscaler_raft::command::{Command, Ending, EndingResult, Reply};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Name, Origin, RunId, TerminalAction};
+use rscaler_command::{Command, Ending, EndingResult, Reply};
+use rscaler_handle::Handle;
+use rscaler_model::{Name, Origin, RunId, TerminalAction};
 use tokio::sync::{Notify, oneshot};
 use tokio::time::{sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::{Executor, OutputSink, Work, ending};
-use crate::lease::Lease;
+use rscaler_lease::Lease;
 
 /// How long the person's connection and its task wait for each other.
 const MEETING_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Joins people's terminals with their tasks.
-pub(crate) struct Terminals {
+pub struct Terminals {
     handle: Handle,
     lease: Lease,
     waiting: Mutex<HashMap<RunId, oneshot::Sender<Terminal>>>,
@@ -28,7 +28,7 @@ pub(crate) struct Terminals {
 }
 
 /// A terminal whose task is running. The task ends when this is dropped.
-pub(crate) struct Terminal {
+pub struct Terminal {
     /// Takes the recording.
     pub output: OutputSink,
     /// Cancelled when the terminal must end.
@@ -37,7 +37,8 @@ pub(crate) struct Terminal {
 }
 
 impl Terminal {
-    pub(crate) fn end(self, exit_code: Option<i32>) {
+    /// Ends the task of the terminal.
+    pub fn end(self, exit_code: Option<i32>) {
         // Nobody listens if the task was cancelled.
         let _ = self.ended.send(exit_code);
     }
@@ -45,7 +46,7 @@ impl Terminal {
 
 impl Terminals {
     /// Starts tasks in the sessions of `lease`.
-    pub(crate) fn new(handle: Handle, lease: Lease) -> Terminals {
+    pub fn new(handle: Handle, lease: Lease) -> Terminals {
         Terminals { handle, lease, waiting: Mutex::default(), changed: Notify::new() }
     }
 
@@ -53,7 +54,7 @@ impl Terminals {
     ///
     /// # Errors
     /// Why the person can't have a terminal now.
-    pub(crate) async fn open(
+    pub async fn open(
         &self,
         origin: Origin,
         node: &Name,
@@ -117,12 +118,12 @@ mod tests {
     #![allow(clippy::unwrap_used)]
     use std::sync::Arc;
 
-    use rscaler_raft::model::{Actor, Stream, TaskState};
+    use rscaler_model::{Actor, Stream, TaskState};
 
     use super::super::executors_test::dispatch_with;
     use super::*;
-    use crate::ssh::testing::{Setup, Sshd};
-    use crate::testing::{World, name, until};
+    use rscaler_inventory::testing::{World, name, until};
+    use rscaler_test_support::sshd::{Setup, Sshd};
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_terminal_is_recorded_and_ends_with_its_task() {
@@ -136,8 +137,7 @@ mod tests {
         let first = open().await.unwrap();
         first.output.write(Stream::Recording, b"[0.1, \"o\", \"hello\"]\n");
         first.end(Some(3));
-        let state =
-            |id| world.handle.read(|state| state.task(rscaler_raft::model::TaskId(id)).unwrap().clone());
+        let state = |id| world.handle.read(|state| state.task(rscaler_model::TaskId(id)).unwrap().clone());
         until("the task has ended", || state(1).state.is_final(), || state(1)).await;
         assert_eq!((state(1).state, state(1).exit_code), (TaskState::Succeeded, Some(3)));
         assert!(state(1).output.head_bytes > 0);

@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use rscaler_api::project_archive::{self, Entry, EntryKind};
+use rscaler_archive::{Entry, EntryKind};
 
-use crate::confine::User;
-use crate::python::create_readable;
+use rscaler_sandbox::User;
+use rscaler_sandbox::python::create_readable;
 
 /// The permissions that paths of a project have there, if they differ from those with which they are unpacked.
 pub(super) type Modes = BTreeMap<PathBuf, u32>;
@@ -50,7 +50,7 @@ pub(super) fn unpack(pieces: &[Arc<[u8]>], root: &Path, modified: SystemTime) ->
         }
         Ok(())
     };
-    for Entry { path, kind, .. } in project_archive::read(pieces, write)? {
+    for Entry { path, kind, .. } in rscaler_archive::read(pieces, write)? {
         match kind {
             EntryKind::Link(target) => symlink(target, root.join(path))?,
             EntryKind::Directory | EntryKind::File(_) => {}

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use rscaler_raft::handle::Handle;
+use rscaler_handle::Handle;
 
 use super::Work;
-use crate::inventory;
 
 /// They are always passed as data, and never become a part of a script's text.
 pub(super) struct Variables {
@@ -25,7 +24,8 @@ impl Variables {
             handle.read(|state| (state.arguments_of(&work.task), state.context_of(&work.task)));
         let mut parameters = BTreeMap::new();
         for (name, argument) in arguments {
-            let text = inventory::argument(handle, &name, &argument, |secret| work.output.hide(secret));
+            let text =
+                rscaler_inventory::argument(handle, &name, &argument, |secret| work.output.hide(secret));
             let text = text.map_err(|error| format!("parameter `{name}`: {error}"))?;
             // Only now is the value of a stored secret known.
             let parameter =

@@ -14,16 +14,15 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, bail};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Name, ProjectAction, ProjectVersion, Value};
+use rscaler_handle::Handle;
+use rscaler_model::{Name, ProjectAction, ProjectVersion, Value};
 
 use super::installs::InUse;
 use super::kept_files::keep_files_if;
 pub(super) use super::tree::Tree;
 use super::tree::{self, Modes};
 use super::{Work, archive, projects, temporary};
-use crate::confine::User;
-use crate::inventory;
+use rscaler_sandbox::User;
 
 /// Is deleted when it is dropped.
 pub(super) struct Workspace {
@@ -114,7 +113,7 @@ impl Workspace {
         allow(&workspace.work(), 0o711)?;
         let put = |path: &Path, value: &Value| -> anyhow::Result<()> {
             // Neither scripts nor files can be secrets.
-            std::fs::write(path, inventory::bytes(handle, value, |_| ())?)?;
+            std::fs::write(path, rscaler_inventory::bytes(handle, value, |_| ())?)?;
             Ok(allow(path, 0o644)?)
         };
         match &workspace.project {

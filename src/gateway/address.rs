@@ -17,16 +17,18 @@ const LINE_BYTES_MAX: u64 = 2048;
 
 /// A host as a script writes it, such as `deploy@10.0.1.11:2222`.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
-pub(crate) struct Address {
+pub struct Address {
     /// The name or the hostname of a node.
     pub host: String,
+    /// The port, if the program names one.
     pub port: Option<u16>,
+    /// The user, if the program names one.
     pub user: Option<String>,
 }
 
 /// Why an address leads to no node, as a text for the program.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub(crate) enum NotFound {
+pub enum NotFound {
     /// No node has it.
     #[error("{0}")]
     Unknown(String),

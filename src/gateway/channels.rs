@@ -9,7 +9,7 @@ use super::node::Node;
 use super::relay;
 use super::server::{self, Client, Opening, Target};
 use super::watcher::Watcher;
-use crate::ssh::ChannelTarget;
+use rscaler_ssh::ChannelTarget;
 
 /// What all channels of some clients have in common.
 pub(super) struct Channels {

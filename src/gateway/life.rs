@@ -9,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
-use crate::lease::Permit;
+use rscaler_lease::Permit;
 
 /// Tells all channels of a gateway when they must end, and knows when they were last used.
 pub(super) struct Life {

@@ -11,7 +11,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{sleep, timeout};
 
 use super::ANY_USER;
-use crate::ssh::{ChannelTarget, Connection, Endpoint, Error, Pool, Secret};
+use rscaler_ssh::{ChannelTarget, Connection, Endpoint, Error, Pool, Secret};
 
 /// The maximum number of connections to one node. Each channel gets one for itself, because a channel that is not read blocks its
 /// whole connection. Most programs use one channel at a time, and so one connection.
@@ -56,7 +56,7 @@ pub(super) struct NodeChannel {
 ///
 /// # Errors
 /// A text for the client, which wants to be somebody else.
-pub(crate) fn check_user(endpoint: &Endpoint, node: &str, user: &str) -> Result<(), String> {
+pub fn check_user(endpoint: &Endpoint, node: &str, user: &str) -> Result<(), String> {
     if ["", ANY_USER, &endpoint.user].contains(&user) {
         return Ok(());
     }

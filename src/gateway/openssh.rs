@@ -13,18 +13,6 @@ use super::{ANY_USER, Gateway, PATH_VARIABLE, TOKEN_VARIABLE};
 const CONFIG: &str = "ssh_config";
 /// Finds out whether a call of `ssh` is for a node, and gives it the options for the gateway.
 const HELPER: &str = include_str!("python/rscaler_ssh.py");
-/// The system's configuration of OpenSSH in a sandbox. It leads a client that is started as `/usr/bin/ssh` to the gateway, and does
-/// nothing if no gateway has its programs on the path.
-pub(crate) const SYSTEM_SSH_CONFIG: &str = "\
-IgnoreUnknown KnownHostsCommand
-Match exec \"command -v rscaler-ssh && rscaler-ssh has %h %p\"
-  ProxyCommand rscaler-ssh proxy %h %p
-  ProxyUseFdpass yes
-  HostKeyAlias gateway
-  KnownHostsCommand /bin/sh -c \"rscaler-ssh key\"
-  UserKnownHostsFile /dev/null
-  StrictHostKeyChecking accept-new
-";
 /// Where confined programs can find OpenSSH.
 const DIRECTORIES: [&str; 4] = ["/usr/bin", "/bin", "/usr/local/bin", "/run/current-system/sw/bin"];
 
@@ -35,7 +23,7 @@ impl Gateway {
     ///
     /// # Errors
     /// The files can't be written.
-    pub(crate) fn write_programs(&self, python: &Path, is_offline: bool) -> io::Result<PathBuf> {
+    pub fn write_programs(&self, python: &Path, is_offline: bool) -> io::Result<PathBuf> {
         let directory = self.path.with_file_name("programs");
         fs::create_dir(&directory)?;
         fs::set_permissions(&directory, fs::Permissions::from_mode(0o755))?;
@@ -58,7 +46,7 @@ impl Gateway {
             "#!/bin/sh\nexport RSCALER_SSH=1\ncase \"$*\" in *{config}*) exec {ssh} \"$@\";; esac\nexec {python} -IS {helper} ssh {ssh} {network} \"$@\"\n"
         );
         write("ssh", &script, 0o755)?;
-        // For `SYSTEM_SSH_CONFIG`, which has nothing to do if the script above has started the client.
+        // For the sandbox's `/etc/ssh/ssh_config`, which has nothing to do if the script above has started the client.
         let script = format!(
             "#!/bin/sh\nif [ \"$1\" = has ]; then\n  [ -z \"$RSCALER_SSH\" ] || exit 1\n  set -- has {network} \"$2\" \"$3\"\nfi\nexec {python} -IS {helper} \"$@\"\n"
         );

@@ -11,7 +11,7 @@ use tokio::net::UnixStream;
 
 use super::Address;
 use super::serve::Shared;
-use crate::ssh::Secret;
+use rscaler_ssh::Secret;
 
 /// Finds the password for sudo on the node with this name.
 pub(crate) type FindPassword = dyn Fn(&str) -> Option<Secret> + Send + Sync;

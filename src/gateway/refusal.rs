@@ -21,7 +21,7 @@ const EXIT_CODE: u32 = 255;
 
 /// Lets a client log in, and ends each program that it starts at once, with `why` on stderr. Otherwise OpenSSH would add its own
 /// lines to the reason, about a connection that was closed.
-pub(crate) async fn refuse_ssh<R, W>(input: R, output: W, why: &str)
+pub async fn refuse_ssh<R, W>(input: R, output: W, why: &str)
 where
     R: AsyncRead + Send + Unpin + 'static,
     W: AsyncWrite + Send + Unpin + 'static,

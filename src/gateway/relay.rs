@@ -14,7 +14,7 @@ use super::life::Life;
 use super::node::NodeChannel;
 use super::server::{Channel, Gone, Requests};
 use super::watcher::{Follower, Program, Size};
-use crate::ssh::{ChannelTarget, signal_text};
+use rscaler_ssh::{ChannelTarget, signal_text};
 
 const STDERR: Option<u32> = Some(1);
 /// How long a program may still run after its client has stopped to read the output. This is enough for one that was about to end,

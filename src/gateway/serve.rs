@@ -19,8 +19,8 @@ use super::node::{Node, check_user};
 use super::passwords::{self, FindPassword};
 use super::server::{self, Client, HostKey};
 use super::{Control, FindEndpoint};
-use crate::awake::timeout;
-use crate::ssh::{Pool, Secret};
+use rscaler_lease::awake::timeout;
+use rscaler_ssh::{Pool, Secret};
 
 /// The maximum number of connections of one gateway that have shown the token. Further ones wait.
 const CONNECTIONS_MAX: usize = 128;

@@ -11,9 +11,9 @@ use russh::{Channel, ChannelMsg};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt};
 
 use super::*;
-use crate::ssh::testing::{
-    Setup, Sshd, eventually, odd_seconds, pool, quick_options, sleepers, user_name, with_own_user,
-};
+use rscaler_ssh::testing::SshdExt;
+use rscaler_ssh::testing::{pool, quick_options};
+use rscaler_test_support::sshd::{Setup, Sshd, eventually, odd_seconds, sleepers, user_name, with_own_user};
 
 const LIMIT: Duration = Duration::from_secs(30);
 

@@ -21,7 +21,7 @@ use super::life::Life;
 use super::node::{Node, check_user};
 use super::server::{self, Client, HostKey};
 use super::watcher::{Follower, Program, Size, Watcher};
-use crate::ssh::{ChannelTarget, Endpoint, Error, Pool, signal_text};
+use rscaler_ssh::{ChannelTarget, Endpoint, Error, Pool, signal_text};
 
 /// The maximum number of open channels of all SSH clients together.
 const CHANNELS_MAX: usize = 512;
@@ -38,13 +38,13 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 const LEAVE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Opens visits, and limits what they use.
-pub(crate) struct Visits {
+pub struct Visits {
     pool: Pool,
     channels: Arc<Semaphore>,
 }
 
 /// A connection to a node for one person. If it is dropped, everything that runs in it is told to end.
-pub(crate) struct Visit {
+pub struct Visit {
     name: String,
     node: Arc<Node>,
     channels: Vec<Arc<Semaphore>>,
@@ -53,15 +53,16 @@ pub(crate) struct Visit {
 
 /// What a person does in a terminal.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum TerminalInput {
+pub enum TerminalInput {
     /// Types this.
     Bytes(Bytes),
+    /// The terminal has a new size.
     Size(Size),
 }
 
 /// How a terminal ended.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum TerminalEnd {
+pub enum TerminalEnd {
     /// The shell ended with this exit code.
     Exited(u32),
     /// It ended for this reason.
@@ -70,7 +71,7 @@ pub(crate) enum TerminalEnd {
 
 impl Visits {
     /// Connects to nodes through connections of their own, which `pool` dials.
-    pub(crate) fn new(pool: Pool) -> Visits {
+    pub fn new(pool: Pool) -> Visits {
         Visits { pool, channels: Arc::new(Semaphore::new(CHANNELS_MAX)) }
     }
 
@@ -78,7 +79,7 @@ impl Visits {
     ///
     /// # Errors
     /// The connection failed.
-    pub(crate) async fn open(
+    pub async fn open(
         &self,
         name: &str,
         endpoint: Arc<Endpoint>,
@@ -94,7 +95,7 @@ impl Visits {
 impl Visit {
     /// Serves the SSH client at the other end of `stream` until it leaves, until `stop` returns a reason to end, or until nothing
     /// has happened for an hour. The client may also connect to TCP ports on the node's loopback interface.
-    pub(crate) async fn serve_ssh<S>(self, stream: S, stop: impl Future<Output = String>)
+    pub async fn serve_ssh<S>(self, stream: S, stop: impl Future<Output = String>)
     where
         S: AsyncRead + AsyncWrite + Send + 'static,
     {
@@ -160,7 +161,7 @@ impl Visit {
 
     /// Runs the login shell in a terminal, until it ends or nothing has happened for an hour. `output` is what the terminal shows;
     /// the node waits if nobody reads it. If this future is dropped, the shell gets SIGHUP.
-    pub(crate) async fn run_terminal(
+    pub async fn run_terminal(
         self,
         size: Size,
         input: impl Stream<Item = TerminalInput> + Unpin,

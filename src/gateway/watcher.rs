@@ -5,14 +5,17 @@ use parking_lot::Mutex;
 
 /// The size of a terminal, in characters.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Size {
+pub struct Size {
+    /// The width, in characters.
     pub columns: u32,
+    /// The height, in lines.
     pub rows: u32,
 }
 
 /// What a channel does at the node.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Program {
+pub enum Program {
+    /// The login shell.
     Shell,
     /// A command, which the login shell runs.
     Command(String),
@@ -24,7 +27,7 @@ pub(crate) enum Program {
 
 /// Is told of each channel that somebody uses. It is never told the input, which may contain passwords.
 #[async_trait]
-pub(crate) trait Watcher: Send + Sync {
+pub trait Watcher: Send + Sync {
     /// A program is about to start. `terminal` is the size of its terminal, if it has one.
     ///
     /// # Errors
@@ -42,7 +45,7 @@ pub(crate) trait Watcher: Send + Sync {
 }
 
 /// Is told what one program does. The calls come in the middle of passing on data, so they must not block.
-pub(crate) trait ProgramWatcher: Send {
+pub trait ProgramWatcher: Send {
     /// The program has written this to stdout or stderr. Characters may be cut at the ends.
     fn output(&mut self, bytes: &[u8]);
     /// The terminal has another size.

@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
-use rscaler_api::types::{ConnectionQuestion, ConnectionStage as Stage, ConnectionStep};
+use rscaler_types::{ConnectionQuestion, ConnectionStage as Stage, ConnectionStep};
 use tokio::net::lookup_host;
 use tokio::time::timeout;
 
 use super::Targets;
-use crate::mask::Secrets;
-use crate::ssh::exec::{CommandEnd, Request, Sudo};
-use crate::ssh::{
+use rscaler_ssh::exec::{CommandEnd, Request, Sudo};
+use rscaler_ssh::mask::Secrets;
+use rscaler_ssh::{
     CheckEnd, CheckLimits, Connection, Endpoint, Error, HostKeys, HostKeysUnavailable, HostPath, Options,
     Pool, Secret, Urgency,
 };
@@ -82,7 +82,7 @@ impl Trial {
 }
 
 /// Runs the test. Takes at most the limit in the question, and a few seconds to close the connection.
-pub(super) async fn run(
+pub async fn run(
     targets: &Targets,
     record: Arc<dyn HostKeys>,
     question: &ConnectionQuestion,

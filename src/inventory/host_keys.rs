@@ -1,14 +1,14 @@
 //! Stores host keys in the replicated state.
 
 use async_trait::async_trait;
-use rscaler_raft::command::{Command, Reply};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{self, Actor, Name};
-use rscaler_raft::state::{STALL_GRACE, State};
+use rscaler_command::{Command, Reply};
+use rscaler_handle::Handle;
+use rscaler_model::{Actor, Name};
+use rscaler_state::{STALL_GRACE, State};
 use tokio::time::Duration;
 
-use crate::awake;
-use crate::ssh::{HostKeys, HostKeysUnavailable, HostPath};
+use rscaler_lease::awake;
+use rscaler_ssh::{HostKeys, HostKeysUnavailable, HostPath};
 
 /// How long to try to record a key. The dial that waits for it has its own time limit.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -17,23 +17,23 @@ const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// The host keys that all peers share. The first key of a host is recorded by compare-and-set, so that two peers that see a new
 /// host at the same time agree on one key.
-pub(crate) struct ReplicatedHostKeys {
+pub struct ReplicatedHostKeys {
     handle: Handle,
 }
 
 impl ReplicatedHostKeys {
     /// Uses the state of `handle`.
-    pub(crate) fn new(handle: Handle) -> ReplicatedHostKeys {
+    pub fn new(handle: Handle) -> ReplicatedHostKeys {
         ReplicatedHostKeys { handle }
     }
 }
 
-fn replicated(host: &HostPath) -> model::HostPath {
-    model::HostPath(host.hops().to_vec())
+fn replicated(host: &HostPath) -> rscaler_model::HostPath {
+    rscaler_model::HostPath(host.hops().to_vec())
 }
 
 /// The first node, by name, that is this host.
-fn node_at(state: &State, path: &model::HostPath) -> Option<Name> {
+fn node_at(state: &State, path: &rscaler_model::HostPath) -> Option<Name> {
     let (hostname, _) = path.0.last()?;
     state.nodes_at_host(hostname).filter(|name| state.host_path(name).as_ref() == Some(path)).min().cloned()
 }

@@ -4,16 +4,16 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{
+use rscaler_handle::Handle;
+use rscaler_model::{
     Capabilities, Credential, JvmProfile, JvmTransport, Kind, Name, Needs, ServiceUrl, Spec, Value,
 };
-use rscaler_raft::state::State;
+use rscaler_state::State;
 
 use super::values::{self, Found, ValueError};
 use super::{TargetError, Targets};
-use crate::jvm::{Address, Agent, Route, TrustStores};
-use crate::ssh::{Endpoint, Secret};
+use rscaler_jvm::{Address, Agent, Route, TrustStores};
+use rscaler_ssh::{Endpoint, Secret};
 
 /// The maximum number of cached addresses. If there are more, the cache is emptied.
 const CACHED_MAX: usize = 50_000;
@@ -22,7 +22,7 @@ const AGENT: &str = "jmxrmi";
 
 /// Why there is no address for a JVM.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum JvmError {
+pub enum JvmError {
     /// There is no such node.
     #[error("there is no node `{0}`")]
     NoNode(Name),
@@ -44,7 +44,7 @@ pub(crate) enum JvmError {
 }
 
 /// Determines the addresses of JVMs from the current state. Returns the same `Arc` as before if nothing has changed.
-pub(crate) struct JvmTargets {
+pub struct JvmTargets {
     handle: Handle,
     targets: Arc<Targets>,
     made: Mutex<HashMap<(Name, Name), Made>>,
@@ -72,17 +72,17 @@ struct Parts {
 
 impl JvmTargets {
     /// Reads the state of `handle`. `targets` has the endpoints of nodes, for JVMs that are reached over SSH.
-    pub(crate) fn new(handle: Handle, targets: Arc<Targets>) -> JvmTargets {
+    pub fn new(handle: Handle, targets: Arc<Targets>) -> JvmTargets {
         JvmTargets { handle, targets, made: Mutex::default(), trust_stores: TrustStores::default() }
     }
 
     /// The JVMs of a node.
-    pub(crate) fn jvms(&self, node: &Name) -> Vec<Name> {
+    pub fn jvms(&self, node: &Name) -> Vec<Name> {
         self.handle.read(|state| state.node(node).map(|node| node.jvms.clone()).unwrap_or_default())
     }
 
     /// Whether any live peer has a Java runtime.
-    pub(crate) fn somebody_has_java(&self) -> bool {
+    pub fn somebody_has_java(&self) -> bool {
         let java = Needs::from([Capabilities::JMX.to_string()]);
         self.handle.read(|state| state.is_offered(&java))
     }
@@ -91,7 +91,7 @@ impl JvmTargets {
     ///
     /// # Errors
     /// [`JvmError`].
-    pub(crate) fn address(&self, node: &Name, jvm: &Name) -> Result<Arc<Address>, JvmError> {
+    pub fn address(&self, node: &Name, jvm: &Name) -> Result<Arc<Address>, JvmError> {
         let key = (node.clone(), jvm.clone());
         let parts =
             self.handle.read(|state| -> Result<Result<Parts, (JvmTransport, Arc<Address>)>, JvmError> {

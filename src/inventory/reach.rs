@@ -3,10 +3,10 @@
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
-use rscaler_raft::model::{Kind, Name, Origin, Task};
-use rscaler_raft::state::State;
+use rscaler_model::{Kind, Name, Origin, Task};
+use rscaler_state::State;
 
-use crate::gateway::{Address, NotFound};
+use rscaler_gateway::{Address, NotFound};
 
 /// Clients send this port if a script names none.
 const USUAL_PORT: u16 = 22;
@@ -15,7 +15,7 @@ const NAMED_MAX: usize = 5;
 
 /// The nodes that a task may reach: those of its step, and those on which the person who started its run may run commands. Runs of
 /// triggers, schedules and scaling policies may reach all.
-pub(crate) struct Reach<'a> {
+pub struct Reach<'a> {
     task: &'a Task,
     /// `None` if the run was deleted.
     origin: Option<Origin>,
@@ -23,13 +23,15 @@ pub(crate) struct Reach<'a> {
 }
 
 impl<'a> Reach<'a> {
-    pub(crate) fn of(state: &State, task: &'a Task) -> Reach<'a> {
+    /// The nodes that the script of this task may reach.
+    pub fn of(state: &State, task: &'a Task) -> Reach<'a> {
         Reach { task, origin: state.run(task.run).map(|run| run.cause.origin()), step: OnceCell::new() }
     }
 
-    pub(crate) fn allows(&self, state: &State, node: &Name) -> bool {
+    /// Whether it may reach this node now.
+    pub fn allows(&self, state: &State, node: &Name) -> bool {
         self.task.node.as_ref() == Some(node)
-            || self.origin.as_ref().is_some_and(|origin| rscaler_api::may_operate(state, origin, node))
+            || self.origin.as_ref().is_some_and(|origin| rscaler_access::may_operate(state, origin, node))
             || self.step.get_or_init(|| self.nodes_of_step(state)).contains(node)
     }
 
@@ -106,7 +108,7 @@ fn plain(host: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use rscaler_raft::model::{Node, Spec};
+    use rscaler_model::{Node, Spec};
 
     use super::*;
 

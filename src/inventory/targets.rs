@@ -4,15 +4,15 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Credential, HostKeyPolicy, Kind, Name, Node, Spec, SshProfile, Task, Value};
-use rscaler_raft::secrets::Keyring;
-use rscaler_raft::state::State;
+use rscaler_handle::Handle;
+use rscaler_model::secrets::Keyring;
+use rscaler_model::{Credential, HostKeyPolicy, Kind, Name, Node, Spec, SshProfile, Task, Value};
+use rscaler_state::State;
 
 use super::Reach;
 use super::values::{self, Found, ValueError};
-use crate::gateway::{Address, NotFound};
-use crate::ssh::{self, Auth, Endpoint, Secret};
+use rscaler_gateway::{Address, NotFound};
+use rscaler_ssh::{Auth, Endpoint, Secret};
 
 /// The maximum number of jump hosts in a row.
 const JUMPS_MAX: usize = 8;
@@ -21,7 +21,7 @@ const CACHED_MAX: usize = 50_000;
 
 /// Why there is no endpoint for a node.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum TargetError {
+pub enum TargetError {
     /// There is no such node.
     #[error("there is no node `{0}`")]
     NoNode(Name),
@@ -33,12 +33,17 @@ pub(crate) enum TargetError {
     Jumps(Name),
     /// A value that the profile refers to is missing or can't be read.
     #[error("ssh-profile `{profile}`: {error}")]
-    Value { profile: Name, error: ValueError },
+    Value {
+        /// The SSH profile.
+        profile: Name,
+        /// Why the value can't be read.
+        error: ValueError,
+    },
 }
 
 /// Determines the endpoints of nodes from the current state. An endpoint is cached until one of the objects from which it
 /// was built changes.
-pub(crate) struct Targets {
+pub struct Targets {
     handle: Handle,
     made: Mutex<HashMap<Name, (Origin, Arc<Endpoint>)>>,
 }
@@ -64,14 +69,14 @@ struct Parts {
     passphrase: Option<Found>,
     password: Option<Found>,
     certificate: Option<Found>,
-    policy: ssh::HostKeyPolicy,
+    policy: rscaler_ssh::HostKeyPolicy,
     host_authorities: Vec<String>,
     legacy_algorithms: Vec<String>,
 }
 
 impl Targets {
     /// Reads the state of `handle`.
-    pub(crate) fn new(handle: Handle) -> Targets {
+    pub fn new(handle: Handle) -> Targets {
         Targets { handle, made: Mutex::default() }
     }
 
@@ -79,7 +84,7 @@ impl Targets {
     ///
     /// # Errors
     /// [`TargetError`].
-    pub(crate) fn endpoint(&self, node: &Name) -> Result<Arc<Endpoint>, TargetError> {
+    pub fn endpoint(&self, node: &Name) -> Result<Arc<Endpoint>, TargetError> {
         enum Look {
             Known(Arc<Endpoint>),
             Make(Origin, Vec<Parts>),
@@ -113,7 +118,7 @@ impl Targets {
     ///
     /// # Errors
     /// There is no such node, or it can't be reached over SSH.
-    pub(crate) fn endpoint_of(&self, node: &str) -> Result<Arc<Endpoint>, String> {
+    pub fn endpoint_of(&self, node: &str) -> Result<Arc<Endpoint>, String> {
         let name = Name::new(node).map_err(|_| format!("there is no node `{node}`"))?;
         if let Some(why) = self.unsuited(&name) {
             return Err(why);
@@ -125,12 +130,12 @@ impl Targets {
     ///
     /// # Errors
     /// Like [`Reach::find`].
-    pub(crate) fn find(&self, task: &Task, address: &Address) -> Result<String, NotFound> {
+    pub fn find(&self, task: &Task, address: &Address) -> Result<String, NotFound> {
         self.handle.read(|state| Reach::of(state, task).find(state, address)).map(|name| name.to_string())
     }
 
     /// Some nodes can only be reached from peers with certain labels. If this peer lacks them, returns what to do instead.
-    pub(crate) fn unsuited(&self, node: &Name) -> Option<String> {
+    pub fn unsuited(&self, node: &Name) -> Option<String> {
         self.handle.read(|state| {
             let labels = &state.node(node)?.peer_labels;
             let suits = |peer| {
@@ -167,7 +172,7 @@ impl Targets {
     ///
     /// # Errors
     /// [`TargetError`].
-    pub(crate) fn sudo_password(&self, node: &Name) -> Result<Option<Secret>, TargetError> {
+    pub fn sudo_password(&self, node: &Name) -> Result<Option<Secret>, TargetError> {
         self.sudo_password_of(|state| {
             let known = state.node(node).ok_or_else(|| TargetError::NoNode(node.clone()))?;
             profile_of(state, node, known)
@@ -272,9 +277,9 @@ fn parts(state: &State, hop: &Hop<'_>) -> Result<Parts, TargetError> {
         host_authorities: profile.options.host_authorities.clone(),
         legacy_algorithms: profile.options.legacy_algorithms.clone(),
         policy: match &profile.host_key {
-            HostKeyPolicy::Strict => ssh::HostKeyPolicy::Strict,
-            HostKeyPolicy::AcceptNew => ssh::HostKeyPolicy::AcceptNew,
-            HostKeyPolicy::Pinned(keys) => ssh::HostKeyPolicy::Pinned(keys.clone()),
+            HostKeyPolicy::Strict => rscaler_ssh::HostKeyPolicy::Strict,
+            HostKeyPolicy::AcceptNew => rscaler_ssh::HostKeyPolicy::AcceptNew,
+            HostKeyPolicy::Pinned(keys) => rscaler_ssh::HostKeyPolicy::Pinned(keys.clone()),
         },
     })
 }

@@ -1,11 +1,11 @@
 #![allow(clippy::unwrap_used)]
-use rscaler_raft::command::{Change, Command, Expect};
-use rscaler_raft::in_memory::InMemoryEngine;
-use rscaler_raft::model::{Actor, Node, Spec};
+use rscaler_command::{Change, Command, Expect};
+use rscaler_handle::in_memory::InMemoryEngine;
+use rscaler_model::{Actor, Node, Spec};
 
 use super::*;
-use crate::inventory::ReplicatedHostKeys;
-use crate::ssh::HostKeys;
+use crate::ReplicatedHostKeys;
+use rscaler_ssh::HostKeys;
 
 fn name(text: &str) -> Name {
     Name::new(text).unwrap()
@@ -24,7 +24,7 @@ async fn put(handle: &Handle, object: &str, spec: Spec) {
 
 async fn put_secret(handle: &Handle, secret: &str, value: &str) {
     let sealed = handle.keyring().seal(&format!("secret/{secret}"), value.as_bytes()).unwrap();
-    put(handle, secret, Spec::Secret(rscaler_raft::model::Secret { sealed })).await;
+    put(handle, secret, Spec::Secret(rscaler_model::Secret { sealed })).await;
 }
 
 /// A credential that a user typed into a profile.

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Argument, Credential, Kind, Name, Parameter, Sealed, Secret, Spec, Value};
-use rscaler_raft::secrets::Keyring;
-use rscaler_raft::state::State;
+use rscaler_handle::Handle;
+use rscaler_model::secrets::Keyring;
+use rscaler_model::{Argument, Credential, Kind, Name, Parameter, Sealed, Secret, Spec, Value};
+use rscaler_state::State;
 
 /// Why a value can't be read. The text never contains a part of a secret.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum ValueError {
+pub enum ValueError {
     /// There is no such secret.
     #[error("there is no secret `{0}`")]
     NoSecret(Name),
@@ -18,12 +18,18 @@ pub(crate) enum ValueError {
     NoFile(Name),
     /// This peer can't decrypt the secret.
     #[error("secret `{name}` can't be opened: {detail}")]
-    Sealed { name: Name, detail: String },
+    Sealed {
+        /// The name of the secret.
+        name: Name,
+        /// Why it can't be opened.
+        detail: String,
+    },
     /// This peer can't decrypt a credential that is stored in its own object.
     #[error("`{path}` can't be opened: {detail}")]
     SealedHere {
         /// The path of the object and its field.
         path: String,
+        /// Why it can't be opened.
         detail: String,
     },
     /// The value must be text, but is not UTF-8.
@@ -119,7 +125,7 @@ impl Found {
 ///
 /// # Errors
 /// [`ValueError`].
-pub(crate) fn bytes(handle: &Handle, value: &Value, hide: impl FnOnce(&[u8])) -> Result<Vec<u8>, ValueError> {
+pub fn bytes(handle: &Handle, value: &Value, hide: impl FnOnce(&[u8])) -> Result<Vec<u8>, ValueError> {
     let bytes = handle.read(|state| find(state, value))?.bytes(&handle.keyring())?;
     if let Value::Secret(_) = value {
         hide(&bytes);
@@ -131,8 +137,7 @@ pub(crate) fn bytes(handle: &Handle, value: &Value, hide: impl FnOnce(&[u8])) ->
 ///
 /// # Errors
 /// [`ValueError`].
-#[cfg(feature = "aws")]
-pub(crate) fn credential(
+pub fn credential(
     handle: &Handle,
     kind: Kind,
     name: &Name,
@@ -147,7 +152,7 @@ pub(crate) fn credential(
 ///
 /// # Errors
 /// [`ValueError`].
-pub(crate) fn argument(
+pub fn argument(
     handle: &Handle,
     name: &str,
     argument: &Argument,
@@ -170,7 +175,7 @@ pub(crate) fn argument(
 ///
 /// # Errors
 /// [`ValueError`].
-pub(crate) fn text(handle: &Handle, value: &Value, hide: impl FnOnce(&[u8])) -> Result<String, ValueError> {
+pub fn text(handle: &Handle, value: &Value, hide: impl FnOnce(&[u8])) -> Result<String, ValueError> {
     let text = handle.read(|state| find(state, value))?.text(&handle.keyring())?;
     if let Value::Secret(_) = value {
         hide(text.as_bytes());

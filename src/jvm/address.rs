@@ -5,8 +5,8 @@ use std::sync::Arc;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 
-use crate::mask::Secrets;
-use crate::ssh::{Endpoint, Secret};
+use rscaler_ssh::mask::Secrets;
+use rscaler_ssh::{Endpoint, Secret};
 
 /// How to reach a JVM of a node. Callers compare addresses by their location in memory: a changed address is a new `Arc`.
 #[derive(Clone, Debug)]

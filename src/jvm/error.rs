@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::mask::Secrets;
+use rscaler_ssh::mask::Secrets;
 
 /// The kind of a failure, by what can be done about it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]

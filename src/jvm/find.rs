@@ -16,7 +16,7 @@ pub enum JavaChoice {
 }
 
 /// The path of `libjvm.so`, if there is one. Only checks files; starts no program.
-pub(crate) fn libjvm(choice: &JavaChoice) -> Option<PathBuf> {
+pub fn libjvm(choice: &JavaChoice) -> Option<PathBuf> {
     match choice {
         JavaChoice::None => None,
         JavaChoice::Home(home) => in_home(home),

@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use rscaler_raft::backoff;
+use rscaler_util::backoff;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child as Process, ChildStdin, ChildStdout};
 use tokio::sync::{mpsc, oneshot};
@@ -28,7 +28,7 @@ use super::error::{Fault, FaultKind};
 use super::frame::{self, Frame};
 use super::target::Target;
 use super::{wire, worker};
-use crate::confine::{self, Confinement};
+use rscaler_sandbox::Confinement;
 
 /// How many requests can wait for the child, and how many frames for its pipe.
 const ASKS_MAX: usize = 4096;
@@ -405,7 +405,7 @@ impl Supervisor {
 fn child_command(program: &Path, libjvm: &Path) -> tokio::process::Command {
     // The child writes no files and reads none of this peer's. It gets everything it needs through its pipe.
     let confinement = Confinement { read: runtime_of(libjvm), ..Confinement::default() };
-    let mut command = confinement.command(program, confine::SELF.as_ref());
+    let mut command = confinement.command(program, rscaler_sandbox::SELF.as_ref());
     command.arg(super::WORKER_COMMAND).arg(libjvm);
     // By default glibc creates an arena for each core, which takes more memory than Java's heap.
     command.env("MALLOC_ARENA_MAX", "2").stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
@@ -416,7 +416,7 @@ fn child_command(program: &Path, libjvm: &Path) -> tokio::process::Command {
 ///
 /// # Errors
 /// What the child said instead.
-pub(crate) async fn probe(program: &Path, libjvm: &Path) -> Result<String, String> {
+pub async fn probe(program: &Path, libjvm: &Path) -> Result<String, String> {
     let ended = child_command(program, libjvm).stdin(Stdio::null()).output().await;
     let ended = ended.map_err(|error| error.to_string())?;
     match Frame::read(&mut ended.stdout.as_slice()) {

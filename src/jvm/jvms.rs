@@ -16,8 +16,8 @@ use super::jolokia::{Jolokia, is_pattern};
 use super::target::Target;
 use super::tunnel::{Tunnels, Way};
 use super::wire::{self, Browsed, Group, Invocation, MbeanList, Spec, Wanted};
-use crate::mask::Secrets;
-use crate::ssh::Pool;
+use rscaler_ssh::Pool;
+use rscaler_ssh::mask::Secrets;
 
 /// How long the first reading waits for others. The readings of a node are due at the same moment.
 const LINGER: Duration = Duration::from_millis(4);
@@ -444,7 +444,9 @@ fn pick(answer: &wire::GroupAnswer, wanted: usize, at: Instant) -> Result<Readin
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::testing::{World, jolokia};
+    use crate::{JavaChoice, Options, java};
+    use rscaler_ssh::testing::{pool, quick_options};
+    use rscaler_test_support::jolokia::jolokia;
 
     #[test]
     fn a_fault_among_the_mbeans_of_a_pattern_names_its_instance() {
@@ -456,8 +458,7 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_login_that_a_jvm_repeats_is_shown_to_nobody() {
-        let world = World::start().await;
-        let (_, jvms) = world.jvms();
+        let jvms = Jvms::new(java(Options::new(&JavaChoice::None)).0, pool(quick_options()).0);
         let says = "no: hunter22 as Basic bW9uOmh1bnRlcjIy";
         let fault =
             serde_json::json!([{"status": 500, "error_type": "java.lang.SecurityException", "error": says}]);

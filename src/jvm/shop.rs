@@ -13,7 +13,7 @@ use super::embed;
 const CLASSES: &[u8] = include_bytes!("java/demo.bin");
 
 /// Runs the JVM, with its JMX agent on a port of the loopback address, until standard input ends.
-pub(crate) fn run(libjvm: &Path, port: u16) -> ExitCode {
+pub fn run(libjvm: &Path, port: u16) -> ExitCode {
     match serve(libjvm, port) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {

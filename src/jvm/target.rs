@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use rscaler_raft::backoff;
+use rscaler_util::backoff;
 use tokio::time::Instant;
 
 use super::error::{Fault, FaultKind};

@@ -18,14 +18,14 @@ const JKS_CERTIFICATE: u32 = 2;
 
 /// A cache of opened trust stores. Decryption with a password is slow by design, and many nodes share a profile.
 #[derive(Default)]
-pub(crate) struct TrustStores(Mutex<HashMap<(Vec<u8>, Option<String>), Vec<u8>>>);
+pub struct TrustStores(Mutex<HashMap<(Vec<u8>, Option<String>), Vec<u8>>>);
 
 impl TrustStores {
     /// The certificates of a trust store as PEM. There is at least one.
     ///
     /// # Errors
     /// What is wrong with the trust store, as a text that follows `trust_store:`.
-    pub(crate) fn open(&self, store: Vec<u8>, password: Option<String>) -> Result<Vec<u8>, String> {
+    pub fn open(&self, store: Vec<u8>, password: Option<String>) -> Result<Vec<u8>, String> {
         let key = (store, password);
         if let Some(opened) = self.0.lock().get(&key) {
             return Ok(opened.clone());

@@ -16,8 +16,8 @@ use tokio::time::{sleep, timeout};
 use tracing::{debug, warn};
 
 use super::error::{Fault, FaultKind};
-use crate::mask::Secrets;
-use crate::ssh::{Endpoint, Pool, Urgency};
+use rscaler_ssh::mask::Secrets;
+use rscaler_ssh::{Endpoint, Pool, Urgency};
 
 /// How many connections are forwarded at once.
 const STREAMS_MAX: usize = 2048;
@@ -139,7 +139,7 @@ async fn forward(mut stream: TcpStream, pool: Pool, ways: Ways) {
     let opened = async {
         let connection = pool.connection(&way.node, &way.endpoint, Urgency::Background).await?;
         let tcp = connection.open_tcp(&way.host, port).await?;
-        Ok::<_, crate::ssh::Error>((connection, tcp))
+        Ok::<_, rscaler_ssh::Error>((connection, tcp))
     };
     match opened.await {
         Ok((_connection, mut tcp)) => {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::error::{Fault, FaultKind};
 use super::worker;
-use crate::ssh::Secret;
+use rscaler_ssh::Secret;
 
 const READ: u8 = 1;
 const BROWSE: u8 = 2;

@@ -59,7 +59,7 @@ struct Worker {
 }
 
 /// Runs until standard input ends.
-pub(crate) fn run(libjvm: &Path) -> ExitCode {
+pub fn run(libjvm: &Path) -> ExitCode {
     match serve(libjvm) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {

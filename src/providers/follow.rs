@@ -4,18 +4,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use rscaler_api::types::Ec2Instance;
-use rscaler_raft::command::{Change, Command, Expect};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Actor, Cluster, FollowedTag, Kind, Name, Node, Object, Spec};
-use rscaler_raft::state::State;
+use rscaler_command::{Change, Command, Expect};
+use rscaler_handle::Handle;
+use rscaler_model::{Actor, Cluster, FollowedTag, Kind, Name, Node, Object, Spec};
+use rscaler_state::State;
+use rscaler_types::Ec2Instance;
 use tracing::warn;
 
+use super::Providers;
 use super::judge::is_lent;
-use super::{InstanceState, Providers};
-
-/// The tag of instances that a control plane has launched.
-pub(super) const LAUNCHED: &str = "rscaler:control-plane";
+use rscaler_cloud::InstanceState;
 
 /// Compares all clusters that follow a tag with the instances that have it.
 pub(super) async fn follow_tags(handle: &Handle, providers: &Providers) {
@@ -107,7 +105,7 @@ fn compare(state: &State, cluster: &Name, tag: &FollowedTag, running: &[Ec2Insta
     let mut taken = BTreeSet::new();
     for instance in running {
         // The nodes of machines that a control plane has launched are its own business.
-        if instance.tags.contains_key(LAUNCHED) {
+        if instance.tags.contains_key(rscaler_cloud::LAUNCHED) {
             continue;
         }
         let hostname = instance.hostname.clone();
@@ -163,18 +161,18 @@ fn compare(state: &State, cluster: &Name, tag: &FollowedTag, running: &[Ec2Insta
 #[cfg(all(test, feature = "aws"))]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use rscaler_raft::model::Credential;
+    use rscaler_model::Credential;
 
     use super::*;
-    use crate::providers::ec2::testing::{Cloud, values};
-    use crate::providers::ec2::tests::profile;
-    use crate::testing::{World, name};
+    use rscaler_ec2::testing::profile;
+    use rscaler_inventory::testing::{World, name};
+    use rscaler_test_support::ec2::{Cloud, values};
 
     #[tokio::test(flavor = "multi_thread")]
     async fn instances_with_the_tag_are_nodes_until_they_are_terminated() {
         let (world, cloud) = (World::start().await, Cloud::start().await);
         let credentials = Some(Credential::Secret(name("aws")));
-        let ec2_profile = rscaler_raft::model::Ec2Profile { credentials, ..profile(&cloud.url) };
+        let ec2_profile = rscaler_model::Ec2Profile { credentials, ..profile(&cloud.url) };
         world.put_secret("aws", r#"{"access_key_id": "test", "secret_access_key": "test"}"#).await;
         world.put("aws", Spec::Ec2Profile(Box::new(ec2_profile))).await;
         let tag = FollowedTag {
@@ -272,8 +270,8 @@ mod tests {
         ];
         cloud.call("ec2", &mark).await;
         let credentials = Some(Credential::Secret(name("aws")));
-        let address = rscaler_raft::model::Ec2Address::PublicDns;
-        let public = rscaler_raft::model::Ec2Profile { credentials, address, ..profile(&cloud.url) };
+        let address = rscaler_model::Ec2Address::PublicDns;
+        let public = rscaler_model::Ec2Profile { credentials, address, ..profile(&cloud.url) };
         world.put("aws", Spec::Ec2Profile(Box::new(public))).await;
         assert!(!nodes().await.contains(&without));
         let moved = world.handle.read(|state| state.node(&name(&second)).unwrap().hostname.clone());

@@ -3,11 +3,11 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use rscaler_raft::command::MachineState;
-use rscaler_raft::model::Timestamp;
+use rscaler_command::MachineState;
+use rscaler_model::Timestamp;
 
-use super::InstanceState;
-use super::survey::{Health, Sight};
+use rscaler_cloud::InstanceState;
+use rscaler_cloud::survey::{Health, Sight};
 
 /// What the state says about a machine.
 #[derive(Clone, Default)]

@@ -1,33 +1,31 @@
 //! Finds the provider of a machine.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::sync::Arc;
 
-use rscaler_api::types::{Ec2Checked, Ec2Instance, Ec2Instances, Ec2Policy};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{MachineSource, Name};
+use rscaler_handle::Handle;
+use rscaler_model::{MachineSource, Name};
+use rscaler_types::{Ec2Checked, Ec2Instance, Ec2Instances, Ec2Policy};
 
-use super::demo::Demo;
-use super::{InstanceState, Provider};
+use rscaler_cloud::{InstanceState, Provider};
 
 /// The providers that this peer can use.
-pub(crate) struct Providers {
+pub struct Providers {
     #[cfg(feature = "aws")]
-    ec2: super::ec2::Profiles,
-    demo: Option<Arc<Demo>>,
+    ec2: crate::ec2_profiles::Profiles,
+    demo: Option<Arc<dyn Provider>>,
 }
 
 impl Providers {
     /// Reads the profiles in the state of `handle`. `control_plane` marks machines as those of this control plane, and `demo` is the
-    /// socket of the demo that this peer belongs to.
-    pub(crate) fn new(handle: Handle, control_plane: String, demo: Option<PathBuf>) -> Providers {
+    /// provider of the demo that this peer belongs to.
+    pub fn new(handle: Handle, control_plane: String, demo: Option<Arc<dyn Provider>>) -> Providers {
         #[cfg(not(feature = "aws"))]
         drop((handle, control_plane));
         Providers {
             #[cfg(feature = "aws")]
-            ec2: super::ec2::Profiles::new(handle, control_plane),
-            demo: demo.map(|socket| Arc::new(Demo::new(socket))),
+            ec2: crate::ec2_profiles::Profiles::new(handle, control_plane),
+            demo,
         }
     }
 
@@ -35,9 +33,9 @@ impl Providers {
     ///
     /// # Errors
     /// Why this peer can't use the profile.
-    pub(crate) async fn check(&self, profile: &Name) -> Ec2Checked {
+    pub async fn check(&self, profile: &Name) -> Ec2Checked {
         #[cfg(feature = "aws")]
-        return Ok(super::ec2::check(&*self.ec2.get(profile).await?).await);
+        return Ok(rscaler_ec2::check(&*self.ec2.get(profile).await?).await);
         #[cfg(not(feature = "aws"))]
         no_ec2(profile)
     }
@@ -46,7 +44,7 @@ impl Providers {
     ///
     /// # Errors
     /// There is no such profile.
-    pub(crate) fn policy(&self, profile: &Name) -> Result<Ec2Policy, String> {
+    pub fn policy(&self, profile: &Name) -> Result<Ec2Policy, String> {
         #[cfg(feature = "aws")]
         return self.ec2.policy(profile);
         #[cfg(not(feature = "aws"))]
@@ -57,7 +55,7 @@ impl Providers {
     ///
     /// # Errors
     /// Why this peer can't list them.
-    pub(crate) async fn instances(&self, profile: &Name, key: &str, value: &str) -> Ec2Instances {
+    pub async fn instances(&self, profile: &Name, key: &str, value: &str) -> Ec2Instances {
         self.tagged(profile, key, value).await?.into_iter().collect()
     }
 
@@ -93,14 +91,14 @@ impl Providers {
     ///
     /// # Errors
     /// Why this peer can't use it.
-    pub(crate) async fn of(&self, source: &MachineSource) -> Result<Arc<dyn Provider>, String> {
+    pub async fn of(&self, source: &MachineSource) -> Result<Arc<dyn Provider>, String> {
         match source {
             #[cfg(feature = "aws")]
             MachineSource::Ec2(profile) => self.ec2.open(profile).await,
             #[cfg(not(feature = "aws"))]
             MachineSource::Ec2(profile) => no_ec2(profile),
             MachineSource::Demo => match &self.demo {
-                Some(demo) => Ok(Arc::clone(demo) as _),
+                Some(demo) => Ok(Arc::clone(demo)),
                 None => Err("this peer does not belong to a demo".to_string()),
             },
         }

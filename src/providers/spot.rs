@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::future::join_all;
-use rscaler_raft::command::{MachineSeen, MachineState};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{MachineSource, MachineStage, Name};
-use rscaler_raft::state::State;
+use rscaler_command::{MachineSeen, MachineState};
+use rscaler_handle::Handle;
+use rscaler_model::{MachineSource, MachineStage, Name};
+use rscaler_state::State;
 use tokio::time::timeout;
 use tracing::warn;
 

@@ -6,26 +6,27 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use rscaler_raft::command::{Command, MachineSeen, MachineState};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Actor, Kind, MachineSource, MachineStage, Name, Timestamp};
-use rscaler_raft::state::State;
+use rscaler_command::{Command, MachineSeen, MachineState};
+use rscaler_handle::Handle;
+use rscaler_model::{Actor, Kind, MachineSource, MachineStage, Name, Timestamp};
+use rscaler_state::State;
 use tokio::time::{Interval, MissedTickBehavior, interval, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
+use super::Providers;
 use super::follow::follow_tags;
 use super::judge::{Doubts, Stored};
 use super::spot::{self, Notices};
-use super::survey::{Sight, Survey, Watched};
-use super::{InstanceState, OwnInstance, Provider, ProviderError, Providers};
+use rscaler_cloud::survey::{Sight, Survey, Watched};
+use rscaler_cloud::{InstanceState, OwnInstance, Provider, ProviderError};
 
 const PERIOD: Duration = Duration::from_secs(60);
 /// Younger machines may belong to a run whose entry this peer does not know yet.
 const ORPHAN_AGE_MS: i64 = 15 * 60 * 1000;
 
 /// The loop. It remembers what it has reported.
-pub(crate) struct Sweeper {
+pub struct Sweeper {
     handle: Handle,
     providers: Arc<Providers>,
     /// Orphans that were reported, by the provider's id.
@@ -44,11 +45,13 @@ struct Serving {
 }
 
 impl Sweeper {
-    pub(crate) fn new(handle: Handle, providers: Arc<Providers>) -> Sweeper {
+    /// A sweeper that has seen nothing yet.
+    pub fn new(handle: Handle, providers: Arc<Providers>) -> Sweeper {
         Sweeper { handle, providers, reported: BTreeSet::new(), doubts: BTreeMap::new() }
     }
 
-    pub(crate) async fn run(mut self, stop: CancellationToken) {
+    /// Sweeps regularly until `stop`.
+    pub async fn run(mut self, stop: CancellationToken) {
         let (handle, providers) = (self.handle.clone(), Arc::clone(&self.providers));
         let leads = || handle.leadership().borrow().is_local();
         let sweeps = async {

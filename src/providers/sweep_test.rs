@@ -3,13 +3,13 @@
 #![allow(clippy::unwrap_used)]
 
 use futures::future::join_all;
-use rscaler_raft::model::{Balancer, Registration};
+use rscaler_model::{Balancer, Registration};
 
 use super::*;
-use crate::providers::ec2::testing::{Cloud, Faults};
-use crate::providers::ec2::tests::{connect, launch, profile};
-use crate::scheduler::wall_clock;
-use crate::testing::{World, name};
+use rscaler_ec2::testing::{connect, launch, profile};
+use rscaler_handle::wall_clock;
+use rscaler_inventory::testing::{World, name};
+use rscaler_test_support::ec2::{Cloud, Faults};
 
 fn sweeper(world: &World) -> Sweeper {
     let providers = Providers::new(world.handle.clone(), "plane-1".to_string(), None);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::gateway::Size;
+use rscaler_gateway::Size;
 
 /// What the first line says.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use rscaler_api::node_access::Visitor;
-use rscaler_raft::model::Stream;
-use rscaler_raft::peer::wall_clock;
+use rscaler_handle::wall_clock;
+use rscaler_model::Stream;
 use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::asciicast::{Header, Recorder};
-use crate::executors::{Terminal, Terminals};
-use crate::gateway::{Program, ProgramWatcher, Size, Watcher};
+use rscaler_executors::{Terminal, Terminals};
+use rscaler_gateway::{Program, ProgramWatcher, Size, Watcher};
 
 /// The size with which a shell without a terminal is replayed.
 const DEFAULT_SIZE: Size = Size { columns: 80, rows: 24 };

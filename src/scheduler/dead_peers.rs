@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use rscaler_raft::command::Command;
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Actor, PeerId};
-use rscaler_raft::state::Notice;
+use rscaler_command::Command;
+use rscaler_handle::Handle;
+use rscaler_model::{Actor, PeerId};
+use rscaler_state::Notice;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::time::sleep;
 use tracing::{debug, info};

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use rscaler_raft::command::Command;
-use rscaler_raft::handle::Handle;
-use rscaler_raft::level::FEATURE_LEVEL;
-use rscaler_raft::model::Actor;
+use rscaler_command::Command;
+use rscaler_handle::Handle;
+use rscaler_model::Actor;
+use rscaler_model::level::FEATURE_LEVEL;
 use tokio::time::sleep;
 use tracing::{debug, info};
 

@@ -5,11 +5,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use rscaler_raft::command::{Command, Resealed};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Actor, Kind, Name, Sealed};
-use rscaler_raft::secrets::{Error, Keyring};
-use rscaler_raft::state::{Notice, State};
+use rscaler_command::{Command, Resealed};
+use rscaler_handle::Handle;
+use rscaler_model::secrets::{Error, Keyring};
+use rscaler_model::{Actor, Kind, Name, Sealed};
+use rscaler_state::{Notice, State};
 use tokio::sync::broadcast::error::RecvError;
 use tokio::time::sleep;
 use tracing::{info, warn};
@@ -125,12 +125,12 @@ fn seal_anew(keyring: &Keyring, path: &str, sealed: &Sealed) -> Result<Sealed, E
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use rscaler_raft::command::{Change, Expect};
-    use rscaler_raft::in_memory::InMemoryEngine;
-    use rscaler_raft::model::{Secret, Spec};
+    use rscaler_command::{Change, Expect};
+    use rscaler_handle::in_memory::InMemoryEngine;
+    use rscaler_model::{Secret, Spec};
 
     use super::*;
-    use crate::testing::name;
+    use rscaler_model::testing::name;
 
     #[tokio::test]
     async fn nothing_is_proposed_where_nothing_could_be_sealed_anew() {

@@ -3,10 +3,10 @@
 
 use std::time::Duration;
 
-use rscaler_raft::command::Command;
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Actor, Timestamp};
-use rscaler_raft::series::DiskUse;
+use rscaler_command::Command;
+use rscaler_handle::Handle;
+use rscaler_model::{Actor, Timestamp};
+use rscaler_series::DiskUse;
 use tokio::time::{Instant, sleep};
 use tracing::warn;
 

@@ -3,11 +3,11 @@
 
 use std::time::Duration;
 
-use rscaler_api::cron::Cron;
-use rscaler_raft::command::Command;
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Actor, Kind, Name, ScalingPolicy, ScalingRule, Timestamp};
-use rscaler_raft::state::{Notice, State};
+use rscaler_command::Command;
+use rscaler_handle::Handle;
+use rscaler_model::{Actor, Kind, Name, ScalingPolicy, ScalingRule, Timestamp};
+use rscaler_state::{Notice, State};
+use rscaler_types::cron::Cron;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::time::{sleep, timeout};
 use tracing::warn;
@@ -110,7 +110,7 @@ fn plan(schedules: &[Schedule], now: Timestamp) -> (Vec<(Timestamp, &Schedule)>,
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::testing::name;
+    use rscaler_model::testing::name;
 
     fn at(text: &str) -> Timestamp {
         Timestamp(text.parse::<jiff::Timestamp>().unwrap().as_millisecond())

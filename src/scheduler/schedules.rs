@@ -1,14 +1,14 @@
 //! Enters the times of schedules into the log when they have come. Only the leader does this, because peers may know different
-//! rules for time zones. `raft/src/domain/state/runs/schedules.rs` decides what follows.
+//! rules for time zones. `raft/state/runs/schedules.rs` decides what follows.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use rscaler_api::cron::Calendar;
-use rscaler_raft::command::{Command, DueTimes};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Actor, Kind, Name, Schedule, Times, Timestamp};
-use rscaler_raft::state::{Notice, State};
+use rscaler_command::{Command, DueTimes};
+use rscaler_handle::Handle;
+use rscaler_model::{Actor, Kind, Name, Schedule, Times, Timestamp};
+use rscaler_state::{Notice, State};
+use rscaler_types::cron::Calendar;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::time::{sleep, timeout};
 use tracing::warn;

@@ -3,24 +3,24 @@
 //! The replicated clock moves in steps, so it can lag behind by up to one step. If a session is renewed just before a step, its
 //! lifetime starts at the lagging time, and so may end one step early for its owner. For this reason a step is never larger
 //! than [`STEP_MAX`], which is part of the margin by which owners stop before their session ends
-//! ([`crate::lease::MARGIN_PERCENT`]). If a leader is late by more than that, the rest of the time is not counted. This is
+//! (`rscaler_lease::MARGIN_PERCENT`). If a leader is late by more than that, the rest of the time is not counted. This is
 //! always safe, because it only makes leases last longer.
 
 use std::time::Duration;
 
-use rscaler_raft::command::Command;
-use rscaler_raft::handle::{EngineError, Handle, SubmitError};
-use rscaler_raft::model::Actor;
+use rscaler_command::Command;
+use rscaler_handle::{EngineError, Handle, SubmitError};
+use rscaler_model::Actor;
 use tokio::time::{Instant, sleep, sleep_until};
 use tracing::{debug, warn};
 
 use super::WallClock;
 
 /// How often the clock moves if no deadline needs an earlier tick.
-pub(crate) const EVERY: Duration = Duration::from_millis(200);
+pub const EVERY: Duration = Duration::from_millis(200);
 /// Unhurried commands are committed with a tick. The next one is sent this much before a later tick, which leaves time for the
 /// answer and for the way to the leader.
-pub(crate) const LEAD: Duration = Duration::from_millis(50);
+pub const LEAD: Duration = Duration::from_millis(50);
 /// The largest step. With a session lifetime of 2 s and a margin of 400 ms, 50 ms remain for clocks that run at different
 /// speeds.
 const STEP_MAX: Duration = Duration::from_millis(350);
@@ -95,15 +95,14 @@ impl Steps {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use proptest::prelude::*;
-    use rscaler_raft::state::SESSION_TTL;
+    use rscaler_state::SESSION_TTL;
 
     use super::*;
-    use crate::lease;
-    use crate::scheduler::wall_clock;
+    use rscaler_handle::wall_clock;
 
     #[test]
     fn the_largest_step_fits_into_the_leases_margin() {
-        assert!(STEP_MAX < SESSION_TTL - lease::usable(SESSION_TTL));
+        assert!(STEP_MAX < SESSION_TTL - rscaler_lease::usable(SESSION_TTL));
         assert!(EVERY < STEP_MAX);
     }
 
@@ -142,7 +141,7 @@ mod tests {
 
     #[tokio::test]
     async fn time_passes_while_it_runs_and_ticks_of_earlier_terms_are_refused() {
-        let handle = rscaler_raft::in_memory::InMemoryEngine::start().await;
+        let handle = rscaler_handle::in_memory::InMemoryEngine::start().await;
         let before = handle.read(|state| state.clock());
         let ticking = tokio::spawn(run(handle.clone(), 5, wall_clock));
         tokio::time::timeout(Duration::from_secs(20), async {

@@ -16,10 +16,10 @@ use prometheus_client::metrics::gauge::ConstGauge;
 use rscaler_api::context::{self, Backup, CopyStream, Hooks, Limits, Readiness};
 use rscaler_api::node_access::NodeAccess;
 use rscaler_api::server::{Server, server_config};
-use rscaler_raft::handle::Handle;
+use rscaler_handle::Handle;
+use rscaler_model::secrets::Keyring;
+use rscaler_raft::engine::store::{Blocks, Space};
 use rscaler_raft::peer::{Backups, Peer};
-use rscaler_raft::secrets::Keyring;
-use rscaler_raft::store::{Blocks, Space};
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
@@ -28,8 +28,8 @@ use tracing::warn;
 use self::certificates::Names;
 use super::{Api, open_files};
 use crate::config::{Config, TlsFiles};
-use crate::metrics::{Metric, MetricKind, Metrics};
 use crate::steadiness::Observer;
+use rscaler_metrics::{Metric, MetricKind, Metrics};
 
 /// How many pieces of a backup are read before the client has received the previous ones.
 const PIECES_AHEAD: usize = 2;

@@ -1,12 +1,12 @@
 //! Runs the leader's loops during each term in which this peer leads.
 
-use rscaler_raft::handle::Handle;
+use rscaler_handle::Handle;
 use tokio_util::sync::CancellationToken;
 use tracing::info;
 
-use crate::scheduler::{self, WallClock};
+use rscaler_scheduler::WallClock;
 
-/// Runs [`scheduler::run`] with the clock `wall` while this peer leads, until `stop`.
+/// Runs [`rscaler_scheduler::run`] with the clock `wall` while this peer leads, until `stop`.
 pub async fn run(handle: Handle, wall: WallClock, stop: CancellationToken) {
     let mut leadership = handle.leadership();
     loop {
@@ -21,7 +21,7 @@ pub async fn run(handle: Handle, wall: WallClock, stop: CancellationToken) {
                     Ok(next) => info!(term = next.term, leader = ?next.leader.map(|p| p.0), "leadership changed"),
                     Err(_) => return,
                 },
-                () = scheduler::run(handle.clone(), now.term, wall) => {}
+                () = rscaler_scheduler::run(handle.clone(), now.term, wall) => {}
             }
         } else {
             tokio::select! {

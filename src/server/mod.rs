@@ -8,6 +8,7 @@ pub(crate) mod leadership;
 mod node_access;
 mod open_files;
 pub(crate) mod peer;
+mod questions;
 mod room;
 mod services;
 pub(crate) mod session;
@@ -20,28 +21,27 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use rscaler_api::node_access::NodeAccess;
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::Capabilities;
+use rscaler_handle::Handle;
+use rscaler_model::Capabilities;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info};
 
 use self::services::Services;
 use self::session::Session;
 use self::shutdown::Stops;
-use crate::collectors::{self, Collectors};
 use crate::config::Config;
 use crate::diagnosis::Machine;
-use crate::executors::{self, Dispatcher, Executors, Prompts, Terminals};
-use crate::inventory::{JvmTargets, PeerAnswerer, ReplicatedHostKeys, Targets};
-use crate::jvm::{self, Jvms};
-use crate::lease;
-use crate::metrics::Metrics;
-use crate::providers::Providers;
-use crate::providers::sweep::Sweeper;
-use crate::python;
-use crate::scheduler;
-use crate::ssh::{self, Pool};
+use crate::server::questions::PeerAnswerer;
 use crate::steadiness::Observer;
+use rscaler_collectors::Collectors;
+use rscaler_executors::{Dispatcher, Executors, Prompts, Terminals};
+use rscaler_inventory::{JvmTargets, ReplicatedHostKeys, Targets};
+use rscaler_jvm::Jvms;
+use rscaler_metrics::Metrics;
+use rscaler_providers::Providers;
+use rscaler_providers::sweep::Sweeper;
+use rscaler_sandbox::python;
+use rscaler_ssh::Pool;
 
 /// The replicated part of a peer: log, state, transport.
 #[async_trait]
@@ -95,11 +95,11 @@ pub(crate) struct Options {
     pub labels: Vec<String>,
     /// How long an orderly stop may take.
     pub grace: Duration,
-    pub collectors: collectors::Options,
+    pub collectors: rscaler_collectors::Options,
     /// Limits for connections to nodes.
-    pub ssh: ssh::Options,
+    pub ssh: rscaler_ssh::Options,
     /// The Java runtime for JMX.
-    pub java: jvm::Options,
+    pub java: rscaler_jvm::Options,
     /// The Python interpreter for scripts, if there is one.
     pub python: Option<python::Python>,
     /// The socket of the demo that this peer belongs to. The demo starts simulated hosts for it.
@@ -113,13 +113,13 @@ impl Options {
         Options {
             api_url: api_url.into(),
             renew_every: Duration::from_millis(400),
-            election_timeout: rscaler_raft::consensus::Timers::default().election_timeout(),
+            election_timeout: rscaler_raft::engine::consensus::Timers::default().election_timeout(),
             tasks_max: 64,
             labels: Vec::new(),
             grace: Duration::from_secs(30),
-            collectors: collectors::Options::default(),
-            ssh: ssh::Options::default(),
-            java: jvm::Options::new(&jvm::JavaChoice::Any),
+            collectors: rscaler_collectors::Options::default(),
+            ssh: rscaler_ssh::Options::default(),
+            java: rscaler_jvm::Options::new(&rscaler_jvm::JavaChoice::Any),
             python: python::find(&python::PythonChoice::Any),
             demo: None,
             machine: None,
@@ -145,7 +145,7 @@ pub(crate) struct Failure(pub String);
 pub(crate) async fn run(parts: Parts, options: Options) -> Result<(), Failure> {
     let mut signals = shutdown::Signals::new().map_err(|error| Failure(format!("signals: {error}")))?;
     let first = signals.next();
-    executors::delete_abandoned();
+    rscaler_executors::delete_abandoned();
     let peer = Running::start(parts, options);
     let reporting = systemd::report_role(peer.handle.clone());
     let (peer, ended) = tokio::select! {
@@ -180,19 +180,20 @@ impl Running {
     pub(crate) fn start(parts: Parts, options: Options) -> Running {
         let Parts { handle, control_plane, control_plane_id, api, metrics, observer } = parts;
         let stops = Stops::default();
-        let (keeper, lease) = lease::lease();
+        let (keeper, lease) = rscaler_lease::lease();
         let pool = Pool::new(options.ssh, Arc::new(ReplicatedHostKeys::new(handle.clone())));
         let targets = Arc::new(Targets::new(handle.clone()));
         let mut services = Services::default();
 
-        let (java, java_loop) = jvm::java(options.java);
+        let (java, java_loop) = rscaler_jvm::java(options.java);
         let has_java = java.has_java();
         services.start_plain("java", java_loop.run());
         let jvms = Arc::new(Jvms::new(java, pool.clone()));
         let jvm_targets = Arc::new(JvmTargets::new(handle.clone(), Arc::clone(&targets)));
         let prompts = Prompts::default();
         let has_demo = options.demo.is_some();
-        let providers = Arc::new(Providers::new(handle.clone(), control_plane_id, options.demo));
+        let demo = options.demo.map(|socket| Arc::new(rscaler_demo::provider::Demo::new(socket)) as _);
+        let providers = Arc::new(Providers::new(handle.clone(), control_plane_id, demo));
         handle.answer_with(PeerAnswerer::new(
             handle.clone(),
             prompts.clone(),
@@ -228,10 +229,10 @@ impl Running {
             capabilities,
             api_url: options.api_url,
         };
-        let session = Session::new(handle.clone(), session, keeper, scheduler::wall_clock);
+        let session = Session::new(handle.clone(), session, keeper, rscaler_handle::wall_clock);
         services.start_apart("session", session.run(stops.drain.clone(), stops.session.clone()));
 
-        let leading = leadership::run(handle.clone(), scheduler::wall_clock, stops.leadership.clone());
+        let leading = leadership::run(handle.clone(), rscaler_handle::wall_clock, stops.leadership.clone());
         services.start_apart("leadership", leading);
 
         let (watcher, watched, stopping) = (Arc::clone(&observer), lease.clone(), stops.drain.clone());
@@ -254,10 +255,10 @@ impl Running {
 
         services.start_plain(
             "alerts",
-            executors::messages::resend::run(handle.clone(), stops.collection.clone()),
+            rscaler_executors::messages::resend::run(handle.clone(), stops.collection.clone()),
         );
 
-        let executors = Executors::new(executors::Context {
+        let executors = Executors::new(rscaler_executors::Context {
             handle: handle.clone(),
             targets,
             pool: pool.clone(),
@@ -267,7 +268,7 @@ impl Running {
             providers,
             terminals,
         });
-        let bounds = executors::Options { tasks_max: options.tasks_max, prompts };
+        let bounds = rscaler_executors::Options { tasks_max: options.tasks_max, prompts };
         let dispatcher = Dispatcher::new(handle.clone(), lease, Arc::new(executors), &bounds, metrics);
         services.start_plain("executors", dispatcher.run(stops.drain.clone(), stops.attempts.clone()));
 

@@ -6,16 +6,16 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use rscaler_api::node_access::{Duplex, NodeAccess, NodeSession, NotConnected, TerminalInput, Visitor};
-use rscaler_api::types::{TerminalEnd, TerminalSize};
+use rscaler_types::{TerminalEnd, TerminalSize};
 use tokio::sync::mpsc;
 use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
 
-use crate::executors::Terminals;
-use crate::gateway::{self, Size, Visit, Visits, check_user};
-use crate::inventory::Targets;
 use crate::recordings::VisitRecorder;
-use crate::ssh::{Error, Pool};
+use rscaler_executors::Terminals;
+use rscaler_gateway::{Size, Visit, Visits, check_user};
+use rscaler_inventory::Targets;
+use rscaler_ssh::{Error, Pool};
 
 /// Connects to nodes from this peer.
 pub(super) struct Access {
@@ -68,12 +68,12 @@ impl NodeSession for Session {
         output: mpsc::Sender<Bytes>,
     ) -> TerminalEnd {
         let input = ReceiverStream::new(input).map(|typed| match typed {
-            TerminalInput::Bytes(bytes) => gateway::TerminalInput::Bytes(bytes),
-            TerminalInput::Resize(size) => gateway::TerminalInput::Size(size_of(size)),
+            TerminalInput::Bytes(bytes) => rscaler_gateway::TerminalInput::Bytes(bytes),
+            TerminalInput::Resize(size) => rscaler_gateway::TerminalInput::Size(size_of(size)),
         });
         match self.0.run_terminal(size_of(size), input, output).await {
-            gateway::TerminalEnd::Exited(code) => TerminalEnd::ExitCode(code),
-            gateway::TerminalEnd::Broken(why) => TerminalEnd::Reason(why),
+            rscaler_gateway::TerminalEnd::Exited(code) => TerminalEnd::ExitCode(code),
+            rscaler_gateway::TerminalEnd::Broken(why) => TerminalEnd::Reason(why),
         }
     }
 }

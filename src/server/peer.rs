@@ -7,15 +7,15 @@ use std::time::Duration;
 use anyhow::Context as _;
 use async_trait::async_trait;
 use rscaler_api::server::answer_not_ready;
-use rscaler_raft::command::{Change, Command, Expect};
-use rscaler_raft::durable;
-use rscaler_raft::handle::Handle;
-use rscaler_raft::identity::Origin;
-use rscaler_raft::model::{Actor, Kind, Name, Role, Spec, Token};
-use rscaler_raft::network::join::JoinToken;
+use rscaler_command::{Change, Command, Expect};
+use rscaler_handle::Handle;
+use rscaler_model::secrets;
+use rscaler_model::secrets::join_token::JoinToken;
+use rscaler_model::{Actor, Kind, Name, Role, Spec, Token};
+use rscaler_raft::engine::identity::Origin;
+use rscaler_raft::engine::store::damaged_states;
 use rscaler_raft::peer::{Peer, PeerConfig, Stopped};
-use rscaler_raft::secrets;
-use rscaler_raft::store::damaged_states;
+use rscaler_util::durable;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -25,8 +25,8 @@ use super::api::Bound;
 use super::room::{self, Room};
 use super::{ControlPlane, Parts};
 use crate::config::{Config, Start};
-use crate::metrics::Metrics;
 use crate::steadiness::Observer;
+use rscaler_metrics::Metrics;
 
 /// The name of the first token. The file in the data directory contains its text.
 const ADMIN_TOKEN: &str = "admin";
@@ -209,7 +209,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let client =
-            rscaler_api::client::Client::builder().endpoint(&url).patience(Duration::ZERO).build().unwrap();
+            rscaler_client::Client::builder().endpoint(&url).patience(Duration::ZERO).build().unwrap();
         let until_it_answers = async { client.ready().await.unwrap_err() };
         let seen = tokio::time::timeout(Duration::from_secs(60), visibly(&listener, None, until_it_answers));
         assert!(seen.await.unwrap().to_string().contains("still opening its data"));

@@ -1,7 +1,7 @@
 #![allow(clippy::unwrap_used)]
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use rscaler_raft::in_memory::InMemoryEngine;
+use rscaler_handle::in_memory::InMemoryEngine;
 use tokio::sync::watch;
 
 use super::*;
@@ -61,8 +61,12 @@ async fn start() -> Peer {
     let options = Options { grace: Duration::from_secs(20), ..Options::new("http://127.0.0.1:1") };
     let running = Running::start(parts, options);
     let session = || handle.read(|state| state.session(handle.local()).map(|session| session.epoch));
-    crate::testing::until("a session of its own", || session().is_some_and(|s| Some(s) != before), session)
-        .await;
+    rscaler_inventory::testing::until(
+        "a session of its own",
+        || session().is_some_and(|s| Some(s) != before),
+        session,
+    )
+    .await;
     Peer { handle, running, fail, was_ended }
 }
 
@@ -71,7 +75,7 @@ async fn a_planned_stop_closes_the_session_and_then_the_stores() {
     let peer = start().await;
     let elapsed = || peer.handle.read(|state| state.clock().elapsed);
     let before = elapsed();
-    crate::testing::until("it leads and time passes", || elapsed() > before, elapsed).await;
+    rscaler_inventory::testing::until("it leads and time passes", || elapsed() > before, elapsed).await;
     let (running, ended) = peer.running.until(async { "the test" }).await;
     assert_eq!(ended, Ok(()));
     running.end(false).await;

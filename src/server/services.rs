@@ -5,7 +5,7 @@ use std::future::Future;
 use std::thread;
 use std::time::Duration;
 
-use rscaler_raft::priority::raise_priority;
+use rscaler_raft::engine::priority::raise_priority;
 use tokio::runtime::Builder;
 use tokio::sync::oneshot;
 use tokio::task::{Id, JoinError, JoinSet};

@@ -15,17 +15,17 @@
 
 use std::time::Duration;
 
-use rscaler_raft::command::{Command, RejectionKind, Reply};
-use rscaler_raft::handle::{Handle, SubmitError};
-use rscaler_raft::model::{Actor, Capabilities};
-use rscaler_raft::state::{SESSION_TTL, STALL_GRACE};
+use rscaler_command::{Command, RejectionKind, Reply};
+use rscaler_handle::{Handle, SubmitError};
+use rscaler_model::{Actor, Capabilities};
+use rscaler_state::{SESSION_TTL, STALL_GRACE};
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 
-use crate::awake;
-use crate::lease::{self, Keeper, Moment};
-use crate::scheduler::{WallClock, tick};
+use rscaler_lease::awake;
+use rscaler_lease::{Keeper, Moment};
+use rscaler_scheduler::{WallClock, tick};
 
 /// How long one attempt to open or renew a session may take. This is shorter than a session's lifetime, because a later answer
 /// would be useless.
@@ -207,7 +207,7 @@ impl Session {
                     match answer {
                         Ok(Reply::Session { ttl_ms, .. }) => {
                             let ttl = Duration::from_millis(u64::from(ttl_ms));
-                            *valid_until = sent + lease::usable(ttl);
+                            *valid_until = sent + rscaler_lease::usable(ttl);
                             self.keeper.hold(session, *valid_until);
                             (has_begun, is_steady) = (true, true);
                             next = Instant::now() + self.options.renew_every.saturating_sub(tick::LEAD);

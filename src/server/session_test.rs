@@ -1,8 +1,8 @@
 #![allow(clippy::unwrap_used)]
-use rscaler_raft::in_memory::InMemoryEngine;
+use rscaler_handle::in_memory::InMemoryEngine;
 
 use super::*;
-use crate::lease::Lease;
+use rscaler_lease::Lease;
 
 const DEADLINE: Duration = Duration::from_secs(20);
 
@@ -16,7 +16,7 @@ struct Running {
 
 async fn start() -> Running {
     let handle = InMemoryEngine::start().await;
-    let (keeper, lease) = lease::lease();
+    let (keeper, lease) = rscaler_lease::lease();
     let capabilities =
         Capabilities { work: ["ssh".to_string()].into(), tasks_max: 4, version: "1".to_string() };
     let options = Options {
@@ -26,7 +26,7 @@ async fn start() -> Running {
         api_url: "http://127.0.0.1:1".to_string(),
     };
     let (drain, stop) = (CancellationToken::new(), CancellationToken::new());
-    let session = Session::new(handle.clone(), options, keeper, crate::scheduler::wall_clock);
+    let session = Session::new(handle.clone(), options, keeper, rscaler_handle::wall_clock);
     let task = tokio::spawn(session.run(drain.clone(), stop.clone()));
     Running { handle, lease, drain, stop, task }
 }
@@ -50,8 +50,7 @@ async fn a_session_is_opened_and_outlives_its_first_life_by_renewal() {
     until("the lease is held", || running.lease.session().is_some()).await;
     let session = running.lease.session().unwrap();
     assert_eq!(known_epoch(&running.handle), Some(session));
-    let ticking =
-        tokio::spawn(crate::scheduler::run(running.handle.clone(), 1, crate::scheduler::wall_clock));
+    let ticking = tokio::spawn(rscaler_scheduler::run(running.handle.clone(), 1, rscaler_handle::wall_clock));
     let before = running.handle.read(|state| state.clock().elapsed);
     until("three seconds passed", || {
         running.handle.read(|state| state.clock().elapsed.since(before)) > Duration::from_secs(3)
@@ -97,13 +96,13 @@ async fn a_session_that_has_stalled_is_resumed_with_its_tenure() {
     let mut running = start().await;
     running
         .handle
-        .submit(Actor::System, Command::UseLevel(rscaler_raft::level::FEATURE_LEVEL))
+        .submit(Actor::System, Command::UseLevel(rscaler_model::level::FEATURE_LEVEL))
         .await
         .unwrap();
     let session = running.lease.changed_from(None).await.unwrap();
     let tenure = running.lease.permit(session);
-    let wall = crate::scheduler::wall_clock();
-    let is_stalled = |state: &rscaler_raft::state::State| state.stalled_sessions().count() == 1;
+    let wall = rscaler_handle::wall_clock();
+    let is_stalled = |state: &rscaler_state::State| state.stalled_sessions().count() == 1;
     while !running.handle.read(is_stalled) {
         let tick = Command::Tick { term: 1, first: false, delta_ms: 2_000, wall };
         running.handle.submit(Actor::System, tick).await.unwrap();

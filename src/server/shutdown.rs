@@ -17,8 +17,8 @@
 
 use std::time::Duration;
 
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::PeerId;
+use rscaler_handle::Handle;
+use rscaler_model::PeerId;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use rscaler_raft::handle::Handle;
+use rscaler_handle::Handle;
 use sd_notify::NotifyState;
 use tracing::warn;
 

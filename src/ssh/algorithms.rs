@@ -134,6 +134,6 @@ mod tests {
     fn profiles_can_name_exactly_the_weak_algorithms_that_exist() {
         let mut names = legacy_names();
         names.push(LEGACY_RSA.to_owned());
-        assert_eq!(names, rscaler_api::types::SshProfile::LEGACY_ALGORITHMS);
+        assert_eq!(names, rscaler_types::SshProfile::LEGACY_ALGORITHMS);
     }
 }

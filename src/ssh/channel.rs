@@ -155,7 +155,7 @@ impl Session {
 }
 
 /// The name of a signal without `SIG`.
-pub(crate) fn signal_text(signal: &russh::Sig) -> String {
+pub fn signal_text(signal: &russh::Sig) -> String {
     match signal {
         russh::Sig::Custom(name) => name.chars().take(20).collect(),
         known => format!("{known:?}"),

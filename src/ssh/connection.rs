@@ -17,7 +17,7 @@ use super::endpoint::Endpoint;
 use super::error::{Error, SAID_CHARS_MAX};
 use super::quote;
 use super::state::{Orphans, Shells, Spare, Tools};
-use crate::awake::timeout;
+use rscaler_lease::awake::timeout;
 
 /// How long the server may take to open a channel or to answer a request.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);

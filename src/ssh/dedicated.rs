@@ -16,7 +16,7 @@ use super::error::Error;
 use super::pool::Pool;
 use super::quote;
 use super::secret::Secret;
-use crate::awake::timeout;
+use rscaler_lease::awake::timeout;
 
 /// How long the server may take to open a channel. It may first have to connect to another host.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(30);
@@ -130,8 +130,10 @@ impl Inner {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use super::super::testing::{Setup, Sshd, eventually, pool, quick_options};
+    use super::super::testing::{pool, quick_options};
     use super::*;
+    use crate::testing::SshdExt;
+    use rscaler_test_support::sshd::{Setup, Sshd, eventually};
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_dedicated_connection_closes_with_its_own_one_to_the_jump_host() {

@@ -27,7 +27,7 @@ use super::kill_switch::KillSwitch;
 use super::login::{UserKey, log_in};
 use super::options::Options;
 use super::{algorithms, handshake};
-use crate::awake::timeout;
+use rscaler_lease::awake::timeout;
 
 /// If there are more semaphores for hosts than this, those that are no longer used are removed.
 const HOSTS_SWEEP: usize = 1024;

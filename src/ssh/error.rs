@@ -38,13 +38,13 @@ pub enum Error {
         after: Duration,
     },
     /// The connection was lost during the work, which may have been done partly or completely. The result is **unknown**; find
-    /// out by reading (see [`crate::ssh::Connection::probe`]).
+    /// out by reading (see [`crate::Connection::probe`]).
     #[error("{host}: connection lost, so the outcome is unknown: {detail}")]
     ConnectionLost { host: String, detail: String },
     /// The node refused: for example it has no free session or no such shell, or does not allow sudo. Nothing was started.
     #[error("{host}: refused: {detail}")]
     Refused { host: String, detail: String },
-    /// Another attempt left a marker on the node ([`crate::ssh::exec::Fence`]). Nothing was started.
+    /// Another attempt left a marker on the node ([`crate::exec::Fence`]). Nothing was started.
     #[error("{host}: attempt {epoch} of {token} was not started, because attempt {other} is {state}")]
     Fenced {
         host: String,
@@ -85,6 +85,7 @@ pub enum HostKeyError {
         .recorded.join(", ")
     )]
     Changed {
+        /// The host that was connected to.
         host: String,
         /// The name of the node, or `NODE` if it is not known.
         node: String,
@@ -99,6 +100,7 @@ pub enum HostKeyError {
          it with `rscaler host-keys set {node} KEY`, or let the policy accept new hosts"
     )]
     Unknown {
+        /// The host that was connected to.
         host: String,
         /// The name of the node, or `NODE` if it is not known.
         node: String,
@@ -108,7 +110,9 @@ pub enum HostKeyError {
     /// The policy pins keys, and the offered key is not one of them.
     #[error("{host}: the offered host key {offered} is not among the pinned {}", .pinned.join(", "))]
     NotPinned {
+        /// The host that was connected to.
         host: String,
+        /// The keys of the policy.
         pinned: Vec<String>,
         /// The key that the server offered.
         offered: String,
@@ -116,6 +120,7 @@ pub enum HostKeyError {
     /// The endpoint trusts authorities, none of which vouches for the host, and its key is not trusted by itself either.
     #[error("{host}: the host key {offered} is not trusted: {detail}")]
     Uncertified {
+        /// The host that was connected to.
         host: String,
         /// The key that the server offered.
         offered: String,
@@ -124,7 +129,12 @@ pub enum HostKeyError {
     },
     /// The recorded host keys can't be read or written at the moment. Try again later.
     #[error("{host}: the record of host keys is not available: {detail}")]
-    RecordUnavailable { host: String, detail: String },
+    RecordUnavailable {
+        /// The host that was connected to.
+        host: String,
+        /// What went wrong.
+        detail: String,
+    },
 }
 
 impl HostKeyError {

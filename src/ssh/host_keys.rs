@@ -145,7 +145,7 @@ fn describe_text(text: &str) -> String {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::ssh::{Auth, Endpoint};
+    use crate::{Auth, Endpoint};
     use russh::keys::{Algorithm, EcdsaCurve, PrivateKey};
 
     fn key(algorithm: Algorithm) -> PublicKey {

@@ -10,11 +10,13 @@ use async_trait::async_trait;
 use parking_lot::Mutex;
 
 use super::exec::{CommandEnd, Request};
-use super::testing::{KeyKind, Setup, Sshd, eventually, pool, quick_options, run_in, user_name};
+use super::testing::{pool, quick_options, run_in};
 use super::{
     Auth, CheckEnd, CheckLimits, Endpoint, Error, HostKeyPolicy, HostKeys, HostKeysUnavailable, HostPath,
     Options, Pool, Urgency,
 };
+use crate::testing::SshdExt;
+use rscaler_test_support::sshd::{KeyKind, Setup, Sshd, eventually, user_name};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 

@@ -19,7 +19,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use rscaler_raft::backoff::{pause, varied_pause};
+use rscaler_util::backoff::{pause, varied_pause};
 use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
@@ -35,7 +35,7 @@ use super::options::Options;
 use super::reap::reap;
 use super::shell::{CheckLimits, CheckOutput};
 use super::state::{Marked, Orphans};
-use crate::awake::timeout;
+use rscaler_lease::awake::timeout;
 
 /// The maximum number of jump hosts in a row.
 const JUMPS_MAX: usize = 8;

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::super::exec::{CommandEnd, Request};
-use super::super::testing::{
-    KeyKind, OWN_PASSWORD, Setup, Sshd, eventually, pool, quick_options, with_own_user,
-};
+use super::super::testing::{pool, quick_options};
 use super::super::{
     Auth, CheckLimits, Connection, Endpoint, Error, HostKeyError, HostKeyPolicy, HostKeys,
     HostKeysUnavailable, HostPath, MemoryHostKeys, Options, Pool, Urgency,
 };
+use crate::testing::SshdExt;
+use rscaler_test_support::sshd::{KeyKind, OWN_PASSWORD, Setup, Sshd, eventually, with_own_user};
 
 async fn connect(pool: &Pool, endpoint: Endpoint) -> Result<Connection, Error> {
     pool.connection("n", &Arc::new(endpoint), Urgency::Now).await

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rscaler_raft::model::PeerId;
+use rscaler_model::PeerId;
 
 use super::record::{Cause, Incident, KEPT_MS, Record, What};
 

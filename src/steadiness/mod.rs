@@ -15,18 +15,18 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use parking_lot::Mutex;
-use rscaler_api::types::{PeerQuestion, Steadiness, Subject, Time};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::level;
-use rscaler_raft::model::{Event, EventId, EventKind, PeerId, Timestamp};
-use rscaler_raft::store::wal::SyncTimes;
+use rscaler_handle::Handle;
+use rscaler_model::level;
+use rscaler_model::{Event, EventId, EventKind, PeerId, Timestamp};
+use rscaler_raft::engine::store::wal::SyncTimes;
+use rscaler_types::{PeerQuestion, Steadiness, Subject, Time};
 use tokio::time::sleep;
 use tracing::{info, warn};
 
 use self::judge::{Known, Peers};
 use self::record::{Cause, KEPT_MS, Record, millis, now_ms};
-use crate::metrics::Metrics;
-use crate::scheduler::wall_clock;
+use rscaler_handle::wall_clock;
+use rscaler_metrics::Metrics;
 
 /// How often the records are gathered for the metrics, if nobody asks.
 const GATHER_EVERY: Duration = Duration::from_secs(5);

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use rscaler_raft::model::PeerId;
+use rscaler_model::PeerId;
 use serde::{Deserialize, Serialize};
 
-use crate::lease::Moment;
+use rscaler_lease::Moment;
 
 /// How long incidents are kept.
 pub(super) const KEPT_MS: i64 = 3_600_000;

@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use rscaler_raft::handle::Leadership;
-use rscaler_raft::model::PeerId;
-use rscaler_raft::state::SESSION_TTL;
+use rscaler_handle::Leadership;
+use rscaler_model::PeerId;
+use rscaler_state::SESSION_TTL;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
@@ -13,7 +13,7 @@ use tracing::warn;
 use super::Observer;
 use super::kernel::{Kernel, Waits};
 use super::record::{Cause, Incident, What, millis, now_ms};
-use crate::lease::{self, Lease};
+use rscaler_lease::Lease;
 
 /// Shorter than the shortest delay that can cause an election.
 const PULSE: Duration = Duration::from_millis(100);
@@ -126,7 +126,7 @@ struct Leases {
 impl Leases {
     /// From when on there was no lease between the previous look and this one, if at all.
     fn expired_since(&mut self, before: i64, now: i64, is_held: bool) -> Option<i64> {
-        let usable = millis(lease::usable(SESSION_TTL));
+        let usable = millis(rscaler_lease::usable(SESSION_TTL));
         let since = if self.is_expired {
             Some(before)
         } else {

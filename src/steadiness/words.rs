@@ -1,6 +1,6 @@
 //! Puts a verdict into words.
 
-use rscaler_api::types::{LikelyCause, Steadiness};
+use rscaler_types::{LikelyCause, Steadiness};
 
 use super::judge::{Blame, Peers, Verdict};
 use super::record::Cause;

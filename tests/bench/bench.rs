@@ -5,25 +5,9 @@
 //! except that answers are correct.
 #![allow(clippy::unwrap_used, missing_docs)]
 
-#[path = "../cluster/hosts.rs"]
-#[allow(dead_code)]
-mod hosts;
-#[path = "../cluster/jvms.rs"]
-#[allow(dead_code)]
-mod jvms;
-#[path = "../cluster/plane.rs"]
-#[allow(dead_code)]
-mod plane;
-#[path = "../../src/providers/ec2/testing/mod.rs"]
-#[allow(dead_code, unused_imports)]
-mod testing;
-#[path = "../cluster/wait.rs"]
-mod wait;
-
 mod command;
 mod failover;
 mod fanout;
-mod fleet_data;
 mod flood;
 mod http;
 mod ingest;

@@ -15,14 +15,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 use std::{env, fs};
 
-use rscaler::for_tests::ssh::{
+use rscaler_ssh::{
     Auth, CheckEnd, CheckLimits, CheckOutput, Endpoint, HostKeyPolicy, MemoryHostKeys, Options, Pool, Urgency,
 };
-use sshd::{Setup, Sshd, user_name};
-
-#[path = "../../src/ssh/testing/sshd.rs"]
-#[allow(dead_code, unreachable_pub)]
-mod sshd;
+use rscaler_test_support::sshd::{Setup, Sshd, user_name};
 
 /// The options on the command line.
 struct Asked {

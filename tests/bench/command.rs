@@ -9,13 +9,13 @@ use tokio::process::Command;
 use tokio::time::sleep;
 
 use crate::Asked;
-use crate::hosts::Host;
 use crate::http::Http1;
-use crate::plane::Plane;
 use crate::process::{Usage, load_average};
 use crate::table::{Table, quantile};
 use crate::tasks::{fleet, run_over};
-use crate::wait::until;
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::wait::until;
 
 const HOSTS: usize = 10;
 const COMMANDS: usize = 100;

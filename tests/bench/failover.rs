@@ -7,9 +7,9 @@ use tokio::sync::mpsc;
 
 use crate::Asked;
 use crate::http::Http1;
-use crate::plane::{Plane, STARTING};
 use crate::table::Table;
-use crate::wait::until;
+use rscaler_test_support::plane::{Plane, STARTING};
+use rscaler_test_support::wait::until;
 
 const KILLS: usize = 20;
 const WRITE_EVERY: Duration = Duration::from_millis(5);

@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 
 use crate::Asked;
-use crate::hosts::Host;
-use crate::plane::Plane;
 use crate::process::{Usage, load_average};
 use crate::table::Table;
 use crate::tasks::{fleet, run_over};
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::Plane;
 
 const HOSTS: usize = 100;
 const SSHDS: usize = 20;

@@ -8,12 +8,12 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use crate::Asked;
-use crate::hosts::Host;
 use crate::http::Http1;
-use crate::plane::Plane;
 use crate::process::{Usage, load_average};
 use crate::table::{Table, quantile};
 use crate::tasks::{fleet, run_over};
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::Plane;
 
 const HOSTS: usize = 100;
 const SSHDS: usize = 20;

@@ -5,13 +5,13 @@ use std::time::Instant;
 use serde_json::{Value, json};
 
 use crate::Asked;
-use crate::fleet_data::HOST;
 use crate::http::Http1;
-use crate::plane::Plane;
 use crate::process::{Usage, checkpoint, disk_bytes, load_average, settle};
 use crate::rivals::other_stores::Product;
 use crate::sample_load::{Format, HOSTS, HOUR_MS, Load, Piece, STEP_MS, pieces};
 use crate::table::{Table, quantile};
+use rscaler_test_support::fleet_data::HOST;
+use rscaler_test_support::plane::Plane;
 
 const QUERIES: usize = 30;
 /// One further series has samples for this long.

@@ -9,14 +9,14 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
-use rscaler::for_tests::jvm::{Address, Agent, JavaChoice, Jvms, Options, Route, java};
-use rscaler::for_tests::ssh::{MemoryHostKeys, Pool};
+use rscaler_jvm::{Address, Agent, JavaChoice, Jvms, Options, Route, java};
+use rscaler_ssh::{MemoryHostKeys, Pool};
 
 use crate::Asked;
-use crate::jvms::{Door, Jvm};
-use crate::plane::binary;
 use crate::process::Usage;
 use crate::table::Table;
+use rscaler_test_support::jvms::{Door, Jvm};
+use rscaler_test_support::plane::binary;
 
 /// How often all JVMs are read in one run. The first tenth is for warming up and does not count.
 const POLLS: usize = 2000;
@@ -86,8 +86,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     for _ in 0..asked.runs {
         let (java, supervisor) = java(options.clone());
         let running = tokio::spawn(supervisor.run());
-        let pool =
-            Pool::new(rscaler::for_tests::ssh::Options::default(), Arc::new(MemoryHostKeys::default()));
+        let pool = Pool::new(rscaler_ssh::Options::default(), Arc::new(MemoryHostKeys::default()));
         let jvms = Jvms::new(java.clone(), pool);
         for _ in 0..POLLS / 10 {
             poll(&jvms, &five).await;

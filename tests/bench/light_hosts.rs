@@ -12,7 +12,7 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::fleet_data::{HOST, Source};
+use rscaler_test_support::fleet_data::{HOST, Source};
 
 pub(crate) const PORT: u16 = 2299;
 /// The script whose value is the time at which it was read, in ms since the Unix epoch. The others are indexes into [`HOST`].

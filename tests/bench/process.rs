@@ -3,8 +3,8 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
-use crate::plane::Plane;
-use crate::wait::until;
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::wait::until;
 
 /// Linux always uses this unit in `/proc`, whatever its internal clock.
 const TICKS_PER_SECOND: f64 = 100.0;

@@ -5,13 +5,13 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use crate::Asked;
-use crate::hosts::Host;
 use crate::http::Http1;
-use crate::plane::Plane;
 use crate::process::load_average;
 use crate::table::{Table, quantile};
 use crate::tasks;
-use crate::wait::until;
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::wait::until;
 
 const FIRINGS: usize = 100;
 const TIMEOUT: Duration = Duration::from_secs(20);

@@ -6,8 +6,8 @@ use std::ops::Range;
 
 use prost::Message;
 
-use crate::fleet_data::{HOST, Source};
 use crate::http::Http1;
+use rscaler_test_support::fleet_data::{HOST, Source};
 
 pub(crate) const HOSTS: usize = 500;
 pub(crate) const HOUR_MS: i64 = 3_600_000;

@@ -7,12 +7,13 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use crate::Asked;
-use crate::hosts::{Host, Setup, profile, secret};
-use crate::plane::Plane;
 use crate::process::load_average;
 use crate::table::{Table, quantile};
-use crate::testing::Cloud;
-use crate::wait::until;
+use rscaler_test_support::ec2::Cloud;
+use rscaler_test_support::hosts::{Host, profile, secret};
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::sshd::Setup;
+use rscaler_test_support::wait::until;
 
 const NODES: u32 = 30;
 const TIMEOUT: Duration = Duration::from_secs(60);

@@ -5,9 +5,9 @@ use std::time::Instant;
 
 use crate::Asked;
 use crate::http::Http2;
-use crate::plane::Plane;
 use crate::process::{Usage, load_average, settle};
 use crate::table::Table;
+use rscaler_test_support::plane::Plane;
 
 const ENTRIES: usize = 1_000_000;
 const IN_FLIGHT: usize = 512;

@@ -5,10 +5,10 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use crate::Asked;
-use crate::plane::Plane;
 use crate::process::{Usage, load_average};
 use crate::rivals::etcd::Etcd;
 use crate::table::Table;
+use rscaler_test_support::plane::Plane;
 
 const IDLE: Duration = Duration::from_secs(40);
 

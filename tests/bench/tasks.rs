@@ -8,12 +8,12 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use crate::Asked;
-use crate::hosts::Host;
 use crate::http::{Http1, Http2};
-use crate::plane::Plane;
 use crate::process::{Usage, load_average};
 use crate::table::{Table, quantile};
-use crate::wait::until;
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::wait::until;
 
 const TASKS: usize = 4000;
 const IN_FLIGHT: usize = 128;

@@ -7,11 +7,11 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use crate::Asked;
-use crate::hosts::Host;
-use crate::plane::{Plane, binary};
 use crate::process::load_average;
 use crate::table::{Table, median};
 use crate::tasks::fleet;
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::{Plane, binary};
 
 const KEYSTROKES: usize = 300;
 /// The time between keystrokes, in which all processes fall asleep, as they do when a person types.

@@ -14,11 +14,12 @@ use rscaler::for_tests::python;
 use serde_json::{Value, json};
 
 use crate::Asked;
-use crate::hosts::{Host, Setup};
-use crate::plane::Plane;
 use crate::process::{Usage, load_average};
 use crate::table::{Table, median};
 use crate::tasks::{fleet, run_over};
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::sshd::Setup;
 
 const HOSTS: usize = 20;
 /// On how many hosts Ansible works at the same time. It is what rscaler does if an action does not say it.

@@ -10,11 +10,11 @@ use serde_json::{Value, json};
 use crate::Asked;
 use crate::http::Http1;
 use crate::light_hosts::{self, CLOCK, LightHosts, PORT};
-use crate::plane::Plane;
 use crate::process::{Usage, checkpoint, load_average};
 use crate::steady::term;
 use crate::table::{Table, quantile};
-use crate::wait::until;
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::wait::until;
 
 const COUNTERS: usize = 10;
 const INTERVAL: Duration = Duration::from_secs(10);

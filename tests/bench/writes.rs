@@ -8,10 +8,10 @@ use std::time::{Duration, Instant};
 
 use crate::Asked;
 use crate::http::{Http1, Http2};
-use crate::plane::Plane;
 use crate::process::{Usage, load_average};
 use crate::rivals::etcd::{Etcd, etcd_put};
 use crate::table::{Table, quantile};
+use rscaler_test_support::plane::Plane;
 
 const KEYS: usize = 10_000;
 const VALUE_BYTES: usize = 200;

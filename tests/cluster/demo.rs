@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 
-use crate::wait::until;
+use rscaler_test_support::wait::until;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_rscaler");
 /// The time limit for each step, even on a busy machine.

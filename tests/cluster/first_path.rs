@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::hosts::{Host, node, secret};
-use crate::plane::Plane;
-use crate::wait::until;
+use rscaler_test_support::hosts::{Host, node, secret};
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::wait::until;
 
 /// Documents that add the hosts to the cluster `web`, as nodes `web00`, `web01` and so on.
 pub(crate) fn nodes(hosts: &[Host]) -> String {

@@ -2,10 +2,10 @@
 
 use serde_json::json;
 
-use crate::hosts::{Host, profile, secret};
-use crate::plane::{Plane, STARTING};
 use crate::tools::fabric::all_ended;
-use crate::wait::until;
+use rscaler_test_support::hosts::{Host, profile, secret};
+use rscaler_test_support::plane::{Plane, STARTING};
+use rscaler_test_support::wait::until;
 
 /// `db01` to `db11` on one host. `db02` is in zone b.
 async fn fleet(peers: usize) -> (Plane, Host) {

@@ -6,9 +6,9 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::first_path::nodes;
-use crate::hosts::Host;
-use crate::plane::{Plane, STARTING};
-use crate::wait::until;
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::{Plane, STARTING};
+use rscaler_test_support::wait::until;
 
 fn seconds(time: &Value) -> i64 {
     time.as_str().unwrap().parse::<jiff::Timestamp>().unwrap().as_second()

@@ -3,9 +3,10 @@
 use std::process::{Command, Output};
 
 use crate::first_path::nodes;
-use crate::hosts::{Host, Setup};
-use crate::plane::{Plane, STARTING, binary};
-use crate::wait::until;
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::{Plane, STARTING, binary};
+use rscaler_test_support::sshd::Setup;
+use rscaler_test_support::wait::until;
 
 fn said(output: &Output) -> (Option<i32>, String, String) {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).replace('\r', "");

@@ -10,10 +10,10 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::first_path::nodes;
-use crate::hosts::Host;
-use crate::jvms::{Jvm, free_port};
-use crate::plane::{HEARTBEAT, Plane, binary};
-use crate::wait::until;
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::jvms::{Jvm, free_port};
+use rscaler_test_support::plane::{HEARTBEAT, Plane, binary};
+use rscaler_test_support::wait::until;
 
 /// The large graph has this many series, each with the samples of a day at intervals of 10 s.
 const SERIES: usize = 50;

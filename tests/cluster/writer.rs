@@ -8,8 +8,8 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
-use crate::plane::{Plane, STARTING};
-use crate::wait::until;
+use rscaler_test_support::plane::{Plane, STARTING};
+use rscaler_test_support::wait::until;
 
 /// Creates clusters one after the other, using one peer.
 pub(crate) struct Writer {

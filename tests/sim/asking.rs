@@ -6,9 +6,9 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::{Rng, RngCore};
-use rscaler_raft::command::{Command, Reply};
-use rscaler_raft::handle::SubmitError;
-use rscaler_raft::model::{Actor, Name, RequestId};
+use rscaler_command::{Command, Reply};
+use rscaler_handle::SubmitError;
+use rscaler_model::{Actor, Name, RequestId};
 
 use super::world::World;
 

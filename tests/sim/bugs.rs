@@ -1,6 +1,6 @@
 //! Tests the simulation itself: it must find each bug that is planted on purpose.
 
-use rscaler_raft::planted::Bug;
+use rscaler_util::planted::Bug;
 
 use super::harness::run_apart;
 
@@ -17,7 +17,7 @@ const ALL: &[(&str, Bug)] = &[
 pub(crate) fn plant(name: &str) -> bool {
     let Some((_, bug)) = ALL.iter().find(|(known, _)| *known == name) else { return false };
     #[cfg(debug_assertions)]
-    rscaler_raft::planted::plant(*bug);
+    rscaler_util::planted::plant(*bug);
     cfg!(debug_assertions) && *bug as u8 != 0
 }
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use rscaler_raft::model::LogPosition;
-use rscaler_raft::store::wal::Record;
+use rscaler_model::LogPosition;
+use rscaler_raft::engine::store::wal::Record;
 
 use super::peer::Host;
 use crate::simulated::clock;

@@ -7,17 +7,18 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::{Rng, RngCore};
-use rscaler_raft::command::{Change, Command, Expect, Rejection, RejectionKind};
-use rscaler_raft::handle::{EngineError, Handle, SubmitError};
-use rscaler_raft::model::{Actor, Cluster, Kind, RequestId, Spec};
-use rscaler_raft::state::State;
+use rscaler_command::{Change, Command, Expect, Rejection, RejectionKind};
+use rscaler_handle::{EngineError, Handle, SubmitError};
+use rscaler_model::{Actor, Cluster, Kind, RequestId, Spec};
+use rscaler_state::State;
 
-use super::check::linear::{self, Operation, Verdict};
-use super::check::register::{Answer, Ask, Register};
 use super::objects::name;
 use super::trace;
 use super::world::World;
 use crate::simulated::{chance, clock};
+use rscaler_test_support::check::linear;
+use rscaler_test_support::check::linear::{Operation, Verdict};
+use rscaler_test_support::check::register::{Answer, Ask, Register};
 
 const REGISTERS: u64 = 4;
 /// After this many operations a register is replaced by a new one, because checking long histories is expensive.

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use rand::Rng;
 use rand::rngs::StdRng;
-use rscaler_raft::command::{Command, Reply, StartRun, StartStep, What};
-use rscaler_raft::model::{Cause, OnFailure, RunId, Scope, Target, Task, TaskState};
-use rscaler_raft::state::State;
+use rscaler_command::{Command, Reply, StartRun, StartStep, What};
+use rscaler_model::{Cause, OnFailure, RunId, Scope, Target, Task, TaskState};
+use rscaler_state::State;
 
 use super::asking::Asking;
 use super::objects::{self, name, node};

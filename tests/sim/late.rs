@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use rscaler_raft::command::{Command, Progress, TaskReport};
-use rscaler_raft::model::{Actor, PeerId, TaskState};
+use rscaler_command::{Command, Progress, TaskReport};
+use rscaler_model::{Actor, PeerId, TaskState};
 
 use super::work::true_ending;
 use super::world::World;

@@ -21,8 +21,6 @@ mod asking;
 mod bugs;
 mod simulated;
 // The checkers for the clients' observations are shared with `tests/torture`.
-#[path = "../torture/check/mod.rs"]
-mod check;
 mod checks;
 mod clients;
 mod harness;

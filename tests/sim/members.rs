@@ -2,9 +2,9 @@
 
 use rand::Rng;
 use rand::rngs::StdRng;
-use rscaler_raft::command::{Command, Reply};
-use rscaler_raft::level::FEATURE_LEVEL;
-use rscaler_raft::model::{PeerId, PeerRole};
+use rscaler_command::{Command, Reply};
+use rscaler_model::level::FEATURE_LEVEL;
+use rscaler_model::{PeerId, PeerRole};
 
 use super::asking::Asking;
 use super::peer::{Host, addr, join_token, key};

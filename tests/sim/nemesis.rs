@@ -2,9 +2,9 @@
 
 use rand::Rng;
 use rand::rngs::StdRng;
-use rscaler_raft::handle::Engine;
-use rscaler_raft::model::PeerId;
-use rscaler_raft::store::Space;
+use rscaler_handle::Engine;
+use rscaler_model::PeerId;
+use rscaler_raft::engine::store::Space;
 use tokio::time::Instant;
 
 use super::members::Replacement;

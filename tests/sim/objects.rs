@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rscaler_raft::command::{Change, Command, Expect};
-use rscaler_raft::model::{
+use rscaler_command::{Change, Command, Expect};
+use rscaler_model::{
     Action, ActionKind, Aggregate, Cluster, ClusterSelector, CommandAction, Condition, Counter,
     CounterSource, Credential, FabricAction, HostKeyPolicy, Matching, Name, NoData, Node, OnExecutorLoss,
     OnFailure, Operator, Per, Retry, RetryOn, Sealed, Spec, Spread, SshProfile, Step, Target, Trigger, Value,

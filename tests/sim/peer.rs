@@ -9,19 +9,19 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use rscaler_raft::command::Command;
-use rscaler_raft::consensus::{
+use rscaler_command::Command;
+use rscaler_handle::shared_state::SharedState;
+use rscaler_handle::{Engine, Handle};
+use rscaler_model::secrets::{SecretBytes, SharedKeyring};
+use rscaler_model::{Fingerprint, PeerId, PeerRole, Sealed};
+use rscaler_raft::engine::consensus::{
     Admission, Applier, Digest, LogStore, PeerService, RaftEngine, RaftParts, Snapshots, Timers, Upkeep,
     UpkeepConfig,
 };
-use rscaler_raft::handle::{Engine, Handle};
-use rscaler_raft::model::{Fingerprint, PeerId, PeerRole, Sealed};
-use rscaler_raft::network::client::{Dialer, Lane};
-use rscaler_raft::network::links::Links;
-use rscaler_raft::network::message::{Failure, FailureCode, Join, Joined};
-use rscaler_raft::secrets::{SecretBytes, SharedKeyring};
-use rscaler_raft::shared_state::SharedState;
-use rscaler_raft::store::{Fatal, Opened, Space, Store, StoreConfig};
+use rscaler_raft::engine::network::client::{Dialer, Lane};
+use rscaler_raft::engine::network::links::Links;
+use rscaler_raft::engine::network::message::{Failure, FailureCode, Join, Joined};
+use rscaler_raft::engine::store::{Fatal, Opened, Space, Store, StoreConfig};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;

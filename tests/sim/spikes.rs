@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use rand::Rng;
 use rand::rngs::StdRng;
-use rscaler_raft::command::{Command, Reply, RowSeries, SampleBatch, SampleRow, SampleSource};
-use rscaler_raft::model::{Cause, SeriesKey};
-use rscaler_raft::series::KeyRef;
-use rscaler_raft::state::State;
+use rscaler_command::{Command, Reply, RowSeries, SampleBatch, SampleRow, SampleSource};
+use rscaler_model::{Cause, SeriesKey};
+use rscaler_series::KeyRef;
+use rscaler_state::State;
 
 use super::asking::Asking;
 use super::objects::{NODES, THRESHOLD, node};

@@ -7,11 +7,15 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
-use rscaler::for_tests::executors::{self, Dispatcher, Executor, PauseExecutor, Work};
-use rscaler::for_tests::server::{Metrics, Session, SessionOptions, WallClock, lead, lease_by};
-use rscaler_raft::command::{Ending, EndingResult};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{ActionKind, Capabilities, TaskId};
+use rscaler::for_tests::executors;
+use rscaler::for_tests::server::{Session, SessionOptions, lead};
+use rscaler_command::{Ending, EndingResult};
+use rscaler_executors::{Dispatcher, Executor, PauseExecutor, Work};
+use rscaler_handle::Handle;
+use rscaler_lease::lease_by;
+use rscaler_metrics::Metrics;
+use rscaler_model::{ActionKind, Capabilities, TaskId};
+use rscaler_scheduler::WallClock;
 use tokio_util::sync::CancellationToken;
 
 use super::trace;
@@ -46,7 +50,7 @@ pub(crate) fn start(handle: &Handle, ledger: &Arc<Ledger>) -> Stops {
     let (keeper, lease) = lease_by(clock::moment);
     let options = SessionOptions {
         renew_every: Duration::from_millis(400),
-        election_timeout: rscaler_raft::consensus::Timers::default().election_timeout(),
+        election_timeout: rscaler_raft::engine::consensus::Timers::default().election_timeout(),
         capabilities: Capabilities {
             work: [Capabilities::SSH, Capabilities::PYTHON].map(str::to_string).into(),
             tasks_max: TASKS_MAX,

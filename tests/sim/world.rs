@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
-use rscaler_raft::command::{Command, Reply};
-use rscaler_raft::consensus::UpkeepConfig;
-use rscaler_raft::handle::{EngineError, Handle, SubmitError};
-use rscaler_raft::level::FEATURE_LEVEL;
-use rscaler_raft::model::{Actor, Elapsed, PeerRole, RequestId};
-use rscaler_raft::secrets::{Keyring, SharedKeyring};
+use rscaler_command::{Command, Reply};
+use rscaler_handle::{EngineError, Handle, SubmitError};
+use rscaler_model::level::FEATURE_LEVEL;
+use rscaler_model::secrets::{Keyring, SharedKeyring};
+use rscaler_model::{Actor, Elapsed, PeerRole, RequestId};
+use rscaler_raft::engine::consensus::UpkeepConfig;
 
 use super::checks::Checks;
 use super::peer::{Common, Host, addr, join_token, key};

@@ -4,8 +4,8 @@ use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester, SequentialSpec};
 
-use crate::check::linear::{Operation, Spec, Verdict, check};
-use crate::check::register::{Answer, Ask, Register};
+use rscaler_test_support::check::linear::{Operation, Spec, Verdict, check};
+use rscaler_test_support::check::register::{Answer, Ask, Register};
 
 /// The same register for the other checker.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Default)]

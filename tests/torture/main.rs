@@ -9,15 +9,11 @@
 //! Start reading at [`round`]. `faults.rs` contains the faults, `load/` the work of the clients, and `check/` the checks.
 #![allow(clippy::unwrap_used, missing_docs)]
 
-mod check;
 mod check_test;
 mod client;
 mod disk;
 mod faults;
 mod figures;
-#[path = "../cluster/hosts.rs"]
-#[allow(dead_code, reason = "the tests of whole control planes do more with hosts")]
-mod hosts;
 mod load;
 mod net;
 mod plane;

@@ -1,6 +1,6 @@
 //! Reads a person's name and groups from the claims of a provider, and says why there are no groups.
 
-use rscaler_raft::model::{FederatedLogin, IdentityProvider, misleads};
+use rscaler_model::{FederatedLogin, IdentityProvider, misleads};
 use serde_json::{Map, Value};
 
 use super::Error;

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use rscaler_raft::handle::EngineError;
-use rscaler_raft::model::{Name, Needs, PeerId, Session};
-use rscaler_raft::state::State;
+use rscaler_handle::EngineError;
+use rscaler_model::{Name, Needs, PeerId, Session};
+use rscaler_state::State;
 use serde::de::DeserializeOwned;
 
-use crate::error::Problem;
 use crate::request::Request;
-use crate::types::{PeerQuestion, Subject};
+use rscaler_types::Problem;
+use rscaler_types::{PeerQuestion, Subject};
 
 /// How long the request to the other peer may take, in addition to the work.
 const FORWARDING_MAX: Duration = Duration::from_secs(5);

@@ -5,10 +5,10 @@ use warp::reply::Response;
 
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
-use crate::access::Access;
 use crate::context::Context;
 use crate::openapi;
 use crate::request::Request;
+use rscaler_access::Access;
 
 const PAGE: &str = include_str!("docs/page.html");
 const SCRIPT: &str = include_str!("docs/page.js");

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use hyper::body::Body as _;
-use rscaler_raft::model::{Right, Role};
+use rscaler_model::{Right, Role};
 use utoipa::openapi::content::ContentBuilder;
 use utoipa::openapi::extensions::ExtensionsBuilder;
 use utoipa::openapi::path::{Operation, ParameterBuilder, ParameterIn};
@@ -19,23 +19,20 @@ use utoipa::openapi::security::SecurityRequirement;
 use utoipa::openapi::{Ref, RefOr, Required};
 use utoipa::{PartialSchema, ToSchema};
 use warp::http::{HeaderMap, HeaderValue, Method};
-use warp::reply::Response;
+use warp::reply::{Reply, Response};
 
-use crate::access::Access;
 use crate::auth;
 use crate::context::Context;
-use crate::error::Problem;
 use crate::request::{Query, Request, RequestName};
-use crate::types;
+use rscaler_access::Access;
+use rscaler_types::APPLIED;
+use rscaler_types::Problem;
 
 /// The result of a handler.
 pub(crate) type Answer = Result<Response, Problem>;
 type Handler = Arc<dyn Fn(Request) -> BoxFuture<'static, Answer> + Send + Sync>;
 type Components = Vec<(String, RefOr<Schema>)>;
 
-/// In a response: the log index up to which it reflects the state. In a request: the highest such index that the client
-/// has received from any peer.
-pub(crate) const APPLIED: &str = "x-rscaler-applied";
 /// How long a peer may take to catch up with what the client has already seen. After that, the client gets an error, so
 /// that it asks another peer.
 const CATCH_UP_MAX: Duration = Duration::from_secs(1);
@@ -80,7 +77,7 @@ impl Endpoint {
             };
             // `x-role` is the least role that has the right unless it was given or taken away by itself.
             let needs = ExtensionsBuilder::new()
-                .add("x-role", types::Role::from(role).as_str())
+                .add("x-role", rscaler_types::Role::from(role).as_str())
                 .add("x-where", on.as_str());
             operation.extensions =
                 Some(right.into_iter().fold(needs, |needs, right| needs.add("x-right", right)).build());
@@ -345,7 +342,7 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
                 };
             }
             problem.request_id = name.map_or_else(String::new, |name| name.0.to_string());
-            (problem.into_response(), ctx.handle().applied())
+            (problem.to_http().into_response(), ctx.handle().applied())
         }
     };
     response.headers_mut().insert(APPLIED, HeaderValue::from(applied));
@@ -406,7 +403,7 @@ fn parameter_schema(name: &str, place: ParameterIn) -> ObjectBuilder {
     let number = || ObjectBuilder::new().schema_type(Type::Integer).minimum(Some(0));
     match (place, name) {
         (ParameterIn::Path, "id") => number(),
-        (ParameterIn::Path, _) => text().pattern(Some(types::NAME_PATTERN)),
+        (ParameterIn::Path, _) => text().pattern(Some(rscaler_types::NAME_PATTERN)),
         (_, "consistency") => text().enum_values(Some(["local", "linearizable"])),
         (_, "limit") => number().minimum(Some(1)).maximum(Some(1000)),
         (_, "dry_run" | "prune" | "failing" | "follow" | "held" | "audit") => {

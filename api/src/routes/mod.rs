@@ -59,11 +59,11 @@ mod triggers;
 use endpoint::Endpoint;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use files::puts::fuzz_puts;
+pub(crate) use resources::describe_kinds;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use resources::fuzz_documents;
 #[allow(deprecated)]
 pub use resources::hash_password;
-pub(crate) use resources::{describe_kinds, shape_of};
 pub(crate) use router::filter;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use samples::fuzz_queries;

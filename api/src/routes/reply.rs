@@ -6,9 +6,9 @@ use warp::reply::{Reply, Response};
 
 use super::endpoint::Answer;
 use super::resources::cursor;
-use crate::error::Problem;
 use crate::request::Query;
-use crate::types::List;
+use rscaler_types::List;
+use rscaler_types::Problem;
 
 pub(crate) fn json(status: StatusCode, body: &impl Serialize) -> Answer {
     let body = serde_json::to_vec(body).map_err(|error| Problem::internal(&error))?;

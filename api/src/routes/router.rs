@@ -8,13 +8,13 @@ use warp::Filter;
 use warp::filters::BoxedFilter;
 use warp::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use warp::path::FullPath;
-use warp::reply::Response;
+use warp::reply::{Reply, Response};
 
 use super::docs;
 use super::endpoint::{Endpoint, answer};
 use crate::context::Context;
-use crate::error::Problem;
 use crate::request::{BodyStream, Request, RequestName, body_stream};
+use rscaler_types::Problem;
 
 /// The whole API and the page as one filter.
 pub(crate) fn filter(ctx: &Context) -> BoxedFilter<(Response,)> {
@@ -105,7 +105,7 @@ fn unknown(method: &Method, path: &str, allowed: &[&str], name: Option<RequestNa
         Problem::new(StatusCode::METHOD_NOT_ALLOWED, "method_not_allowed", detail)
     };
     problem.request_id = name.map_or_else(String::new, |name| name.0.to_string());
-    let mut response = problem.into_response();
+    let mut response = problem.to_http().into_response();
     if !allowed.is_empty()
         && let Ok(allow) = HeaderValue::from_str(&allowed)
     {

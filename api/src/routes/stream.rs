@@ -12,12 +12,12 @@ use warp::http::{HeaderValue, StatusCode, header};
 use warp::reply::{Reply as _, Response};
 use warp::sse::Event;
 
-use crate::error::Problem;
 use crate::metrics::Metrics;
 use crate::request::Request;
 use crate::server::{Upgrade, UpgradedStream};
 use crate::shared::Shared;
 use crate::streams::Held;
+use rscaler_types::Problem;
 
 /// Why a stream was interrupted.
 pub(crate) type StreamError = Box<dyn std::error::Error + Send + Sync>;

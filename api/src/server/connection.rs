@@ -14,17 +14,18 @@ use hyper_util::server::graceful::Watcher;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 use warp::http::{HeaderName, HeaderValue, Method, Request, StatusCode, header};
-use warp::reply::Response;
+use warp::reply::{Reply, Response};
 
 use super::guard::StallGuard;
 use super::idle::{Presence, Taken};
 use super::upgrade::Sequel;
 use super::upload::Upload;
 use crate::context::Context;
-use crate::error::Problem;
 use crate::request::RequestName;
-use crate::routes::endpoint::{APPLIED, Matched};
+use crate::routes::endpoint::Matched;
 use crate::untaken::Charge;
+use rscaler_types::APPLIED;
+use rscaler_types::Problem;
 
 const STREAMS_PER_CONNECTION_MAX: u32 = 128;
 const KEEP_ALIVE: Duration = Duration::from_secs(20);
@@ -143,7 +144,7 @@ fn without_tls(request: &Request<Incoming>) -> Response {
     let host: String = host.chars().take(200).collect();
     let detail = format!("this port requires TLS: use https://{host}");
     let problem = Problem::new(StatusCode::BAD_REQUEST, "tls_needed", detail);
-    let mut response = problem.into_response();
+    let mut response = problem.to_http().into_response();
     response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
     response
 }
@@ -152,6 +153,7 @@ fn without_tls(request: &Request<Incoming>) -> Response {
 fn too_many_connections() -> Response {
     let mut response =
         Problem::unavailable("too many connections from your address: use fewer, or close some")
+            .to_http()
             .into_response();
     response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
     response

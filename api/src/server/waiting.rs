@@ -16,7 +16,7 @@ use warp::http::Request;
 use warp::reply::{Reply, Response};
 
 use super::ACCEPT_PAUSE;
-use crate::error::Problem;
+use rscaler_types::Problem;
 
 /// Further connections wait in the queue of the operating system.
 const CONNECTIONS_MAX: usize = 64;
@@ -76,7 +76,7 @@ fn answer(path: &str, layer: &str, why: &str) -> Response {
     if path == "/healthz" {
         return "ok\n".into_response();
     }
-    Problem::not_ready(vec![(layer.to_string(), why.to_string())]).into_response()
+    Problem::not_ready(vec![(layer.to_string(), why.to_string())]).to_http().into_response()
 }
 
 #[cfg(test)]
@@ -91,7 +91,7 @@ mod tests {
         let (why, known) = watch::channel("it is full".to_string());
         let asking = async {
             let client =
-                crate::client::Client::builder().endpoint(&url).patience(Duration::ZERO).build().unwrap();
+                rscaler_client::Client::builder().endpoint(&url).patience(Duration::ZERO).build().unwrap();
             let refused = client.ready().await.unwrap_err();
             let problem = refused.problem().unwrap();
             assert_eq!((problem.status, problem.code.as_str()), (503, "not_ready"));

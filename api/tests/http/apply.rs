@@ -1,6 +1,6 @@
 use reqwest::Method;
-use rscaler_api::client::ITEMS_MAX;
-use rscaler_api::types::{ApplyOptions, Kind};
+use rscaler_client::ITEMS_MAX;
+use rscaler_types::{ApplyOptions, Kind};
 use serde_json::{Value, json};
 
 use crate::support::{ADMIN, Answer, Fixture, SEED, start};

@@ -3,8 +3,8 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use rscaler_api::client::{Client, Error, ITEMS_MAX, Trust};
-use rscaler_api::types::{Cluster, Kind, Node, Resource, RunRequest, Text};
+use rscaler_client::{Client, Error, ITEMS_MAX, Trust};
+use rscaler_types::{Cluster, Kind, Node, Resource, RunRequest, Text};
 use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};

@@ -5,17 +5,17 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use reqwest::Method;
-use rscaler_api::client::{Client, Trust};
 use rscaler_api::context::Limits;
-use rscaler_api::types::Kind;
-use rscaler_raft::command::{Outcome, Proposal};
-use rscaler_raft::handle::{Engine, EngineError, Handle, Leadership, Member};
-use rscaler_raft::model::PeerId;
-use rscaler_raft::payload::Payload;
-use rscaler_raft::secrets::{Keyring, SharedKeyring};
-use rscaler_raft::series::{BlockId, BlockSource, Error};
-use rscaler_raft::shared_state::SharedState;
-use rscaler_raft::state::State;
+use rscaler_client::{Client, Trust};
+use rscaler_command::payload::Payload;
+use rscaler_command::{Outcome, Proposal};
+use rscaler_handle::shared_state::SharedState;
+use rscaler_handle::{Engine, EngineError, Handle, Leadership, Member};
+use rscaler_model::PeerId;
+use rscaler_model::secrets::{Keyring, SharedKeyring};
+use rscaler_series::{BlockId, BlockSource, Error};
+use rscaler_state::State;
+use rscaler_types::Kind;
 use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -153,15 +153,15 @@ async fn a_token_ends_while_nobody_leads_too() {
 #[tokio::test]
 async fn a_linearizable_read_waits_for_what_was_acknowledged() {
     let (fixture, _) = follower(Duration::from_millis(200)).await;
-    let change = rscaler_raft::command::Change::Put {
+    let change = rscaler_command::Change::Put {
         name: crate::support::name("web"),
-        spec: rscaler_raft::model::Spec::Cluster(Default::default()),
+        spec: rscaler_model::Spec::Cluster(Default::default()),
         labels: Default::default(),
         description: String::new(),
-        expect: rscaler_raft::command::Expect::Absent,
+        expect: rscaler_command::Expect::Absent,
     };
-    let command = rscaler_raft::command::Command::Configure(vec![change]);
-    fixture.handle.submit(rscaler_raft::model::Actor::System, command).await.unwrap();
+    let command = rscaler_command::Command::Configure(vec![change]);
+    fixture.handle.submit(rscaler_model::Actor::System, command).await.unwrap();
     assert_eq!(fixture.get("/api/v1/clusters/web").await.status, 404, "a local read may be old");
     assert_eq!(fixture.get("/api/v1/clusters/web?consistency=linearizable").await.status, 200);
 }
@@ -194,19 +194,19 @@ async fn a_write_that_is_proposed_again_because_its_answer_was_lost_happens_once
 async fn a_token_that_a_lagging_peer_has_not_heard_of_works_there() {
     let (fixture, trouble) = follower(Duration::from_millis(200)).await;
     let make = |text: &'static str| {
-        let change = rscaler_raft::command::Change::Put {
+        let change = rscaler_command::Change::Put {
             name: crate::support::name(text),
-            spec: rscaler_raft::model::Spec::Token(Box::new(rscaler_raft::model::Token::new(
-                rscaler_raft::model::Role::Viewer,
+            spec: rscaler_model::Spec::Token(Box::new(rscaler_model::Token::new(
+                rscaler_model::Role::Viewer,
                 fixture.handle.keyring().token_hash(text),
                 None,
             ))),
             labels: Default::default(),
             description: String::new(),
-            expect: rscaler_raft::command::Expect::Absent,
+            expect: rscaler_command::Expect::Absent,
         };
-        let command = rscaler_raft::command::Command::Configure(vec![change]);
-        fixture.handle.submit(rscaler_raft::model::Actor::System, command)
+        let command = rscaler_command::Command::Configure(vec![change]);
+        fixture.handle.submit(rscaler_model::Actor::System, command)
     };
     make("new").await.unwrap();
     let get =

@@ -177,7 +177,7 @@ async fn the_description_can_be_read_as_a_page() {
 }
 
 /// Creates the project `app` with one file, as a client other than the command line would.
-async fn push_project(client: &rscaler_api::client::Client) {
+async fn push_project(client: &rscaler_client::Client) {
     let mut archive =
         tar::Builder::new(flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast()));
     let mut header = tar::Header::new_gnu();
@@ -185,8 +185,8 @@ async fn push_project(client: &rscaler_api::client::Client) {
     header.set_size(0);
     archive.append_data(&mut header, "fabfile.py", std::io::empty()).unwrap();
     let piece = archive.into_inner().unwrap().finish().unwrap();
-    let pieces = vec![hex::encode(rscaler_raft::model::Piece::digest(&piece))];
-    let push = rscaler_api::types::ProjectPush { pieces };
+    let pieces = vec![hex::encode(rscaler_model::Piece::digest(&piece))];
+    let push = rscaler_types::ProjectPush { pieces };
     assert_eq!(client.push_project("app", &push).await.unwrap().missing, push.pieces);
     client.add_project_piece("app", piece).await.unwrap();
     assert_eq!(client.push_project("app", &push).await.unwrap().version, Some(1));

@@ -1,5 +1,5 @@
-use rscaler_raft::command::{CheckBatch, CheckReport, Command};
-use rscaler_raft::model::{Actor, FailureKind, Timestamp};
+use rscaler_command::{CheckBatch, CheckReport, Command};
+use rscaler_model::{Actor, FailureKind, Timestamp};
 use serde_json::{Value, json};
 
 use crate::support::{Fixture, name, start};

@@ -1,9 +1,9 @@
 //! The samples of nodes that were removed or have moved: who reads them, who deletes them, and their limit.
 
 use reqwest::Method;
-use rscaler_raft::command::Command;
-use rscaler_raft::level::FEATURE_LEVEL;
-use rscaler_raft::model::Actor;
+use rscaler_command::Command;
+use rscaler_model::Actor;
+use rscaler_model::level::FEATURE_LEVEL;
 use serde_json::{Value, json};
 
 use crate::support::{ADMIN, Fixture, OPERATOR, VIEWER, start};

@@ -1,7 +1,7 @@
 use futures::StreamExt;
 use reqwest::Method;
-use rscaler_api::types::{JoinToken, PeerRole};
-use rscaler_raft::network::join::JoinToken as Token;
+use rscaler_model::secrets::join_token::JoinToken as Token;
+use rscaler_types::{JoinToken, PeerRole};
 use serde_json::json;
 
 use crate::support::{ADMIN, Answer, VIEWER, start};
@@ -37,8 +37,8 @@ async fn a_join_token_is_one_of_this_control_plane() {
     assert_ne!(first.json()["token"], json!(issued.token));
 }
 
-fn jiff_now() -> rscaler_api::types::Time {
-    rscaler_api::types::Time(rscaler_raft::model::Timestamp(jiff::Timestamp::now().as_millisecond()))
+fn jiff_now() -> rscaler_types::Time {
+    rscaler_types::Time(rscaler_model::Timestamp(jiff::Timestamp::now().as_millisecond()))
 }
 
 #[tokio::test]

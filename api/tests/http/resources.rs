@@ -162,21 +162,13 @@ async fn a_patch_changes_what_it_names_and_nothing_else() {
     assert_eq!(patched.json().get("port"), None);
     // A patch keeps secret values, although they cannot be read.
     let before = fixture.handle.read(|state| {
-        state
-            .object(rscaler_raft::model::Kind::Secret, &crate::support::name("ops-key"))
-            .unwrap()
-            .spec
-            .clone()
+        state.object(rscaler_model::Kind::Secret, &crate::support::name("ops-key")).unwrap().spec.clone()
     });
     let patched =
         fixture.send(Method::PATCH, "/api/v1/secrets/ops-key", json!({"description": "of ops"})).await;
     assert_eq!((patched.status, &patched.json()["description"]), (200, &json!("of ops")));
     let after = fixture.handle.read(|state| {
-        state
-            .object(rscaler_raft::model::Kind::Secret, &crate::support::name("ops-key"))
-            .unwrap()
-            .spec
-            .clone()
+        state.object(rscaler_model::Kind::Secret, &crate::support::name("ops-key")).unwrap().spec.clone()
     });
     assert!(before == after);
     let patched =
@@ -239,8 +231,8 @@ async fn secrets_and_passwords_are_nowhere_to_be_seen() {
     }
     // The state has the value encrypted, for this object only.
     let opened = fixture.handle.read(|state| {
-        let Some(rscaler_raft::model::Spec::Secret(secret)) =
-            state.spec(rscaler_raft::model::Kind::Secret, &crate::support::name("ops-key"))
+        let Some(rscaler_model::Spec::Secret(secret)) =
+            state.spec(rscaler_model::Kind::Secret, &crate::support::name("ops-key"))
         else {
             panic!("it is there")
         };
@@ -263,8 +255,8 @@ async fn a_new_token_works_and_is_shown_once() {
     // After the token is changed, its text still works.
     let changed = fixture.put("/api/v1/tokens/ci", json!({"role": "operator", "expires": "90d"})).await;
     assert_eq!((changed.status, changed.json().get("token")), (200, None));
-    assert_eq!(fixture.client(&text).whoami().await.unwrap().role, Some(rscaler_api::types::Role::Operator));
-    fixture.client(ADMIN).delete(rscaler_api::types::Kind::Token, "ci").await.unwrap();
+    assert_eq!(fixture.client(&text).whoami().await.unwrap().role, Some(rscaler_types::Role::Operator));
+    fixture.client(ADMIN).delete(rscaler_types::Kind::Token, "ci").await.unwrap();
     assert_eq!(fixture.client(&text).whoami().await.unwrap_err().status(), Some(401));
 }
 
@@ -335,10 +327,10 @@ async fn a_password_is_checked_and_a_login_ends_with_it() {
     assert_eq!(events("logged-in").await[0]["message"], "user `ada` logged in");
     let client = fixture.client(&token);
     let me = client.whoami().await.unwrap();
-    assert_eq!((me.actor.as_str(), me.role), ("user/ada", Some(rscaler_api::types::Role::Operator)));
+    assert_eq!((me.actor.as_str(), me.role), ("user/ada", Some(rscaler_types::Role::Operator)));
     // The present role of the user counts.
     fixture.send(Method::PATCH, "/api/v1/users/ada", json!({"role": "viewer"})).await;
-    assert_eq!(client.whoami().await.unwrap().role, Some(rscaler_api::types::Role::Viewer));
+    assert_eq!(client.whoami().await.unwrap().role, Some(rscaler_types::Role::Viewer));
     // The object of a login's token can be read and changed, but it cannot be given to another user.
     let logins = fixture.get("/api/v1/tokens?selector=rscaler/login=ada").await.json();
     let path = format!("/api/v1/tokens/{}", logins["items"][0]["name"].as_str().unwrap());
@@ -399,7 +391,7 @@ async fn host_keys_are_shown_set_and_forgotten() {
     let client = fixture.client(ADMIN);
     assert!(client.host_keys("web01").await.unwrap().keys.is_empty());
     let key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ somebody@somewhere".to_string();
-    let keys = rscaler_api::types::HostKeys { keys: vec![key] };
+    let keys = rscaler_types::HostKeys { keys: vec![key] };
     let set = client.set_host_keys("web01", &keys).await.unwrap();
     assert_eq!(set.keys, ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ"]);
     assert_eq!(client.host_keys("web01").await.unwrap(), set);
@@ -452,9 +444,9 @@ async fn changes_at_the_same_time_are_all_made() {
 
 #[test]
 fn the_seed_is_yaml_of_every_kind() {
-    for kind in rscaler_api::types::Kind::ALL {
+    for kind in rscaler_types::Kind::ALL {
         let given = SEED.contains(&format!("kind: {kind}"));
-        assert_eq!(given, kind != rscaler_api::types::Kind::Token, "{kind}");
+        assert_eq!(given, kind != rscaler_types::Kind::Token, "{kind}");
     }
 }
 

@@ -2,15 +2,15 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::BoxStream;
-use rscaler_api::client::{CheckFilter, Client, ITEMS_MAX, RunFilter, TaskFilter, Trust};
 use rscaler_api::context::Limits;
-use rscaler_api::types::{
+use rscaler_client::{CheckFilter, Client, ITEMS_MAX, RunFilter, TaskFilter, Trust};
+use rscaler_command::{Command, Ending, EndingResult, Progress, TaskReport};
+use rscaler_handle::in_memory::InMemoryEngine;
+use rscaler_model::Stream as Written;
+use rscaler_model::{Actor, OutputChunk, TaskId};
+use rscaler_types::{
     ActionKind, ExecuteTrigger, Pushed, RunRequest, RunState, Sample, Stream, TaskState, Text,
 };
-use rscaler_raft::command::{Command, Ending, EndingResult, Progress, TaskReport};
-use rscaler_raft::in_memory::InMemoryEngine;
-use rscaler_raft::model::Stream as Written;
-use rscaler_raft::model::{Actor, OutputChunk, TaskId};
 use serde_json::{Value, json};
 
 use crate::support::{ADMIN, Answer, Fixture, OPERATOR, TIMEOUT, VIEWER, name, serve, start};
@@ -299,9 +299,9 @@ async fn output_is_text_by_stream_or_in_chunks() {
     assert_eq!(output.chunks[2].base64.as_deref(), Some("/w=="));
     assert_eq!(client.output(task, 2).await.unwrap().chunks.len(), 1);
     // The peer is lost: the control plane adds a line about it to the output.
-    let epoch = fixture.handle.read(|state| state.session(rscaler_raft::model::PeerId(1)).unwrap().epoch);
-    let close = Command::CloseSession { peer: rscaler_raft::model::PeerId(1), epoch, draining: false };
-    fixture.handle.submit(Actor::Peer(rscaler_raft::model::PeerId(1)), close).await.unwrap();
+    let epoch = fixture.handle.read(|state| state.session(rscaler_model::PeerId(1)).unwrap().epoch);
+    let close = Command::CloseSession { peer: rscaler_model::PeerId(1), epoch, draining: false };
+    fixture.handle.submit(Actor::Peer(rscaler_model::PeerId(1)), close).await.unwrap();
     let text = client.output_text(task, None).await.unwrap();
     let tail = String::from_utf8_lossy(&text[9..]).into_owned();
     assert!(tail.starts_with("\n[rscaler: peer solo was lost"), "{tail}");
@@ -425,10 +425,10 @@ async fn a_shutdown_ends_what_is_followed() {
 
 #[tokio::test]
 async fn checks_say_why_there_is_no_data_and_are_searched() {
-    use rscaler_api::types::Time;
-    use rscaler_raft::command::{CheckBatch, CheckReport, RowSeries, SampleBatch, SampleRow, SampleSource};
-    use rscaler_raft::model::{CheckOutput, FailureKind, Timestamp};
-    use rscaler_raft::series::SeriesKey;
+    use rscaler_command::{CheckBatch, CheckReport, RowSeries, SampleBatch, SampleRow, SampleSource};
+    use rscaler_model::{CheckOutput, FailureKind, Timestamp};
+    use rscaler_series::SeriesKey;
+    use rscaler_types::Time;
     let fixture = start().await;
     fixture.seed().await;
     let client = fixture.client(ADMIN);

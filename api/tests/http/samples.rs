@@ -1,9 +1,9 @@
 use std::time::Duration;
 
-use rscaler_api::client::{EventFilter, ITEMS_MAX};
 use rscaler_api::context::Limits;
-use rscaler_api::types::{Agg, Pushed, Sample, SampleQuery, Span, Standing, TestTrigger};
-use rscaler_raft::in_memory::InMemoryEngine;
+use rscaler_client::{EventFilter, ITEMS_MAX};
+use rscaler_handle::in_memory::InMemoryEngine;
+use rscaler_types::{Agg, Pushed, Sample, SampleQuery, Span, Standing, TestTrigger};
 
 use crate::support::{ADMIN, Answer, Fixture, OPERATOR, VIEWER, start, start_with};
 
@@ -126,7 +126,7 @@ async fn a_trigger_fires_on_written_samples_and_says_so() {
     assert_eq!((test.firings.len(), test.samples, test.truncated), (1, 4, false));
     assert_eq!(test.firings[0].recovered, None);
     // With another threshold it would not have fired.
-    let mut other = client.get::<serde_json::Value>(rscaler_api::types::Kind::Trigger, "busy").await.unwrap();
+    let mut other = client.get::<serde_json::Value>(rscaler_types::Kind::Trigger, "busy").await.unwrap();
     other["when"][0]["threshold"] = serde_json::json!(90);
     let test = client.test_trigger("busy", &TestTrigger { since: None, trigger: Some(other) }).await.unwrap();
     assert_eq!(test.firings.len(), 0);
@@ -149,8 +149,7 @@ async fn a_test_on_the_past_knows_what_came_before_and_who_never_said_anything()
     assert_eq!((test.firings.len(), test.firings[0].recovered), (1, None));
     assert!((5..=7).contains(&test.samples), "{} samples in a minute", test.samples);
     // web02 has never sent a sample.
-    let mut silent =
-        client.get::<serde_json::Value>(rscaler_api::types::Kind::Trigger, "busy").await.unwrap();
+    let mut silent = client.get::<serde_json::Value>(rscaler_types::Kind::Trigger, "busy").await.unwrap();
     silent["no_data"] = serde_json::json!({"fire_after": "1m"});
     silent["per"] = "node".into();
     let asked = TestTrigger { since: Some(Span::secs(300)), trigger: Some(silent) };

@@ -1,9 +1,9 @@
 use std::sync::Arc;
 
 use rscaler_api::Context;
-use rscaler_api::client::{Client, Error, Trust};
 use rscaler_api::context::Limits;
 use rscaler_api::server::{Certificate, Server, server_config};
+use rscaler_client::{Client, Error, Trust};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
@@ -52,7 +52,7 @@ async fn a_peers_own_certificate_is_trusted_by_its_file() {
 
 #[tokio::test]
 async fn a_certificate_is_trusted_by_its_fingerprint() {
-    use rscaler_api::client::{fingerprint_text, parse_fingerprint};
+    use rscaler_client::{fingerprint_text, parse_fingerprint};
 
     let fixture = start().await;
     let certificate = own();

@@ -3,9 +3,9 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use reqwest::Method;
-use rscaler_api::client::{Client, Trust, WatchEvent, WatchStream};
 use rscaler_api::context::Limits;
-use rscaler_api::types::{Changes, RunRequest, Text};
+use rscaler_client::{Client, Trust, WatchEvent, WatchStream};
+use rscaler_types::{Changes, RunRequest, Text};
 use serde_json::json;
 
 use crate::support::{ADMIN, Fixture, OPERATOR, TIMEOUT, VIEWER, serve, start};

@@ -8,8 +8,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use rscaler_raft::state::workload::{Fleet, apply_all};
-use rscaler_raft::work::count_rows;
+use rscaler_state::workload::{Fleet, apply_all};
+use rscaler_util::work::count_rows;
 
 /// The allocator of the rscaler binary.
 #[global_allocator]

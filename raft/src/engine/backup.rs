@@ -11,9 +11,9 @@ use std::io::{self, Read};
 
 use serde::{Deserialize, Serialize};
 
-use crate::codec::{self, FormatKind};
-use crate::identity::ControlPlaneId;
-use crate::store::{BlockKey, Error as StoreError, ExportedPart, Manifest, SnapshotHandle};
+use crate::engine::identity::ControlPlaneId;
+use crate::engine::store::{BlockKey, Error as StoreError, ExportedPart, Manifest, SnapshotHandle};
+use rscaler_codec::FormatKind;
 
 /// The schema that this version writes.
 const SCHEMA: u16 = 6;
@@ -57,7 +57,7 @@ pub enum Error {
     Io(#[from] io::Error),
     /// A piece is damaged, or has another version of the format.
     #[error("the backup can't be decoded")]
-    Format(#[from] codec::Error),
+    Format(#[from] rscaler_codec::Error),
     /// The file does not begin like a backup.
     #[error("this is not a backup")]
     Other,
@@ -69,8 +69,8 @@ pub enum Error {
     Store(#[from] StoreError),
 }
 
-fn encode(piece: &Piece) -> Result<Vec<u8>, codec::Error> {
-    let sealed = codec::encode(FormatKind::Backup, SCHEMA, piece)?;
+fn encode(piece: &Piece) -> Result<Vec<u8>, rscaler_codec::Error> {
+    let sealed = rscaler_codec::encode(FormatKind::Backup, SCHEMA, piece)?;
     let mut out = u32::try_from(sealed.len()).unwrap_or(u32::MAX).to_le_bytes().to_vec();
     out.extend_from_slice(&sealed);
     Ok(out)
@@ -129,7 +129,7 @@ impl<R: Read> Reader<R> {
     ) -> Result<(Reader<R>, ControlPlaneId, Vec<u8>), Error> {
         let mut reader = Reader { source, schema, read: 0 };
         let first = reader.next_piece().map_err(|error| match error {
-            Error::Broken(_) | Error::Format(codec::Error::Corrupt { .. }) => Error::Other,
+            Error::Broken(_) | Error::Format(rscaler_codec::Error::Corrupt { .. }) => Error::Other,
             other => other,
         });
         match first? {
@@ -160,13 +160,13 @@ impl<R: Read> Reader<R> {
         let mut length = [0; 4];
         self.source.read_exact(&mut length).map_err(cut)?;
         let length = u32::from_le_bytes(length) as usize;
-        if length > codec::BYTES_MAX + codec::HEADER_BYTES {
+        if length > rscaler_codec::BYTES_MAX + rscaler_codec::HEADER_BYTES {
             return Err(Error::Broken("a piece is longer than the format allows"));
         }
         let mut bytes = vec![0; length];
         self.source.read_exact(&mut bytes).map_err(cut)?;
         self.read += 1;
-        Ok(codec::decode(FormatKind::Backup, self.schema, &bytes)?)
+        Ok(rscaler_codec::decode(FormatKind::Backup, self.schema, &bytes)?)
     }
 }
 
@@ -185,7 +185,7 @@ mod tests {
 
     #[test]
     fn a_backup_of_an_older_format_is_told_from_damage() {
-        let header = codec::encode(FormatKind::Backup, 1, &Piece::End { pieces: 0 }).unwrap();
+        let header = rscaler_codec::encode(FormatKind::Backup, 1, &Piece::End { pieces: 0 }).unwrap();
         let file = [&u32::try_from(header.len()).unwrap().to_le_bytes()[..], &header].concat();
         let Err(Error::Format(error)) = Reader::begin(&*file) else { panic!("it is older") };
         let said = error.to_string();

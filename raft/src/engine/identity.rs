@@ -8,7 +8,7 @@
 //! DIR/tls/peer.key  this peer's private key, by which the others recognise it, mode 0600
 //! ```
 //!
-//! The log, checkpoints and blocks of samples are in the same directory. They belong to [`crate::store`].
+//! The log, checkpoints and blocks of samples are in the same directory. They belong to [`crate::engine::store`].
 
 use std::fmt;
 use std::fs::{self, File, OpenOptions, TryLockError};
@@ -19,10 +19,11 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::codec::{self, FormatKind};
-use crate::durable;
-use crate::model::{Neighbour, PeerId};
-use crate::secrets::{self, Keyring, SecretBytes};
+use rscaler_codec::FormatKind;
+use rscaler_model::secrets;
+use rscaler_model::secrets::{Keyring, SecretBytes};
+use rscaler_model::{Neighbour, PeerId};
+use rscaler_util::durable;
 
 /// The format of the identity file. This file is read before any other, so it is raised only with a conversion of the whole
 /// directory. Formats that the store converts by itself have the version of the checkpoint instead.
@@ -60,7 +61,7 @@ pub enum Error {
         path: PathBuf,
         /// The error of the decoder.
         #[source]
-        source: codec::Error,
+        source: rscaler_codec::Error,
     },
     /// A required file does not exist.
     #[error(
@@ -191,7 +192,7 @@ impl DataDir {
     pub fn identity(&self) -> Result<Option<Identity>, Error> {
         let path = self.path.join(IDENTITY_FILE);
         let Some(bytes) = read(&path)? else { return Ok(None) };
-        codec::decode(FormatKind::Identity, IDENTITY_SCHEMA, &bytes)
+        rscaler_codec::decode(FormatKind::Identity, IDENTITY_SCHEMA, &bytes)
             .map(Some)
             .map_err(|source| Error::Format { path, source })
     }
@@ -203,7 +204,7 @@ impl DataDir {
     /// [`Error::Io`].
     pub fn save_identity(&self, identity: &Identity) -> Result<(), Error> {
         let path = self.path.join(IDENTITY_FILE);
-        let bytes = codec::encode(FormatKind::Identity, IDENTITY_SCHEMA, identity)
+        let bytes = rscaler_codec::encode(FormatKind::Identity, IDENTITY_SCHEMA, identity)
             .map_err(|source| Error::Format { path: path.clone(), source })?;
         write(&path, &bytes)
     }
@@ -234,7 +235,7 @@ impl DataDir {
     /// [`Error::Io`].
     pub fn neighbours(&self) -> Result<Vec<Neighbour>, Error> {
         let bytes = read(&self.path.join("neighbours"))?.unwrap_or_default();
-        Ok(codec::decode(FormatKind::Identity, NEIGHBOURS_SCHEMA, &bytes).unwrap_or_default())
+        Ok(rscaler_codec::decode(FormatKind::Identity, NEIGHBOURS_SCHEMA, &bytes).unwrap_or_default())
     }
 
     /// Saves who the other peers are.
@@ -243,7 +244,7 @@ impl DataDir {
     /// [`Error::Io`].
     pub fn save_neighbours(&self, neighbours: &[Neighbour]) -> Result<(), Error> {
         let path = self.path.join("neighbours");
-        let bytes = codec::encode(FormatKind::Identity, NEIGHBOURS_SCHEMA, neighbours)
+        let bytes = rscaler_codec::encode(FormatKind::Identity, NEIGHBOURS_SCHEMA, neighbours)
             .map_err(|source| Error::Format { path: path.clone(), source })?;
         write(&path, &bytes)
     }
@@ -257,7 +258,7 @@ impl DataDir {
         let text = read(&path)?.ok_or_else(|| Error::Missing { path: path.clone() })?;
         pem::decode(&text).map(SecretBytes::new).ok_or_else(|| Error::Format {
             path,
-            source: codec::Error::Corrupt {
+            source: rscaler_codec::Error::Corrupt {
                 what: "the file".to_string(),
                 detail: "it is not a private key in PEM".to_string(),
             },
@@ -313,7 +314,7 @@ mod pem {
     }
 }
 
-/// Fuzz target for [`crate::fuzz`]: decodes text that may be PEM.
+/// Fuzz target for [`crate::testing::fuzz`]: decodes text that may be PEM.
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) fn fuzz_pem(data: &[u8]) {
     if let Some(der) = pem::decode(data) {
@@ -362,7 +363,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     use super::*;
-    use crate::model::Fingerprint;
+    use rscaler_model::Fingerprint;
 
     fn identity() -> Identity {
         Identity {
@@ -424,21 +425,27 @@ mod tests {
     fn another_version_of_the_format_and_damage_are_told_apart() {
         let dir = tempfile::tempdir().unwrap();
         let data = DataDir::open(dir.path()).unwrap();
-        let newer = codec::encode(FormatKind::Identity, IDENTITY_SCHEMA + 1, &identity()).unwrap();
+        let newer = rscaler_codec::encode(FormatKind::Identity, IDENTITY_SCHEMA + 1, &identity()).unwrap();
         fs::write(dir.path().join("identity"), &newer).unwrap();
         assert!(matches!(
             data.identity(),
-            Err(Error::Format { source: codec::Error::UnknownSchema { known: IDENTITY_SCHEMA, .. }, .. })
+            Err(Error::Format {
+                source: rscaler_codec::Error::UnknownSchema { known: IDENTITY_SCHEMA, .. },
+                ..
+            })
         ));
-        let older = codec::encode(FormatKind::Identity, 1, &identity()).unwrap();
+        let older = rscaler_codec::encode(FormatKind::Identity, 1, &identity()).unwrap();
         fs::write(dir.path().join("identity"), older).unwrap();
         let Err(Error::Format { source, .. }) = data.identity() else { panic!("it is older") };
         assert!(
-            matches!(source, codec::Error::UnknownSchema { found: 1, known: IDENTITY_SCHEMA, .. }),
+            matches!(source, rscaler_codec::Error::UnknownSchema { found: 1, known: IDENTITY_SCHEMA, .. }),
             "{source}"
         );
         fs::write(dir.path().join("identity"), &newer[..20]).unwrap();
-        assert!(matches!(data.identity(), Err(Error::Format { source: codec::Error::Corrupt { .. }, .. })));
+        assert!(matches!(
+            data.identity(),
+            Err(Error::Format { source: rscaler_codec::Error::Corrupt { .. }, .. })
+        ));
         fs::write(dir.path().join("tls/peer.key"), "hello").unwrap();
         assert!(matches!(data.private_key(), Err(Error::Format { .. })));
     }

@@ -9,16 +9,16 @@ use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::submit;
-use crate::command::{Command, Outcome, Reply};
-use crate::consensus::{Admission, RaftEngine};
-use crate::engine::{Engine, EngineError};
-use crate::identity::ControlPlaneId;
-use crate::model::{JoinToken, Neighbour, PeerId};
-use crate::network::join;
-use crate::network::message::{Failure, FailureCode, Join, Joined};
-use crate::secrets::{SecretBytes, SharedKeyring};
-use crate::shared_state::SharedState;
-use crate::state::State;
+use crate::engine::consensus::{Admission, RaftEngine};
+use crate::engine::identity::ControlPlaneId;
+use crate::engine::network::message::{Failure, FailureCode, Join, Joined};
+use rscaler_command::{Command, Outcome, Reply};
+use rscaler_handle::shared_state::SharedState;
+use rscaler_handle::{Engine, EngineError};
+use rscaler_model::secrets::join_token;
+use rscaler_model::secrets::{SecretBytes, SharedKeyring};
+use rscaler_model::{JoinToken, Neighbour, PeerId};
+use rscaler_state::State;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -53,7 +53,7 @@ impl Admission for Admitter {
     ) -> BoxFuture<'static, Result<[u8; 32], Failure>> {
         async move {
             let sealed = self.look_up(&token).await?.proof.clone();
-            join::prove(&self.keyring.now(), &token, &sealed, &binding)
+            join_token::prove(&self.keyring.now(), &token, &sealed, &binding)
                 .map_err(|error| refused(error.to_string()))
         }
         .boxed()
@@ -79,7 +79,7 @@ impl Admission for Admitter {
 
 impl Admitter {
     async fn decide(&self, join: Join) -> Result<Joined, Failure> {
-        let token = join::hash_secret(&join.secret);
+        let token = join_token::hash_secret(&join.secret);
         self.look_up(&token).await?;
         // It needs no request id: applying it twice gives the same answer.
         let command = Command::AdmitPeer {

@@ -3,11 +3,11 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::consensus::RaftEngine;
-use crate::engine::{Engine, EngineError};
-use crate::identity::ControlPlaneId;
-use crate::shared_state::SharedState;
-use crate::store::{SnapshotHandle, Store};
+use crate::engine::consensus::RaftEngine;
+use crate::engine::identity::ControlPlaneId;
+use crate::engine::store::{SnapshotHandle, Store};
+use rscaler_handle::shared_state::SharedState;
+use rscaler_handle::{Engine, EngineError};
 
 /// How long it may take to create a snapshot for a backup.
 const BACKUP_TIMEOUT: Duration = Duration::from_secs(60);
@@ -49,12 +49,14 @@ impl Backups {
     /// The bytes of a backup of `snapshot`, piece by piece. Each step reads from disk.
     ///
     /// # Errors
-    /// [`crate::backup::Error`].
+    /// [`crate::engine::backup::Error`].
     pub fn pieces(
         &self,
         snapshot: &SnapshotHandle,
-    ) -> Result<impl Iterator<Item = Result<Vec<u8>, crate::backup::Error>> + use<>, crate::backup::Error>
-    {
-        crate::backup::pieces(self.control_plane, snapshot)
+    ) -> Result<
+        impl Iterator<Item = Result<Vec<u8>, crate::engine::backup::Error>> + use<>,
+        crate::engine::backup::Error,
+    > {
+        crate::engine::backup::pieces(self.control_plane, snapshot)
     }
 }

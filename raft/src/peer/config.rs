@@ -1,10 +1,10 @@
 use std::path::PathBuf;
 
-use crate::consensus::{Timers, UpkeepConfig};
-use crate::level::FEATURE_LEVEL;
-use crate::limits;
-use crate::network::server::Limits;
-use crate::store::SpaceWatch;
+use crate::engine::consensus::{Timers, UpkeepConfig};
+use crate::engine::network::server::Limits;
+use crate::engine::store::SpaceWatch;
+use rscaler_model::level::FEATURE_LEVEL;
+use rscaler_state::limits;
 
 /// The configuration of a peer.
 #[derive(Clone, Debug)]

@@ -1,8 +1,9 @@
 use std::net::SocketAddr;
 
-use crate::model::PeerId;
-use crate::network::{certificate, join, tls};
-use crate::{backup, consensus, identity, secrets, store};
+use crate::engine::network::{certificate, join, tls};
+use crate::engine::{backup, consensus, identity, store};
+use rscaler_model::PeerId;
+use rscaler_model::secrets;
 
 /// Why a peer can't start.
 #[derive(Debug, thiserror::Error)]

@@ -10,10 +10,10 @@ use tracing::{info, warn};
 
 use super::loops::{LoopContext, RETRY_PAUSE, TIMEOUT, peers_change};
 use super::submit;
-use crate::command::Command;
-use crate::engine::Engine;
-use crate::model::PeerId;
-use crate::secrets::Keyring;
+use rscaler_command::Command;
+use rscaler_handle::Engine;
+use rscaler_model::PeerId;
+use rscaler_model::secrets::Keyring;
 
 /// How often the keys are checked, in addition to each change.
 const LOOK_INTERVAL: Duration = Duration::from_secs(10);

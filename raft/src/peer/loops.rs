@@ -12,21 +12,23 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, info, warn};
 
-use super::{Stopped, payload, submit, wall_clock};
-use crate::command::Command;
-use crate::consensus::{Comparison, Digest, RaftEngine};
-use crate::engine::Engine;
-use crate::identity::{DataDir, Identity, Origin};
-use crate::model::{Fingerprint, LogPosition, PeerId};
-use crate::network::acknowledged::Logs;
-use crate::network::known_peers::KnownPeers;
-use crate::network::tls::Tls;
-use crate::secrets::SharedKeyring;
-use crate::shared_state::{Committed, SharedState};
-use crate::state::{Notice, State};
-use crate::store::wal::Wal;
-use crate::store::{Failure, Fatal, SpaceWatch, free_bytes};
-use crate::{durable, wakeups};
+use super::{Stopped, payload, submit};
+use crate::engine::consensus::{Comparison, Digest, RaftEngine};
+use crate::engine::identity::{DataDir, Identity, Origin};
+use crate::engine::network::acknowledged::Logs;
+use crate::engine::network::known_peers::KnownPeers;
+use crate::engine::network::tls::Tls;
+use crate::engine::store::wal::Wal;
+use crate::engine::store::{Failure, Fatal, SpaceWatch, free_bytes};
+use crate::engine::wakeups;
+use rscaler_command::Command;
+use rscaler_handle::Engine;
+use rscaler_handle::shared_state::{Committed, SharedState};
+use rscaler_handle::wall_clock;
+use rscaler_model::secrets::SharedKeyring;
+use rscaler_model::{Fingerprint, LogPosition, PeerId};
+use rscaler_state::{Notice, State};
+use rscaler_util::durable;
 
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
 /// How long a peer must have worked with a majority before it doubts a single peer that says that it was removed.
@@ -405,10 +407,11 @@ pub(super) async fn peers_change(committed: &mut broadcast::Receiver<Committed>)
 mod tests {
     #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
     use super::*;
-    use crate::model::PeerRole;
+    use crate::engine::store;
+    use crate::engine::store::{BlockKey, ExportedPart, SnapshotHandle};
     use crate::peer::{Peer, PeerConfig};
-    use crate::series::{self, Agg, Limits, Query, Selector};
-    use crate::store::{self, BlockKey, ExportedPart, SnapshotHandle};
+    use rscaler_model::PeerRole;
+    use rscaler_series::{Agg, Limits, Query, Selector};
 
     async fn until(what: &str, mut look: impl FnMut() -> bool) {
         let deadline = Instant::now() + Duration::from_secs(30);
@@ -436,7 +439,7 @@ mod tests {
     }
 
     async fn fill(peer: &Peer) {
-        for command in crate::consensus::blocks_worth_of_samples() {
+        for command in crate::engine::consensus::blocks_worth_of_samples() {
             submit(&peer.consensus, None, command, Instant::now() + TIMEOUT).await.unwrap().unwrap();
         }
         until("blocks", || blocks(peer) > 2).await;
@@ -447,11 +450,11 @@ mod tests {
         Peer::join(config(dir, "p2"), &token, first.addr()).await.unwrap()
     }
 
-    fn samples(peer: &Peer) -> Result<usize, series::Error> {
+    fn samples(peer: &Peer) -> Result<usize, rscaler_series::Error> {
         let selector = Selector { counter: "load".to_string(), ..Selector::default() };
         let query = Query { selector, from: 0, to: 1 << 46, step: None, agg: Agg::Last, across: None };
         let plan = peer.replica().read(|state| state.series().plan(&query, &Limits::default()))?;
-        Ok(series::execute(&plan, peer.blocks())?.rows.iter().map(|row| row.points.len()).sum())
+        Ok(rscaler_series::execute(&plan, peer.blocks())?.rows.iter().map(|row| row.points.len()).sum())
     }
 
     #[tokio::test(flavor = "multi_thread")]

@@ -14,15 +14,16 @@ use tracing::info;
 
 use super::start::open_store;
 use super::{Error, legacy};
-use crate::codec::{self, FormatKind};
-use crate::command::{Command, Proposal};
-use crate::consensus::read_state;
-use crate::identity::{DataDir, Identity};
-use crate::model::{Actor, LogPosition, Peer, PeerId, PeerRole, Timestamp};
-use crate::payload::Payload;
-use crate::state::State;
-use crate::store::wal::{Expected, Record, Vote, Wal};
-use crate::store::{self, Fatal, MembershipRecord, Opened, Store};
+use crate::engine::consensus::read_state;
+use crate::engine::identity::{DataDir, Identity};
+use crate::engine::store;
+use crate::engine::store::wal::{Expected, Record, Vote, Wal};
+use crate::engine::store::{Fatal, MembershipRecord, Opened, Store};
+use rscaler_codec::FormatKind;
+use rscaler_command::payload::Payload;
+use rscaler_command::{Command, Proposal};
+use rscaler_model::{Actor, LogPosition, Peer, PeerId, PeerRole, Timestamp};
+use rscaler_state::State;
 
 /// How many bytes of the log are read at a time.
 const READ_BYTES_MAX: usize = 1 << 20;
@@ -159,13 +160,16 @@ impl StoppedPeer {
         };
         let membership =
             MembershipRecord { voters: vec![[own.0].into()], peers: [(own.0, row.peer_addr.clone())].into() };
-        let membership = codec::encode(FormatKind::Log, 1, &membership).map_err(store::Error::from)?;
+        let membership =
+            rscaler_codec::encode(FormatKind::Log, 1, &membership).map_err(store::Error::from)?;
         let mut records = vec![Record::Membership(membership.into())];
         let others = survivor.peers.iter().map(|(peer, _)| *peer).filter(|peer| *peer != own);
         let vote = Command::SetPeerRole { peer: own, role: PeerRole::Voter };
         // The others may have told it of keys whose entries it lacks.
-        let alone =
-            Command::GoOnAlone { newest_key: self.data.keyring()?.newest(), wall: super::wall_clock() };
+        let alone = Command::GoOnAlone {
+            newest_key: self.data.keyring()?.newest(),
+            wall: rscaler_handle::wall_clock(),
+        };
         for command in [alone, vote].into_iter().chain(others.map(Command::RemovePeer)) {
             let proposal = Proposal { request: None, origin: Actor::System.into(), command };
             records.push(Record::Normal(Payload::encode(&proposal).map_err(store::Error::from)?.0));

@@ -12,18 +12,18 @@ use tracing::info;
 
 use super::start::open_store;
 use super::{Error, PeerConfig, PeerSetup, legacy};
-use crate::backup::{self, Piece};
-use crate::codec;
-use crate::consensus::read_state;
-use crate::identity::{ControlPlaneId, Identity, Origin};
-use crate::model::{self, Fingerprint, Kind, LogPosition, PeerId, PeerRole};
-use crate::network::certificate;
-use crate::secrets::Keyring;
-use crate::state::State;
-use crate::store::wal::Expected;
-use crate::store::{
+use crate::engine::backup;
+use crate::engine::backup::Piece;
+use crate::engine::consensus::read_state;
+use crate::engine::identity::{ControlPlaneId, Identity, Origin};
+use crate::engine::network::certificate;
+use crate::engine::store::wal::Expected;
+use crate::engine::store::{
     Applied, BlockKey, Changes, Fatal, Incoming, MembershipRecord, Opened, Store, StoredMembership, Wanted,
 };
+use rscaler_model::secrets::Keyring;
+use rscaler_model::{Fingerprint, Kind, LogPosition, PeerId, PeerRole};
+use rscaler_state::State;
 
 /// How many blocks are requested at a time.
 const BLOCKS_LISTED_MAX: usize = 256;
@@ -34,7 +34,7 @@ const PIECES_AHEAD: usize = 4;
 ///
 /// # Errors
 /// Those of [`Keyring::decode`].
-pub fn read_keyring(bytes: &[u8]) -> Result<Keyring, codec::Error> {
+pub fn read_keyring(bytes: &[u8]) -> Result<Keyring, rscaler_codec::Error> {
     Keyring::decode(bytes).or_else(|error| legacy::read_keyring(bytes).ok_or(error))
 }
 
@@ -107,7 +107,7 @@ async fn restore_into(
 async fn peek(mut source: Box<dyn Read + Send>) -> Result<(Vec<u8>, Box<dyn Read + Send>), Error> {
     let peeked = tokio::task::spawn_blocking(move || {
         let mut beginning = Vec::new();
-        source.by_ref().take(codec::HEADER_BYTES as u64).read_to_end(&mut beginning)?;
+        source.by_ref().take(rscaler_codec::HEADER_BYTES as u64).read_to_end(&mut beginning)?;
         Ok((beginning.clone(), Box::new(Cursor::new(beginning).chain(source)) as Box<dyn Read + Send>))
     });
     peeked.await.map_err(|error| Error::Founding(error.to_string()))?.map_err(Error::Backup)
@@ -154,7 +154,7 @@ async fn receive(store: &Store, source: impl Read + Send + 'static) -> Result<St
 
 /// What the thread that reads the backup sends.
 enum Received {
-    Manifest(Box<crate::store::Manifest>),
+    Manifest(Box<crate::engine::store::Manifest>),
     Part(Piece),
 }
 
@@ -199,13 +199,13 @@ async fn save_first_state(
     newest_key: u32,
 ) -> Result<PeerId, Error> {
     let index = store.checkpointed().borrow().saturating_sub(1);
-    let founder = model::Peer {
+    let founder = rscaler_model::Peer {
         name: setup.config.name.clone(),
         peer_addr: setup.addr.clone(),
         api_url: setup.config.api_url.clone(),
         role: PeerRole::Voter,
         key,
-        joined: super::wall_clock(),
+        joined: rscaler_handle::wall_clock(),
         newest_key,
         feature_level: setup.config.feature_level,
     };

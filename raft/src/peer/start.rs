@@ -11,20 +11,22 @@ use tracing::warn;
 
 use super::admission::Admitter;
 use super::{Error, Peer, PeerSetup, loops};
-use crate::consensus::{
+use crate::engine::consensus::{
     Applier, LogStore, PeerService, RaftEngine, RaftParts, RaftRuntime, Snapshots, Upkeep,
 };
-use crate::identity::{DataDir, Identity, Origin};
-use crate::model::Neighbour;
-use crate::network::certificate;
-use crate::network::client::{Dialer, Lane};
-use crate::network::known_peers::{Keys, KnownPeers};
-use crate::network::links::Links;
-use crate::network::server::Server;
-use crate::network::tls::Tls;
-use crate::secrets::{self, SharedKeyring};
-use crate::store::wal::{Expected, Wal, WalConfig};
-use crate::store::{self, Fatal, Opened, SpaceWatch, Store, StoreConfig};
+use crate::engine::identity::{DataDir, Identity, Origin};
+use crate::engine::network::certificate;
+use crate::engine::network::client::{Dialer, Lane};
+use crate::engine::network::known_peers::{Keys, KnownPeers};
+use crate::engine::network::links::Links;
+use crate::engine::network::server::Server;
+use crate::engine::network::tls::Tls;
+use crate::engine::store;
+use crate::engine::store::wal::{Expected, Wal, WalConfig};
+use crate::engine::store::{Fatal, Opened, SpaceWatch, Store, StoreConfig};
+use rscaler_model::Neighbour;
+use rscaler_model::secrets;
+use rscaler_model::secrets::SharedKeyring;
 
 /// How long to ask other peers for a snapshot if this one can't start without it.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
@@ -193,7 +195,7 @@ async fn trigger_snapshot(consensus: Arc<RaftEngine>) {
 /// of entries, no matter how large they are.
 async fn limit_log(consensus: Arc<RaftEngine>, wal: Arc<Wal>, store: Store, bytes_max: u64) {
     loop {
-        crate::wakeups::next(LOG_PAUSE).await;
+        crate::engine::wakeups::next(LOG_PAUSE).await;
         let snapshot = store.current_snapshot().map_or(0, |snapshot| snapshot.manifest().id());
         let on_all_peers = snapshot.min(consensus.acknowledged_by_all());
         if let Some(surplus) = wal.surplus(snapshot, bytes_max).max(wal.surplus(on_all_peers, 0)) {

@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use rscaler_raft::command::{
+use rscaler_command::{
     Change, Collected, Command, Expect, Reply, RowSeries, SampleBatch, SampleRow, SampleSource,
 };
-use rscaler_raft::consensus::Timers;
-use rscaler_raft::handle::{Handle, SubmitError};
-use rscaler_raft::model::{Actor, Cluster, File, Kind, Name, PeerId, SeriesId, Spec};
+use rscaler_handle::{Handle, SubmitError};
+use rscaler_model::{Actor, Cluster, File, Kind, Name, PeerId, SeriesId, Spec};
+use rscaler_raft::engine::consensus::Timers;
 use tokio::time::Instant;
 
 use crate::fleet::{Fleet, TIMEOUT, propose, put, wait_for};

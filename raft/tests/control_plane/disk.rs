@@ -1,8 +1,8 @@
 use std::time::Duration;
 
-use rscaler_raft::command::{Change, Command, Expect};
-use rscaler_raft::handle::EngineError;
-use rscaler_raft::model::{File, Name, Spec};
+use rscaler_command::{Change, Command, Expect};
+use rscaler_handle::EngineError;
+use rscaler_model::{File, Name, Spec};
 
 use crate::fleet::{Fleet, propose, wait_for};
 

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use rscaler_raft::command::{Change, Command, Expect, Proposal, Reply};
-use rscaler_raft::consensus::UpkeepConfig;
-use rscaler_raft::handle::{Engine, EngineError, Member};
-use rscaler_raft::identity;
-use rscaler_raft::model::{Actor, Cluster, Kind, Name, PeerId, PeerRole, RequestId, Spec};
-use rscaler_raft::payload::Payload;
+use rscaler_command::payload::Payload;
+use rscaler_command::{Change, Command, Expect, Proposal, Reply};
+use rscaler_handle::{Engine, EngineError, Member};
+use rscaler_model::{Actor, Cluster, Kind, Name, PeerId, PeerRole, RequestId, Spec};
+use rscaler_raft::engine::consensus::UpkeepConfig;
+use rscaler_raft::engine::identity;
 use rscaler_raft::peer::{Error, Peer, PeerConfig};
 use tempfile::TempDir;
 use tokio::time::Instant;

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rscaler_raft::codec::size_plain;
-use rscaler_raft::command::{
+use rscaler_codec::size_plain;
+use rscaler_command::{
     Change, Command, Expect, Outcome, Progress, Proposal, RejectionKind, Reply, TaskReport,
 };
-use rscaler_raft::limits;
-use rscaler_raft::model::*;
+use rscaler_model::*;
 use rscaler_raft::peer::{Peer, restore};
-use rscaler_raft::state::State;
+use rscaler_state::State;
+use rscaler_state::limits;
 
 use crate::fleet::{Fleet, propose, wait_for};
 
@@ -240,7 +240,7 @@ fn largest(kind: Kind, more: usize) -> Spec {
             from: Timestamp(1),
             to: Timestamp(2),
             reason: "r".repeat(1024 + more),
-            only: Some(rscaler_raft::model::WindowPart::Steps),
+            only: Some(rscaler_model::WindowPart::Steps),
         }),
     }
 }

@@ -12,23 +12,27 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use fleet::{Fleet, GRACE, TIMEOUT, forgetful, has_now, propose, propose_to, propose_within, put, wait_for};
-use rscaler_raft::command::{Change, Command, Expect, Outcome, Proposal, RejectionKind};
-use rscaler_raft::handle::EngineError;
-use rscaler_raft::identity::{self, DataDir};
-use rscaler_raft::level::FEATURE_LEVEL;
-use rscaler_raft::model::{
+use rscaler_command::payload::Payload;
+use rscaler_command::{Change, Command, Expect, Outcome, Proposal, RejectionKind};
+use rscaler_handle::EngineError;
+use rscaler_model::level::FEATURE_LEVEL;
+use rscaler_model::secrets::join_token;
+use rscaler_model::secrets::join_token::JoinToken;
+use rscaler_model::secrets::{Keyring, SecretBytes};
+use rscaler_model::{
     Actor, Fingerprint, Name, Neighbour, PeerId, PeerRole, RequestId, Secret, Spec, Timestamp,
 };
-use rscaler_raft::network::certificate;
-use rscaler_raft::network::client::{CallError, Dialer, Lane, Link};
-use rscaler_raft::network::frame::GROUP;
-use rscaler_raft::network::join::{self, Applicant, JoinToken};
-use rscaler_raft::network::known_peers::{Keys, KnownPeers};
-use rscaler_raft::network::message::Ping;
-use rscaler_raft::network::tls::Tls;
-use rscaler_raft::payload::Payload;
+use rscaler_raft::engine::identity;
+use rscaler_raft::engine::identity::DataDir;
+use rscaler_raft::engine::network::certificate;
+use rscaler_raft::engine::network::client::{CallError, Dialer, Lane, Link};
+use rscaler_raft::engine::network::frame::GROUP;
+use rscaler_raft::engine::network::join;
+use rscaler_raft::engine::network::join::Applicant;
+use rscaler_raft::engine::network::known_peers::{Keys, KnownPeers};
+use rscaler_raft::engine::network::message::Ping;
+use rscaler_raft::engine::network::tls::Tls;
 use rscaler_raft::peer::{Error, Peer, Stopped, recover, restore, survey};
-use rscaler_raft::secrets::{Keyring, SecretBytes};
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -586,7 +590,7 @@ async fn a_restore_is_refused_with_another_keyring_can_be_repeated_and_never_sta
     assert!(refused.to_string().contains("use an empty data directory"), "{refused}");
     assert!(dir.join("log").exists(), "it deletes only what it has made");
 
-    let unknown = rscaler_raft::network::join::JoinToken::generate().unwrap();
+    let unknown = join_token::JoinToken::generate().unwrap();
     assert!(Peer::join(fleet.config(9), &unknown, fleet.peer(1).addr()).await.is_err());
     restore(fleet.config(9), &fleet.peer(1).keyring(), std::io::Cursor::new(backup)).await.unwrap();
     std::fs::remove_file(fleet.dir(9).join("identity")).unwrap();

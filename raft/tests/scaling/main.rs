@@ -1,5 +1,5 @@
 //! Random histories of load, with nodes that take their time to start and sometimes fail. In all of them the decisions of
-//! [`rscaler_raft::decide::scale`] keep their promises, and they are compared with the documented rules of other autoscalers.
+//! [`rscaler_decide::scale`] keep their promises, and they are compared with the documented rules of other autoscalers.
 //! rscaler decides at each sample, every ten seconds; the others see one value a minute.
 //!
 //! `HISTORIES=100000 cargo test --release --package rscaler-raft --test scaling -- --nocapture` runs more histories and prints the comparison.
@@ -13,8 +13,9 @@ use std::time::Duration;
 
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
-use rscaler_raft::decide::scale::{self, Situation};
-use rscaler_raft::model::{Aggregate, Name, Scaling, ScalingMeasure, ScalingPolicy, ScalingRule, Timestamp};
+use rscaler_decide::scale;
+use rscaler_decide::scale::Situation;
+use rscaler_model::{Aggregate, Name, Scaling, ScalingMeasure, ScalingPolicy, ScalingRule, Timestamp};
 
 use others::{Aws, Nomad};
 

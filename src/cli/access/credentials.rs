@@ -4,17 +4,17 @@
 use std::io::{IsTerminal, Read};
 
 use clap::{Args, Subcommand, ValueEnum};
-use rscaler_api::client::{Client, ITEMS_MAX};
-use rscaler_api::types::{self, Expiry, GivenRights, Grant, Kind, Labels, Name, Resource, Token, User};
+use rscaler_client::{Client, ITEMS_MAX};
+use rscaler_types::{Expiry, GivenRights, Grant, Kind, Labels, Name, Resource, Token, User};
 use serde_json::{Value, json};
 
-use crate::cli::complete;
-use crate::cli::confirm;
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output;
-use crate::cli::output::{Column, Format, ago, cell, field, moment};
-use crate::cli::values;
+use crate::complete;
+use crate::confirm;
+use crate::failure::{Done, Failure};
+use crate::output;
+use crate::output::{Column, Format, ago, cell, field, moment};
 use crate::prompt;
+use crate::values;
 
 /// What somebody may do.
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -27,19 +27,19 @@ pub(crate) enum Role {
     Admin,
 }
 
-impl From<Role> for types::Role {
-    fn from(role: Role) -> types::Role {
+impl From<Role> for rscaler_types::Role {
+    fn from(role: Role) -> rscaler_types::Role {
         match role {
-            Role::Viewer => types::Role::Viewer,
-            Role::Operator => types::Role::Operator,
-            Role::Admin => types::Role::Admin,
+            Role::Viewer => rscaler_types::Role::Viewer,
+            Role::Operator => rscaler_types::Role::Operator,
+            Role::Admin => rscaler_types::Role::Admin,
         }
     }
 }
 
 /// The rights of a new user or token. Documents can say more.
 #[derive(Args, Debug)]
-pub(crate) struct RightsArgs {
+pub struct RightsArgs {
     /// The role in the whole control plane
     #[arg(long, value_enum, required_unless_present_any = ["grant", "group"])]
     role: Option<Role>,
@@ -60,7 +60,7 @@ pub(crate) struct RightsArgs {
 fn grant(text: &str) -> Result<Grant, String> {
     let wrong = "it takes a role with clusters or labels, such as operator:web,shop or viewer:zone=b";
     let (role, place) = text.split_once(':').ok_or(wrong)?;
-    let role = Grant::from(types::Role::from(Role::from_str(role, false).map_err(|_| wrong)?));
+    let role = Grant::from(rscaler_types::Role::from(Role::from_str(role, false).map_err(|_| wrong)?));
     if place.contains('=') {
         return Ok(Grant { labels: Labels(place.parse()?), ..role });
     }
@@ -93,7 +93,7 @@ pub(crate) fn rights(document: &Value) -> String {
 
 /// What can be done with users.
 #[derive(Subcommand, Debug)]
-pub(crate) enum UserCommand {
+pub enum UserCommand {
     /// List users
     List,
     /// Create a user; asks for the password, or reads it from standard input
@@ -123,7 +123,7 @@ pub(crate) enum UserCommand {
 
 /// What can be done with tokens.
 #[derive(Subcommand, Debug)]
-pub(crate) enum TokenCommand {
+pub enum TokenCommand {
     /// List tokens
     List,
     /// Create a token and print it; it is not shown again
@@ -150,7 +150,7 @@ pub(crate) enum TokenCommand {
 
 /// What can be done with secrets.
 #[derive(Subcommand, Debug)]
-pub(crate) enum SecretCommand {
+pub enum SecretCommand {
     /// List secrets; values are never shown
     List,
     /// Create or replace a secret with the value from standard input

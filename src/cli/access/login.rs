@@ -1,20 +1,20 @@
 //! `login`, `logout`, `whoami`. A login exchanges a password for a token that expires, and keeps the token in a context.
 
 use clap::Args;
-use rscaler_api::client::Client;
-use rscaler_api::types::{Login, Span};
+use rscaler_client::Client;
+use rscaler_types::{Login, Span};
 
 use super::credentials::read_password;
-use crate::cli::connection;
-use crate::cli::context;
-use crate::cli::context::Where;
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output;
-use crate::cli::output::{Format, moment};
-use crate::cli::values;
+use crate::connection;
+use crate::context;
+use crate::context::Where;
+use crate::failure::{Done, Failure};
+use crate::output;
+use crate::output::{Format, moment};
+use crate::values;
 
 #[derive(Args, Debug)]
-pub(crate) struct LoginArgs {
+pub struct LoginArgs {
     /// Name of the user; the password is asked for, or read from standard input
     user: String,
     /// How long the login is valid: 1m to 30d

@@ -2,12 +2,12 @@
 
 use std::io::IsTerminal;
 
-use rscaler_api::client::Client;
-use rscaler_api::types::{Kind, Name, PasswordChange, Role};
+use rscaler_client::Client;
+use rscaler_types::{Kind, Name, PasswordChange, Role};
 use serde_json::json;
 
 use super::credentials::{read_password, read_secret};
-use crate::cli::failure::{Done, Failure};
+use crate::failure::{Done, Failure};
 
 pub(crate) async fn change(client: &Client, name: Option<Name>) -> Done {
     let me = client.whoami().await?;

@@ -1,18 +1,18 @@
 //! `ec2`: checks EC2 profiles, and prints the permissions that they need.
 
 use clap::Subcommand;
-use rscaler_api::client::Client;
-use rscaler_api::types::{Ec2Finding, Kind, Name};
+use rscaler_client::Client;
+use rscaler_types::{Ec2Finding, Kind, Name};
 
-use crate::cli::complete;
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output;
-use crate::cli::output::{Column, Format, cell, coloured};
-use crate::cli::values;
+use crate::complete;
+use crate::failure::{Done, Failure};
+use crate::output;
+use crate::output::{Column, Format, cell, coloured};
+use crate::values;
 
 /// What can be done with EC2.
 #[derive(Subcommand, Debug)]
-pub(crate) enum Ec2Command {
+pub enum Ec2Command {
     /// Check an EC2 profile and the permissions of its credentials on each peer, without launching anything
     Check {
         /// The EC2 profile

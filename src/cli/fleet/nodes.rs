@@ -3,18 +3,18 @@
 use std::collections::BTreeSet;
 
 use clap::Subcommand;
-use rscaler_api::client::{Client, ITEMS_MAX};
-use rscaler_api::types::{ApplyOptions, Ec2Instance, Kind, Name};
-use rscaler_raft::model::FollowedTag;
+use rscaler_client::{Client, ITEMS_MAX};
+use rscaler_model::FollowedTag;
+use rscaler_types::{ApplyOptions, Ec2Instance, Kind, Name};
 use serde_json::{Value, json};
 
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output;
-use crate::cli::output::{Column, Format, field};
-use crate::cli::{complete, values};
+use crate::failure::{Done, Failure};
+use crate::output;
+use crate::output::{Column, Format, field};
+use crate::{complete, values};
 
 #[derive(Subcommand, Debug)]
-pub(crate) enum NodesCommand {
+pub enum NodesCommand {
     /// Create a node for each running instance that has none yet. rscaler never changes or deletes these instances
     Import {
         /// The instances with this tag, such as tag:role=web

@@ -1,18 +1,18 @@
 //! `scale`: how many nodes a cluster has and should have.
 
 use clap::{Args, Subcommand};
-use rscaler_api::client::Client;
-use rscaler_api::types::{
+use rscaler_client::Client;
+use rscaler_types::{
     ClusterScaling, Forecast, Kind, Machine, Name, RenewalRequest, RenewalStep, RuleWant, ScalingDecision,
     ScalingTest, Span, TestScaling, TestedSize,
 };
 
-use crate::cli::complete;
-use crate::cli::failure::{Done, Failure};
-use crate::cli::monitoring::query::{bar, figure};
-use crate::cli::output;
-use crate::cli::output::{Column, Format, ago, cell, moment};
-use crate::cli::values;
+use crate::complete;
+use crate::failure::{Done, Failure};
+use crate::monitoring::query::{bar, figure};
+use crate::output;
+use crate::output::{Column, Format, ago, cell, moment};
+use crate::values;
 
 /// The most columns of a graph.
 const GRAPH_WIDTH: usize = 60;
@@ -20,7 +20,7 @@ const GRAPH_WIDTH: usize = 60;
 /// The cluster with the number of nodes, or a command.
 #[derive(Args, Debug)]
 #[command(args_conflicts_with_subcommands = true)]
-pub(crate) struct ScaleArgs {
+pub struct ScaleArgs {
     /// The cluster
     #[arg(value_parser = values::name, add = complete::names(Kind::Cluster))]
     cluster: Option<Name>,

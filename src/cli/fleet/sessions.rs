@@ -4,22 +4,22 @@ use std::io::Write;
 use std::time::Duration;
 
 use clap::Subcommand;
-use rscaler_api::client::Client;
-use rscaler_api::types::{Kind, Name, TerminalSession};
+use rscaler_client::Client;
+use rscaler_types::{Kind, Name, TerminalSession};
 use tokio::time::sleep;
 
-use crate::cli::complete;
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output;
-use crate::cli::output::{Column, Format, cell, moment};
-use crate::cli::values;
+use crate::complete;
+use crate::failure::{Done, Failure};
+use crate::output;
+use crate::output::{Column, Format, cell, moment};
+use crate::values;
 
 /// A longer pause in a recording is shortened to this.
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 
 /// What can be done with sessions.
 #[derive(Subcommand, Debug)]
-pub(crate) enum SessionsCommand {
+pub enum SessionsCommand {
     /// List sessions, newest first
     List {
         /// Only those on this node

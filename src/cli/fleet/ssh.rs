@@ -7,17 +7,17 @@ use std::os::unix::process::CommandExt;
 use std::process::Command;
 
 use clap::Args;
-use rscaler_api::types::{Kind, Name};
+use rscaler_types::{Kind, Name};
 use tokio::io::{AsyncWriteExt, BufReader, copy_buf, stdin, stdout};
 
-use crate::cli::complete;
-use crate::cli::connection;
-use crate::cli::context::Where;
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output;
-use crate::cli::output::printable;
-use crate::cli::values;
-use crate::gateway::{ANY_USER, refuse_ssh};
+use crate::complete;
+use crate::connection;
+use crate::context::Where;
+use crate::failure::{Done, Failure};
+use crate::output;
+use crate::output::printable;
+use crate::values;
+use rscaler_gateway::{ANY_USER, refuse_ssh};
 
 /// The name of the hidden command.
 pub(crate) const TUNNEL: &str = "tunnel";
@@ -38,7 +38,7 @@ const OPTIONS: [(&str, &str); 7] = [
 ];
 
 #[derive(Args, Debug)]
-pub(crate) struct SshArgs {
+pub struct SshArgs {
     /// The node
     #[arg(value_parser = values::name, add = complete::names(Kind::Node))]
     node: Name,
@@ -57,7 +57,7 @@ pub(crate) struct SshArgs {
 }
 
 #[derive(Args, Debug)]
-pub(crate) struct CpArgs {
+pub struct CpArgs {
     /// Copy directories, too
     #[arg(short = 'r', long)]
     recursive: bool,
@@ -71,7 +71,7 @@ pub(crate) struct CpArgs {
 
 /// Options of the hidden command.
 #[derive(Args, Debug)]
-pub(crate) struct TunnelArgs {
+pub struct TunnelArgs {
     /// The name with which the SSH client logs in
     #[arg(long)]
     user: Option<String>,

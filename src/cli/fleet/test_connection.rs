@@ -1,17 +1,17 @@
 //! `test-connection`: lets a peer connect to a node, and shows how far it gets.
 
 use clap::Args;
-use rscaler_api::client::Client;
-use rscaler_api::types::{ConnectionStep, Kind, Name};
+use rscaler_client::Client;
+use rscaler_types::{ConnectionStep, Kind, Name};
 
-use crate::cli::complete;
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output;
-use crate::cli::output::{Column, Format, cell, coloured};
-use crate::cli::values;
+use crate::complete;
+use crate::failure::{Done, Failure};
+use crate::output;
+use crate::output::{Column, Format, cell, coloured};
+use crate::values;
 
 #[derive(Args, Debug)]
-pub(crate) struct TestConnectionArgs {
+pub struct TestConnectionArgs {
     /// The node
     #[arg(value_parser = values::name, add = complete::names(Kind::Node))]
     node: Name,

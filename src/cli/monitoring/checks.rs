@@ -1,20 +1,20 @@
 //! `checks`: the results of the last reading of each counter on each node.
 
 use clap::Args;
-use rscaler_api::client::{CheckFilter, Client};
-use rscaler_api::types::{Check, Kind, Name};
+use rscaler_client::{CheckFilter, Client};
+use rscaler_types::{Check, Kind, Name};
 
-use crate::cli::complete;
-use crate::cli::failure::Done;
-use crate::cli::output;
-use crate::cli::output::{Column, Format, ago, cell, coloured};
-use crate::cli::values;
+use crate::complete;
+use crate::failure::Done;
+use crate::output;
+use crate::output::{Column, Format, ago, cell, coloured};
+use crate::values;
 
 /// The most readings that are shown.
 const SHOWN_MAX: usize = 10_000;
 
 #[derive(Args, Debug)]
-pub(crate) struct ChecksArgs {
+pub struct ChecksArgs {
     /// Only readings on this node
     #[arg(long, conflicts_with = "cluster", value_parser = values::name, add = complete::names(Kind::Node))]
     node: Option<Name>,

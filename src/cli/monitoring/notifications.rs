@@ -3,19 +3,19 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use rscaler_api::client::Client;
-use rscaler_api::types::{Expiry, Kind, Name, TestAction, Time};
-use rscaler_raft::model::{LabelSelector, Timestamp};
+use rscaler_client::Client;
+use rscaler_model::{LabelSelector, Timestamp};
+use rscaler_types::{Expiry, Kind, Name, TestAction, Time};
 use serde_json::{Value, json};
 
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output;
-use crate::cli::output::{Format, moment};
-use crate::cli::runs::{arguments, run};
-use crate::cli::{complete, values};
+use crate::failure::{Done, Failure};
+use crate::output;
+use crate::output::{Format, moment};
+use crate::runs::{arguments, run};
+use crate::{complete, values};
 
 #[derive(Subcommand, Debug)]
-pub(crate) enum ActionsCommand {
+pub enum ActionsCommand {
     /// Send a test message with an action of type email or webhook, or look for mistakes in the script of another
     Test {
         /// The action
@@ -28,7 +28,7 @@ pub(crate) enum ActionsCommand {
 }
 
 #[derive(Args, Debug)]
-pub(crate) struct MuteArgs {
+pub struct MuteArgs {
     #[command(flatten)]
     what: Muted,
     /// For how long, such as 2h, or until when, such as 2026-02-03T04:05:06Z
@@ -43,7 +43,7 @@ pub(crate) struct MuteArgs {
 }
 
 #[derive(Args, Debug)]
-pub(crate) struct Muted {
+pub struct Muted {
     /// A trigger, node/NAME, cluster/NAME, or labels of nodes such as zone=b
     #[arg(add = complete::names(Kind::Trigger))]
     what: String,

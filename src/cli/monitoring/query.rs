@@ -5,19 +5,19 @@ use std::io::IsTerminal;
 
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use rscaler_api::client::Client;
-use rscaler_api::types::{Agg, Kind, Name, SampleQuery, SamplesAnswer, SeriesPoints, Span};
+use rscaler_client::Client;
+use rscaler_types::{Agg, Kind, Name, SampleQuery, SamplesAnswer, SeriesPoints, Span};
 use serde_json::Value;
 
-use crate::cli::complete;
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output;
-use crate::cli::output::{Format, cell};
-use crate::cli::values;
+use crate::complete;
+use crate::failure::{Done, Failure};
+use crate::output;
+use crate::output::{Format, cell};
+use crate::values;
 
 #[derive(Args, Debug)]
 #[command(group = clap::ArgGroup::new("where").required(true).args(["cluster", "node"]))]
-pub(crate) struct QueryArgs {
+pub struct QueryArgs {
     /// Name of the counter
     #[arg(value_parser = values::name, add = complete::names(Kind::Counter))]
     counter: Name,

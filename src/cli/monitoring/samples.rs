@@ -1,17 +1,17 @@
 //! `samples`: deletes samples, and shows whose are kept and how much room they take.
 
 use clap::{Args, Subcommand};
-use rscaler_api::client::{Client, ITEMS_MAX};
-use rscaler_api::types::{DeleteSamples, FormerNode, Kind, Name, SampleUsage, SamplesDeleted, Size};
+use rscaler_client::{Client, ITEMS_MAX};
+use rscaler_types::{DeleteSamples, FormerNode, Kind, Name, SampleUsage, SamplesDeleted, Size};
 
-use crate::cli::failure::Done;
-use crate::cli::output;
-use crate::cli::output::{Column, Format, ago, moment};
-use crate::cli::{complete, confirm, values};
+use crate::failure::Done;
+use crate::output;
+use crate::output::{Column, Format, ago, moment};
+use crate::{complete, confirm, values};
 
 /// What can be done with stored samples.
 #[derive(Subcommand, Debug)]
-pub(crate) enum SamplesCommand {
+pub enum SamplesCommand {
     /// Delete the samples of a node, a cluster or a counter, of all times
     Delete(DeleteArgs),
     /// List the nodes that were removed or have moved, and still have samples
@@ -26,7 +26,7 @@ pub(crate) enum SamplesCommand {
 
 #[derive(Args, Debug)]
 #[command(group = clap::ArgGroup::new("whose").required(true).multiple(true).args(["node", "cluster", "counter"]))]
-pub(crate) struct DeleteArgs {
+pub struct DeleteArgs {
     /// Those of the node of this name, and of former nodes that had it
     #[arg(long, value_parser = values::name, add = complete::names(Kind::Node))]
     node: Option<Name>,

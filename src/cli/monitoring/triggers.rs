@@ -1,24 +1,24 @@
 //! `trigger`: shows states, runs steps by hand, and tests triggers against stored samples.
 
 use clap::Subcommand;
-use rscaler_api::client::{Client, ITEMS_MAX, RunFilter, TaskFilter};
-use rscaler_api::types::{
+use rscaler_client::{Client, ITEMS_MAX, RunFilter, TaskFilter};
+use rscaler_types::{
     Acknowledge, Evidence, ExecuteTrigger, Kind, Name, RunState, Span, Standing, TestFiring, TestTrigger,
     TriggerFiring, TriggerState, TriggerSubject,
 };
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::cli::complete;
-use crate::cli::failure::{Done, Failure};
-use crate::cli::objects::kind;
-use crate::cli::output;
-use crate::cli::output::{Column, Format, ago, cell, coloured, moment, printable};
-use crate::cli::values;
+use crate::complete;
+use crate::failure::{Done, Failure};
+use crate::objects::kind;
+use crate::output;
+use crate::output::{Column, Format, ago, cell, coloured, moment, printable};
+use crate::values;
 
 /// What can be done with triggers.
 #[derive(Subcommand, Debug)]
-pub(crate) enum TriggerCommand {
+pub enum TriggerCommand {
     /// List triggers with their state
     List,
     /// Show the state of a trigger for each series

@@ -9,19 +9,18 @@ use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use rscaler_api::client::Client;
-use rscaler_api::documents;
-use rscaler_api::types::{Kind, Name};
+use rscaler_client::Client;
+use rscaler_types::{Kind, Name};
 use serde_json::Value;
 
 use super::kind::{self, document};
-use crate::cli::complete;
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output;
-use crate::cli::values;
+use crate::complete;
+use crate::failure::{Done, Failure};
+use crate::output;
+use crate::values;
 
 #[derive(Args, Debug)]
-pub(crate) struct EditArgs {
+pub struct EditArgs {
     /// The kind of the object
     #[arg(value_parser = kind::parser())]
     kind: Kind,
@@ -49,7 +48,7 @@ pub(crate) async fn edit(client: &Client, args: EditArgs) -> Done {
     loop {
         std::fs::write(&file.path, with_notes(&notes, &text))?;
         let edited = match run_editor(&file.path) {
-            Ok(()) => match documents::decode(&std::fs::read(&file.path)?) {
+            Ok(()) => match rscaler_documents::decode(&std::fs::read(&file.path)?) {
                 Ok(edited) => without_notes(&edited),
                 Err(error) => return Err(file.kept_where(true, Failure::Failed(error.to_string()))),
             },
@@ -116,7 +115,7 @@ async fn read(client: &Client, kind: Kind, name: &str) -> Result<(String, Option
 }
 
 fn parsed(kind: Kind, text: &str) -> Result<Value, Failure> {
-    match documents::parse(text).map_err(|error| Failure::Failed(error.to_string()))?.as_slice() {
+    match rscaler_documents::parse(text).map_err(|error| Failure::Failed(error.to_string()))?.as_slice() {
         [document] => Ok(document.to_document_of(kind)),
         all => Err(Failure::Failed(format!("one document is needed, not {}", all.len()))),
     }

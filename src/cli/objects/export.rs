@@ -3,15 +3,15 @@
 //! No API returns a secret, so an export has the objects without them. In the control plane that it came from, such a document
 //! keeps the stored value. Any other refuses it until the value is given.
 
-use rscaler_api::client::Client;
-use rscaler_api::types::{Kind, Time};
+use rscaler_client::Client;
+use rscaler_types::{Kind, Time};
 use serde_json::{Value, json};
 
 use super::kind::{self, document};
 use super::with_kind;
-use crate::cli::failure::Done;
-use crate::cli::output;
-use crate::cli::output::{Format, field};
+use crate::failure::Done;
+use crate::output;
+use crate::output::{Format, field};
 
 /// How the labels begin that only the control plane may set.
 const OWN_LABELS: &str = "rscaler/";

@@ -4,19 +4,19 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
-use rscaler_api::client::Client;
-use rscaler_api::types::{FabricArgument, FabricTask, Kind, Name};
-use rscaler_raft::model::File;
+use rscaler_client::Client;
+use rscaler_model::File;
+use rscaler_types::{FabricArgument, FabricTask, Kind, Name};
 
-use crate::cli::complete;
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output;
-use crate::cli::output::{Column, Format, cell};
-use crate::cli::values;
+use crate::complete;
+use crate::failure::{Done, Failure};
+use crate::output;
+use crate::output::{Column, Format, cell};
+use crate::values;
 
 /// What can be done with files.
 #[derive(Subcommand, Debug)]
-pub(crate) enum FilesCommand {
+pub enum FilesCommand {
     /// Upload one file. If it exists, its content is replaced
     #[command(allow_missing_positional = true)]
     Put {

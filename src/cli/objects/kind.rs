@@ -2,10 +2,10 @@
 
 use clap::ValueEnum;
 use clap::builder::{EnumValueParser, PossibleValue, PossibleValuesParser, TypedValueParser};
-use rscaler_api::types::Kind;
+use rscaler_types::Kind;
 use serde_json::Value;
 
-use crate::cli::output::{Column, ago, cell, coloured, field, moment, printable, shortened};
+use crate::output::{Column, ago, cell, coloured, field, moment, printable, shortened};
 
 /// The most characters of a reason in the table of nodes.
 const REASON_SHOWN_MAX: usize = 48;
@@ -140,11 +140,11 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
             &[("name", name), ("issuer", |i| field(i, "issuer")), ("client id", |i| field(i, "client_id"))]
         }
         Kind::User | Kind::Group => {
-            &[("name", name), ("role", crate::cli::access::credentials::rights), ("age", age)]
+            &[("name", name), ("role", crate::access::credentials::rights), ("age", age)]
         }
         Kind::Token => &[
             ("name", name),
-            ("role", crate::cli::access::credentials::rights),
+            ("role", crate::access::credentials::rights),
             ("expires", |i| moment(&i["expires"])),
             ("age", age),
         ],

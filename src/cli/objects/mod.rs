@@ -12,8 +12,8 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 
 use clap::Args;
-use rscaler_api::client::{Client, Error, ITEMS_MAX};
-use rscaler_api::types::{ApplyOptions, Difference, Kind, Name};
+use rscaler_client::{Client, Error, ITEMS_MAX};
+use rscaler_types::{ApplyOptions, Difference, Kind, Name};
 use serde_json::{Value, json};
 
 use super::complete;
@@ -28,7 +28,7 @@ use sources::Sources;
 const VALUE_SHOWN_MAX: usize = 100;
 
 #[derive(Args, Debug)]
-pub(crate) struct ApplyArgs {
+pub struct ApplyArgs {
     /// Files with YAML or JSON documents, each with its `kind`; `-` is standard input
     #[arg(short, long = "file", required = true, num_args = 1.., value_name = "FILE")]
     files: Vec<PathBuf>,
@@ -44,7 +44,7 @@ pub(crate) struct ApplyArgs {
 }
 
 #[derive(Args, Debug)]
-pub(crate) struct GetArgs {
+pub struct GetArgs {
     /// The kind of the objects, or `all`: with `-o yaml`, that exports the configuration
     #[arg(value_parser = kind::parser_with_all())]
     kind: Kinds,
@@ -60,7 +60,7 @@ pub(crate) struct GetArgs {
 }
 
 #[derive(Args, Debug)]
-pub(crate) struct DeleteArgs {
+pub struct DeleteArgs {
     /// The kind of the objects
     #[arg(value_parser = kind::parser())]
     kind: Kind,

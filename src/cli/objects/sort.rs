@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use rscaler_api::types::{Kind, Span};
+use rscaler_types::{Kind, Span};
 use serde_json::Value;
 
 use super::kind;
-use crate::cli::failure::Failure;
-use crate::cli::output::Column;
+use crate::failure::Failure;
+use crate::output::Column;
 
 /// What a cell is compared by. Numbers, durations and times are not compared as text, and empty cells come last.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]

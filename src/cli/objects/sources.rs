@@ -3,10 +3,10 @@
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use rscaler_api::documents::{self, Error, Node};
+use rscaler_documents::{Error, Node};
 use serde_json::Value;
 
-use crate::cli::failure::{Failure, field_of};
+use crate::failure::{Failure, field_of};
 
 /// YAML or JSON files with documents.
 pub(crate) struct Sources(Vec<Source>);
@@ -98,7 +98,7 @@ impl Source {
     }
 
     fn new(name: String, bytes: &[u8]) -> Result<Source, Failure> {
-        match documents::decode(bytes).and_then(|text| documents::parse(&text)) {
+        match rscaler_documents::decode(bytes).and_then(|text| rscaler_documents::parse(&text)) {
             Ok(documents) => Ok(Source { name, documents }),
             Err(Error::Syntax(format, why)) => Err(Failure::Failed(format!("{name} is not {format}: {why}"))),
             Err(error) => Err(Failure::Failed(format!("{name}: {error}"))),

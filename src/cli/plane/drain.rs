@@ -3,11 +3,11 @@
 use std::fmt;
 use std::time::{Duration, Instant};
 
-use rscaler_api::client::Client;
-use rscaler_api::types::{Peer, PeerRole};
+use rscaler_client::Client;
+use rscaler_types::{Peer, PeerRole};
 
-use crate::cli::failure::Failure;
-use crate::cli::output::cell;
+use crate::failure::Failure;
+use crate::output::cell;
 
 /// How often the peer is checked.
 const LOOK_INTERVAL: Duration = Duration::from_millis(300);
@@ -84,7 +84,7 @@ pub(crate) async fn wait(client: &Client, id: u64, limit: Duration) -> Result<bo
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::plane::peers::tests::peer as live;
+    use crate::plane::peers::tests::peer as live;
 
     #[test]
     fn what_is_left_is_told_in_words_and_a_dead_peer_has_nothing() {

@@ -3,19 +3,19 @@
 use std::time::Duration;
 
 use clap::Subcommand;
-use rscaler_api::client::{Client, ITEMS_MAX};
-use rscaler_api::types::{JoinToken, Kind, Peer, PeerRole, Span};
-use rscaler_raft::model::Token;
+use rscaler_client::{Client, ITEMS_MAX};
+use rscaler_model::Token;
+use rscaler_types::{JoinToken, Kind, Peer, PeerRole, Span};
 use serde_json::Value;
 use tokio::time::Instant;
 
 use super::drain;
-use crate::cli::complete;
-use crate::cli::confirm;
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output;
-use crate::cli::output::{Column, Format, cell, coloured, field, moment};
-use crate::cli::values;
+use crate::complete;
+use crate::confirm;
+use crate::failure::{Done, Failure};
+use crate::output;
+use crate::output::{Column, Format, cell, coloured, field, moment};
+use crate::values;
 
 /// How long to wait until every peer has the new keys.
 const KEYS_TIMEOUT: Duration = Duration::from_secs(30);
@@ -23,7 +23,7 @@ const KEYS_PAUSE: Duration = Duration::from_millis(100);
 
 /// What can be done with peers.
 #[derive(Subcommand, Debug)]
-pub(crate) enum PeersCommand {
+pub enum PeersCommand {
     /// List peers
     List,
     /// Create a token that lets one new peer join
@@ -117,7 +117,7 @@ pub(crate) fn without_keys(peers: &[Peer]) -> Vec<String> {
 }
 
 /// Names the peers that run an older version than others, if there are any.
-pub(crate) fn upgrade_notice(peers: &[Peer]) -> Option<String> {
+pub fn upgrade_notice(peers: &[Peer]) -> Option<String> {
     let newest = peers.iter().map(|peer| peer.feature_level).max()?;
     let older = peers.iter().filter(|peer| peer.feature_level < newest);
     let older: Vec<String> = older.map(|peer| cell(&peer.name)).collect();
@@ -272,7 +272,7 @@ async fn keys_replaced(client: &Client) -> Done {
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use rscaler_api::types::Time;
+    use rscaler_types::Time;
 
     use super::*;
 

@@ -1,19 +1,19 @@
 //! `settings` and `host-keys`.
 
 use clap::Subcommand;
-use rscaler_api::client::Client;
-use rscaler_api::types::{HostKeys, Kind, Name};
+use rscaler_client::Client;
+use rscaler_types::{HostKeys, Kind, Name};
 use serde_json::{Map, Value};
 
-use crate::cli::complete;
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output;
-use crate::cli::output::Format;
-use crate::cli::values;
+use crate::complete;
+use crate::failure::{Done, Failure};
+use crate::output;
+use crate::output::Format;
+use crate::values;
 
 /// What can be done with settings.
 #[derive(Subcommand, Debug)]
-pub(crate) enum SettingsCommand {
+pub enum SettingsCommand {
     /// Show the settings
     Show,
     /// Change settings, such as keep_raw=30d or keep_bytes=10GB
@@ -26,7 +26,7 @@ pub(crate) enum SettingsCommand {
 
 /// What can be done with host keys.
 #[derive(Subcommand, Debug)]
-pub(crate) enum HostKeysCommand {
+pub enum HostKeysCommand {
     /// Show the keys recorded for a node
     Show {
         /// The node

@@ -1,7 +1,7 @@
 //! `status`: the state of the control plane, on one screen.
 
-use rscaler_api::client::{CheckFilter, Client, Error, EventFilter, ITEMS_MAX, RunFilter};
-use rscaler_api::types::{
+use rscaler_client::{CheckFilter, Client, Error, EventFilter, ITEMS_MAX, RunFilter};
+use rscaler_types::{
     Counts, DeliveryTrouble, Event, EventType, Kind, Peer, PeerRole, Span, Standing, Steadiness,
     TriggerState, Usage,
 };
@@ -9,11 +9,11 @@ use serde::de::IgnoredAny;
 use serde_json::json;
 
 use super::peers;
-use crate::cli::connection;
-use crate::cli::context::Where;
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output;
-use crate::cli::output::{Column, Format, ago, cell};
+use crate::connection;
+use crate::context::Where;
+use crate::failure::{Done, Failure};
+use crate::output;
+use crate::output::{Column, Format, ago, cell};
 
 /// The most failing checks that are counted.
 const FAILING_MAX: usize = 1000;
@@ -112,7 +112,7 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     }
     let kept: Vec<String> = usage.iter().map(kept).collect();
     let samples =
-        samples.map(|usage| crate::cli::monitoring::samples::usage_text(&usage) + "\n").unwrap_or_default();
+        samples.map(|usage| crate::monitoring::samples::usage_text(&usage) + "\n").unwrap_or_default();
     output::say(&format!("room taken: {}\n{samples}", kept.join(", ")))?;
     let columns: &[Column<Event>] =
         &[("age", |event| ago(&event.at)), ("event", |event| cell(&event.message))];
@@ -158,12 +158,12 @@ fn telling(events: Vec<Event>) -> Vec<Event> {
 
 /// `web-busy (run 7)`, if the run that followed the last firing of the trigger failed.
 fn last_run_failed(state: &TriggerState) -> Option<String> {
-    let firing = crate::cli::monitoring::triggers::failed_run(state)?;
+    let firing = crate::monitoring::triggers::failed_run(state)?;
     Some(format!("{} (run {})", state.trigger, cell(&firing.run)))
 }
 
 /// Fails if there is no leader: what was shown may be old then.
-pub(crate) fn check_leader(peers: &[Peer]) -> Done {
+pub fn check_leader(peers: &[Peer]) -> Done {
     if peers.iter().any(|peer| peer.role == PeerRole::Leader) {
         return Ok(());
     }
@@ -187,7 +187,7 @@ fn kept(usage: &Usage) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::plane::peers::tests::peer;
+    use crate::plane::peers::tests::peer;
 
     #[test]
     fn without_a_leader_it_is_said_how_old_everything_is() {

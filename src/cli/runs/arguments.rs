@@ -2,11 +2,10 @@
 
 use std::io::{IsTerminal, Write};
 
-use rscaler_api::types::{Argument, Arguments, Parameter};
-use rscaler_raft::model;
+use rscaler_types::{Argument, Arguments, Parameter};
 
-use crate::cli::failure::Failure;
-use crate::cli::output::printable;
+use crate::failure::Failure;
+use crate::output::printable;
 use crate::prompt;
 
 /// Reads the value of `--with`. A name alone stands for the environment variable of that name, which other users can't see.
@@ -26,7 +25,8 @@ pub(crate) fn complete<'a>(
     parameters: impl IntoIterator<Item = &'a Parameter>,
 ) -> Result<Arguments, Failure> {
     let mut with: Arguments = given.into_iter().map(|(name, value)| (name, Argument::Text(value))).collect();
-    for parameter in parameters.into_iter().map(|parameter| model::Parameter::from(parameter.clone())) {
+    for parameter in parameters.into_iter().map(|parameter| rscaler_model::Parameter::from(parameter.clone()))
+    {
         if parameter.is_needed() && !with.contains_key(&parameter.name) && std::io::stdin().is_terminal() {
             with.insert(parameter.name.clone(), Argument::Text(ask(&parameter)?));
         }
@@ -34,7 +34,7 @@ pub(crate) fn complete<'a>(
     Ok(with)
 }
 
-fn ask(parameter: &model::Parameter) -> Result<String, Failure> {
+fn ask(parameter: &rscaler_model::Parameter) -> Result<String, Failure> {
     let mut question = parameter.name.clone();
     if !parameter.description.is_empty() {
         question += &format!(" ({})", parameter.description);

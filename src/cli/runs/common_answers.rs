@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rscaler_api::types::{Question, Task};
+use rscaler_types::{Question, Task};
 
 /// The answers that somebody gave to all hosts of a step, by question.
 #[derive(Default)]

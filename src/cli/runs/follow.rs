@@ -6,15 +6,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
-use rscaler_api::client::{Client, Error, ITEMS_MAX, TaskFilter};
-use rscaler_api::types::{Output, Run, RunState, StepState, Stream, Task, TaskOutput, TaskState, Transcript};
+use rscaler_client::{Client, Error, ITEMS_MAX, TaskFilter};
+use rscaler_types::{Output, Run, RunState, StepState, Stream, Task, TaskOutput, TaskState, Transcript};
 use serde_json::Value;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
 use super::questions::Questions;
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output::{printable_with_colours, value};
+use crate::failure::{Done, Failure};
+use crate::output::{printable_with_colours, value};
 
 /// How often to check whether more tasks have begun, or the run has ended. Most commands are short, so the first checks follow
 /// each other quickly.

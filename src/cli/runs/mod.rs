@@ -10,8 +10,8 @@ pub(super) mod schedules;
 use std::io::Write;
 
 use clap::{Args, Subcommand};
-use rscaler_api::client::{Client, ITEMS_MAX, RunFilter, TaskFilter};
-use rscaler_api::types::{
+use rscaler_client::{Client, ITEMS_MAX, RunFilter, TaskFilter};
+use rscaler_types::{
     Argument, Cause, Kind, Name, Parameter, RetryRequest, Run, RunOutput, StepState, Stream, Target, Task,
     TaskFile, TaskState,
 };
@@ -24,7 +24,7 @@ use super::values;
 
 /// What can be done with runs.
 #[derive(Subcommand, Debug)]
-pub(crate) enum RunsCommand {
+pub enum RunsCommand {
     /// List runs, newest first
     List(ListArgs),
     /// Show a run and its tasks
@@ -97,7 +97,7 @@ pub(crate) enum RunsCommand {
 
 /// What can be done with tasks.
 #[derive(Subcommand, Debug)]
-pub(crate) enum TasksCommand {
+pub enum TasksCommand {
     /// List tasks, newest first
     List(ListTasksArgs),
     /// Show a task and its attempts
@@ -150,7 +150,7 @@ pub(crate) enum TasksCommand {
 
 /// Filters of `runs list`.
 #[derive(Args, Debug)]
-pub(crate) struct ListArgs {
+pub struct ListArgs {
     /// Only those in this state
     #[arg(long)]
     state: Option<String>,
@@ -164,7 +164,7 @@ pub(crate) struct ListArgs {
 
 /// Filters of `tasks list`.
 #[derive(Args, Debug)]
-pub(crate) struct ListTasksArgs {
+pub struct ListTasksArgs {
     /// Only tasks of this run
     #[arg(long, value_parser = values::number, add = complete::runs())]
     run: Option<u64>,
@@ -269,7 +269,7 @@ fn details(run: &Run) -> Result<String, Failure> {
         let target = match &step.target {
             Some(Target::Named(node)) => format!(", on {node}"),
             Some(Target::Selected(selector)) => {
-                format!(", on {}", rscaler_raft::model::NodeSelector::from(selector.clone()))
+                format!(", on {}", rscaler_model::NodeSelector::from(selector.clone()))
             }
             Some(target) => format!(", on {}", cell(target)),
             None => String::new(),

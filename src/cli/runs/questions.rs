@@ -6,14 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use rscaler_api::client::{Client, Error};
-use rscaler_api::types::{Input, Question, Task};
+use rscaler_client::{Client, Error};
+use rscaler_types::{Input, Question, Task};
 use rustix::termios::{OptionalActions, Termios, tcgetattr, tcsetattr};
 use tokio::task::JoinHandle;
 
 use super::common_answers::CommonAnswers;
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output::{cell, printable};
+use crate::failure::{Done, Failure};
+use crate::output::{cell, printable};
 use crate::prompt;
 
 /// How often to check whether a task asks something.

@@ -4,20 +4,20 @@ use std::io::{IsTerminal, Read};
 use std::pin::pin;
 
 use clap::Args;
-use rscaler_api::client::{Client, ITEMS_MAX, TaskFilter};
-use rscaler_api::types::{
+use rscaler_client::{Client, ITEMS_MAX, TaskFilter};
+use rscaler_types::{
     Action, ActionKind, Kind, Labels, Name, Parameter, Resource, Run, RunRequest, RunStarted, RunState,
     Selector, Span, TaskState, Text,
 };
 
 use super::arguments;
 use super::follow;
-use crate::cli::complete;
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output;
-use crate::cli::output::{Format, cell, coloured};
-use crate::cli::values;
-use crate::cli::values::Percentage;
+use crate::complete;
+use crate::failure::{Done, Failure};
+use crate::output;
+use crate::output::{Format, cell, coloured};
+use crate::values;
+use crate::values::Percentage;
 
 /// With more nodes than this, the person is asked first.
 const UNASKED_MAX: usize = 10;
@@ -25,7 +25,7 @@ const UNASKED_MAX: usize = 10;
 #[derive(Args, Debug)]
 #[command(group = clap::ArgGroup::new("where").required(true).multiple(true).args(["cluster", "node", "labels"]))]
 #[command(group = clap::ArgGroup::new("what").required(true).args(["action", "command"]))]
-pub(crate) struct RunArgs {
+pub struct RunArgs {
     /// Run on all nodes of this cluster
     #[arg(long, value_parser = values::name, add = complete::names(Kind::Cluster))]
     cluster: Option<Name>,
@@ -34,7 +34,7 @@ pub(crate) struct RunArgs {
     node: Vec<String>,
     /// Run on the nodes with these labels, such as role=db,zone!=b
     #[arg(short, long, value_name = "SELECTOR")]
-    labels: Option<rscaler_raft::model::LabelSelector>,
+    labels: Option<rscaler_model::LabelSelector>,
     /// Run this action instead of a command
     #[arg(long, value_parser = values::name, add = complete::names(Kind::Action))]
     action: Option<Name>,
@@ -183,7 +183,7 @@ async fn confirm_many(client: &Client, selector: &Selector) -> Done {
         (selected.count, selected.nodes.iter().map(Name::to_string).collect())
     };
     let what = format!("run on {count} nodes ({}, ...)", names[..names.len().min(3)].join(", "));
-    crate::cli::confirm(count <= UNASKED_MAX, &what)
+    crate::confirm(count <= UNASKED_MAX, &what)
 }
 
 pub(crate) async fn run(client: &Client, format: Format, args: RunArgs) -> Done {

@@ -1,16 +1,16 @@
 //! `schedules`: when they run next, and how their last runs went.
 
 use clap::Subcommand;
-use rscaler_api::client::Client;
-use rscaler_api::types::{Kind, Name, ScheduleState};
+use rscaler_client::Client;
+use rscaler_types::{Kind, Name, ScheduleState};
 
-use crate::cli::failure::Done;
-use crate::cli::output;
-use crate::cli::output::{Column, Format, ago, cell, moment};
-use crate::cli::{complete, values};
+use crate::failure::Done;
+use crate::output;
+use crate::output::{Column, Format, ago, cell, moment};
+use crate::{complete, values};
 
 #[derive(Subcommand, Debug)]
-pub(crate) enum SchedulesCommand {
+pub enum SchedulesCommand {
     /// List all schedules with their next time and their last run
     List,
     /// Print the next five times of a schedule

@@ -5,7 +5,7 @@ use super::text::excerpt;
 
 /// Why an output has no readings. The text is shown to users. Quoted output is escaped and cut short.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum ParseError {
+pub enum ParseError {
     /// The script failed. A script whose exit code does not mean failure, such as `grep -c` that finds nothing, should end
     /// with `|| true`.
     #[error("the script {}{}", ended(*.code), printed(.output))]
@@ -79,7 +79,7 @@ fn printed(output: &str) -> String {
 
 /// Why a pattern can't be used as a counter's `regex`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum PatternError {
+pub enum PatternError {
     /// It is not a regular expression, or needs too much memory when compiled.
     #[error("not a usable regular expression: {0}")]
     Syntax(String),

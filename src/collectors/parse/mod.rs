@@ -25,22 +25,24 @@ use std::fmt;
 
 pub(crate) use self::error::{ParseError, PatternError};
 pub(super) use self::nagios::is_of_plugin;
-pub(crate) use self::readings::{Parsed, Reading, Warnings};
+pub use self::readings::Parsed;
+pub(crate) use self::readings::Reading;
+pub(crate) use self::readings::Warnings;
 pub(super) use self::text::instance_name;
 
 /// The maximum number of readings from one output. The rest is dropped with a warning.
-pub(crate) const INSTANCES_MAX: usize = 1_000;
+pub const INSTANCES_MAX: usize = 1_000;
 
 /// The maximum length of an instance name in bytes. A longer name is cut and ends with a hash of the whole name, so that two
 /// long names with the same beginning remain two series.
-pub(crate) const INSTANCE_BYTES_MAX: usize = 200;
+pub const INSTANCE_BYTES_MAX: usize = 200;
 
 /// The largest output that is parsed. Collectors have a smaller limit for a script's output; this one protects all callers.
 pub(crate) const OUTPUT_BYTES_MAX: usize = 4 << 20;
 
 /// How to turn a script's output into readings: the `parse` field of a counter.
 #[derive(Debug, Clone)]
-pub(crate) enum Parse {
+pub enum Parse {
     /// The output is one number; white space around it is ignored. Yields one reading without an instance.
     Number,
     /// Lines `name=value` or `name value`; empty lines and lines that begin with `#` are skipped.
@@ -62,12 +64,12 @@ impl Parse {
     /// # Errors
     /// [`PatternError`] if the pattern is not a regular expression, needs too much memory when compiled, or has no named
     /// capture for a value.
-    pub(crate) fn pattern(pattern: &str) -> Result<Self, PatternError> {
+    pub fn pattern(pattern: &str) -> Result<Self, PatternError> {
         regex::compile(pattern).map(Parse::Regex)
     }
 
     /// The form's name, as in the `parse` field of a counter.
-    pub(crate) fn name(&self) -> &'static str {
+    pub fn name(&self) -> &'static str {
         match self {
             Parse::Number => "number",
             Parse::Pairs => "pairs",
@@ -87,7 +89,7 @@ impl fmt::Display for Parse {
 
 /// What a script printed, and how it ended.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Printed<'a> {
+pub struct Printed<'a> {
     /// The standard output, unchanged.
     pub stdout: &'a [u8],
     /// The exit code. `None` if a signal ended the script, or if it is not known how it ended.
@@ -101,7 +103,7 @@ pub(crate) struct Printed<'a> {
 ///
 /// # Errors
 /// [`ParseError`] if nothing can be read. Its text is shown as the reason at the series.
-pub(crate) fn parse(form: &Parse, output: &Printed<'_>) -> Result<Parsed, ParseError> {
+pub fn parse(form: &Parse, output: &Printed<'_>) -> Result<Parsed, ParseError> {
     if output.stdout.len() > OUTPUT_BYTES_MAX {
         return Err(ParseError::TooLarge { bytes: output.stdout.len(), bytes_max: OUTPUT_BYTES_MAX });
     }

@@ -47,7 +47,7 @@ pub(super) fn parse(output: &Printed<'_>) -> Result<Parsed, ParseError> {
 
 /// Whether an output has performance data, or names the state that its exit code means. A login that refuses to run anything
 /// also prints a line and exits with 1, but does neither.
-pub(in crate::collectors) fn is_of_plugin(output: &Printed<'_>) -> bool {
+pub(crate) fn is_of_plugin(output: &Printed<'_>) -> bool {
     let states: &[&str] = match output.exit_code {
         Some(0) => &["OK"],
         Some(1) => &["WARNING", "WARN"],

@@ -11,7 +11,7 @@ const WARNINGS_MAX: usize = 10;
 
 /// One value from an output.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Reading {
+pub struct Reading {
     /// The instance, which tells apart the series of a counter. At most [`INSTANCE_BYTES_MAX`] bytes, without control
     /// characters. `None` if the output is a single unnamed value.
     pub instance: Option<String>,
@@ -21,7 +21,7 @@ pub(crate) struct Reading {
 
 /// The readings of an output, in its order. Each instance appears once.
 #[derive(Debug, Clone, PartialEq, Default)]
-pub(crate) struct Parsed {
+pub struct Parsed {
     /// Between 1 and [`INSTANCES_MAX`] readings.
     pub readings: Vec<Reading>,
     /// The parts of the output that could not be read.
@@ -30,7 +30,7 @@ pub(crate) struct Parsed {
 
 /// Describes to a user which parts of an output could not be read.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct Warnings {
+pub struct Warnings {
     /// The first ten warnings. Quoted output is escaped and cut short.
     pub shown: Vec<String>,
     /// How many more warnings there were.

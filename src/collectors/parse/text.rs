@@ -88,7 +88,7 @@ pub(super) fn bounded(name: Cow<'_, str>, bytes_max: usize) -> String {
 }
 
 /// The name that a series gets for this instance.
-pub(in crate::collectors) fn instance_name(name: &str) -> String {
+pub(crate) fn instance_name(name: &str) -> String {
     bounded(printable(name), super::INSTANCE_BYTES_MAX)
 }
 

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use super::testing::*;
 use super::*;
-use crate::collectors::parse::{Parse, Parsed, Printed, parse};
+use rscaler_collectors::parse::{Parse, Parsed, Printed, parse};
 
 fn load1(host: &SimulatedHost) -> f64 {
     let text = std::fs::read_to_string(host.home.join("proc/loadavg")).unwrap();
@@ -142,7 +142,7 @@ async fn every_parse_form_reads_a_counter_of_a_host() {
         let parsed = collect(&client, script, &form).await;
         let found: Vec<_> = parsed.readings.iter().map(|r| r.instance.as_deref()).collect();
         assert_eq!(found, instances, "{script}");
-        assert!(parsed.warnings.is_empty(), "{script}: {:?}", parsed.warnings);
+        assert!(parsed.warnings.shown.is_empty(), "{script}: {:?}", parsed.warnings);
     }
 }
 

@@ -12,7 +12,7 @@ use rustix::process::{Pid, Signal};
 use tokio::process::{Child, Command};
 
 use super::USER;
-use crate::leftovers;
+use rscaler_sandbox::leftovers;
 
 /// The part of `PATH` that follows the host's own `bin`.
 const SYSTEM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";

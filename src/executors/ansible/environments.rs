@@ -2,12 +2,12 @@
 
 use tokio::sync::Mutex;
 
-use crate::python::Environment;
+use rscaler_sandbox::python::Environment;
 
 macro_rules! modules {
     ($($name:literal)*) => {
         &[
-            ("rscaler_gateway.py", include_str!("../../gateway/python/rscaler_gateway.py")),
+            ("rscaler_gateway.py", rscaler_gateway::PYTHON_MODULE),
             $((
                 concat!("rscaler_ansible/", $name, ".py"),
                 include_str!(concat!("python/rscaler_ansible/", $name, ".py")),

@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{AnsibleAction, Kind, Name, Value};
-use rscaler_raft::state::State;
+use rscaler_handle::Handle;
+use rscaler_model::{AnsibleAction, Kind, Name, Value};
+use rscaler_state::State;
 use serde_json::{Map, json};
 
 use super::requirements::Installed;
-use crate::executors::variables::Variables;
-use crate::executors::workspace::Tree;
-use crate::executors::{Work, archive};
-use crate::inventory::{self, Reach, Targets};
+use crate::variables::Variables;
+use crate::workspace::Tree;
+use crate::{Work, archive};
+use rscaler_inventory::{Reach, Targets};
 
 const SSH_PORT: u16 = 22;
 
@@ -32,7 +32,7 @@ impl Job<'_> {
     pub(super) fn describe(&self, handle: &Handle, targets: &Targets) -> Result<serde_json::Value, String> {
         let Job { action, work, tree, .. } = self;
         let text = |value: &Value| {
-            inventory::text(handle, value, |secret| work.output.hide(secret))
+            rscaler_inventory::text(handle, value, |secret| work.output.hide(secret))
                 .map_err(|error| error.to_string())
         };
         // A secret may have `{{` by chance, and people who may only run the playbook give the parameters.

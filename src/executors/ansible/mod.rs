@@ -22,9 +22,9 @@ use std::time::Duration;
 use std::{env, io};
 
 use async_trait::async_trait;
-use rscaler_raft::command::{Ending, EndingResult};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{AnsibleAction, Stream};
+use rscaler_command::{Ending, EndingResult};
+use rscaler_handle::Handle;
+use rscaler_model::{AnsibleAction, Stream};
 use serde_json::json;
 use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::task::JoinSet;
@@ -37,11 +37,11 @@ use super::control::{close_gateway, open_gateway, talk};
 use super::kept_files::keep_files;
 use super::workspace::Workspace;
 use super::{Executor, OutputSink, Work, ending};
-use crate::awake::{sleep, timeout};
-use crate::confine::{self, Confinement, Process, Script};
-use crate::inventory::Targets;
-use crate::python::{Python, Runtime};
-use crate::ssh::Pool;
+use rscaler_inventory::Targets;
+use rscaler_lease::awake::{sleep, timeout};
+use rscaler_sandbox::python::{Python, Runtime};
+use rscaler_sandbox::{Confinement, Process, Script};
+use rscaler_ssh::Pool;
 
 /// The Python program of [`RUNNER`].
 const MODULE: &str = "rscaler_ansible";
@@ -207,7 +207,7 @@ impl Playbook {
             while self.output.join_next().await.is_some() {}
             self.process.supervisor.wait().await
         });
-        confine::exceeded(ended.await.ok()?.ok()?)
+        rscaler_sandbox::exceeded(ended.await.ok()?.ok()?)
     }
 }
 

@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 use tokio::process::Command;
 
 use super::{MODULE, PYTHON_OPTIONS};
-use crate::confine::{Confinement, Script};
-use crate::executors::installs::Install;
-use crate::executors::requirements::pip_files;
-use crate::executors::workspace::Workspace;
-use crate::executors::{OutputSink, inspection};
-use crate::python::Runtime;
+use crate::installs::Install;
+use crate::requirements::pip_files;
+use crate::workspace::Workspace;
+use crate::{OutputSink, inspection};
+use rscaler_sandbox::python::Runtime;
+use rscaler_sandbox::{Confinement, Script};
 
 /// The files that name requirements are in these directories, below the one where Ansible starts or that of the playbook.
 const PLACES: [&str; 3] = [".", "roles", "collections"];

@@ -2,16 +2,15 @@
 
 use std::time::Duration;
 
-use rscaler_raft::command::{Ending, EndingResult};
-use rscaler_raft::model::{Name, Value};
+use rscaler_command::{Ending, EndingResult};
+use rscaler_model::{Name, Value};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::CommandExecutor;
-use crate::executors::variables::Variables;
-use crate::executors::{Work, ending};
-use crate::inventory;
-use crate::ssh::Urgency;
-use crate::ssh::exec::{CommandEnd, Request};
+use crate::variables::Variables;
+use crate::{Work, ending};
+use rscaler_ssh::Urgency;
+use rscaler_ssh::exec::{CommandEnd, Request};
 
 const PAUSE: Duration = Duration::from_secs(2);
 /// How long one try may take, so that a request that hangs is made again.
@@ -21,11 +20,7 @@ const SHOWN_BYTES_MAX: usize = 512;
 
 impl CommandExecutor {
     /// Runs `script` on the task's node until it succeeds. Returns how the task ends if it doesn't.
-    pub(in crate::executors) async fn until_healthy(
-        &self,
-        script: &Value,
-        work: &Work,
-    ) -> Result<(), Ending> {
+    pub(crate) async fn until_healthy(&self, script: &Value, work: &Work) -> Result<(), Ending> {
         let Some(node) = &work.task.node else { return Ok(()) };
         let mut last = "it has not ended".to_string();
         let tries = async {
@@ -47,8 +42,9 @@ impl CommandExecutor {
     /// The node may be restarting, so every error only counts for this try.
     async fn check(&self, node: &Name, script: &Value, work: &Work) -> Result<(), String> {
         let text = |error: &dyn std::error::Error| error.to_string();
-        let mut request =
-            Request::new(inventory::text(&self.handle, script, |_| ()).map_err(|error| text(&error))?);
+        let mut request = Request::new(
+            rscaler_inventory::text(&self.handle, script, |_| ()).map_err(|error| text(&error))?,
+        );
         request.env = Variables::of(&self.handle, work)?.environment().into_iter().collect();
         request.timeout = TRY_MAX.min(work.deadline.saturating_duration_since(Instant::now()) + PAUSE);
         let endpoint = self.targets.endpoint(node).map_err(|error| text(&error))?;

@@ -4,10 +4,10 @@
 //! control plane knows most of them. If an executor died, or reported nothing until the task's deadline, the markers on the
 //! node tell what happened.
 
-use rscaler_raft::model::{Action, Attempt, OnExecutorLoss, RetryOn, Task, TaskState};
+use rscaler_model::{Action, Attempt, OnExecutorLoss, RetryOn, Task, TaskState};
 
-use crate::ssh::Probe;
-use crate::ssh::exec::Fence;
+use rscaler_ssh::Probe;
+use rscaler_ssh::exec::Fence;
 
 /// Marker numbers (epochs) for each attempt. An attempt may need several starts until its script runs.
 const STARTS: u64 = 16;
@@ -133,7 +133,7 @@ fn last_of(attempt: u64) -> u64 {
 mod tests {
     use std::time::Duration;
 
-    use rscaler_raft::model::{
+    use rscaler_model::{
         ActionKind, CommandAction, Elapsed, OutputTotals, PeerId, Retry, RunId, Spread, TaskId, Timestamp,
         Value,
     };

@@ -7,7 +7,7 @@
 //!     \-> node unreachable or login refused: failed, nothing was started
 //! ```
 //!
-//! A marker is a file on the node that belongs to one attempt ([`crate::ssh::exec::Fence`]). Its name contains the task's id,
+//! A marker is a file on the node that belongs to one attempt ([`rscaler_ssh::exec::Fence`]). Its name contains the task's id,
 //! so that a later attempt by another peer finds out what this one did. [`history`] decides what a marker means, [`resume`]
 //! follows its script, and [`resolve`] builds the request for the node.
 
@@ -20,18 +20,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use rscaler_raft::command::{Ending, EndingResult};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{CommandAction, Name, Stream};
+use rscaler_command::{Ending, EndingResult};
+use rscaler_handle::Handle;
+use rscaler_model::{CommandAction, Name, Stream};
 use tokio::time::{Instant, sleep, timeout_at};
 use tracing::{debug, info};
 
 use self::history::History;
 use super::variables::Variables;
 use super::{Executor, Work, ending};
-use crate::inventory::Targets;
-use crate::ssh::exec::{CommandEnd, Finished, OutputPiece, Prepared, Request, Running};
-use crate::ssh::{Connection, Endpoint, Error, Pool, Urgency};
+use rscaler_inventory::Targets;
+use rscaler_ssh::exec::{CommandEnd, Finished, OutputPiece, Prepared, Request, Running};
+use rscaler_ssh::{Connection, Endpoint, Error, Pool, Urgency};
 
 /// How long a script has to end between SIGTERM and SIGKILL.
 const GRACE: Duration = Duration::from_secs(4);

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{CommandAction, Name};
+use rscaler_handle::Handle;
+use rscaler_model::{CommandAction, Name};
 
-use crate::executors::OutputSink;
-use crate::inventory::{self, TargetError, Targets, ValueError};
-use crate::ssh::exec::{Request, Sudo};
+use crate::OutputSink;
+use rscaler_inventory::{TargetError, Targets, ValueError};
+use rscaler_ssh::exec::{Request, Sudo};
 
 /// Tells a script how many bytes its stdin has. Without that, a lost connection looks like the end of the input.
 const STDIN_BYTES: &str = "RSCALER_STDIN_BYTES";
@@ -42,7 +42,7 @@ pub(super) fn request(
 ) -> Result<Request, ResolveError> {
     // Only the secrets that the script receives are masked in its output. Output that could be the beginning of a secret is
     // held back for a moment. If other secrets were masked, too, the author of a script could find out how they begin.
-    let text = |value| inventory::text(handle, value, |secret| output.hide(secret));
+    let text = |value| rscaler_inventory::text(handle, value, |secret| output.hide(secret));
     let mut request = Request::new(text(&action.script)?);
     for arg in &action.args {
         request.args.push(text(arg)?);
@@ -52,7 +52,7 @@ pub(super) fn request(
         request.env.push((name.clone(), text(value)?));
     }
     if let Some(stdin) = &action.stdin {
-        give_input(&mut request, inventory::bytes(handle, stdin, |secret| output.hide(secret))?);
+        give_input(&mut request, rscaler_inventory::bytes(handle, stdin, |secret| output.hide(secret))?);
     }
     if action.sudo {
         request.sudo = Some(Sudo { password: targets.sudo_password(node)? });

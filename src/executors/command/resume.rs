@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
-use rscaler_raft::command::{Ending, EndingResult};
-use rscaler_raft::model::{ActionKind, Kind, Spec, Timestamp};
+use rscaler_command::{Ending, EndingResult};
+use rscaler_model::{ActionKind, Kind, Spec, Timestamp};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tracing::debug;
 
 use super::history::Next;
 use super::{GRACE, PROBE_EVERY, ScriptAttempt, VOLATILE_MARKER, cancelled, judge};
-use crate::awake;
-use crate::executors::ending;
-use crate::ssh::exec::CommandEnd;
-use crate::ssh::{Error, Marked, Probe, Urgency};
+use crate::ending;
+use rscaler_lease::awake;
+use rscaler_ssh::exec::CommandEnd;
+use rscaler_ssh::{Error, Marked, Probe, Urgency};
 
 /// How long after the deadline the executor still tries to find out the result.
 const SEARCH_OVERTIME: Duration = Duration::from_secs(6);

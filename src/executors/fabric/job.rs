@@ -8,8 +8,8 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rscaler_raft::command::{Ending, EndingResult};
-use rscaler_raft::model::Stream;
+use rscaler_command::{Ending, EndingResult};
+use rscaler_model::Stream;
 use rustix::fs::{CWD, Mode, mkfifoat};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -20,12 +20,12 @@ use tokio::time::sleep_until;
 use tokio_util::sync::CancellationToken;
 
 use super::script::Script;
-use crate::awake::timeout;
-use crate::executors::control::{close_gateway, open_gateway, talk};
-use crate::executors::{OutputSink, Work, ending};
-use crate::gateway::Gateway;
-use crate::inventory::Targets;
-use crate::ssh::Pool;
+use crate::control::{close_gateway, open_gateway, talk};
+use crate::{OutputSink, Work, ending};
+use rscaler_gateway::Gateway;
+use rscaler_inventory::Targets;
+use rscaler_lease::awake::timeout;
+use rscaler_ssh::Pool;
 
 /// How many bytes of output are read at once.
 const READ_BYTES: usize = 16 << 10;

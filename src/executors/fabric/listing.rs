@@ -12,9 +12,9 @@ use tokio::time::timeout;
 
 use super::environments::RUNNER;
 use super::script::MODULE;
-use crate::confine::{Confinement, Process, Script};
-use crate::executors::{temporary, tree};
-use crate::python::{Python, Runtime};
+use crate::{temporary, tree};
+use rscaler_sandbox::python::{Python, Runtime};
+use rscaler_sandbox::{Confinement, Process, Script};
 
 /// How long a script may take to be parsed.
 const LIMIT: Duration = Duration::from_secs(10);
@@ -69,7 +69,7 @@ async fn read_all(pipe: Option<impl AsyncRead + Unpin>) -> Result<Vec<u8>, Strin
 ///
 /// # Errors
 /// Like [`list`].
-pub(crate) async fn list_text(python: &Python, name: &str, script: &[u8]) -> Result<Value, String> {
+pub async fn list_text(python: &Python, name: &str, script: &[u8]) -> Result<Value, String> {
     let failed = |error: std::io::Error| error.to_string();
     let directory = temporary::create().map_err(failed)?;
     let file = directory.path().join(name);
@@ -85,11 +85,7 @@ pub(crate) async fn list_text(python: &Python, name: &str, script: &[u8]) -> Res
 ///
 /// # Errors
 /// Like [`list`].
-pub(crate) async fn list_in_project(
-    python: &Python,
-    pieces: Vec<Arc<[u8]>>,
-    path: &str,
-) -> Result<Value, String> {
+pub async fn list_in_project(python: &Python, pieces: Vec<Arc<[u8]>>, path: &str) -> Result<Value, String> {
     let unpacking = tokio::task::spawn_blocking(move || {
         let directory = temporary::create()?;
         std::fs::set_permissions(directory.path(), std::fs::Permissions::from_mode(0o755))?;

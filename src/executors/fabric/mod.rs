@@ -24,10 +24,10 @@ use std::sync::{Arc, Weak};
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
-use rscaler_raft::command::{Ending, EndingResult};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{FabricAction, RunId};
-use rscaler_raft::state::State;
+use rscaler_command::{Ending, EndingResult};
+use rscaler_handle::Handle;
+use rscaler_model::{FabricAction, RunId};
+use rscaler_state::State;
 use serde_json::json;
 use tokio::sync::OnceCell;
 use tokio::time::sleep_until;
@@ -38,11 +38,12 @@ use self::script::{Script, Source};
 use self::step::Step;
 use super::variables::Variables;
 use super::{Executor, Work, ending};
-use crate::inventory::Targets;
-use crate::python::Python;
-use crate::ssh::{Pool, Secret};
+use rscaler_inventory::Targets;
+use rscaler_sandbox::python::Python;
+use rscaler_ssh::{Pool, Secret};
 
-pub(crate) use listing::{list_in_project, list_text};
+pub use listing::list_in_project;
+pub use listing::list_text;
 
 pub(crate) struct FabricExecutor {
     handle: Handle,

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::executors::archive;
+use crate::archive;
 
 /// The path that Fabric loads. If `script` is an archive, it is unpacked into a directory next to it.
 ///

@@ -8,8 +8,8 @@ use std::process::{ExitStatus, Stdio};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{FabricAction, Kind, Name, ProjectAction, Value};
+use rscaler_handle::Handle;
+use rscaler_model::{FabricAction, Kind, Name, ProjectAction, Value};
 use serde::Deserialize;
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
@@ -20,11 +20,11 @@ use tokio::task::AbortHandle;
 
 use super::environments::{FABRIC_1, FABRIC_3, RUNNER};
 use super::listing::list;
-use crate::confine::{self, Confinement, Process, User};
-use crate::executors::workspace::{Tree, Workspace};
-use crate::executors::{Work, projects, temporary};
-use crate::gateway::Gateway;
-use crate::python::{Python, Runtime};
+use crate::workspace::{Tree, Workspace};
+use crate::{Work, projects, temporary};
+use rscaler_gateway::Gateway;
+use rscaler_sandbox::python::{Python, Runtime};
+use rscaler_sandbox::{Confinement, Process, User};
 
 /// The longest answer of the process.
 const ANSWER_BYTES_MAX: u64 = 1024;
@@ -118,7 +118,7 @@ impl Script {
             write: vec![files.work()],
             offline: !action.network,
         };
-        let mut script = confine::Script::new(&confinement, &interpreter);
+        let mut script = rscaler_sandbox::Script::new(&confinement, &interpreter);
         script.command.arg("-uB").arg(runner.join(MODULE)).arg("serve").arg(kind.to_string());
         script.command.stdout(Stdio::piped());
         let Process { mut supervisor, input, user } =
@@ -129,7 +129,9 @@ impl Script {
         let telling = tokio::spawn(tell(input, to_send)).abort_handle();
         let hearing = hear(supervisor, answers, Arc::clone(&jobs), telling.clone());
         let (tell_limit, exceeded) = watch::channel(None);
-        tokio::spawn(async move { tell_limit.send_replace(hearing.await.and_then(confine::exceeded)) });
+        tokio::spawn(
+            async move { tell_limit.send_replace(hearing.await.and_then(rscaler_sandbox::exceeded)) },
+        );
         Ok(Script { source, files, requests, jobs, user, interpreter, exceeded, telling })
     }
 

@@ -1,10 +1,10 @@
 //! What a job knows about the other nodes of its step. `python/rscaler_fabric/hosts.py` decides with it where the tasks run.
 
-use rscaler_raft::model::{Name, Run, RunStep, Target};
-use rscaler_raft::state::State;
+use rscaler_model::{Name, Run, RunStep, Target};
+use rscaler_state::State;
 use serde::Serialize;
 
-use crate::executors::Work;
+use crate::Work;
 
 /// How many retries of retries still know the nodes of the first run.
 const RETRIES_FOLLOWED: usize = 32;

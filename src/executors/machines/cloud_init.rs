@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use crate::ssh::exec::{CommandEnd, Request};
-use crate::ssh::{Connection, Error};
+use rscaler_ssh::exec::{CommandEnd, Request};
+use rscaler_ssh::{Connection, Error};
 
 /// Exits with 0 if the machine is prepared, and with 1 and the reason on stderr if that failed. It says on stdout what it waits
 /// for. `$1` is put before all paths, for tests.

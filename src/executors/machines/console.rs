@@ -3,13 +3,13 @@
 
 use std::time::Duration;
 
-use rscaler_raft::command::Command;
-use rscaler_raft::model::Actor;
+use rscaler_command::Command;
+use rscaler_model::Actor;
 use russh::keys::PublicKey;
 
 use super::patience::pause;
 use super::{Job, MachineExecutor};
-use crate::executors::Work;
+use crate::Work;
 
 /// The pause grows, because each machine needs a request of its own.
 const LOOK_PAUSE: Duration = Duration::from_secs(5);

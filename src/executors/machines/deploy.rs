@@ -3,19 +3,17 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use rscaler_raft::backoff::varied_pause;
-use rscaler_raft::command::{Ending, EndingResult};
-use rscaler_raft::model::{
-    DeployNodeAction, DeployPart, MachineReport, MachineStage, Name, OrderMiss, Stream,
-};
+use rscaler_command::{Ending, EndingResult};
+use rscaler_model::{DeployNodeAction, DeployPart, MachineReport, MachineStage, Name, OrderMiss, Stream};
+use rscaler_util::backoff::varied_pause;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::cloud_init::{NotPrepared, until_prepared};
 use super::patience::{Looks, pause, until};
 use super::{Job, MachineExecutor, reached, report};
-use crate::executors::{Executor, Work, ending};
-use crate::providers::InstanceState;
-use crate::ssh::{self, Connection, HostKeyPolicy};
+use crate::{Executor, Work, ending};
+use rscaler_cloud::InstanceState;
+use rscaler_ssh::{Connection, HostKeyPolicy};
 
 /// The pauses after logins that failed.
 const LOGIN_PAUSE: Duration = Duration::from_secs(1);
@@ -184,8 +182,8 @@ async fn until_running(job: &Job, instance: &str, work: &Work) -> Result<Start, 
 }
 
 /// Why a login has failed. The two usual reasons of a new machine are put in plain words.
-fn login_trouble(error: &ssh::Error) -> String {
-    if let ssh::Error::Unreachable { host, detail } = error
+fn login_trouble(error: &rscaler_ssh::Error) -> String {
+    if let rscaler_ssh::Error::Unreachable { host, detail } = error
         && let Some((host, port)) = host.rsplit_once(':')
     {
         if detail.starts_with("Connection refused") {

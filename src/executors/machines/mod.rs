@@ -11,17 +11,18 @@ mod remove;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use rscaler_raft::command::Progress;
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Machine, MachineFacts, MachineReport, MachineStage, Name};
+use rscaler_command::Progress;
+use rscaler_handle::Handle;
+use rscaler_model::{Machine, MachineFacts, MachineReport, MachineStage, Name};
 
 use super::Work;
 use super::report::Verdict;
-use crate::inventory::Targets;
-use crate::providers::{Provider, Providers};
-use crate::ssh::Pool;
+use rscaler_cloud::Provider;
+use rscaler_inventory::Targets;
+use rscaler_providers::Providers;
+use rscaler_ssh::Pool;
 
-/// Executes [`rscaler_raft::model::DeployNodeAction`]s and [`rscaler_raft::model::RemoveNodeAction`]s.
+/// Executes [`rscaler_model::DeployNodeAction`]s and [`rscaler_model::RemoveNodeAction`]s.
 pub(super) struct MachineExecutor {
     handle: Handle,
     targets: Arc<Targets>,

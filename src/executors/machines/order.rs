@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
-use rscaler_raft::model::{MachineChoice, MachineReport, OrderMiss};
+use rscaler_model::{MachineChoice, MachineReport, OrderMiss};
 
 use super::patience::pause;
 use super::{Job, MachineExecutor, report};
-use crate::executors::Work;
-use crate::providers::{LaunchResult, Launched, Order, ProviderError};
+use crate::Work;
+use rscaler_cloud::{LaunchResult, Launched, Order, ProviderError};
 
 /// The pause if the provider has no capacity for any choice of the profile.
 const CAPACITY_PAUSE: Duration = Duration::from_secs(30);

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use rscaler_raft::backoff::varied_pause;
-use rscaler_raft::model::MachineReport;
+use rscaler_model::MachineReport;
+use rscaler_util::backoff::varied_pause;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{Job, Work, report};
-use crate::providers::ProviderError;
+use rscaler_cloud::ProviderError;
 
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(20);

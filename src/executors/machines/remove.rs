@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use rscaler_raft::command::{Ending, EndingResult};
-use rscaler_raft::model::{MachineReport, Registration, RemoveNodeAction, RemovePart};
+use rscaler_command::{Ending, EndingResult};
+use rscaler_model::{MachineReport, Registration, RemoveNodeAction, RemovePart};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::patience::{Looks, until};
 use super::{Job, MachineExecutor, report};
-use crate::executors::{Executor, Work, ending};
-use crate::providers::{InstanceState, ProviderError};
+use crate::{Executor, Work, ending};
+use rscaler_cloud::{InstanceState, ProviderError};
 
 /// A provider may not know a machine that it has just started to make. So long it is searched by the token of its order.
 const APPEARS_WITHIN: Duration = Duration::from_secs(90);

@@ -7,14 +7,14 @@ use lettre::Address;
 use lettre::message::{Mailbox, MultiPart};
 use lettre::transport::smtp::authentication::Credentials;
 use lettre::transport::smtp::client::{Certificate, CertificateStore, Tls, TlsParameters};
-use rscaler_raft::command::Ending;
-use rscaler_raft::model::{EmailAction, SmtpSecurity};
+use rscaler_command::Ending;
+use rscaler_model::{EmailAction, SmtpSecurity};
 
 use super::message::Message;
 use super::smtp::{Delivery, Server};
 use super::template::{Syntax, fill_in};
 use super::{MessageExecutor, Refusal, filled};
-use crate::executors::{Executor, Work};
+use crate::{Executor, Work};
 
 /// Begins the stage of a task whose mail only some recipients have.
 const STILL_TO: &str = "still to be sent to recipients";

@@ -1,6 +1,6 @@
 //! Keeps text from hosts and people from mentioning a whole channel or forging a link.
 
-use rscaler_raft::model::Preset;
+use rscaler_model::Preset;
 
 use super::message::Message;
 

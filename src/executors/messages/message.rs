@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use rscaler_api::types::Time;
-use rscaler_raft::model::{self, Kind, Name, Named, Notification, Occasion, Task, Timestamp};
-use rscaler_raft::state::{Announcement, State};
+use rscaler_model::{Kind, Name, Named, Notification, Occasion, Task, Timestamp};
+use rscaler_state::{Announcement, State};
+use rscaler_types::Time;
 use serde::Serialize;
 
 /// One message. Its fields are the variables of templates, and the body of a webhook without a preset.
@@ -104,7 +104,7 @@ impl Message {
         // After a restore, numbers of tasks are used again.
         let id = format!("{}-{}", run.created.0, task.id.0);
         let (title, text) = match (&run.cause, run.steps.len()) {
-            (model::Cause::Person(_), 1) => {
+            (rscaler_model::Cause::Person(_), 1) => {
                 ("Test message from rscaler".to_string(), "If you read this, the action works.".to_string())
             }
             _ => (
@@ -126,13 +126,14 @@ impl Message {
             url: link(state, &format!("runs/{}", run.id)),
             ..Message::default()
         };
-        if let model::Cause::Schedule { schedule, .. } = &run.cause {
+        if let rscaler_model::Cause::Schedule { schedule, .. } = &run.cause {
             message.schedule = Some(schedule.clone());
         }
         if let Some(notification) = state.notification_of(task) {
             message.tell(state, &notification);
         } else {
-            message.alert.is_test = matches!(run.cause, model::Cause::Person(_)) && run.steps.len() == 1;
+            message.alert.is_test =
+                matches!(run.cause, rscaler_model::Cause::Person(_)) && run.steps.len() == 1;
         }
         Some(message)
     }
@@ -164,9 +165,9 @@ impl Message {
         let (kind, name) = &notification.source;
         self.incident = format!("{kind}-{name}-{}", notification.incident.0);
         self.status = match notification.status {
-            model::Status::Firing => "firing",
-            model::Status::Recovered => "recovered",
-            model::Status::Failed => "failed",
+            rscaler_model::Status::Firing => "firing",
+            rscaler_model::Status::Recovered => "recovered",
+            rscaler_model::Status::Failed => "failed",
         };
         self.occasion = match notification.occasion {
             Occasion::Change => "change",
@@ -201,7 +202,7 @@ impl Message {
         self.firing = hosts(&notification.firing);
         self.recovered = hosts(&notification.recovered);
         self.flapping = hosts(&notification.flapping);
-        let detail = |detail: &model::Detail| Detail {
+        let detail = |detail: &rscaler_model::Detail| Detail {
             host: detail.node.clone(),
             text: detail.text.clone(),
             at: detail.at.into(),

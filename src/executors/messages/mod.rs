@@ -6,24 +6,23 @@ mod escape;
 mod message;
 mod presets;
 mod receiver;
-pub(crate) mod resend;
+pub mod resend;
 mod signature;
 mod smtp;
-pub(crate) mod template;
+pub mod template;
 mod webhook;
 
 use std::time::Duration;
 
-use rscaler_raft::command::{Ending, EndingResult};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Stream, Value};
+use rscaler_command::{Ending, EndingResult};
+use rscaler_handle::Handle;
+use rscaler_model::{Stream, Value};
 use tokio::time::sleep_until;
 
 use self::message::Message;
 use self::template::Syntax;
 use super::variables::Variables;
 use super::{OutputSink, Work, ending};
-use crate::inventory;
 
 /// Executes the actions that send a message.
 pub(super) struct MessageExecutor(pub(super) Handle);
@@ -96,7 +95,7 @@ impl From<String> for Refusal {
 
 /// The text of a field, without the line end that a secret from a file has. `output` then masks it, if it is a secret.
 fn text_of(handle: &Handle, value: Option<&Value>, output: &OutputSink) -> Result<Option<String>, String> {
-    let text = value.map(|value| inventory::text(handle, value, |secret| output.hide(secret)));
+    let text = value.map(|value| rscaler_inventory::text(handle, value, |secret| output.hide(secret)));
     Ok(text.transpose().map_err(|error| error.to_string())?.map(|text| text.trim().to_string()))
 }
 

@@ -1,6 +1,6 @@
 //! The requests that the services behind presets expect.
 
-use rscaler_raft::model::{Preset, WebhookAction};
+use rscaler_model::{Preset, WebhookAction};
 use serde_json::{Value, json};
 
 use super::message::Message;

@@ -6,12 +6,11 @@ use jiff::Timestamp;
 use jiff::fmt::rfc2822::DateTimeParser;
 use reqwest::header::{DATE, HeaderMap, RETRY_AFTER};
 use reqwest::{Client, Method, RequestBuilder, Response, StatusCode, Url, redirect};
-use rscaler_api::client::Trust;
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Preset, Value, WebhookAction};
+use rscaler_handle::Handle;
+use rscaler_model::{Preset, Value, WebhookAction};
 
 use super::{Refusal, signature, text_of};
-use crate::executors::OutputSink;
+use crate::OutputSink;
 
 /// The most of a refusal that is shown, and the most that is read. The rest of that may hold the end of a secret.
 const SHOWN_BYTES_MAX: usize = 300;
@@ -51,9 +50,9 @@ impl<'a> Receiver<'a> {
         for (name, value) in &action.headers {
             headers.push((name.clone(), text(Some(value))?.unwrap_or_default()));
         }
-        let trust = text(action.ca.as_ref())?.map_or(Trust::System, |pem| Trust::Named(pem.into_bytes()));
+        let tls = rscaler_trust::named(text(action.ca.as_ref())?.as_deref().map(str::as_bytes));
         let client = Client::builder()
-            .tls_backend_preconfigured(trust.client_config().map_err(|error| format!("`ca`: {error}"))?)
+            .tls_backend_preconfigured(tls.map_err(|error| format!("`ca`: {error}"))?)
             // A redirect would take the headers with their keys elsewhere, and the message nowhere.
             .redirect(redirect::Policy::none())
             .user_agent(concat!("rscaler/", env!("CARGO_PKG_VERSION")));
@@ -181,7 +180,7 @@ mod tests {
     #[test]
     fn an_answer_is_shown_in_one_line_and_without_any_key_of_a_secret_address() {
         let url = "https://ops:pass-word@example.com/services/0123456789abcdefgh?sp=1&sig=sign%2Fature";
-        let mut secrets = crate::mask::Secrets::default();
+        let mut secrets = rscaler_ssh::mask::Secrets::default();
         keys_in(&url.parse().unwrap()).iter().for_each(|key| secrets.add(key.as_bytes()));
         for (answer, expected) in [
             (

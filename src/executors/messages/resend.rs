@@ -4,10 +4,10 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use rscaler_raft::command::Command;
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{ActionKind, Actor, Name, WebhookAction};
-use rscaler_raft::state::Resending;
+use rscaler_command::Command;
+use rscaler_handle::Handle;
+use rscaler_model::{ActionKind, Actor, Name, WebhookAction};
+use rscaler_state::Resending;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
@@ -15,7 +15,7 @@ use tracing::{debug, warn};
 use super::alertmanager;
 use super::message::Message;
 use super::receiver::Receiver;
-use crate::executors::OutputSink;
+use crate::OutputSink;
 
 /// With this, an alert outlasts the loss of a peer even if `resolve_timeout` is only a minute.
 const PERIOD: Duration = Duration::from_secs(15);
@@ -24,7 +24,7 @@ const BATCH_TIME_MAX: Duration = Duration::from_secs(15);
 const BATCH_ALERTS_MAX: usize = 50;
 
 /// Runs on each peer until `stop`.
-pub(crate) async fn run(handle: Handle, stop: CancellationToken) {
+pub async fn run(handle: Handle, stop: CancellationToken) {
     let mut ticks = interval(PERIOD);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let rounds = async {

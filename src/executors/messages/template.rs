@@ -12,7 +12,7 @@ use tokio::io::AsyncWriteExt;
 use super::message::Message;
 
 /// The hidden command of the child process.
-pub(crate) const COMMAND: &str = "fill-in";
+pub const COMMAND: &str = "fill-in";
 const MEMORY_BYTES_MAX: u64 = 128 << 20;
 const CPU_SECONDS_MAX: u64 = 2;
 const FILLED_BYTES_MAX: usize = 256 << 10;
@@ -35,7 +35,7 @@ pub(super) async fn fill_in_apart(
     message: &Message,
 ) -> Result<String, String> {
     let failed = |error: std::io::Error| format!("the process for the template has failed: {error}");
-    let mut command = tokio::process::Command::new(crate::confine::SELF);
+    let mut command = tokio::process::Command::new(rscaler_sandbox::SELF);
     command.arg(COMMAND).env_clear().stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
     let mut child = command.kill_on_drop(true).spawn().map_err(failed)?;
     if let Some(mut input) = child.stdin.take() {
@@ -47,7 +47,7 @@ pub(super) async fn fill_in_apart(
 }
 
 /// The child process.
-pub(crate) fn run() -> ExitCode {
+pub fn run() -> ExitCode {
     for (resource, most) in
         [(Resource::Data, MEMORY_BYTES_MAX), (Resource::Cpu, CPU_SECONDS_MAX), (Resource::Core, 0)]
     {

@@ -1,15 +1,15 @@
 //! Posts a message.
 
 use async_trait::async_trait;
-use rscaler_raft::command::Ending;
-use rscaler_raft::model::{Preset, WebhookAction};
+use rscaler_command::Ending;
+use rscaler_model::{Preset, WebhookAction};
 
 use super::message::Message;
 use super::presets::{self, Post};
 use super::receiver::Receiver;
 use super::template::Syntax;
 use super::{MessageExecutor, Refusal, alertmanager, escape, filled};
-use crate::executors::{Executor, Work};
+use crate::{Executor, Work};
 
 #[async_trait]
 impl Executor<WebhookAction> for MessageExecutor {

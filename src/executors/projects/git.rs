@@ -4,13 +4,13 @@ use std::io::{self, Read};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
-use rscaler_api::project_archive::{self, EntryKind};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{Commit, GitSource, Name, Value};
+use rscaler_archive::EntryKind;
+use rscaler_handle::Handle;
+use rscaler_model::{Commit, GitSource, Name, Value};
 
-use crate::executors::download::Download;
-use crate::executors::{OutputSink, temporary};
-use crate::{confine, inventory, pack};
+use crate::download::Download;
+use crate::{OutputSink, temporary};
+use rscaler_archive::pack;
 
 const SCRIPT: &str = include_str!("fetch.sh");
 /// How many characters of a commit's subject are kept.
@@ -37,11 +37,12 @@ pub(super) async fn fetch(
     new_known_hosts: &mut String,
     output: &OutputSink,
 ) -> Result<Option<Checkout>, String> {
-    if !confine::is_allowed() {
+    if !rscaler_sandbox::is_allowed() {
         return Err("this peer can't confine git: see `rscaler doctor`".to_string());
     }
     let text = |value: Value| {
-        inventory::text(handle, &value, |secret| output.hide(secret)).map_err(|error| error.to_string())
+        rscaler_inventory::text(handle, &value, |secret| output.hide(secret))
+            .map_err(|error| error.to_string())
     };
     let secret = git.secret.clone().map(Value::Secret).map(text).transpose()?;
     let ca = git.ca.clone().map(Value::File).map(text).transpose()?;
@@ -162,7 +163,7 @@ impl Checkout {
         }
         let mut entries = pack::list(&tree, |_| Ok(false))?;
         // What these lead to is missing in every new checkout.
-        let outside: Vec<_> = project_archive::links_to_outside(&entries).into_iter().cloned().collect();
+        let outside: Vec<_> = rscaler_archive::links_to_outside(&entries).into_iter().cloned().collect();
         for link in &outside {
             if let EntryKind::Link(target) = &link.kind {
                 let (path, target) = (link.path.display(), target.display());
@@ -172,6 +173,6 @@ impl Checkout {
             }
         }
         entries.retain(|entry| outside.binary_search_by(|link| link.path.cmp(&entry.path)).is_err());
-        Ok((pack::pack(&tree, &entries)?, project_archive::totals(&entries)))
+        Ok((pack::pack(&tree, &entries)?, rscaler_archive::totals(&entries)))
     }
 }

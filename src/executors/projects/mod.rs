@@ -10,9 +10,9 @@ use std::sync::{Arc, Weak};
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
-use rscaler_raft::command::{Command, Effect, Ending, EndingResult, NewVersion, ProjectChange, Reply};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{
+use rscaler_command::{Command, Effect, Ending, EndingResult, NewVersion, ProjectChange, Reply};
+use rscaler_handle::Handle;
+use rscaler_model::{
     Actor, Commit, Digest, GitSource, Name, Piece, ProjectVersion, RunId, Stream, SyncPolicy,
     SyncProjectAction, UsedVersion,
 };
@@ -52,8 +52,7 @@ pub(super) fn version_of(handle: &Handle, work: &Work) -> Result<Option<ProjectV
 /// # Errors
 /// The same.
 pub(super) fn content_of(handle: &Handle, work: &Work) -> Result<Option<Digest>, String> {
-    Ok(version_of(handle, work)?
-        .map(|version| rscaler_raft::codec::fingerprint(&(version.content, version.at))))
+    Ok(version_of(handle, work)?.map(|version| rscaler_codec::fingerprint(&(version.content, version.at))))
 }
 
 fn used(handle: &Handle, run: RunId, project: &Name) -> Option<Arc<UsedVersion>> {

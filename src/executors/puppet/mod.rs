@@ -13,9 +13,9 @@ use std::sync::{Arc, Weak};
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
-use rscaler_raft::command::{Ending, EndingResult};
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{CommandAction, Name, ProjectAction, PuppetAction, RunId, Value};
+use rscaler_command::{Ending, EndingResult};
+use rscaler_handle::Handle;
+use rscaler_model::{CommandAction, Name, ProjectAction, PuppetAction, RunId, Value};
 use tokio::sync::OnceCell;
 use tokio::time::sleep_until;
 
@@ -23,8 +23,7 @@ use self::report::Report;
 use super::command::CommandExecutor;
 use super::workspace::Workspace;
 use super::{Executor, Work, ending};
-use crate::inventory;
-use crate::python::Python;
+use rscaler_sandbox::python::Python;
 
 const SCRIPT: &str = include_str!("apply.sh");
 
@@ -156,7 +155,7 @@ fn input(handle: &Handle, action: &PuppetAction, project: Option<&[u8]>) -> anyh
     let mut archive = tar::Builder::new(Vec::new());
     let mut put = |path: String, content: &[u8]| append(&mut archive, &path, content);
     // Neither manifests nor files can be secrets.
-    let content = |value: &Value| inventory::bytes(handle, value, |_| ());
+    let content = |value: &Value| rscaler_inventory::bytes(handle, value, |_| ());
     for (path, program) in PROGRAMS {
         put((*path).to_string(), program.as_bytes())?;
     }

@@ -5,14 +5,14 @@ use std::path::{Path, PathBuf};
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use rscaler_raft::model::ProjectAction;
+use rscaler_model::ProjectAction;
 use serde_json::json;
 
-use crate::confine::{Confinement, Script};
-use crate::executors::installs::Install;
-use crate::executors::workspace::Workspace;
-use crate::executors::{OutputSink, inspection};
-use crate::python::{Python, Runtime};
+use crate::installs::Install;
+use crate::workspace::Workspace;
+use crate::{OutputSink, inspection};
+use rscaler_sandbox::python::{Python, Runtime};
+use rscaler_sandbox::{Confinement, Script};
 
 const INSTALLER: &str = include_str!("python/puppetfile.py");
 const PUPPETFILE: &str = "Puppetfile";

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::executors::OutputSink;
+use crate::OutputSink;
 
 #[derive(Deserialize)]
 pub(super) struct Report {

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use crate::confine::{Confinement, Script};
-use crate::executors::workspace::Workspace;
-use crate::executors::{OutputSink, inspection};
+use crate::workspace::Workspace;
+use crate::{OutputSink, inspection};
+use rscaler_sandbox::{Confinement, Script};
 
 const PROGRAM: &str = include_str!("ruby/validate.rb");
 /// The packages of Puppet and OpenVox have their own Ruby here.

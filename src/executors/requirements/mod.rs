@@ -4,13 +4,14 @@ mod lines;
 
 use std::path::{Path, PathBuf};
 
-use rscaler_raft::model::Tool;
+use rscaler_model::Tool;
 
 use self::lines::Requirements;
 use super::OutputSink;
 use super::installs::{InUse, Install};
 use super::workspace::Workspace;
-use crate::python::{self, Runtime};
+use rscaler_sandbox::python;
+use rscaler_sandbox::python::Runtime;
 
 const INSTALL: &str = include_str!("install.py");
 const DEFAULT: &str = "requirements.txt";

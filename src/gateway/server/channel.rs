@@ -20,20 +20,20 @@ const REQUESTS_BYTES_MAX: usize = 512 * 1024;
 
 /// The client has closed the channel, or the connection.
 #[derive(Debug)]
-pub(in crate::gateway) struct Gone;
+pub(crate) struct Gone;
 
 /// Requests such as "run this command".
-pub(in crate::gateway) type Requests = mpsc::Receiver<Request>;
+pub(crate) type Requests = mpsc::Receiver<Request>;
 
 /// A request of the client. The SSH library has the types for them.
-pub(in crate::gateway) struct Request {
-    pub(in crate::gateway) message: ChannelMsg,
+pub(crate) struct Request {
+    pub(crate) message: ChannelMsg,
     /// Its share of [`REQUESTS_BYTES_MAX`].
     _room: OwnedSemaphorePermit,
 }
 
 /// The side that talks to the client.
-pub(in crate::gateway) struct Channel {
+pub(crate) struct Channel {
     /// The number that the client gave the channel.
     pub(super) theirs: u32,
     data_max: u32,
@@ -215,17 +215,17 @@ impl Channel {
     }
 
     /// Waits until the client has closed the channel or its connection.
-    pub(in crate::gateway) async fn closed(&self) {
+    pub(crate) async fn closed(&self) {
         self.wait_for(|state| state.is_closed).await;
     }
 
     /// Waits until the client drops all further output.
-    pub(in crate::gateway) async fn ignores_output(&self) {
+    pub(crate) async fn ignores_output(&self) {
         self.wait_for(|state| state.ignores_output).await;
     }
 
     /// The next piece of input, or `None` at its end. The previous piece counts as used, so the client may send as much again.
-    pub(in crate::gateway) async fn read(&self) -> Result<Option<Bytes>, Gone> {
+    pub(crate) async fn read(&self) -> Result<Option<Bytes>, Gone> {
         let mut more = 0;
         self.state.send_if_modified(|state| {
             let unused = WINDOW - state.may_receive - state.input.len() as u32;
@@ -249,7 +249,7 @@ impl Channel {
     }
 
     /// Sends output: `None` for stdout, 1 for stderr. Waits until the client has room for it.
-    pub(in crate::gateway) async fn write(&self, stream: Option<u32>, mut data: Bytes) -> Result<(), Gone> {
+    pub(crate) async fn write(&self, stream: Option<u32>, mut data: Bytes) -> Result<(), Gone> {
         while !data.is_empty() {
             self.wait_for(|state| state.may_send > 0 || state.is_closed || state.ignores_output).await;
             let mut room = 0;
@@ -273,17 +273,17 @@ impl Channel {
         Ok(())
     }
 
-    pub(in crate::gateway) async fn answer(&self, has_succeeded: bool) -> Result<(), Gone> {
+    pub(crate) async fn answer(&self, has_succeeded: bool) -> Result<(), Gone> {
         let kind = if has_succeeded { kind::CHANNEL_SUCCESS } else { kind::CHANNEL_FAILURE };
         self.send(Message::of_channel(kind, self.theirs)).await
     }
 
-    pub(in crate::gateway) async fn exit_status(&self, status: u32) -> Result<(), Gone> {
+    pub(crate) async fn exit_status(&self, status: u32) -> Result<(), Gone> {
         self.send(self.notice("exit-status").number(status)).await
     }
 
     /// Says that a signal ended the program. `signal` has no `SIG` in front.
-    pub(in crate::gateway) async fn exit_signal(&self, signal: &str, dumped_core: bool) -> Result<(), Gone> {
+    pub(crate) async fn exit_signal(&self, signal: &str, dumped_core: bool) -> Result<(), Gone> {
         self.send(self.notice("exit-signal").bytes(signal).byte(dumped_core.into()).bytes("").bytes("")).await
     }
 
@@ -291,12 +291,12 @@ impl Channel {
         Message::of_channel(kind::CHANNEL_REQUEST, self.theirs).bytes(name).byte(0)
     }
 
-    pub(in crate::gateway) async fn end_output(&self) -> Result<(), Gone> {
+    pub(crate) async fn end_output(&self) -> Result<(), Gone> {
         self.send(Message::of_channel(kind::CHANNEL_EOF, self.theirs)).await
     }
 
     /// Closes the channel. Nothing may be sent after this.
-    pub(in crate::gateway) async fn close(self) -> Result<(), Gone> {
+    pub(crate) async fn close(self) -> Result<(), Gone> {
         self.send(Message::of_channel(kind::CHANNEL_CLOSE, self.theirs)).await
     }
 }

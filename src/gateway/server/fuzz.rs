@@ -34,9 +34,9 @@ const MESSAGES_MAX: usize = 1024;
 const BYTES_MAX: usize = 2 * WINDOW as usize;
 const CALLER_HELLO: &str = "SSH-2.0-test";
 
-/// For `crate::fuzz`. If the first byte is even, the rest is all that a client sends, from its hello on. If it is odd, keys
+/// For `rscaler::fuzz`. If the first byte is even, the rest is all that a client sends, from its hello on. If it is odd, keys
 /// are exchanged first, and the rest is a list of [`messages`]. The other bits say how much the stream can hold.
-pub(crate) fn fuzz_server(data: &[u8]) {
+pub fn fuzz_server(data: &[u8]) {
     let Some((&first, rest)) = data.split_first() else { return };
     let room = 64 * (1 + usize::from(first >> 1));
     if first & 1 == 0 { before_keys(rest, room) } else { after_keys(rest, room) }

@@ -21,17 +21,17 @@ const CIPHERS: [(&str, &Algorithm); 2] =
 const MACS: &str = "hmac-sha2-256,hmac-sha2-256-etm@openssh.com";
 
 /// The key with which a gateway identifies itself to its clients.
-pub(in crate::gateway) struct HostKey(Ed25519KeyPair);
+pub(crate) struct HostKey(Ed25519KeyPair);
 
 impl HostKey {
-    pub(in crate::gateway) fn generate() -> Result<HostKey, Error> {
+    pub(crate) fn generate() -> Result<HostKey, Error> {
         let mut seed = [0; 32];
         SystemRandom::new().fill(&mut seed).map_err(|_| Error::Crypto)?;
         Ed25519KeyPair::from_seed_unchecked(&seed).map(HostKey).map_err(|_| Error::Crypto)
     }
 
     /// The public key, in the form that SSH sends.
-    pub(in crate::gateway) fn public(&self) -> Vec<u8> {
+    pub(crate) fn public(&self) -> Vec<u8> {
         Message(Vec::new()).bytes(HOST_KEYS).bytes(self.0.public_key()).0
     }
 

@@ -34,7 +34,7 @@ use tokio::time::timeout;
 pub(super) use self::channel::{Channel, Gone, Requests};
 use self::channel::{Incoming, WINDOW};
 #[cfg(any(test, feature = "fuzz"))]
-pub(crate) use self::fuzz::fuzz_server;
+pub use self::fuzz::fuzz_server;
 pub(super) use self::keys::HostKey;
 use self::keys::Parties;
 use self::packet::{Reader, Writer};

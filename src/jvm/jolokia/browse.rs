@@ -7,14 +7,14 @@ use serde_json::{Map, Value, json};
 
 use super::values::error_in;
 use super::{ERROR, Jolokia, POSTS_AT_ONCE, content, escaped, is_spoilt};
-use crate::jvm::error::{Fault, FaultKind};
-use crate::jvm::wire::MbeanList;
+use crate::error::{Fault, FaultKind};
+use crate::wire::MbeanList;
 
 /// How many MBeans are described by one POST.
 const MBEANS_AT_ONCE: usize = 50;
 
 impl Jolokia {
-    pub(in crate::jvm) async fn browse(&self, list: &MbeanList, limit: Duration) -> Result<Value, Fault> {
+    pub(crate) async fn browse(&self, list: &MbeanList, limit: Duration) -> Result<Value, Fault> {
         let began = Instant::now();
         let search = json!({"type": "search", "mbean": list.pattern});
         let found = self.post(&[search], limit / 2).await?.pop().unwrap_or_default();

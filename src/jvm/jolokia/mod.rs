@@ -11,7 +11,6 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::{Client, StatusCode, Url};
-use rscaler_api::client::Trust;
 use serde_json::{Value, json};
 use tokio::net::lookup_host;
 
@@ -37,7 +36,7 @@ pub(super) struct Jolokia {
     url: Url,
     /// The same URL, but with the name for which the certificate must be valid.
     target: Url,
-    credentials: Option<(String, crate::ssh::Secret)>,
+    credentials: Option<(String, rscaler_ssh::Secret)>,
     suspects: Mutex<Suspects>,
 }
 
@@ -59,11 +58,9 @@ impl Jolokia {
     pub(super) fn new(url: &str, address: &Address) -> Result<Jolokia, Fault> {
         let invalid = |text: String| Fault::new(FaultKind::Invalid, text);
         let url = Url::parse(url).map_err(|error| invalid(format!("`{url}` is not a URL: {error}")))?;
-        let trust = match address.trust_store.is_empty() {
-            true => Trust::System,
-            false => Trust::Named(address.trust_store.clone()),
-        };
-        let tls = trust.client_config().map_err(|error| invalid(format!("the trust store: {error}")))?;
+        let store = Some(address.trust_store.as_slice()).filter(|store| !store.is_empty());
+        let tls =
+            rscaler_trust::named(store).map_err(|error| invalid(format!("the trust store: {error}")))?;
         let target = named(&url, address)?;
         let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']).to_string();
         let http = Client::builder()
@@ -265,7 +262,7 @@ fn fault(answer: &Value) -> Fault {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::jvm::Route;
+    use crate::Route;
 
     #[test]
     fn an_answer_that_would_take_much_more_memory_than_its_size_is_refused() {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 /// Whether a name is a pattern. An escaped wildcard within quotes does not count.
-pub(in crate::jvm) fn is_pattern(mbean: &str) -> bool {
+pub(crate) fn is_pattern(mbean: &str) -> bool {
     let mut escaped = false;
     mbean.chars().any(|c| {
         let wild = matches!(c, '*' | '?') && !escaped;

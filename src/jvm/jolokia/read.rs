@@ -14,8 +14,8 @@ use serde_json::{Value, json};
 use super::names::{instance, is_pattern};
 use super::values::{exact_path, pick};
 use super::{Jolokia, POSTS_AT_ONCE, content, is_spoilt};
-use crate::jvm::error::{Fault, FaultKind};
-use crate::jvm::wire::{Group, GroupAnswer, Instance, Wanted};
+use crate::error::{Fault, FaultKind};
+use crate::wire::{Group, GroupAnswer, Instance, Wanted};
 
 /// The maximum number of MBeans for one pattern.
 const INSTANCES_MAX: usize = 1000;
@@ -32,7 +32,7 @@ type Answers = Vec<(usize, GroupAnswer)>;
 
 impl Jolokia {
     /// Returns an answer for each group. A group is read as a whole, so it should have one attribute.
-    pub(in crate::jvm) async fn read(&self, groups: &[Group], limit: Duration) -> Vec<GroupAnswer> {
+    pub(crate) async fn read(&self, groups: &[Group], limit: Duration) -> Vec<GroupAnswer> {
         let began = Instant::now();
         let (mut trusted, mut suspected, mut answers) = (Vec::new(), Vec::new(), Answers::new());
         {

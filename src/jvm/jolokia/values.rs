@@ -3,8 +3,8 @@
 use serde_json::{Map, Value};
 
 use super::{ERROR, fault};
-use crate::jvm::error::{Fault, FaultKind};
-use crate::jvm::wire::Wanted;
+use crate::error::{Fault, FaultKind};
+use crate::wire::Wanted;
 
 /// The value of an attribute, or of a part of it, as a number.
 pub(super) fn pick(values: &Value, wanted: &Wanted) -> Result<f64, Fault> {

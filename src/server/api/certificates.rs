@@ -14,8 +14,8 @@ use std::path::Path;
 
 use anyhow::Context as _;
 use rscaler_api::server::{Authority, Certificate, Issuer, server_config};
-use rscaler_raft::durable;
-use rscaler_raft::secrets::Keyring;
+use rscaler_model::secrets::Keyring;
+use rscaler_util::durable;
 use tracing::{info, warn};
 
 const AUTHORITY_FILE: &str = "ca.crt";

@@ -18,7 +18,7 @@ impl Connection {
     ///
     /// # Errors
     /// Like [`Connection::exec`].
-    pub(crate) async fn attach(&self, token: &str, epoch: u64, timeout: Duration) -> Result<Running, Error> {
+    pub async fn attach(&self, token: &str, epoch: u64, timeout: Duration) -> Result<Running, Error> {
         fence::validate_token(token)?;
         let args = vec![format!("{token}@{epoch}")];
         let request = Request { args, timeout, ..Request::new(script::ATTACH) };

@@ -15,7 +15,7 @@ use super::super::connection::{Connection, Inner};
 use super::super::error::Error;
 use super::start::Ready;
 use super::{CommandEnd, Finished, OutputPiece, Request, Running, Sudo, script, spare, start};
-use crate::awake;
+use rscaler_lease::awake;
 
 /// How many bytes of output can wait for the caller. Further output is dropped and becomes a gap.
 const WAITING_BYTES_MAX: usize = 1024 * 1024;

@@ -21,7 +21,7 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(2);
 ///
 /// # Errors
 /// The node could not be asked, or the signal could not be sent. The state of the command is then unknown.
-pub(in crate::ssh) async fn end(inner: &Arc<Inner>, command: &Marked) -> Result<bool, Error> {
+pub(crate) async fn end(inner: &Arc<Inner>, command: &Marked) -> Result<bool, Error> {
     for (signal, patience) in [("TERM", command.grace), ("KILL", KILL_TIMEOUT)] {
         let Some(group) = running(inner, command).await? else { return Ok(true) };
         // If it has no process group yet, it still waits for the script. That will not arrive any more, so the command

@@ -38,17 +38,17 @@ use super::connection::Connection;
 use super::error::Error;
 use super::quote;
 
-/// For `crate::fuzz`: parses the answers of the outer program and of a probe.
+/// For `rscaler::fuzz`: parses the answers of the outer program and of a probe.
 #[cfg(any(test, feature = "fuzz"))]
 pub(super) fn fuzz_answers(data: &[u8], nonce: &str) {
     let _ = start::find_answer(data, nonce.as_bytes());
     let _ = probe::read(&String::from_utf8_lossy(data));
 }
 
-pub(crate) use super::sudo::Sudo;
+pub use super::sudo::Sudo;
 pub(super) use end::end;
-pub(crate) use fence::Fence;
-pub(crate) use start::Prepared;
+pub use fence::Fence;
+pub use start::Prepared;
 
 /// The maximum size of a script, and of arguments and environment together.
 const TEXT_BYTES_MAX: usize = 1024 * 1024;
@@ -200,7 +200,7 @@ impl Running {
     }
 
     /// Lets the command go on when this is dropped, until its time limit.
-    pub(crate) fn detach(&mut self) {
+    pub fn detach(&mut self) {
         self.cancel = CancellationToken::new();
     }
 
@@ -239,7 +239,7 @@ impl Running {
     }
 
     /// Like [`Running::wait`], once all output is read.
-    pub(crate) async fn end(&mut self) -> Result<Finished, Error> {
+    pub async fn end(&mut self) -> Result<Finished, Error> {
         let gone = || Error::ConnectionLost {
             host: self.address.clone(),
             detail: "the peer is shutting down".into(),
@@ -276,7 +276,7 @@ impl Connection {
     }
 
     /// The part of [`Connection::exec`] that has no effect yet.
-    pub(crate) async fn prepare(&self, request: Request) -> Result<Prepared, Error> {
+    pub async fn prepare(&self, request: Request) -> Result<Prepared, Error> {
         start::prepare(self, request).await
     }
 

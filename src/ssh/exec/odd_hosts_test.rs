@@ -9,11 +9,13 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 
-use super::super::testing::{Setup, Sshd, eventually, odd_seconds, pool, quick_options, sleepers};
+use super::super::testing::{pool, quick_options};
 use super::super::{CheckEnd, CheckLimits, Endpoint, Urgency};
 use super::probe::Probe;
 use super::tests::{Node, fenced, token};
 use super::*;
+use crate::testing::SshdExt;
+use rscaler_test_support::sshd::{Setup, Sshd, eventually, odd_seconds, sleepers};
 
 const LIMIT: Duration = Duration::from_secs(30);
 

@@ -15,13 +15,13 @@ use super::super::state::Tools;
 use super::super::{line_endings, quote};
 use super::script::{self, Sweep, Terminal};
 use super::{Request, Running, Sudo, drive};
-use crate::awake;
+use rscaler_lease::awake;
 
 /// How many bytes the login may print before the script is ready.
 const NOISE_MAX: usize = 64 * 1024;
 
 /// A command that waits on its node for its script. If this is dropped, nothing is started.
-pub(crate) struct Prepared {
+pub struct Prepared {
     inner: Arc<Inner>,
     session: Session,
     request: Request,
@@ -30,12 +30,12 @@ pub(crate) struct Prepared {
 
 impl Prepared {
     /// Whether its marker is only in the node's memory. Then [`super::probe::Probe::NeverStarted`] proves nothing.
-    pub(crate) fn has_volatile_marker(&self) -> bool {
+    pub fn has_volatile_marker(&self) -> bool {
         self.ready.has_volatile_marker
     }
 
     /// Sends the script.
-    pub(crate) fn run(self) -> Running {
+    pub fn run(self) -> Running {
         drive::spawn(self.inner, self.session, self.request, self.ready)
     }
 }

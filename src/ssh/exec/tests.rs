@@ -8,12 +8,12 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 
-use super::super::testing::{
-    Setup, Sshd, eventually, odd_seconds, pool, quick_options, send_signal, sleepers,
-};
+use super::super::testing::{pool, quick_options};
 use super::super::{Connection, Error, Pool, Urgency};
 use super::probe::Probe;
 use super::*;
+use crate::testing::SshdExt;
+use rscaler_test_support::sshd::{Setup, Sshd, eventually, odd_seconds, send_signal, sleepers};
 
 pub(super) struct Node {
     sshd: Sshd,
@@ -59,7 +59,7 @@ fn text(bytes: &[u8]) -> String {
 
 /// A token that no other test and no earlier run has used.
 pub(super) fn token(name: &str) -> String {
-    format!("test/{name}-{}", crate::ssh::quote::nonce())
+    format!("test/{name}-{}", crate::quote::nonce())
 }
 
 pub(super) fn fenced(script: &str, token: &str, epoch: u64, known: Option<u64>) -> Request {
@@ -130,7 +130,7 @@ async fn the_file_of_a_script_is_gone_when_its_run_has_ended() {
 #[tokio::test(flavor = "multi_thread")]
 async fn nothing_of_a_request_shows_in_ps() {
     let node = Node::start("/bin/dash").await;
-    let secret = crate::ssh::quote::nonce();
+    let secret = crate::quote::nonce();
     let request = Request {
         args: vec![secret.clone()],
         env: vec![("V".into(), secret.clone())],
@@ -664,8 +664,8 @@ fn debug_of_a_request_shows_no_secret() {
 mod sudo {
     //! Tests with the real sudo, and a user and sudo rules that exist only for the test's sshd.
 
-    use super::super::super::testing::{OWN_PASSWORD as PASSWORD, with_own_user};
     use super::*;
+    use rscaler_test_support::sshd::{OWN_PASSWORD as PASSWORD, with_own_user};
 
     async fn node(rule: &str) -> Option<Node> {
         node_with(rule, Setup::default()).await
@@ -679,7 +679,7 @@ mod sudo {
         }
         let (sshd, user) = with_own_user(setup, rule)?;
         let (pool, _) = pool(quick_options());
-        let endpoint = crate::ssh::Endpoint { user: user.name, ..sshd.endpoint() };
+        let endpoint = crate::Endpoint { user: user.name, ..sshd.endpoint() };
         let connection = pool.connection("n", &Arc::new(endpoint), Urgency::Now).await.unwrap();
         Some(Node { sshd, pool, connection })
     }

@@ -4,8 +4,8 @@ use jiff::Timestamp;
 use russh::keys::{Algorithm, Certificate, HashAlg, PrivateKey, PublicKey};
 use wildmatch::WildMatch;
 
-use crate::ssh::algorithms::LEGACY_RSA;
-use crate::ssh::endpoint::Endpoint;
+use crate::algorithms::LEGACY_RSA;
+use crate::endpoint::Endpoint;
 
 /// How many characters of a certificate's principals an error contains.
 const PRINCIPALS_CHARS_MAX: usize = 200;

@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use crate::ssh::testing::run_in;
+use crate::testing::run_in;
 
 const PASSPHRASE: &str = "open-sesame";
 

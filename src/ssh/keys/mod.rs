@@ -58,9 +58,9 @@ fn start(key: Secret, passphrase: Option<Secret>) -> Opened {
     decoding.map(|decoded| decoded.unwrap_or(Err(KeyError::Damaged)).map(Arc::new)).boxed().shared()
 }
 
-/// For `crate::fuzz`: parses any text as a private key and as a host's public key.
+/// For `rscaler::fuzz`: parses any text as a private key and as a host's public key.
 #[cfg(any(test, feature = "fuzz"))]
-pub(crate) fn fuzz_keys(data: &[u8]) {
+pub fn fuzz_keys(data: &[u8]) {
     let Ok(text) = std::str::from_utf8(data) else { return };
     let _ = decode(text, None);
     let _ = russh::keys::PublicKey::from_openssh(text);

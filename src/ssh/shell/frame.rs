@@ -124,9 +124,9 @@ enum Match {
     No,
 }
 
-/// For `crate::fuzz`: the output of a shell, in pieces whose size is the first byte, and the answers that it contains.
+/// For `rscaler::fuzz`: the output of a shell, in pieces whose size is the first byte, and the answers that it contains.
 #[cfg(any(test, feature = "fuzz"))]
-pub(crate) fn fuzz_shell(data: &[u8]) {
+pub fn fuzz_shell(data: &[u8]) {
     let Some((&piece, data)) = data.split_first() else { return };
     let (nonce, kept_max) = ("0123", 64);
     let (mut frame, mut whole) = (Frame::new(nonce, kept_max), Frame::new(nonce, kept_max));

@@ -31,7 +31,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 #[cfg(any(test, feature = "fuzz"))]
-pub(crate) use frame::fuzz_shell;
+pub use frame::fuzz_shell;
 
 /// Limits for the output of a check. Each applies to stdout and stderr separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

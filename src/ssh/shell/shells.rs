@@ -21,7 +21,7 @@ use super::{CheckEnd, CheckLimits, CheckOutput, bootstrap, raw};
 const SCRIPT_BYTES_MAX: usize = 1024 * 1024;
 
 impl Connection {
-    /// Runs a counter's script in a shell that is kept open; see [`crate::ssh::shell`]. `limit` bounds the wait for a free
+    /// Runs a counter's script in a shell that is kept open; see [`crate::shell`]. `limit` bounds the wait for a free
     /// shell and the script itself. If the script fails, hangs or prints too much, the result is `Ok` and [`CheckOutput::end`]
     /// tells what happened.
     ///

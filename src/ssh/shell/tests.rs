@@ -6,11 +6,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::super::state::Isolation;
-use super::super::testing::{
-    Setup, Sshd, eventually, is_alive, odd_seconds, pool, quick_options, send_signal, sleepers,
-};
+use super::super::testing::{pool, quick_options};
 use super::super::{Connection, Error, Pool, Urgency};
 use super::*;
+use crate::testing::SshdExt;
+use rscaler_test_support::sshd::{Setup, Sshd, eventually, is_alive, odd_seconds, send_signal, sleepers};
 
 struct Node {
     sshd: Sshd,

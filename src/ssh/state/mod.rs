@@ -6,7 +6,7 @@ mod shells;
 mod spare;
 mod tools;
 
-pub(crate) use orphans::Marked;
+pub use orphans::Marked;
 pub(super) use orphans::Orphans;
 pub(super) use shell_identity::{Identity, Isolation};
 pub(super) use shells::{Parked, Shells};

@@ -15,7 +15,7 @@ use super::shell_identity::Identity;
 /// If there are more, the oldest are forgotten.
 const ORPHANS_MAX: usize = 64;
 
-/// A command that must be ended. Its marker tells where it runs ([`crate::ssh::exec::Fence`]).
+/// A command that must be ended. Its marker tells where it runs ([`crate::exec::Fence`]).
 #[derive(Clone, Debug)]
 pub struct Marked {
     /// The token of its marker.
@@ -32,34 +32,34 @@ pub struct Marked {
 
 /// All processes that must still be ended on one node.
 #[derive(Default)]
-pub(in crate::ssh) struct Orphans {
+pub(crate) struct Orphans {
     shells: Mutex<Vec<Identity>>,
     commands: Mutex<Vec<Marked>>,
 }
 
 impl Orphans {
-    pub(in crate::ssh) fn add_shell(&self, orphan: Identity) {
+    pub(crate) fn add_shell(&self, orphan: Identity) {
         push(&mut self.shells.lock(), orphan);
     }
 
-    pub(in crate::ssh) fn remove_shell(&self, orphan: Identity) {
+    pub(crate) fn remove_shell(&self, orphan: Identity) {
         self.shells.lock().retain(|other| *other != orphan);
     }
 
-    pub(in crate::ssh) fn add_command(&self, orphan: Marked) {
+    pub(crate) fn add_command(&self, orphan: Marked) {
         push(&mut self.commands.lock(), orphan);
     }
 
-    pub(in crate::ssh) fn take_shells(&self) -> Vec<Identity> {
+    pub(crate) fn take_shells(&self) -> Vec<Identity> {
         std::mem::take(&mut *self.shells.lock())
     }
 
-    pub(in crate::ssh) fn take_commands(&self) -> Vec<Marked> {
+    pub(crate) fn take_commands(&self) -> Vec<Marked> {
         std::mem::take(&mut *self.commands.lock())
     }
 
     /// Whether a command waits to be ended over the next connection. Forgets those that have ended by themselves.
-    pub(in crate::ssh) fn has_commands(&self) -> bool {
+    pub(crate) fn has_commands(&self) -> bool {
         let mut commands = self.commands.lock();
         commands.retain(|orphan| Instant::now() < orphan.until);
         !commands.is_empty()

@@ -2,14 +2,14 @@
 
 /// How checks are isolated; see `shell/bootstrap.rs`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::ssh) enum Isolation {
+pub(crate) enum Isolation {
     Group,
     Pipe,
     None,
 }
 
 impl Isolation {
-    pub(in crate::ssh) fn from_letter(letter: &[u8]) -> Option<Self> {
+    pub(crate) fn from_letter(letter: &[u8]) -> Option<Self> {
         match letter {
             b"g" => Some(Self::Group),
             b"p" => Some(Self::Pipe),
@@ -21,16 +21,16 @@ impl Isolation {
 
 /// Identifies a kept shell on a node, also after its connection was lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::ssh) struct Identity {
-    pub(in crate::ssh) isolation: Isolation,
-    pub(in crate::ssh) pid: u32,
+pub(crate) struct Identity {
+    pub(crate) isolation: Isolation,
+    pub(crate) pid: u32,
     /// `None` if the node does not tell it.
-    pub(in crate::ssh) start: Option<u64>,
+    pub(crate) start: Option<u64>,
 }
 
 impl Identity {
     /// Parses what a new shell prints after the nonce.
-    pub(in crate::ssh) fn parse(value: &[u8]) -> Option<Self> {
+    pub(crate) fn parse(value: &[u8]) -> Option<Self> {
         let mut parts = std::str::from_utf8(value).ok()?.split(':');
         let isolation = Isolation::from_letter(parts.next()?.as_bytes())?;
         // `kill` would treat 1 and 0 as a request to signal all processes.
@@ -42,7 +42,7 @@ impl Identity {
     /// Shell code that kills the shell, its check and the processes that the check left behind. With [`Isolation::Group`], the
     /// shell itself kills the check's process group when it ends. Only the shell knows the group, and it forgets the group when
     /// that is empty, because its number may be used again.
-    pub(in crate::ssh) fn kill(&self) -> String {
+    pub(crate) fn kill(&self) -> String {
         let pid = self.pid;
         match self.isolation {
             Isolation::Group => format!(
@@ -55,7 +55,7 @@ impl Identity {
     }
 
     /// Like [`Identity::kill`], but only if the process id still belongs to this shell. For use at a later time.
-    pub(in crate::ssh) fn kill_if_same(&self) -> String {
+    pub(crate) fn kill_if_same(&self) -> String {
         let (pid, Some(start)) = (self.pid, self.start) else { return String::new() };
         let kill = self.kill();
         format!(

@@ -20,24 +20,24 @@ const SLOW_SCRIPTS_MAX: usize = 1024;
 const SPARE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The shells of one connection.
-pub(in crate::ssh) struct Shells {
-    pub(in crate::ssh) places: Arc<Semaphore>,
+pub(crate) struct Shells {
+    pub(crate) places: Arc<Semaphore>,
     /// Limits the number of shells that run slow scripts: one less than all.
-    pub(in crate::ssh) slow_places: Arc<Semaphore>,
+    pub(crate) slow_places: Arc<Semaphore>,
     /// Shells without a check. The last one was used most recently.
-    pub(in crate::ssh) idle: Mutex<Vec<Parked>>,
+    pub(crate) idle: Mutex<Vec<Parked>>,
     /// The number of shells that can exist. It is reduced if the server allows fewer sessions.
     max: Mutex<usize>,
     /// If the node has no POSIX shell: what it printed instead.
-    pub(in crate::ssh) no_shell: Mutex<Option<String>>,
+    pub(crate) no_shell: Mutex<Option<String>>,
     /// The hashes of the scripts that were slow the last time.
     slow_scripts: Mutex<BTreeSet<u64>>,
     /// How many shells were started on this connection.
-    pub(in crate::ssh) started: AtomicUsize,
+    pub(crate) started: AtomicUsize,
 }
 
 impl Shells {
-    pub(in crate::ssh) fn new(max: usize) -> Self {
+    pub(crate) fn new(max: usize) -> Self {
         Self {
             places: Arc::new(Semaphore::new(max)),
             slow_places: Arc::new(Semaphore::new((max - 1).max(1))),
@@ -50,7 +50,7 @@ impl Shells {
     }
 
     /// Closes an idle shell, if there is one, to free one of the server's sessions.
-    pub(in crate::ssh) fn close_one_idle(&self) {
+    pub(crate) fn close_one_idle(&self) {
         let idle = {
             let mut idle = self.idle.lock();
             if idle.is_empty() { None } else { Some(idle.remove(0)) }
@@ -59,7 +59,7 @@ impl Shells {
     }
 
     /// Closes all but one of the shells that have been idle for some time.
-    pub(in crate::ssh) fn close_spare(&self) {
+    pub(crate) fn close_spare(&self) {
         let spare: Vec<_> = {
             let mut idle = self.idle.lock();
             let last = idle.len().saturating_sub(1);
@@ -70,19 +70,19 @@ impl Shells {
     }
 
     /// Closes all idle shells. Idle shells keep their connection alive, so this must be called when a connection is closed.
-    pub(in crate::ssh) fn close_all(&self) {
+    pub(crate) fn close_all(&self) {
         let all = std::mem::take(&mut *self.idle.lock());
         drop(all);
     }
 
     #[cfg(test)]
-    pub(in crate::ssh) fn started(&self) -> usize {
+    pub(crate) fn started(&self) -> usize {
         self.started.load(std::sync::atomic::Ordering::Relaxed)
     }
 
     /// Called if the server has no session for a new shell. If there are other shells, reduces the maximum by one and returns
     /// true. The caller must then give up its place.
-    pub(in crate::ssh) fn reduce_max(&self) -> bool {
+    pub(crate) fn reduce_max(&self) -> bool {
         let mut max = self.max.lock();
         let others = max.saturating_sub(self.places.available_permits() + 1);
         if others > 0 {
@@ -91,11 +91,11 @@ impl Shells {
         others > 0
     }
 
-    pub(in crate::ssh) fn is_slow(&self, script: u64) -> bool {
+    pub(crate) fn is_slow(&self, script: u64) -> bool {
         self.slow_scripts.lock().contains(&script)
     }
 
-    pub(in crate::ssh) fn remember_pace(&self, script: u64, pace: Duration) {
+    pub(crate) fn remember_pace(&self, script: u64, pace: Duration) {
         let mut slow = self.slow_scripts.lock();
         slow.remove(&script);
         if pace >= SLOW {
@@ -108,11 +108,11 @@ impl Shells {
 }
 
 /// A shell that waits for its next check. It ends when this is dropped.
-pub(in crate::ssh) struct Parked {
+pub(crate) struct Parked {
     /// Empty if the shell has ended meanwhile.
-    pub(in crate::ssh) session: Arc<Mutex<Option<Session>>>,
-    pub(in crate::ssh) identity: Identity,
-    pub(in crate::ssh) since: Instant,
+    pub(crate) session: Arc<Mutex<Option<Session>>>,
+    pub(crate) identity: Identity,
+    pub(crate) since: Instant,
 }
 
 impl Drop for Parked {

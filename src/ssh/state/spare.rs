@@ -14,25 +14,25 @@ const WAIT_MAX: Duration = Duration::from_secs(300);
 
 /// The slot for the prepared session of a connection.
 #[derive(Default)]
-pub(in crate::ssh) struct Spare {
-    pub(in crate::ssh) waiting: Mutex<Option<Waiting>>,
+pub(crate) struct Spare {
+    pub(crate) waiting: Mutex<Option<Waiting>>,
     /// How many commands have started on this connection.
-    pub(in crate::ssh) begun: AtomicU64,
+    pub(crate) begun: AtomicU64,
     /// Whether a session is being opened, or will be soon.
-    pub(in crate::ssh) is_coming: AtomicBool,
+    pub(crate) is_coming: AtomicBool,
     /// The server allows no further session, or closes them too early.
-    pub(in crate::ssh) is_useless: AtomicBool,
+    pub(crate) is_useless: AtomicBool,
 }
 
 /// A session that waits for a command. It ends when this is dropped.
-pub(in crate::ssh) struct Waiting {
-    pub(in crate::ssh) claim: oneshot::Sender<oneshot::Sender<Session>>,
-    pub(in crate::ssh) since: Instant,
+pub(crate) struct Waiting {
+    pub(crate) claim: oneshot::Sender<oneshot::Sender<Session>>,
+    pub(crate) since: Instant,
 }
 
 impl Spare {
     /// Called when a command starts. Returns the prepared session, if there is one and it is still open.
-    pub(in crate::ssh) async fn take(&self) -> Option<Session> {
+    pub(crate) async fn take(&self) -> Option<Session> {
         self.begun.fetch_add(1, Ordering::SeqCst);
         let waiting = self.waiting.lock().take()?;
         let (send, receive) = oneshot::channel();
@@ -41,12 +41,12 @@ impl Spare {
     }
 
     /// Closes the prepared session, to free one of the server's sessions. Returns whether there was one.
-    pub(in crate::ssh) fn close(&self) -> bool {
+    pub(crate) fn close(&self) -> bool {
         self.waiting.lock().take().is_some()
     }
 
     /// Closes the prepared session if it has waited too long.
-    pub(in crate::ssh) fn close_old(&self) {
+    pub(crate) fn close_old(&self) {
         let mut waiting = self.waiting.lock();
         if waiting.as_ref().is_some_and(|waiting| waiting.since.elapsed() > WAIT_MAX) {
             *waiting = None;
@@ -54,12 +54,12 @@ impl Spare {
     }
 
     #[cfg(test)]
-    pub(in crate::ssh) fn is_there(&self) -> bool {
+    pub(crate) fn is_there(&self) -> bool {
         self.waiting.lock().as_ref().is_some_and(|waiting| !waiting.claim.is_closed())
     }
 
     #[cfg(test)]
-    pub(in crate::ssh) fn is_coming(&self) -> bool {
+    pub(crate) fn is_coming(&self) -> bool {
         self.is_coming.load(Ordering::SeqCst)
     }
 }

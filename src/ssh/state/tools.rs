@@ -3,20 +3,20 @@
 /// What the first command on a connection finds out about the node. Later commands use this and save one or two processes
 /// for each test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::ssh) struct Tools {
+pub(crate) struct Tools {
     /// Only tested if it was needed, so `false` can also mean unknown.
-    pub(in crate::ssh) setsid: bool,
-    pub(in crate::ssh) timeout: bool,
+    pub(crate) setsid: bool,
+    pub(crate) timeout: bool,
     /// Whether `timeout` runs its command in its own process group. Then `setsid` is not needed for that.
-    pub(in crate::ssh) has_group: bool,
+    pub(crate) has_group: bool,
     /// The id of the user that logs in.
-    pub(in crate::ssh) user: u32,
+    pub(crate) user: u32,
 }
 
 impl Tools {
     /// Parses what follows the process group: `-` and the flags `s` for `setsid -w`, `t` for `timeout` and `g` for its own
     /// process group, then the user's id.
-    pub(in crate::ssh) fn read(found: &str, user: &str) -> Option<Tools> {
+    pub(crate) fn read(found: &str, user: &str) -> Option<Tools> {
         let flags = found.strip_prefix('-')?;
         Some(Tools {
             setsid: flags.contains('s'),

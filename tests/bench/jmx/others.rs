@@ -12,9 +12,9 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use super::{ATTRIBUTES, POLLS};
-use crate::jvms::{compile, free_port};
 use crate::process::Usage;
-use crate::wait::until;
+use rscaler_test_support::jvms::{compile, free_port};
+use rscaler_test_support::wait::until;
 
 const GATEWAY: &str = "/usr/sbin/zabbix-java-gateway.jar";
 /// How often the gateway reads all JVMs, and how often before that without measuring. It takes about ten times as long as ours.

@@ -6,14 +6,14 @@ use std::fmt::Write as _;
 use std::fs;
 use std::time::Duration;
 
-use rscaler::for_tests::jvm::WORKER_COMMAND;
+use rscaler_jvm::WORKER_COMMAND;
 
 use super::ATTRIBUTES;
-use crate::jvms::Jvm;
-use crate::plane::Plane;
 use crate::process::{Usage, load_average};
 use crate::table::Table;
-use crate::wait::until;
+use rscaler_test_support::jvms::Jvm;
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::wait::until;
 
 const IDLE: Duration = Duration::from_secs(20);
 /// The time for the peers' Java to warm up.

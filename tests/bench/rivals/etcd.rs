@@ -4,7 +4,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use crate::http::Http2;
-use crate::wait::until;
+use rscaler_test_support::wait::until;
 
 /// A cluster of three etcd members on loopback.
 pub(crate) struct Etcd {

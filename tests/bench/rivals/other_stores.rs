@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::plane::free_address;
 use crate::process::{Usage, disk_bytes};
 use crate::sample_load::{HOUR_MS, Load};
 use crate::table::Table;
-use crate::wait::until;
+use rscaler_test_support::plane::free_address;
+use rscaler_test_support::wait::until;
 
 const QUERIES: i64 = 30;
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::plane::Plane;
-use crate::wait::until;
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::wait::until;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_trail_is_whole_after_a_failover_and_shows_what_was_done_to_its_export() {

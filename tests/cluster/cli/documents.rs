@@ -2,7 +2,7 @@
 
 use std::process::Output;
 
-use crate::plane::Plane;
+use rscaler_test_support::plane::Plane;
 
 const FLEET: &str = r#"
 - {kind: cluster, name: web, labels: {version: 1.10, live: yes}, description: }

@@ -3,7 +3,7 @@
 use reqwest::Method;
 use serde_json::json;
 
-use crate::plane::{Plane, binary};
+use rscaler_test_support::plane::{Plane, binary};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn mistakes_are_answered_with_what_would_be_right() {

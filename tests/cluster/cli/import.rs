@@ -3,8 +3,9 @@
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use crate::hosts::{Host, Setup, node, profile, secret};
-use crate::plane::Plane;
+use rscaler_test_support::hosts::{Host, node, profile, secret};
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::sshd::Setup;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_configuration_of_pyscaler_can_be_applied_and_its_fabfile_runs() {

@@ -9,8 +9,8 @@ use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
 
-use crate::hosts::Host;
-use crate::plane::{Plane, binary};
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::{Plane, binary};
 
 /// A home directory, in which the commands also run.
 struct Home(tempfile::TempDir);

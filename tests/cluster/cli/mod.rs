@@ -15,9 +15,9 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::first_path::nodes;
-use crate::hosts::Host;
-use crate::plane::{NOT_LOOPBACK, Plane, STARTING, binary, free_address};
-use crate::wait::until;
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::{NOT_LOOPBACK, Plane, STARTING, binary, free_address};
+use rscaler_test_support::wait::until;
 
 fn stderr(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()

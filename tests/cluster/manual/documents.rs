@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::assert_none;
 use super::page::Page;
-use crate::plane::{Plane, binary};
+use rscaler_test_support::plane::{Plane, binary};
 
 /// The page on whose objects all others build.
 const FIRST_FLEET: &str = "docs/first-fleet.md";

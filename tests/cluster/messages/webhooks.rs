@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
 
-use crate::plane::{Plane, STARTING, free_address};
-use crate::wait::until;
+use rscaler_test_support::plane::{Plane, STARTING, free_address};
+use rscaler_test_support::wait::until;
 
 /// The server of `webhooks.py`.
 struct Services {

@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::hosts::{Host, Setup, counter, node, odd_seconds, secret, send_signal, sleepers};
-use crate::plane::Plane;
-use crate::wait::until;
+use rscaler_test_support::hosts::{Host, counter, node, secret};
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::sshd::{Setup, odd_seconds, send_signal, sleepers};
+use rscaler_test_support::wait::until;
 
 const TIMEOUT: Duration = Duration::from_secs(40);
 

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::plane::Plane;
-use crate::wait::until;
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::wait::until;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 const FLEET: &str = "

@@ -8,9 +8,10 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::hosts::{Host, KeyKind, OWN_PASSWORD, Setup, counter, node, profile, secret};
-use crate::plane::Plane;
-use crate::wait::until;
+use rscaler_test_support::hosts::{Host, counter, node, profile, secret};
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::sshd::{KeyKind, OWN_PASSWORD, Setup};
+use rscaler_test_support::wait::until;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 

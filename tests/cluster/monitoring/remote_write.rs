@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::plane::{Plane, free_address};
-use crate::wait::until;
+use rscaler_test_support::plane::{Plane, free_address};
+use rscaler_test_support::wait::until;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn prometheus_fills_the_push_counters_that_have_the_names_of_its_metrics() {

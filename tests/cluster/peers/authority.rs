@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 
 use rscaler_api::server::{Authority, Certificate};
-use rscaler_raft::secrets::Keyring;
+use rscaler_model::secrets::Keyring;
 use serde_json::Value;
 
-use crate::plane::{HEARTBEAT, STARTING, binary, free_address};
-use crate::wait::until;
+use rscaler_test_support::plane::{HEARTBEAT, STARTING, binary, free_address};
+use rscaler_test_support::wait::until;
 
 /// Fetches a URL with the checks that Python makes by default since 3.13.
 const PYTHON_CLIENT: &str = "

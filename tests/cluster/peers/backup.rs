@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::time::Duration;
 
-use rscaler_raft::secrets::sha256;
+use rscaler_model::secrets::sha256;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 
-use crate::plane::Plane;
-use crate::wait::until;
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::wait::until;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restored_control_plane_knows_what_was_backed_up() {

@@ -9,9 +9,9 @@ use std::time::Duration;
 use reqwest::Method;
 use serde_json::json;
 
-use crate::plane::{NOT_LOOPBACK, Plane, STARTING};
-use crate::wait::until;
 use crate::writer::{Writer, assert_has};
+use rscaler_test_support::plane::{NOT_LOOPBACK, Plane, STARTING};
+use rscaler_test_support::wait::until;
 
 const MIB: u64 = 1 << 20;
 

@@ -5,8 +5,8 @@ use std::process::{Command, Output};
 
 use serde_json::{Value, json};
 
-use crate::plane::{Plane, STARTING, binary, free_address};
-use crate::wait::until;
+use rscaler_test_support::plane::{Plane, STARTING, binary, free_address};
+use rscaler_test_support::wait::until;
 
 /// The exit status and the findings.
 #[derive(Debug)]

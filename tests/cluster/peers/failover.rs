@@ -3,15 +3,15 @@
 use std::time::{Duration, Instant};
 
 use reqwest::Method;
-use rscaler_raft::state::STALL_GRACE;
+use rscaler_state::STALL_GRACE;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::first_path::{nodes, points};
-use crate::hosts::Host;
-use crate::plane::{Plane, STARTING};
-use crate::wait::until;
 use crate::writer::{Writer, assert_has};
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::{Plane, STARTING};
+use rscaler_test_support::wait::until;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn writes_go_on_without_a_follower_and_it_catches_up() {

@@ -6,9 +6,9 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::first_path::{nodes, points};
-use crate::hosts::{Host, counter};
-use crate::plane::{Plane, STARTING};
-use crate::wait::until;
+use rscaler_test_support::hosts::{Host, counter};
+use rscaler_test_support::plane::{Plane, STARTING};
+use rscaler_test_support::wait::until;
 
 /// The interval of the counter. It is long enough that a reading ends before the next one is due, even on a busy machine.
 const INTERVAL_MS: i64 = 5000;

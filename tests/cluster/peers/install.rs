@@ -8,15 +8,15 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
 
-use rscaler_raft::identity::DataDir;
-use rscaler_raft::model::{Fingerprint, Neighbour, PeerId};
+use rscaler_model::{Fingerprint, Neighbour, PeerId};
+use rscaler_raft::engine::identity::DataDir;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tokio::net::UnixDatagram;
 use tokio::time::timeout;
 
-use crate::plane::{HEARTBEAT, NOT_LOOPBACK, Plane, STARTING, binary, free_address};
-use crate::wait::until;
+use rscaler_test_support::plane::{HEARTBEAT, NOT_LOOPBACK, Plane, STARTING, binary, free_address};
+use rscaler_test_support::wait::until;
 
 /// Knows the commands that `init` and `join` give. A start lasts until the peer has logged that it runs, or has ended.
 const SYSTEMCTL: &str = r#"#!/bin/sh

@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::plane::{Plane, STARTING};
-use crate::wait::until;
+use rscaler_test_support::plane::{Plane, STARTING};
+use rscaler_test_support::wait::until;
 
 /// How often the keys were replaced, according to the events.
 async fn keys_changed(plane: &Plane) -> usize {

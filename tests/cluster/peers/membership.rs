@@ -3,9 +3,9 @@
 use reqwest::Method;
 use serde_json::json;
 
-use crate::plane::{Plane, STARTING};
-use crate::wait::until;
 use crate::writer::{Writer, assert_has};
+use rscaler_test_support::plane::{Plane, STARTING};
+use rscaler_test_support::wait::until;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn peers_join_are_removed_and_leadership_moves_while_writes_go_on() {

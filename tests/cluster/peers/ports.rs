@@ -8,10 +8,10 @@ use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::hosts::{Host, node, secret};
-use crate::plane::{Plane, STARTING};
-use crate::wait::until;
 use crate::writer::Writer;
+use rscaler_test_support::hosts::{Host, node, secret};
+use rscaler_test_support::plane::{Plane, STARTING};
+use rscaler_test_support::wait::until;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 const CONNECTIONS: u64 = 10_000;

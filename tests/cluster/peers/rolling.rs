@@ -6,13 +6,13 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures::StreamExt;
-use rscaler_api::client::{Client, ITEMS_MAX, WatchEvent};
-use rscaler_api::types::{Kind, Pushed, RunRequest, Sample, SampleQuery, Text};
+use rscaler_client::{Client, ITEMS_MAX, WatchEvent};
+use rscaler_types::{Kind, Pushed, RunRequest, Sample, SampleQuery, Text};
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
-use crate::plane::{Plane, STARTING};
-use crate::wait::until;
+use rscaler_test_support::plane::{Plane, STARTING};
+use rscaler_test_support::wait::until;
 
 /// What all loads share: the signal to stop, and a count of their progress.
 #[derive(Clone)]

@@ -7,10 +7,10 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::first_path::nodes;
-use crate::hosts::Host;
-use crate::plane::{Plane, STARTING};
 use crate::tools::fabric::{ended, start};
-use crate::wait::until;
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::{Plane, STARTING};
+use rscaler_test_support::wait::until;
 
 /// The first task on a machine has to wait until the packages are installed.
 const TIMEOUT: Duration = Duration::from_secs(240);

@@ -3,8 +3,8 @@
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use crate::plane::{Plane, STARTING};
-use crate::wait::until;
+use rscaler_test_support::plane::{Plane, STARTING};
+use rscaler_test_support::wait::until;
 
 /// Waits until the first peer, which is the one that is asked, says that a peer is alive or not.
 async fn until_alive(plane: &Plane, place: usize, is_alive: bool) {

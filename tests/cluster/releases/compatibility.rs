@@ -21,9 +21,9 @@ use flate2::write::GzEncoder;
 use serde_json::Value;
 
 use crate::first_path::nodes;
-use crate::hosts::{Host, counter};
-use crate::plane::{Plane, STARTING};
-use crate::wait::until;
+use rscaler_test_support::hosts::{Host, counter};
+use rscaler_test_support::plane::{Plane, STARTING};
+use rscaler_test_support::wait::until;
 
 const RELEASES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/releases");
 

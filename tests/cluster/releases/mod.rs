@@ -11,8 +11,8 @@ use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use crate::plane::{Plane, STARTING, binary};
-use crate::wait::until;
+use rscaler_test_support::plane::{Plane, STARTING, binary};
+use rscaler_test_support::wait::until;
 
 #[derive(Deserialize)]
 struct Release {

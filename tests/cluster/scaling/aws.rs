@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use crate::plane::Plane;
-use crate::scaling::testing::Cloud;
+use rscaler_test_support::ec2::Cloud;
+use rscaler_test_support::plane::Plane;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_check_names_the_peer_that_has_no_credentials() {
@@ -45,12 +45,15 @@ async fn a_check_names_the_peer_that_has_no_credentials() {
 
     plane.environment.last_mut().unwrap().1 = "/dev/null".to_string();
     let place = plane.join().await;
-    let checked =
-        crate::wait::until("the new peer to be asked", std::time::Duration::from_secs(60), || async {
+    let checked = rscaler_test_support::wait::until(
+        "the new peer to be asked",
+        std::time::Duration::from_secs(60),
+        || async {
             let checked = plane.send(reqwest::Method::POST, "ec2-profiles/web/check", None).await.unwrap();
             if checked["ok"] == false { Ok(checked) } else { Err(checked) }
-        })
-        .await;
+        },
+    )
+    .await;
     let wrong: Vec<_> =
         checked["findings"].as_array().unwrap().iter().filter(|found| found["ok"] == false).collect();
     assert_eq!(wrong.len(), 1, "{checked:#}");

@@ -9,10 +9,11 @@ use serde_json::{Value, json};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
-use crate::hosts::{Host, Setup, profile, secret};
-use crate::plane::Plane;
-use crate::scaling::testing::{Cloud, Faults};
-use crate::wait::until;
+use rscaler_test_support::ec2::{Cloud, Faults};
+use rscaler_test_support::hosts::{Host, profile, secret};
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::sshd::Setup;
+use rscaler_test_support::wait::until;
 
 const TIMEOUT: Duration = Duration::from_secs(180);
 

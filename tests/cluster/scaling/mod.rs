@@ -10,15 +10,12 @@ use std::time::Duration;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::hosts::{Host, KeyKind, Setup, profile, secret};
-use crate::plane::Plane;
-use crate::wait::until;
+use rscaler_test_support::hosts::{Host, profile, secret};
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::sshd::{KeyKind, Setup};
+use rscaler_test_support::wait::until;
 
-#[path = "../../../src/providers/ec2/testing/mod.rs"]
-#[allow(dead_code)]
-pub(crate) mod testing;
-
-use testing::{Cloud, Faults, values};
+use rscaler_test_support::ec2::{Cloud, Faults, values};
 
 /// A new machine has to wait until the packages of Fabric are installed.
 const TIMEOUT: Duration = Duration::from_secs(300);

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::hosts::{Host, Setup, profile, secret};
-use crate::plane::Plane;
-use crate::scaling::testing::{Cloud, Faults, values};
-use crate::wait::until;
+use rscaler_test_support::ec2::{Cloud, Faults, values};
+use rscaler_test_support::hosts::{Host, profile, secret};
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::sshd::Setup;
+use rscaler_test_support::wait::until;
 
 const TIMEOUT: Duration = Duration::from_secs(180);
 /// The address of the first instance in the subnet. Later ones don't become ready.

@@ -6,8 +6,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use crate::hosts::Host;
-use crate::plane::Plane;
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::Plane;
 
 pub(crate) fn succeed(command: &mut Command) {
     let ended = command.stdin(Stdio::null()).output().unwrap();

@@ -9,10 +9,11 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::first_path::nodes;
-use crate::hosts::{Host, odd_seconds, sleepers};
-use crate::plane::Plane;
 use crate::tools::fabric::{ended, start};
-use crate::wait::until;
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::sshd::{odd_seconds, sleepers};
+use rscaler_test_support::wait::until;
 
 /// The first playbook on a machine has to wait until the packages are installed.
 const TIMEOUT: Duration = Duration::from_secs(240);
@@ -203,7 +204,7 @@ steps: [{{action: launch, target: {{node: web00}}}}, {{action: add, target: clus
         user = new.user(),
         port = new.port(),
         address = new.address(),
-        secret = crate::hosts::secret("new-key", &new.private_key()),
+        secret = rscaler_test_support::hosts::secret("new-key", &new.private_key()),
     ));
     plane.cli_ok(&["trigger", "execute", "grow", "--node", "web00"]);
     let run = until("the run to end", TIMEOUT, || async {

@@ -2,8 +2,9 @@
 
 use serde_json::json;
 
-use crate::hosts::{Host, OWN_PASSWORD, Setup, node, profile, secret};
-use crate::plane::Plane;
+use rscaler_test_support::hosts::{Host, node, profile, secret};
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::sshd::{OWN_PASSWORD, Setup};
 
 const PLAYBOOK: &str = r#"
 - hosts: all

@@ -9,9 +9,10 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::json;
 
 use crate::first_path::nodes;
-use crate::hosts::{Host, Setup};
-use crate::plane::Plane;
 use crate::tools::alone::{checkout, ssh_options, succeed, take_arrived};
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::sshd::Setup;
 
 /// Runs the command line, and returns whether it succeeded and all that it printed.
 pub(crate) fn said(plane: &Plane, arguments: &[&str]) -> (bool, String) {

@@ -11,12 +11,13 @@ use rustix::thread::{CapabilitySet, remove_capability_from_bounding_set};
 use serde_json::{Value, json};
 
 use crate::first_path::nodes;
-use crate::hosts::{Host, odd_seconds, sleepers};
-use crate::jvms::Jvm;
 use crate::monitoring::jmx::{TIMEOUT, child_of, counter, profile, value, web};
-use crate::plane::{Plane, binary};
 use crate::tools::fabric::{ended, start, task_of};
-use crate::wait::until;
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::jvms::Jvm;
+use rscaler_test_support::plane::{Plane, binary};
+use rscaler_test_support::sshd::{odd_seconds, sleepers};
+use rscaler_test_support::wait::until;
 
 /// Runs a script in the same way as a peer runs its programs.
 fn confined(options: &[&str], script: &str) -> Output {

@@ -8,11 +8,12 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::first_path::nodes;
-use crate::hosts::{Host, odd_seconds, sleepers};
-use crate::plane::{Plane, STARTING};
 use crate::tools::ansible::shared_connections;
 use crate::tools::fabric::{asking, ended, start};
-use crate::wait::until;
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::{Plane, STARTING};
+use rscaler_test_support::sshd::{odd_seconds, sleepers};
+use rscaler_test_support::wait::until;
 
 /// The first task on a machine has to wait until the packages are installed.
 const TIMEOUT: Duration = Duration::from_secs(240);

@@ -9,10 +9,11 @@ use rustix::fs::{FlockOperation, flock};
 use serde_json::{Value, json};
 
 use crate::first_path::nodes;
-use crate::hosts::{Host, Setup, node, profile, secret};
-use crate::plane::Plane;
 use crate::tools::fabric::{asking, ended, start, task_of};
-use crate::wait::until;
+use rscaler_test_support::hosts::{Host, node, profile, secret};
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::sshd::Setup;
+use rscaler_test_support::wait::until;
 
 const TIMEOUT: Duration = Duration::from_secs(180);
 

@@ -6,9 +6,10 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::first_path::nodes;
-use crate::hosts::{Host, OWN_PASSWORD, Setup, node, odd_seconds, profile, secret, sleepers};
-use crate::plane::Plane;
-use crate::wait::until;
+use rscaler_test_support::hosts::{Host, node, profile, secret};
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::sshd::{OWN_PASSWORD, Setup, odd_seconds, sleepers};
+use rscaler_test_support::wait::until;
 
 /// The first script on a machine has to wait until the packages are installed.
 const TIMEOUT: Duration = Duration::from_secs(180);

@@ -10,10 +10,11 @@ use rscaler::for_tests::python;
 use serde_json::json;
 
 use crate::first_path::nodes;
-use crate::hosts::{Host, Setup, node};
-use crate::plane::Plane;
 use crate::tools::alone::checkout;
 use crate::tools::fabric::{asking, ended};
+use rscaler_test_support::hosts::{Host, node};
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::sshd::Setup;
 
 /// Three hosts. The first two are the cluster `web`, and the third is `db00` of the cluster `db`.
 pub(crate) struct Fleet {

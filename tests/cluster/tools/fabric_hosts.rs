@@ -5,8 +5,8 @@ use std::process::Command;
 use serde_json::json;
 
 use crate::first_path::nodes;
-use crate::hosts::Host;
-use crate::plane::{Plane, binary};
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::{Plane, binary};
 
 /// Three hosts, and an action `work` that runs `tasks` of a script.
 async fn with_action(fabfile: &str, tasks: &[&str]) -> (Plane, [Host; 3]) {

@@ -3,10 +3,11 @@
 use std::process::{Command, Output};
 use std::sync::Arc;
 
-use rscaler::for_tests::gateway::{Gateway, Options};
-use rscaler::for_tests::ssh::{Auth, Endpoint, HostKeyPolicy, MemoryHostKeys, Pool};
+use rscaler_gateway::{Gateway, Options};
+use rscaler_ssh::{Auth, Endpoint, HostKeyPolicy, MemoryHostKeys, Pool};
 
-use crate::hosts::{Host, Setup, user_name};
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::sshd::{Setup, user_name};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn ssh_scp_and_rsync_work_through_a_gateway() {

@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 
 use crate::first_path::nodes;
-use crate::hosts::Host;
-use crate::plane::Plane;
 use crate::tools::fabric::ended;
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::Plane;
 
 /// What a shell, `fab` or Jinja would take for something else.
 const HOSTILE: &str = "--force 'a' \"b\"\n$(touch x) `id`, hosts=c; {{ 6 * 7 }} \\ \u{fc}";

@@ -7,10 +7,10 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
 use crate::first_path::nodes;
-use crate::hosts::{Host, secret};
-use crate::plane::Plane;
 use crate::tools::fabric::start;
 use crate::tools::projects::{refusal, run, sh, wheel, write};
+use rscaler_test_support::hosts::{Host, secret};
+use rscaler_test_support::plane::Plane;
 
 /// Leads to a server, or takes connections and never answers.
 struct Relay {

@@ -12,9 +12,9 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpListener;
 
 use crate::first_path::nodes;
-use crate::hosts::{Host, secret};
-use crate::plane::Plane;
 use crate::tools::fabric::{ended, start};
+use rscaler_test_support::hosts::{Host, secret};
+use rscaler_test_support::plane::Plane;
 
 pub(crate) fn write(root: &Path, files: &[(&str, &str)]) {
     for (path, text) in files {

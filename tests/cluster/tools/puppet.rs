@@ -9,11 +9,12 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
 use crate::first_path::nodes;
-use crate::hosts::{Host, OWN_PASSWORD, Setup, node, profile, secret};
-use crate::plane::Plane;
 use crate::tools::ansible::results;
 use crate::tools::fabric::{all_ended, start};
-use crate::wait::until;
+use rscaler_test_support::hosts::{Host, node, profile, secret};
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::sshd::{OWN_PASSWORD, Setup};
+use rscaler_test_support::wait::until;
 
 const TIMEOUT: Duration = Duration::from_secs(300);
 

@@ -11,10 +11,10 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::json;
 
 use crate::first_path::nodes;
-use crate::hosts::Host;
-use crate::plane::Plane;
 use crate::tools::alone::{checkout, ssh_options, succeed, take_arrived};
 use crate::tools::ansible_project::said;
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::Plane;
 
 /// Makes the modules `forged` and `cloned`, and publishes the first as the Forge does and the second with Git. The tag is not
 /// on the newest commit.

@@ -4,8 +4,8 @@
 use std::cell::Cell;
 use std::time::Duration;
 
-use rscaler::for_tests::server::Moment;
-use rscaler_raft::model::Timestamp;
+use rscaler_lease::Moment;
+use rscaler_model::Timestamp;
 
 /// The time at which the simulation starts, in ms since the Unix epoch. An arbitrary day.
 pub(crate) const BEGIN_MS: i64 = 1_800_000_000_000;

@@ -8,9 +8,9 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
-use rscaler_raft::model::LogPosition;
-use rscaler_raft::store::wal::{Completion, Record, Vote, WalState};
-use rscaler_raft::store::{Fatal, Log};
+use rscaler_model::LogPosition;
+use rscaler_raft::engine::store::wal::{Completion, Record, Vote, WalState};
+use rscaler_raft::engine::store::{Fatal, Log};
 
 use super::faults::{DiskFault, FaultPlan};
 

@@ -9,8 +9,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
-use rscaler_raft::store::Error;
-use rscaler_raft::store::volume::{Batch, Bytes, Database, Entries, File, Jobs, Mode, Tree, Volume};
+use rscaler_raft::engine::store::Error;
+use rscaler_raft::engine::store::volume::{Batch, Bytes, Database, Entries, File, Jobs, Mode, Tree, Volume};
 
 use super::faults::{DiskFault, FaultPlan};
 

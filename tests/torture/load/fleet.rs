@@ -3,8 +3,8 @@
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::hosts::Host;
 use crate::plane::{Plane, STARTING, until};
+use rscaler_test_support::hosts::Host;
 
 /// The hosts, in the order of their nodes `n0`, `n1`, ...
 pub(crate) struct Fleet {

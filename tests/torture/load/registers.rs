@@ -14,9 +14,9 @@ use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
 use super::{Judged, Stop};
-use crate::check::linear::{Operation, Verdict, check};
-use crate::check::register::{Answer as Seen, Ask, Register};
 use crate::client::{Answer, Client, Front};
+use rscaler_test_support::check::linear::{Operation, Verdict, check};
+use rscaler_test_support::check::register::{Answer as Seen, Ask, Register};
 
 /// After this many operations a register is replaced by a new one.
 const OPERATIONS_MAX: usize = 500;

@@ -6,20 +6,20 @@ pub(super) mod puts;
 
 use std::time::Duration;
 
-use rscaler_raft::command::{Command, Effect, Expect, FilePut, Reply, Stored};
-use rscaler_raft::model::{Capabilities, File, Kind, Spec};
-use rscaler_raft::state::State;
+use rscaler_command::{Command, Effect, Expect, FilePut, Reply, Stored};
+use rscaler_model::{Capabilities, File, Kind, Spec};
+use rscaler_state::State;
 use warp::http::{HeaderValue, StatusCode, header};
 use warp::reply::Reply as _;
 
 use super::ask::ask;
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
-use crate::access::Access;
-use crate::error::Problem;
 use crate::puts::SMALL_BYTES_MAX;
 use crate::request::{Request, missing};
-use crate::types::{FabricTasks, FileVersion, List, ListedTasks, Subject, sha256_hex};
+use rscaler_access::Access;
+use rscaler_types::Problem;
+use rscaler_types::{FabricTasks, FileVersion, List, ListedTasks, Subject, sha256_hex};
 
 /// How long a peer may take to parse a script. The first one also has to prepare its parser.
 const LISTING_MAX: Duration = Duration::from_secs(15);

@@ -5,27 +5,27 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rscaler_raft::command::{
+use rscaler_command::{
     Change, Command, Effect, Expect, NewVersion, ProjectChange, Reply, StartRun, StartStep,
 };
-use rscaler_raft::model::{
-    self, ActionKind, Capabilities, Digest, File, Kind, Name, OnFailure, Piece, Scope, Spec,
-    SyncProjectAction, Target,
+use rscaler_model::{
+    ActionKind, Capabilities, Digest, File, Kind, Name, OnFailure, Piece, Scope, Spec, SyncProjectAction,
+    Target,
 };
-use rscaler_raft::state::State;
+use rscaler_state::State;
 use warp::http::{HeaderValue, header};
 
 use super::project_scripts;
-use crate::access::Access;
-use crate::error::Problem;
-use crate::project_archive::{self, Entry, EntryKind};
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::runs::act;
 use crate::routes::{ask, reply};
-use crate::types::{
-    self, FabricTasks, List, ListedTasks, ProjectFile, ProjectFiles, ProjectPush, ProjectPushed,
-    ProjectState, RunStarted, Subject,
+use rscaler_access::Access;
+use rscaler_archive::{Entry, EntryKind};
+use rscaler_types::Problem;
+use rscaler_types::{
+    FabricTasks, List, ListedTasks, ProjectFile, ProjectFiles, ProjectPush, ProjectPushed, ProjectState,
+    RunStarted, Subject,
 };
 
 /// How long a peer may take to unpack a project and parse a script.
@@ -126,7 +126,7 @@ async fn files(request: Request) -> Answer {
 
 fn list(pieces: &Pieces) -> io::Result<Vec<ProjectFile>> {
     let mut files = Vec::new();
-    project_archive::read(pieces, |entry, content| {
+    rscaler_archive::read(pieces, |entry, content| {
         let (bytes, link) = match &entry.kind {
             EntryKind::File(bytes) if entry.is_counted() => (*bytes, None),
             EntryKind::Link(target) if entry.is_counted() => (0, Some(target.display().to_string())),
@@ -181,7 +181,7 @@ fn one_file(pieces: &Pieces, path: &str) -> Result<Vec<u8>, Problem> {
         }
         Ok(())
     };
-    project_archive::read(pieces, visit).map_err(|error| Problem::internal(&error))?;
+    rscaler_archive::read(pieces, visit).map_err(|error| Problem::internal(&error))?;
     found
 }
 
@@ -218,7 +218,7 @@ async fn push(mut request: Request) -> Answer {
     let ProjectPush { pieces } = request.json().await?;
     let digest = |text: &String| Digest::try_from(hex::decode(text).ok()?).ok();
     let digests: Option<Vec<Digest>> = pieces.iter().map(digest).collect();
-    let digests = digests.filter(|all| (1..=model::ProjectVersion::PIECES_MAX).contains(&all.len()));
+    let digests = digests.filter(|all| (1..=rscaler_model::ProjectVersion::PIECES_MAX).contains(&all.len()));
     let pieces = digests
         .ok_or_else(|| Problem::field("/pieces", "1 to 4096 SHA-256 hashes, in hexadecimal digits"))?;
     // The pieces may have just been sent to another peer.
@@ -237,7 +237,7 @@ async fn push(mut request: Request) -> Answer {
         return reply::ok(&ProjectPushed { missing, ..ProjectPushed::default() });
     }
     let contents: Pieces = contents.into_iter().flatten().collect();
-    let entries = in_turn(&request, move || project_archive::read(&contents, |_, _| Ok(()))).await?;
+    let entries = in_turn(&request, move || rscaler_archive::read(&contents, |_, _| Ok(()))).await?;
     let entries = entries
         .map_err(|error| Problem::field("/pieces", format!("this is no archive of a project: {error}")))?;
     if known.is_none() {
@@ -251,7 +251,7 @@ async fn push(mut request: Request) -> Answer {
         };
         request.submit(1, Command::Configure(vec![put])).await?;
     }
-    let (files, bytes) = project_archive::totals(&entries);
+    let (files, bytes) = rscaler_archive::totals(&entries);
     let version = NewVersion { project: project.clone(), pieces, files, bytes, commit: None };
     let reply = request.submit(0, Command::Project(ProjectChange::AddVersion(version))).await?;
     let Some(stored) = (if let Reply::Configured(changed) = &reply { changed.first() } else { None }) else {
@@ -280,7 +280,7 @@ async fn sync(request: Request) -> Answer {
     let what = act::inline(
         &request,
         kind,
-        &types::RunRequest { timeout: Some(timeout.into()), ..Default::default() },
+        &rscaler_types::RunRequest { timeout: Some(timeout.into()), ..Default::default() },
     )?;
     let step =
         StartStep { what, target: Target::Nowhere, on_failure: OnFailure::Stop, with: Default::default() };

@@ -7,20 +7,20 @@ use std::net::IpAddr;
 
 use bytes::{Buf, Bytes, BytesMut};
 use futures::{FutureExt, StreamExt};
-use rscaler_raft::command::{Expect, FilePut, Stored};
-use rscaler_raft::limits::size_text;
-use rscaler_raft::model::{File, Name, Origin};
+use rscaler_command::{Expect, FilePut, Stored};
+use rscaler_model::{File, Name, Origin};
+use rscaler_state::limits::size_text;
 use tokio::time::sleep;
 use warp::http::{HeaderMap, Method};
 
-use crate::access::{ADMINISTER, Access};
 use crate::auth;
 use crate::context::Context;
-use crate::error::Problem;
 use crate::puts::SMALL_BYTES_MAX;
 use crate::request::{BodyStream, Request};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::stream::{Form, place};
+use rscaler_access::{ADMINISTER, Access};
+use rscaler_types::Problem;
 
 /// How many bytes of puts are read ahead while others are being committed.
 const AHEAD_BYTES_MAX: usize = 256 << 10;

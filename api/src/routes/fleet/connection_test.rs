@@ -3,16 +3,16 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use rscaler_raft::command::{Change, Expect};
-use rscaler_raft::model::{Kind, Name, Needs, Spec};
+use rscaler_command::{Change, Expect};
+use rscaler_model::{Kind, Name, Needs, Spec};
 
-use crate::access::Access;
-use crate::error::Problem;
 use crate::request::{Request, missing};
 use crate::routes::ask::{ask, peer_name, worker_of};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
-use crate::types::{
+use rscaler_access::Access;
+use rscaler_types::Problem;
+use rscaler_types::{
     ConnectionQuestion, ConnectionStage, ConnectionStep, ConnectionTest, Document, Node, Resource, Subject,
     read_document,
 };

@@ -1,13 +1,13 @@
 //! Checks an EC2 profile on every peer that may get its tasks, since each has its own credentials and its own way to AWS.
 
 use futures::future::join_all;
-use rscaler_raft::model::{Capabilities, Name, Needs};
+use rscaler_model::{Capabilities, Name, Needs};
 
 use super::ec2_profiles::LIMIT;
-use crate::error::Problem;
 use crate::request::Request;
 use crate::routes::ask::ask;
-use crate::types::{Ec2Check, Ec2Checked, Ec2Finding, Subject};
+use rscaler_types::Problem;
+use rscaler_types::{Ec2Check, Ec2Checked, Ec2Finding, Subject};
 
 /// Asks the peers, and merges their findings.
 pub(crate) async fn on_each_peer(request: &Request, profile: &Name) -> Result<Ec2Check, Problem> {

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-use rscaler_raft::model::{Capabilities, Kind, Name, Needs};
+use rscaler_model::{Capabilities, Kind, Name, Needs};
 
 use super::ec2_check;
-use crate::access::Access;
-use crate::error::Problem;
 use crate::request::{Request, missing};
 use crate::routes::ask::{ask, peer_with};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
-use crate::types::{Ec2Check, Ec2Instances, Ec2Policy, Ec2Running, Subject};
+use rscaler_access::Access;
+use rscaler_types::Problem;
+use rscaler_types::{Ec2Check, Ec2Instances, Ec2Policy, Ec2Running, Subject};
 
 /// How long the cloud may take to answer everything.
 pub(crate) const LIMIT: Duration = Duration::from_secs(60);

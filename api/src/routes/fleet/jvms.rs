@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
-use rscaler_raft::model::{Kind, Name};
+use rscaler_model::{Kind, Name};
 use warp::http::StatusCode;
 
-use crate::access::Access;
-use crate::error::Problem;
 use crate::request::{Request, missing};
 use crate::routes::ask::{ask, worker_of};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::cursor;
-use crate::types::{JvmAnswer, JvmQuestion, Mbeans, Subject};
+use rscaler_access::Access;
+use rscaler_types::Problem;
+use rscaler_types::{JvmAnswer, JvmQuestion, Mbeans, Subject};
 
 /// How long the JVM may take to answer.
 const LIMIT: Duration = Duration::from_secs(20);

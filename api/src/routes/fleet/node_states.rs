@@ -3,16 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use rscaler_raft::model::{CheckStatus, CounterSource, FailureKind, Kind, Name};
-use rscaler_raft::state::State;
+use rscaler_model::{CheckStatus, CounterSource, FailureKind, Kind, Name};
+use rscaler_state::State;
 
 use super::nodes::newest_sample;
-use crate::access::Access;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::cursor;
-use crate::types::{CheckFailure, List, NodeState, PluginAlert};
+use rscaler_access::Access;
+use rscaler_types::{CheckFailure, List, NodeState, PluginAlert};
 
 /// Successful readings are reported at least this often.
 const REPORTED_WITHIN: Duration = Duration::from_secs(90);

@@ -2,17 +2,17 @@
 
 use std::sync::Arc;
 
-use rscaler_raft::command::{Command, Reply};
-use rscaler_raft::model::{CheckStatus, FailureKind, Kind, Name, Timestamp};
-use rscaler_raft::state::State;
+use rscaler_command::{Command, Reply};
+use rscaler_model::{CheckStatus, FailureKind, Kind, Name, Timestamp};
+use rscaler_state::State;
 
-use crate::access::Access;
-use crate::error::Problem;
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::cursor;
-use crate::types::{Check, FieldError, HostKeys, List, PluginAlert, Time};
+use rscaler_access::Access;
+use rscaler_types::Problem;
+use rscaler_types::{Check, FieldError, HostKeys, List, PluginAlert, Time};
 
 /// Maximum number of readings that a search looks at for one page.
 const SEARCHED_MAX: usize = 50_000;

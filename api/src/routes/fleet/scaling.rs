@@ -2,18 +2,18 @@
 
 use std::sync::Arc;
 
-use rscaler_raft::command::{Command, RenewalChange};
-use rscaler_raft::decide::scale;
-use rscaler_raft::model::{ActionKind, Counter, CounterSource, Kind, Name, ScalingPolicy};
-use rscaler_raft::state::State;
+use rscaler_command::{Command, RenewalChange};
+use rscaler_decide::scale;
+use rscaler_model::{ActionKind, Counter, CounterSource, Kind, Name, ScalingPolicy};
+use rscaler_state::State;
 use utoipa::openapi::Required;
 use warp::http::StatusCode;
 
-use crate::access::Access;
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
-use crate::types::{
+use rscaler_access::Access;
+use rscaler_types::{
     ClusterScaling, Desired, Forecast, Machine, MachineWait, Renewal, RenewalRequest, RenewalStep,
     ScalingTest, TestScaling, explain_scaling,
 };
@@ -100,7 +100,7 @@ async fn changed(request: &Request, cluster: Name, command: Command) -> Answer {
 }
 
 /// What the task of a machine says that it waits for, or else the step of its run that is not finished.
-fn waiting(state: &State, node: &Name, machine: &rscaler_raft::model::Machine) -> Option<MachineWait> {
+fn waiting(state: &State, node: &Name, machine: &rscaler_model::Machine) -> Option<MachineWait> {
     if let Some(waiting) = state.machine_facts(node).and_then(|facts| facts.waiting.as_ref()) {
         return Some(MachineWait { reason: waiting.reason.clone(), since: waiting.since.into() });
     }

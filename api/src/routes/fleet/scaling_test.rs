@@ -4,19 +4,20 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rscaler_raft::decide::scale_replay::{self, Past};
-use rscaler_raft::model::{Aggregate, Kind, Name, ScalingDecision, ScalingPolicy, ScalingRule, Timestamp};
-use rscaler_raft::series::{Agg, Limits, Query, Selector};
-use rscaler_raft::state::{ACTUAL, SCALING_COUNTER, State, measure_instance, scaling_place};
+use rscaler_decide::scale_replay;
+use rscaler_decide::scale_replay::Past;
+use rscaler_model::{Aggregate, Kind, Name, ScalingDecision, ScalingPolicy, ScalingRule, Timestamp};
+use rscaler_series::{Agg, Limits, Query, Selector};
+use rscaler_state::{ACTUAL, SCALING_COUNTER, State, measure_instance, scaling_place};
 
-use crate::access::VIEW;
-use crate::auth::Caller;
-use crate::cron::Cron;
-use crate::error::Problem;
 use crate::request::{Request, missing};
 use crate::routes::endpoint::Answer;
 use crate::routes::{reply, samples};
-use crate::types::{Forecast, ScalingTest, Span, TestScaling, TestedSize};
+use rscaler_access::VIEW;
+use rscaler_access::caller::Caller;
+use rscaler_types::Problem;
+use rscaler_types::cron::Cron;
+use rscaler_types::{Forecast, ScalingTest, Span, TestScaling, TestedSize};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 const SINCE_MAX: Duration = Duration::from_secs(366 * 24 * 3600);

@@ -4,20 +4,22 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use rscaler_raft::command::{Change, Command, Expect, LoginEvent};
-use rscaler_raft::model::{self, Actor, FederatedLogin, Kind, Name, Object, Rights, Spec, Timestamp};
-use rscaler_raft::secrets::random;
-use rscaler_raft::state::State;
+use rscaler_access::caller;
+use rscaler_command::{Change, Command, Expect, LoginEvent};
+use rscaler_model::secrets::random;
+use rscaler_model::{Actor, FederatedLogin, Kind, Name, Object, Rights, Spec, Timestamp};
+use rscaler_state::State;
 use warp::http::{HeaderValue, header};
 
-use crate::access::Access;
-use crate::auth::{self, Caller, LOGIN_LABEL, PASSWORD_LABEL, SESSION_LABEL, password_mark};
-use crate::error::Problem;
+use crate::auth;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::{token_text, verify_password};
-use crate::types::{Identity, Login, LoginAnswer, Span, Time};
+use rscaler_access::Access;
+use rscaler_access::caller::{Caller, LOGIN_LABEL, PASSWORD_LABEL, SESSION_LABEL, password_mark};
+use rscaler_types::Problem;
+use rscaler_types::{Identity, Login, LoginAnswer, Span, Time};
 
 const LIFE_DEFAULT: Duration = Duration::from_secs(12 * 3600);
 const LIFE_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
@@ -137,7 +139,7 @@ pub(crate) async fn issue(
         Name::new(&format!("login-{}", hex::encode(suffix))).map_err(|error| Problem::internal(&error))?;
     let text = token_text(ctx, "login", &name, None)?;
     let hash = ctx.handle().keyring().token_hash(&text);
-    let token = Box::new(model::Token {
+    let token = Box::new(rscaler_model::Token {
         rights: Rights::default(),
         hash,
         expires: Some(expires),
@@ -156,7 +158,7 @@ pub(crate) async fn issue(
         .submit(request.origin_of(basis.actor, Some(name.clone())), login)
         .await
         .map_err(Problem::from)?;
-    let caller = ctx.wait_for(|state| auth::caller(state, &name)).await;
+    let caller = ctx.wait_for(|state| caller::caller(state, &name)).await;
     let caller = caller
         .ok_or_else(|| Problem::unavailable("this peer does not know the new login yet: log in again"))?;
     Ok(Issued { text, caller, expires })
@@ -172,7 +174,7 @@ fn to_clear(state: &State, labels: &BTreeMap<String, String>) -> Vec<Change> {
     };
     let mut cleared = Vec::new();
     let mut own = Vec::new();
-    for (name, object) in state.objects_of(Kind::Token).filter(|(_, object)| auth::is_login(object)) {
+    for (name, object) in state.objects_of(Kind::Token).filter(|(_, object)| caller::is_login(object)) {
         let Spec::Token(token) = &object.spec else { continue };
         if token.expires.is_some_and(|expires| expires <= now) {
             if cleared.len() < CLEARED_MAX {

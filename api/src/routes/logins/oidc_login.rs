@@ -6,24 +6,26 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use rscaler_raft::model::{
+use rscaler_access::caller;
+use rscaler_model::secrets::random;
+use rscaler_model::{
     Actor, Credential, FederatedLogin, IdentityProvider, Kind, Name, Secret, Spec, misleads,
 };
-use rscaler_raft::secrets::random;
-use rscaler_raft::state::State;
+use rscaler_state::State;
 use warp::http::{StatusCode, header};
 
 use super::login::Basis;
 use super::session;
-use crate::access::Access;
-use crate::auth::{self, LOGIN_LABEL, PASSWORD_LABEL};
+use crate::auth;
 use crate::context::Context;
-use crate::error::Problem;
 use crate::oidc::{self, Attempt, Person};
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
-use crate::types::{LoginProvider, LoginProviders, ProviderAnswer, Redirect};
+use rscaler_access::Access;
+use rscaler_access::caller::{LOGIN_LABEL, PASSWORD_LABEL};
+use rscaler_types::Problem;
+use rscaler_types::{LoginProvider, LoginProviders, ProviderAnswer, Redirect};
 
 /// Log filters know this module by this path.
 const LOG_TARGET: &str = "rscaler_api::routes::oidc_login";
@@ -133,11 +135,11 @@ fn basis(
     })
 }
 
-/// The provider with its [`auth::provider_mark`].
+/// The provider with its [`rscaler_access::caller::provider_mark`].
 fn find(ctx: &Context, name: &Name) -> Result<(IdentityProvider, String), Problem> {
     let found = ctx.handle().read(|state| {
         let object = state.object(Kind::IdentityProvider, name)?;
-        Some((object.spec.get::<IdentityProvider>()?.clone(), auth::provider_mark(object)))
+        Some((object.spec.get::<IdentityProvider>()?.clone(), caller::provider_mark(object)))
     });
     found.ok_or_else(|| missing(Kind::IdentityProvider, name))
 }

@@ -1,16 +1,17 @@
 //! Users change their own password. Admins set those of others like any field: [`crate::routes::resources`].
 
-use rscaler_raft::command::{Change, Command, Expect};
-use rscaler_raft::model::{Actor, Kind, Name, Object, Spec, User};
+use rscaler_access::caller;
+use rscaler_command::{Change, Command, Expect};
+use rscaler_model::{Actor, Kind, Name, Object, Spec, User};
 
-use crate::access::Access;
-use crate::auth::{self, PASSWORD_LABEL, password_mark};
-use crate::error::Problem;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::{check_password, seal_password, verify_password};
-use crate::types::PasswordChange;
+use rscaler_access::Access;
+use rscaler_access::caller::{PASSWORD_LABEL, password_mark};
+use rscaler_types::PasswordChange;
+use rscaler_types::Problem;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
@@ -38,7 +39,7 @@ async fn change(mut request: Request) -> Answer {
     ctx.handle().linearize().await?;
     let objects = ctx.handle().read(|state| {
         let object = |kind, name| state.object(kind, name).cloned();
-        auth::refreshed(state, caller)
+        caller::refreshed(state, caller)
             .map(|_| object(Kind::User, &name).zip(object(Kind::Token, &caller.token)))
     })?;
     let ended = || Problem::unauthenticated("this login has ended: log in again");

@@ -12,23 +12,26 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use rscaler_raft::command::LoginEvent;
-use rscaler_raft::model::{Kind, Name, Object, Spec, Timestamp, TokenHash};
-use rscaler_raft::secrets::Purpose;
-use rscaler_raft::state::State;
+use rscaler_access::caller;
+use rscaler_command::LoginEvent;
+use rscaler_model::secrets::Purpose;
+use rscaler_model::{Kind, Name, Object, Spec, Timestamp, TokenHash};
+use rscaler_state::State;
 use warp::http::{HeaderValue, header};
 use warp::reply::Response;
 
 use super::login::{self, Basis};
 use super::oidc_login;
-use crate::access::Access;
-use crate::auth::{self, BEGUN_LABEL, Caller, LOGIN_LABEL, PASSWORD_LABEL, SESSION_COOKIE, SESSION_LABEL};
+use crate::auth;
+use crate::auth::SESSION_COOKIE;
 use crate::context::Context;
-use crate::error::Problem;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
-use crate::types::{Identity, NewSession, Session};
+use rscaler_access::Access;
+use rscaler_access::caller::{BEGUN_LABEL, Caller, LOGIN_LABEL, PASSWORD_LABEL, SESSION_LABEL};
+use rscaler_types::Problem;
+use rscaler_types::{Identity, NewSession, Session};
 
 /// How long a ticket is valid.
 const TICKET_LIFE: Duration = Duration::from_secs(15 * 60);
@@ -80,7 +83,8 @@ async fn begin(mut request: Request) -> Answer {
         }
         NewSession { user: None, password: None, token: None, ticket: Some(ticket), provider: None } => {
             let name = opened(&ctx, &ticket).await?;
-            let found = ctx.handle().read(|state| auth::caller(state, &name).zip(same_rights(state, &name)));
+            let found =
+                ctx.handle().read(|state| caller::caller(state, &name).zip(same_rights(state, &name)));
             let (caller, basis) = found.ok_or_else(ended)?;
             (LoginEvent::Continued, basis, caller.expires)
         }
@@ -142,14 +146,14 @@ pub(crate) fn same_rights(state: &State, name: &Name) -> Option<Basis> {
     let object = state.object(Kind::Token, name)?;
     let Spec::Token(token) = &object.spec else { return None };
     let (labels, whose) = basis_labels(object, name, token);
-    let (actor, federated) = (auth::caller(state, name)?.actor, token.federated.clone());
+    let (actor, federated) = (caller::caller(state, name)?.actor, token.federated.clone());
     Some(Basis { actor, federated, labels, description: format!("a session of {whose}") })
 }
 
 fn basis_labels(
     object: &Object,
     name: &Name,
-    token: &rscaler_raft::model::Token,
+    token: &rscaler_model::Token,
 ) -> (BTreeMap<String, String>, String) {
     let kept = |key: &str| Some((key.to_string(), object.meta.labels.get(key)?.clone()));
     let own = [LOGIN_LABEL, SESSION_LABEL, PASSWORD_LABEL, BEGUN_LABEL];
@@ -157,7 +161,7 @@ fn basis_labels(
     if let Some(user) = labels.get(LOGIN_LABEL) {
         let whose = format!("user {user}");
         // The new session depends on the first login, even if the session in between is deleted.
-        let begun = || format!("{name}/{}", auth::token_mark(token));
+        let begun = || format!("{name}/{}", caller::token_mark(token));
         labels.entry(BEGUN_LABEL.to_string()).or_insert_with(begun);
         return (labels, whose);
     }
@@ -167,7 +171,7 @@ fn basis_labels(
     }
     let labels = BTreeMap::from([
         (SESSION_LABEL.to_string(), name.to_string()),
-        (PASSWORD_LABEL.to_string(), auth::token_mark(token)),
+        (PASSWORD_LABEL.to_string(), caller::token_mark(token)),
     ]);
     (labels, format!("token {name}"))
 }
@@ -213,7 +217,7 @@ async fn opened(ctx: &Context, ticket: &str) -> Result<Name, Problem> {
     let known = |state: &State| {
         let object = state.object(Kind::Token, &name)?;
         let Spec::Token(token) = &object.spec else { return None };
-        Some((auth::is_login(object), token.hash))
+        Some((caller::is_login(object), token.hash))
     };
     // The session may be newer than what this peer has applied.
     let (is_session, hash) = ctx.wait_for(known).await.ok_or_else(wrong)?;

@@ -6,12 +6,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::stream;
-use rscaler_raft::model::{self, Actor, EventId, Kind, Name, Target};
-use rscaler_raft::state::State;
+use rscaler_model::{Actor, EventId, Kind, Name, Target};
+use rscaler_state::State;
 use warp::http::{HeaderValue, header};
 
-use crate::access::{About, Access};
-use crate::error::Problem;
 use crate::request::{Query, Request};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
@@ -19,7 +17,10 @@ use crate::routes::resources::{PAGE_BYTES_MAX, cursor, revised_fields, weight};
 use crate::routes::runs::is_about;
 use crate::routes::samples::moment;
 use crate::routes::stream::{Form, StreamError, place};
-use crate::types::{Event, EventType, List};
+use rscaler_access::Access;
+use rscaler_types::About;
+use rscaler_types::Problem;
+use rscaler_types::{Event, EventType, List};
 
 /// How many events are looked at while the state is locked.
 const LOOKED_AT_ONCE: usize = 2_000;
@@ -82,7 +83,7 @@ impl Filter {
         })
     }
 
-    fn passes(&self, state: &State, event: &model::Event) -> bool {
+    fn passes(&self, state: &State, event: &rscaler_model::Event) -> bool {
         self.times.contains(&event.at.0)
             && self.kind.is_none_or(|kind| kind == (&event.kind).into())
             && self.address.is_none_or(|address| event.origin.address == Some(address))
@@ -91,16 +92,20 @@ impl Filter {
             && self.fits_object(state, event)
     }
 
-    fn fits_object(&self, state: &State, event: &model::Event) -> bool {
+    fn fits_object(&self, state: &State, event: &rscaler_model::Event) -> bool {
         if self.object.is_none() && self.name.is_none() {
             return true;
         }
         let about = match &event.kind {
-            model::EventKind::LoginFailed(Some(user)) => Some(About::Object(Kind::User, user.clone())),
-            model::EventKind::LoggedIn | model::EventKind::LoggedOut => match &event.origin.actor {
-                Actor::User(user) => Some(About::Object(Kind::User, user.clone())),
-                _ => None,
-            },
+            rscaler_model::EventKind::LoginFailed(Some(user)) => {
+                Some(About::Object(Kind::User, user.clone()))
+            }
+            rscaler_model::EventKind::LoggedIn | rscaler_model::EventKind::LoggedOut => {
+                match &event.origin.actor {
+                    Actor::User(user) => Some(About::Object(Kind::User, user.clone())),
+                    _ => None,
+                }
+            }
             other => About::of_event(other),
         };
         match (about, self.object, &self.name) {
@@ -120,7 +125,7 @@ impl Filter {
 }
 
 /// Whether a step of the run acts on the node's whole cluster, or on labels that the node has now.
-fn includes(state: &State, run: &model::Run, name: &Name) -> bool {
+fn includes(state: &State, run: &rscaler_model::Run, name: &Name) -> bool {
     let (Some(object), Some(node)) = (state.object(Kind::Node, name), state.node(name)) else { return false };
     object.meta.created <= run.finished.unwrap_or(object.meta.created)
         && run.steps.iter().any(|step| match &step.target {
@@ -137,17 +142,17 @@ fn includes(state: &State, run: &model::Run, name: &Name) -> bool {
 
 /// Up to `most` events that pass, and the last one that was looked at; `None` if there was none.
 fn next_matches<'a>(
-    events: impl Iterator<Item = &'a Arc<model::Event>>,
+    events: impl Iterator<Item = &'a Arc<rscaler_model::Event>>,
     most: usize,
-    passes: impl Fn(&model::Event) -> bool,
-) -> (Vec<Arc<model::Event>>, Option<EventId>) {
+    passes: impl Fn(&rscaler_model::Event) -> bool,
+) -> (Vec<Arc<rscaler_model::Event>>, Option<EventId>) {
     let mut last = None;
     let looked_at = events.take(LOOKED_AT_ONCE).inspect(|event| last = Some(event.id));
     let found = looked_at.filter(|event| passes(event)).take(most).cloned().collect();
     (found, last)
 }
 
-fn show(event: &model::Event) -> Result<Event, Problem> {
+fn show(event: &rscaler_model::Event) -> Result<Event, Problem> {
     let mut shown = Event::from(event);
     if let Some(revision) = &event.revision {
         shown.changes = revised_fields(shown.name.as_ref(), revision)?;
@@ -220,7 +225,7 @@ async fn export(request: Request) -> Answer {
     Ok(response)
 }
 
-fn lines(events: &[Arc<model::Event>]) -> Result<Bytes, StreamError> {
+fn lines(events: &[Arc<rscaler_model::Event>]) -> Result<Bytes, StreamError> {
     let mut text = Vec::new();
     for event in events {
         serde_json::to_writer(&mut text, &show(event)?)?;

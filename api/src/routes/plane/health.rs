@@ -7,12 +7,12 @@ use tokio::time::Instant;
 use utoipa::ToSchema;
 use warp::http::{HeaderValue, header};
 
-use crate::access::Access;
 use crate::context::Context;
-use crate::error::Problem;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
+use rscaler_access::Access;
+use rscaler_types::Problem;
 
 /// How long a result of `/readyz` is reused.
 const READY_FOR: Duration = Duration::from_millis(500);

@@ -4,23 +4,23 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::StreamExt;
-use rscaler_raft::command::{Activity, Command};
-use rscaler_raft::handle::EngineError;
-use rscaler_raft::model::{self, PeerId};
-use rscaler_raft::network::join;
+use rscaler_command::{Activity, Command};
+use rscaler_handle::EngineError;
+use rscaler_model::PeerId;
+use rscaler_model::secrets::join_token;
 use tokio::time::{Instant, sleep};
 use utoipa::openapi::Required;
 use warp::http::{HeaderValue, StatusCode, header};
 
-use crate::access::Access;
-use crate::error::Problem;
 use crate::request::Request;
 use crate::routes::ask::{ask, peer_name};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::derive_secret;
 use crate::routes::stream::{Form, StreamError, place};
-use crate::types::{
+use rscaler_access::Access;
+use rscaler_types::Problem;
+use rscaler_types::{
     Diagnosis, IssuedToken, JoinToken, List, NewLeader, Peer, PeerRole, Span, Steadiness, Subject, Time,
 };
 
@@ -139,7 +139,7 @@ async fn list(request: Request) -> Answer {
                 *tasks.entry(executor.peer).or_default() += 1;
             }
         }
-        let show = |(id, peer): (PeerId, &std::sync::Arc<model::Peer>)| {
+        let show = |(id, peer): (PeerId, &std::sync::Arc<rscaler_model::Peer>)| {
             let member = members.get(&id);
             let session = state.session(id);
             let applied = if id == leadership.local {
@@ -160,8 +160,8 @@ async fn list(request: Request) -> Answer {
                 peer: peer.peer_addr.clone(),
                 role,
                 wanted_role: match peer.role {
-                    model::PeerRole::Voter => PeerRole::Voter,
-                    model::PeerRole::Learner => PeerRole::Learner,
+                    rscaler_model::PeerRole::Voter => PeerRole::Voter,
+                    rscaler_model::PeerRole::Learner => PeerRole::Learner,
                 },
                 term: leadership.term,
                 last_log,
@@ -176,7 +176,8 @@ async fn list(request: Request) -> Answer {
                 alive: session.is_some()
                     && (leadership.leader.is_some() || member.is_some_and(|member| member.answers)),
                 draining: state.is_drained(id) || session.is_some_and(|session| session.draining),
-                jmx: session.is_some_and(|session| session.capabilities.takes(model::Capabilities::JMX)),
+                jmx: session
+                    .is_some_and(|session| session.capabilities.takes(rscaler_model::Capabilities::JMX)),
                 clock_ahead_ms: state.clock_error(id),
                 refuses: member.and_then(|member| member.refuses.clone()),
                 has_keys: peer.newest_key >= state.keys().wanted,
@@ -204,10 +205,10 @@ async fn diagnose(request: Request) -> Answer {
     reply::ok(&ask::<Diagnosis>(&request, Some(peer), Subject::Diagnosis, DIAGNOSIS_TIMEOUT).await?)
 }
 
-async fn set_role(request: Request, role: model::PeerRole) -> Answer {
+async fn set_role(request: Request, role: rscaler_model::PeerRole) -> Answer {
     let peer: PeerId = request.id(0, "peer")?;
     request.query()?.finish()?;
-    if role == model::PeerRole::Learner {
+    if role == rscaler_model::PeerRole::Learner {
         refuse_needed(&request, peer).await?;
     }
     request.submit(0, Command::SetPeerRole { peer, role }).await?;
@@ -224,11 +225,11 @@ async fn refuse_needed(request: &Request, peer: PeerId) -> Result<(), Problem> {
 }
 
 async fn promote(request: Request) -> Answer {
-    set_role(request, model::PeerRole::Voter).await
+    set_role(request, rscaler_model::PeerRole::Voter).await
 }
 
 async fn demote(request: Request) -> Answer {
-    set_role(request, model::PeerRole::Learner).await
+    set_role(request, rscaler_model::PeerRole::Learner).await
 }
 
 async fn set_drain(request: Request, drain: bool) -> Answer {
@@ -274,7 +275,7 @@ async fn remove(request: Request) -> Answer {
 /// Waits until a peer that is to be removed has no vote any more. Its machine may be stopped as soon as the peer is
 /// removed. If the vote still counted then, the remaining one of two peers could not decide anything.
 async fn take_vote(request: &Request, peer: PeerId) -> Result<(), Problem> {
-    let role = model::PeerRole::Learner;
+    let role = rscaler_model::PeerRole::Learner;
     request.submit(0, Command::SetPeerRole { peer, role }).await?;
     let deadline = Instant::now() + VOTE_TIMEOUT;
     while request.ctx.handle().members().await.iter().any(|member| member.peer == peer && member.is_counted) {
@@ -303,13 +304,13 @@ async fn transfer(mut request: Request) -> Answer {
     let known = handle.read(|state| state.peer(to).map(|peer| peer.role));
     match known {
         None => return Err(Problem::field("/to", format!("there is no peer {to}"))),
-        Some(model::PeerRole::Learner) => {
+        Some(rscaler_model::PeerRole::Learner) => {
             let name = handle.read(|state| peer_name(state, to));
             return Err(Problem::conflict(format!(
                 "peer {name} is a learner, and only a voter can lead: `rscaler peers promote {name}` first"
             )));
         }
-        Some(model::PeerRole::Voter) => {}
+        Some(rscaler_model::PeerRole::Voter) => {}
     }
     if handle.leadership().borrow().leader == Some(to) {
         return reply::no_content();
@@ -330,13 +331,13 @@ async fn join_token(mut request: Request) -> Answer {
         return Err(Problem::field("/ttl", "a join token lives from 1s to 1h"));
     }
     let role = match body.role {
-        None | Some(PeerRole::Voter) => model::PeerRole::Voter,
-        Some(PeerRole::Learner) => model::PeerRole::Learner,
+        None | Some(PeerRole::Voter) => rscaler_model::PeerRole::Voter,
+        Some(PeerRole::Learner) => rscaler_model::PeerRole::Learner,
         Some(PeerRole::Leader) => {
             return Err(Problem::field("/role", "a peer joins as voter or learner; who leads is elected"));
         }
     };
-    let token = join::JoinToken::of(derive_secret(&request.ctx, "join-token", request.seed(0)?)?);
+    let token = join_token::JoinToken::of(derive_secret(&request.ctx, "join-token", request.seed(0)?)?);
     let proof =
         token.seal_proof(&request.ctx.handle().keyring()).map_err(|error| Problem::internal(&error))?;
     let ttl_ms = u32::try_from(ttl.as_millis()).unwrap_or(u32::MAX);

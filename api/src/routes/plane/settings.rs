@@ -1,17 +1,17 @@
 //! Settings that apply to the whole control plane.
 
-use rscaler_raft::command::{Command, Reply};
-use rscaler_raft::state::State;
+use rscaler_command::{Command, Reply};
+use rscaler_state::State;
 use utoipa::openapi::Required;
 use warp::http::StatusCode;
 
-use crate::access::Access;
-use crate::error::Problem;
 use crate::request::{Guard, Request, read_as};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::{TRIES_MAX, merge};
-use crate::types::{Patch, Settings};
+use rscaler_access::Access;
+use rscaler_types::Problem;
+use rscaler_types::{Patch, Settings};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
@@ -62,7 +62,7 @@ async fn change(mut request: Request) -> Answer {
         let mut document = serde_json::to_value(&found).map_err(|error| Problem::internal(&error))?;
         merge(&mut document, &patch);
         let wanted = read_as::<Settings>(document)?;
-        let settings = rscaler_raft::model::Settings::from(wanted.clone());
+        let settings = rscaler_model::Settings::from(wanted.clone());
         // The settings must still have the version that the patch was merged with.
         let (version, is_given) = match guard {
             Guard::Version(version) => (version, true),

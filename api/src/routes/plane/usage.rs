@@ -1,10 +1,11 @@
 //! How much space stored data takes, and how much it may take.
 
-use crate::access::{About, Access};
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
-use crate::types::{Counts, Kind, List, Usage};
+use rscaler_access::Access;
+use rscaler_types::About;
+use rscaler_types::{Counts, Kind, List, Usage};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![

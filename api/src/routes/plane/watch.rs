@@ -6,20 +6,22 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::stream;
-use rscaler_raft::model::{EventId, RunId, TaskId};
-use rscaler_raft::state::State;
+use rscaler_access::caller;
+use rscaler_model::{EventId, RunId, TaskId};
+use rscaler_state::State;
 use tokio::sync::watch;
 use warp::sse::Event;
 
-use crate::access::{About, Access, VIEW};
-use crate::auth::{self, Caller};
 use crate::changes::{Found, Ring};
 use crate::context::Context;
-use crate::error::Problem;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::stream::{Form, place};
-use crate::types::{Change, Changes, Kind};
+use rscaler_access::caller::Caller;
+use rscaler_access::{Access, VIEW};
+use rscaler_types::About;
+use rscaler_types::Problem;
+use rscaler_types::{Change, Changes, Kind};
 
 /// How many batches of changes are processed at once.
 const BATCHES_AT_ONCE: usize = 64;
@@ -210,7 +212,7 @@ impl Watcher {
         }
         self.ctx.handle().read(|state| {
             // If the token is gone, the stream is about to be ended with the reason.
-            let Ok(caller) = auth::refreshed(state, &self.caller) else { return Vec::new() };
+            let Ok(caller) = caller::refreshed(state, &self.caller) else { return Vec::new() };
             if caller.has(VIEW) {
                 changes
             } else {

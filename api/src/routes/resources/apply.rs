@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rscaler_raft::command::{Change, Changed, Command, Effect, Expect, Reply};
-use rscaler_raft::handle::SubmitError;
-use rscaler_raft::model::{Kind, LabelSelector, Name, Spec};
+use rscaler_access::caller;
+use rscaler_command::{Change, Changed, Command, Effect, Expect, Reply};
+use rscaler_handle::SubmitError;
+use rscaler_model::{Kind, LabelSelector, Name, Spec};
 use serde_json::Value;
 use utoipa::openapi::Required;
 
@@ -14,12 +15,11 @@ use super::documents::{self, Documents, Wanted};
 use super::reply;
 use super::ssh_keys;
 use super::write::{at_document, present};
-use crate::access::{ADMINISTER, Access};
-use crate::auth;
-use crate::error::Problem;
 use crate::request::{Request, labels};
 use crate::routes::endpoint::{Answer, Endpoint};
-use crate::types::{Applied, ApplyAnswer, FieldError};
+use rscaler_access::{ADMINISTER, Access};
+use rscaler_types::Problem;
+use rscaler_types::{Applied, ApplyAnswer, FieldError};
 
 /// How often an apply is tried again if others change the same objects meanwhile.
 const TRIES_MAX: u32 = 5;
@@ -190,7 +190,7 @@ fn deletions(request: &Request, wanted: &[Wanted], selector: &LabelSelector) -> 
             })
             .flat_map(|kind| state.objects_of(kind).map(move |(name, object)| (kind, name, object)))
             .filter(|(kind, name, _)| !named.contains(&(*kind, *name)))
-            .filter(|(_, _, object)| selector.matches(&object.meta.labels) && !auth::is_login(object))
+            .filter(|(_, _, object)| selector.matches(&object.meta.labels) && !caller::is_login(object))
             .filter(|(kind, name, _)| *kind != Kind::Node || state.machine(name).is_none())
             .map(|(kind, name, object)| Change::Delete {
                 kind,
@@ -265,7 +265,7 @@ async fn carry_out(request: &Request, plan: &Plan, tried: u32) -> Answer {
         return Err(Problem::internal(&"an unexpected reply to an apply"));
     };
     if let Some(last) = changed.iter().rev().find(|changed| changed.effect != Effect::Unchanged) {
-        let seen = |state: &rscaler_raft::state::State| {
+        let seen = |state: &rscaler_state::State| {
             let object = state.object(last.kind, &last.name);
             let there = match last.effect {
                 Effect::Deleted => object.is_none(),

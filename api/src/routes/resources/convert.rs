@@ -1,7 +1,7 @@
 //! Converts documents to the replicated form and back. Secrets are encrypted and passwords are hashed here, before
 //! anything is submitted to the log.
 
-use rscaler_raft::model::{File, Kind, Name, Object, Spec};
+use rscaler_model::{File, Kind, Name, Object, Spec};
 use serde_json::Value;
 
 use super::credentials::Sealer;
@@ -9,9 +9,9 @@ use super::documents::Wanted;
 use super::kinds::DocumentType;
 use super::{mbean_names, secret, token, user};
 use crate::context::Context;
-use crate::error::Problem;
 use crate::request::Seed;
-use crate::types::{Draft, FieldError, Fields};
+use rscaler_types::Problem;
+use rscaler_types::{Draft, FieldError, Fields};
 
 /// How much of an object is returned.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -1,17 +1,17 @@
 //! Encrypts the passwords and keys of an object before it is submitted to the log.
 
-use rscaler_raft::model::{self, File, Kind, Name, Object, Spec};
-use rscaler_raft::secrets::Keyring;
+use rscaler_model::secrets::Keyring;
+use rscaler_model::{File, Kind, Name, Object, Spec};
 
-use crate::error::Problem;
-use crate::types::Credential;
+use rscaler_types::Credential;
+use rscaler_types::Problem;
 
 /// Encrypts the credentials of one object.
 pub(super) struct Sealer<'a> {
     keyring: &'a Keyring,
     kind: Kind,
     name: &'a Name,
-    present: Vec<(&'static str, &'a model::Credential)>,
+    present: Vec<(&'static str, &'a rscaler_model::Credential)>,
     find_file: &'a dyn Fn(&Name) -> Option<File>,
     /// Whether a credential of the present object was kept.
     pub(super) keeps: bool,
@@ -37,11 +37,11 @@ impl<'a> Sealer<'a> {
         &mut self,
         field: &'static str,
         given: Option<Credential>,
-    ) -> Result<Option<model::Credential>, Problem> {
+    ) -> Result<Option<rscaler_model::Credential>, Problem> {
         let Some(given) = given else { return Ok(None) };
         let present = self.present.iter().find(|(at, _)| *at == field).map(|(_, credential)| *credential);
         let text = match given {
-            Credential::Secret(name) => return Ok(Some(model::Credential::Secret(name))),
+            Credential::Secret(name) => return Ok(Some(rscaler_model::Credential::Secret(name))),
             Credential::Set => {
                 self.keeps = true;
                 return present.cloned().map(Some).ok_or_else(|| {
@@ -64,14 +64,14 @@ impl<'a> Sealer<'a> {
         }
         let path = Spec::credential_path(self.kind, self.name, field);
         // If the text is unchanged, keep the stored ciphertext. Encrypting it again would look like a change.
-        if let Some(model::Credential::Sealed(sealed)) = present
+        if let Some(rscaler_model::Credential::Sealed(sealed)) = present
             && self.keyring.open(&path, sealed).is_ok_and(|open| *open == *text.as_bytes())
         {
             self.keeps = true;
             return Ok(present.cloned());
         }
         let sealed = self.keyring.seal(&path, text.as_bytes()).map_err(|error| Problem::internal(&error))?;
-        Ok(Some(model::Credential::Sealed(sealed)))
+        Ok(Some(rscaler_model::Credential::Sealed(sealed)))
     }
 
     /// The text of a file. A reference is not stored instead, because credentials are always sealed.

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use rscaler_raft::model::{Meta, Name, Object, Revision, Spec, StartedStep};
+use rscaler_model::{Meta, Name, Object, Revision, Spec, StartedStep};
 use serde_json::{Map, Value, json};
 
 use super::convert::{self, Detail};
 use super::credentials::hidden_changes;
-use crate::error::Problem;
-use crate::types::{Difference, Settings, show_arguments};
+use rscaler_types::Problem;
+use rscaler_types::{Difference, Settings, show_arguments};
 
 /// The fields that a person has changed. `name` is that of the object.
 pub(crate) fn revised_fields(name: Option<&Name>, revision: &Revision) -> Result<Vec<Difference>, Problem> {
@@ -112,7 +112,7 @@ mod tests {
     #[test]
     fn the_command_of_a_terminal_is_shown_whole() {
         let action =
-            rscaler_raft::model::TerminalAction { command: Some("true\nreboot".to_string()) }.into_action();
+            rscaler_model::TerminalAction { command: Some("true\nreboot".to_string()) }.into_action();
         let step = StartedStep { inline: Some(Arc::new(action)), with: Default::default() };
         assert_eq!(asked_of(&step).unwrap(), json!({"command": "true\nreboot"}));
     }

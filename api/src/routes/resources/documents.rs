@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use rscaler_raft::model::{Kind, Name};
+use rscaler_model::{Kind, Name};
 use serde_json::Value;
 use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{ArrayBuilder, ObjectBuilder, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
-use crate::documents::{self, Node};
-use crate::error::Problem;
-use crate::types::{FieldError, NAME_PATTERN};
+use rscaler_documents::Node;
+use rscaler_types::Problem;
+use rscaler_types::{FieldError, NAME_PATTERN};
 
 const DOCUMENTS_MAX: usize = 10_000;
 const YAML: [&str; 4] = ["application/yaml", "application/x-yaml", "text/yaml", "text/x-yaml"];
@@ -66,8 +66,9 @@ fn parse(media: Option<&str>, body: &Bytes) -> Result<Vec<Value>, Problem> {
             )));
         }
     };
-    let text = documents::decode(body)?;
-    let documents = if yaml { documents::parse(&text)? } else { documents::parse_json(&text)? };
+    let text = rscaler_documents::decode(body)?;
+    let documents =
+        if yaml { rscaler_documents::parse(&text)? } else { rscaler_documents::parse_json(&text)? };
     if documents.is_empty() {
         return Err(Problem::malformed("there is no document in the body"));
     }

@@ -4,13 +4,13 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use rscaler_raft::command::{Change, Command, Expect, Proposal};
-use rscaler_raft::model::{Actor, Meta, Object};
-use rscaler_raft::state::State;
+use rscaler_command::{Change, Command, Expect, Proposal};
+use rscaler_model::{Actor, Meta, Object};
+use rscaler_state::State;
 
 use super::convert::{self, Detail};
 use super::documents;
-use crate::types::Fields;
+use rscaler_types::Fields;
 
 /// If the first byte is odd, the rest is JSON, otherwise YAML. Each document is read, converted back, read again, and
 /// applied.

@@ -2,17 +2,16 @@
 
 use std::borrow::Cow;
 
-use rscaler_raft::model::{Kind, Name, Object};
+use rscaler_model::{Kind, Name, Object};
 use serde::Serialize;
 use serde_json::{Value, json};
 use utoipa::ToSchema;
 
 use super::Detail;
-use crate::documents::Shape;
-use crate::error::Problem;
 use crate::routes::endpoint::Endpoint;
-use crate::types::{
-    self, Action, Cluster, Counter, Document, Draft, Ec2Profile, FieldError, Fields, File, IdentityProvider,
+use rscaler_types::Problem;
+use rscaler_types::{
+    Action, Cluster, Counter, Document, Draft, Ec2Profile, FieldError, Fields, File, IdentityProvider,
     JvmProfile, MaintenanceWindow, Node, Resource, ScalingPolicy, Schedule, Secret, SshProfile, Token,
     Trigger, User, read_document,
 };
@@ -24,7 +23,6 @@ pub(super) struct DocumentType {
     pub(super) render: fn(&Name, &Object, Detail) -> Result<Value, Problem>,
     /// The name of its schema in the OpenAPI description.
     schema: fn() -> Cow<'static, str>,
-    shape: fn() -> Shape,
     group: Group,
     /// What one object is called within a sentence.
     one: &'static str,
@@ -53,12 +51,12 @@ impl DocumentType {
             Kind::Trigger => Self::new::<Trigger>(Automation, "trigger", "Triggers"),
             Kind::Schedule => Self::new::<Schedule>(Automation, "schedule", "Schedules"),
             Kind::Action => Self::new::<Action>(Automation, "action", "Actions"),
-            Kind::Project => Self::new::<types::Project>(Automation, "project", "Projects"),
+            Kind::Project => Self::new::<rscaler_types::Project>(Automation, "project", "Projects"),
             Kind::File => Self::new::<File>(Connections, "file", "Files"),
             Kind::Secret => Self::new::<Secret>(Connections, "secret", "Secrets"),
             Kind::User => Self::new::<User>(Access, "user", "Users"),
             Kind::Token => Self::new::<Token>(Access, "token", "Tokens"),
-            Kind::Group => Self::new::<types::Group>(Access, "group", "Groups"),
+            Kind::Group => Self::new::<rscaler_types::Group>(Access, "group", "Groups"),
             Kind::IdentityProvider => {
                 Self::new::<IdentityProvider>(Access, "identity provider", "Identity providers")
             }
@@ -78,17 +76,11 @@ impl DocumentType {
             read: read::<T>,
             render: render::<T>,
             schema: <T as ToSchema>::name,
-            shape: Shape::of::<Resource<T>>,
             group,
             one,
             title,
         }
     }
-}
-
-/// What the fields of a kind take.
-pub(crate) fn shape_of(kind: Kind) -> Shape {
-    (DocumentType::of(kind).shape)()
 }
 
 /// All kinds by group, for `x-kinds` in the OpenAPI description. The web UI generates its table of kinds from this.

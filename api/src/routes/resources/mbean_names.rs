@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use rscaler_raft::model::{ActionKind, CounterSource, Spec};
+use rscaler_model::{ActionKind, CounterSource, Spec};
 
 /// The warning about the `mbean` of a counter or an action.
 pub(super) fn warning(spec: &Spec) -> Option<String> {

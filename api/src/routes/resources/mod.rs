@@ -18,7 +18,8 @@ mod write;
 use std::str::FromStr;
 use std::sync::Arc;
 
-use rscaler_raft::model::{Kind, LabelSelector, Name, Object};
+use rscaler_access::caller;
+use rscaler_model::{Kind, LabelSelector, Name, Object};
 use utoipa::openapi::Required;
 use warp::http::StatusCode;
 use warp::reply::Reply as _;
@@ -27,7 +28,7 @@ use convert::{Detail, render};
 pub(crate) use difference::revised_fields;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use fuzz::fuzz_documents;
-pub(crate) use kinds::{describe_kinds, shape_of};
+pub(crate) use kinds::describe_kinds;
 pub(crate) use token::{derive_secret, token_text};
 #[allow(deprecated)]
 pub use user::hash_password;
@@ -37,11 +38,11 @@ pub(crate) use write::{TRIES_MAX, merge};
 use self::kinds::DocumentType;
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
-use crate::access::{About, Access, right_to_change};
-use crate::auth;
-use crate::error::Problem;
 use crate::request::{Query, Request, missing};
-use crate::types::{Document, List, Patch, Resource};
+use rscaler_access::{Access, right_to_change};
+use rscaler_types::About;
+use rscaler_types::Problem;
+use rscaler_types::{Document, List, Patch, Resource};
 
 /// The approximate maximum size of a page.
 pub(super) const PAGE_BYTES_MAX: usize = 8 << 20;
@@ -117,7 +118,7 @@ async fn list<T: Document>(request: Request) -> Answer {
             .objects_of(T::KIND)
             .filter(|(name, _)| cursor.as_ref().is_none_or(|cursor| *name > cursor))
             .filter(|(name, _)| only.as_ref().is_none_or(|only| name.as_str() == only))
-            .filter(|(name, object)| !auth::is_login(object) || auth::caller(state, name).is_some())
+            .filter(|(name, object)| !caller::is_login(object) || caller::caller(state, name).is_some())
             .filter(|(_, object)| selector.matches(&object.meta.labels))
             .filter(|(_, object)| {
                 let content = object.spec.get::<T::Content>();

@@ -2,12 +2,12 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use rscaler_raft::model::{self, Name, Object, Spec};
+use rscaler_model::{Name, Object, Spec};
 
 use super::convert::Prepared;
 use crate::context::Context;
-use crate::error::Problem;
-use crate::types::Secret;
+use rscaler_types::Problem;
+use rscaler_types::Secret;
 
 pub(super) fn prepare(
     ctx: &Context,
@@ -15,7 +15,7 @@ pub(super) fn prepare(
     secret: Secret,
     existing: Option<&Object>,
 ) -> Result<Prepared, Problem> {
-    let present = existing.and_then(|object| object.spec.get::<model::Secret>());
+    let present = existing.and_then(|object| object.spec.get::<rscaler_model::Secret>());
     let value = match (secret.value, secret.value_base64) {
         (Some(text), None) => text.into_bytes(),
         (None, Some(base64)) => {
@@ -39,7 +39,7 @@ pub(super) fn prepare(
         },
     };
     let warnings = Vec::from_iter(value.is_empty().then(|| format!("secret `{name}` is empty")));
-    let path = model::Secret::path(name);
+    let path = rscaler_model::Secret::path(name);
     let keyring = ctx.handle().keyring();
     // If the value is unchanged, keep the stored ciphertext. Encrypting it again would look like a change.
     if let Some(present) = present
@@ -55,5 +55,5 @@ pub(super) fn prepare(
         ));
     }
     let sealed = keyring.seal(&path, &value).map_err(|error| Problem::internal(&error))?;
-    Ok(Prepared { spec: Spec::Secret(model::Secret { sealed }), keeps: false, token: None, warnings })
+    Ok(Prepared { spec: Spec::Secret(rscaler_model::Secret { sealed }), keeps: false, token: None, warnings })
 }

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use rscaler_raft::command::Change;
-use rscaler_raft::model::{Credential, Kind, Name, Secret, Spec};
+use rscaler_command::Change;
+use rscaler_model::{Credential, Kind, Name, Secret, Spec};
 
 use crate::context::Context;
-use crate::types::FieldError;
+use rscaler_types::FieldError;
 
 /// How public keys start.
 const PUBLIC: [&str; 7] = [

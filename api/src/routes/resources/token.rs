@@ -2,15 +2,15 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use rscaler_raft::model::{self, Name, Object, Rights, Spec};
-use rscaler_raft::secrets::{Purpose, random_token};
+use rscaler_access::caller;
+use rscaler_model::secrets::{Purpose, random_token};
+use rscaler_model::{Name, Object, Rights, Spec};
 
 use super::convert::Prepared;
-use crate::auth;
 use crate::context::Context;
-use crate::error::Problem;
 use crate::request::Seed;
-use crate::types::{Expiry, GivenRights, Token};
+use rscaler_types::Problem;
+use rscaler_types::{Expiry, GivenRights, Token};
 
 pub(super) fn prepare(
     ctx: &Context,
@@ -19,7 +19,8 @@ pub(super) fn prepare(
     existing: Option<&Object>,
     seed: Option<Seed>,
 ) -> Result<Prepared, Problem> {
-    let present = existing.and_then(|object| Some((object.spec.get::<model::Token>()?, &object.meta)));
+    let present =
+        existing.and_then(|object| Some((object.spec.get::<rscaler_model::Token>()?, &object.meta)));
     // A duration counts from the creation of the token, so that applying the same document again changes nothing.
     let begin = present.map_or_else(|| ctx.now(), |(_, meta)| meta.created);
     let expires = token.expires.map(|expiry| match expiry {
@@ -29,7 +30,7 @@ pub(super) fn prepare(
     if present.is_none() && expires.is_some_and(|expires| expires <= ctx.now()) {
         return Err(Problem::field("/expires", "this time has passed already"));
     }
-    let rights = match existing.filter(|object| auth::is_login(object)) {
+    let rights = match existing.filter(|object| caller::is_login(object)) {
         Some(_) if token.rights() == GivenRights::default() => Rights::default(),
         Some(_) => {
             return Err(Problem::field("/role", "a login has the rights of its user or token: change these"));
@@ -37,13 +38,13 @@ pub(super) fn prepare(
         None => token.rights().convert().map_err(|error| Problem::invalid(vec![error]))?,
     };
     if let Some((present, _)) = present {
-        let spec = Spec::Token(Box::new(model::Token { rights, expires, ..present.clone() }));
+        let spec = Spec::Token(Box::new(rscaler_model::Token { rights, expires, ..present.clone() }));
         let text = if seed.is_some() { Some(token_text(ctx, "token", name, seed)?) } else { None };
         return Ok(Prepared { spec, keeps: true, token: text, warnings: Vec::new() });
     }
     let text = token_text(ctx, "token", name, seed)?;
     let hash = ctx.handle().keyring().token_hash(&text);
-    let spec = Spec::Token(Box::new(model::Token::new(rights, hash, expires)));
+    let spec = Spec::Token(Box::new(rscaler_model::Token::new(rights, hash, expires)));
     Ok(Prepared { spec, keeps: false, token: Some(text), warnings: Vec::new() })
 }
 
@@ -51,7 +52,7 @@ pub(super) fn prepare(
 /// secret if the key of the keyring was replaced meanwhile.
 pub(crate) fn derive_secret(ctx: &Context, what: &str, seed: Option<Seed>) -> Result<[u8; 32], Problem> {
     let Some(Seed(seed)) = seed else {
-        return rscaler_raft::secrets::random::<32>().map_err(|error| Problem::internal(&error));
+        return rscaler_model::secrets::random::<32>().map_err(|error| Problem::internal(&error));
     };
     let message = [&seed[..], what.as_bytes()].concat();
     let (_, secret) = ctx.handle().keyring().mac(Purpose::RepeatedSecret, &message);

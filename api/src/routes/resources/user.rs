@@ -5,12 +5,12 @@ use std::sync::Arc;
 use argon2::password_hash::phc::PasswordHash;
 use argon2::password_hash::{PasswordHasher, PasswordVerifier};
 use argon2::{Algorithm, Argon2, Params, Version};
-use rscaler_raft::model::{self, Name, Object, PasswordHash as StoredHash, Spec};
+use rscaler_model::{Name, Object, PasswordHash as StoredHash, Spec};
 
 use super::convert::Prepared;
 use crate::context::Context;
-use crate::error::Problem;
-use crate::types::User;
+use rscaler_types::Problem;
+use rscaler_types::User;
 
 const PASSWORD_BYTES: std::ops::RangeInclusive<usize> = 8..=1024;
 
@@ -20,10 +20,10 @@ pub(super) async fn prepare(
     user: User,
     existing: Option<&Object>,
 ) -> Result<Prepared, Problem> {
-    let present = existing.and_then(|object| object.spec.get::<model::User>());
+    let present = existing.and_then(|object| object.spec.get::<rscaler_model::User>());
     let rights = user.rights().convert().map_err(|error| Problem::invalid(vec![error]))?;
-    let keep = |present: &model::User| Prepared {
-        spec: Spec::User(Box::new(model::User {
+    let keep = |present: &rscaler_model::User| Prepared {
+        spec: Spec::User(Box::new(rscaler_model::User {
             rights: rights.clone(),
             password: present.password.clone(),
         })),
@@ -43,7 +43,7 @@ pub(super) async fn prepare(
     }
     let password = seal_password(ctx, name, password).await?;
     Ok(Prepared {
-        spec: Spec::User(Box::new(model::User { rights, password })),
+        spec: Spec::User(Box::new(rscaler_model::User { rights, password })),
         keeps: false,
         token: None,
         warnings: Vec::new(),

@@ -2,18 +2,18 @@
 
 use std::sync::Arc;
 
-use rscaler_raft::command::{Change, Changed, Command, Effect, Expect, Reply};
-use rscaler_raft::model::{Kind, Meta, Name, Object, Spec};
+use rscaler_command::{Change, Changed, Command, Effect, Expect, Reply};
+use rscaler_model::{Kind, Meta, Name, Object, Spec};
 use serde_json::Value;
 use warp::http::StatusCode;
 use warp::reply::Response;
 
 use super::convert::{self, Prepared};
 use super::{Detail, reply, ssh_keys};
-use crate::error::Problem;
 use crate::request::{Guard, Request, labels, missing};
 use crate::routes::endpoint::Answer;
-use crate::types::{Draft, FieldError, Fields};
+use rscaler_types::Problem;
+use rscaler_types::{Draft, FieldError, Fields};
 
 /// How often a write is tried again if it depends on the present object, and others change that object meanwhile.
 pub(crate) const TRIES_MAX: u32 = 8;

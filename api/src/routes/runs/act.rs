@@ -2,23 +2,23 @@
 
 use std::sync::Arc;
 
-use rscaler_raft::command::{Change, Command, Expect, Reply, StartRun, StartStep, What};
-use rscaler_raft::model::{
-    self, ActionKind, CommandAction, JmxInvokeAction, Kind, LabelSelector, Name, NodeSelector,
-    OnExecutorLoss, OnFailure, RunId, Scope, Spec, Spread, Target, ValidationErrors, Value,
+use rscaler_command::{Change, Command, Expect, Reply, StartRun, StartStep, What};
+use rscaler_model::{
+    ActionKind, CommandAction, JmxInvokeAction, Kind, LabelSelector, Name, NodeSelector, OnExecutorLoss,
+    OnFailure, RunId, Scope, Spec, Spread, Target, ValidationErrors, Value,
 };
-use rscaler_raft::state::State;
+use rscaler_state::State;
 use utoipa::openapi::Required;
 use warp::http::StatusCode;
 
 use super::arguments;
-use crate::access::Access;
-use crate::auth::Caller;
-use crate::error::Problem;
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
-use crate::types::{
+use rscaler_access::Access;
+use rscaler_access::caller::Caller;
+use rscaler_types::Problem;
+use rscaler_types::{
     FieldError, Percent, RunRequest, RunStarted, Selected, Span, TestAction, Text, read_order,
 };
 
@@ -112,7 +112,7 @@ async fn test(mut request: Request) -> Answer {
     let name = existing(&request, Kind::Action).await?;
     let TestAction { with } = request.json_or_default().await?;
     let can_be_tested = |state: &State| {
-        let content = state.spec(Kind::Action, &name)?.get::<model::Action>()?.kind.content();
+        let content = state.spec(Kind::Action, &name)?.get::<rscaler_model::Action>()?.kind.content();
         Some(content.is_message() || matches!(content.type_name(), "ansible" | "fabric" | "puppet"))
     };
     if request.ctx.handle().read(can_be_tested) == Some(false) {
@@ -196,7 +196,7 @@ async fn start(request: &Request, mut body: RunRequest, scope: Scope, target: Ta
     let given = std::mem::take(&mut body.with);
     let what = what(request, body)?;
     let with = match &what {
-        _ if given.is_empty() => model::Arguments::new(),
+        _ if given.is_empty() => rscaler_model::Arguments::new(),
         What::Inline(_) => {
             return Err(Problem::field("/with", "this goes with `action`; give a command `env`"));
         }
@@ -313,11 +313,11 @@ fn only_inline(body: &RunRequest) -> impl Iterator<Item = (&'static str, bool)> 
 
 /// An action that is part of the request. The same rules apply to it as to a stored one.
 pub(crate) fn inline(request: &Request, kind: ActionKind, body: &RunRequest) -> Result<What, Problem> {
-    let retry = crate::types::Retry::default();
-    let action = Arc::new(model::Action {
+    let retry = rscaler_types::Retry::default();
+    let action = Arc::new(rscaler_model::Action {
         kind,
         timeout: body.timeout.unwrap_or(Span::secs(60)).into(),
-        retry: model::Retry { attempts: 1, backoff: retry.backoff.into(), on: Vec::new() },
+        retry: rscaler_model::Retry { attempts: 1, backoff: retry.backoff.into(), on: Vec::new() },
         on_executor_loss: OnExecutorLoss::Fail,
         spread: Spread {
             parallelism: body.parallelism.unwrap_or(0),
@@ -337,7 +337,7 @@ pub(crate) fn inline(request: &Request, kind: ActionKind, body: &RunRequest) -> 
 }
 
 /// Validates the action as if it were about to be stored.
-fn check(request: &Request, action: &Arc<model::Action>) -> Result<(), Problem> {
+fn check(request: &Request, action: &Arc<rscaler_model::Action>) -> Result<(), Problem> {
     let name = Name::new("command").map_err(|error| Problem::internal(&error))?;
     let change = Change::Put {
         name,

@@ -1,18 +1,18 @@
 //! Prepares the values that a person gives for parameters. Secret ones must be sealed before they enter the log.
 
-use rscaler_raft::model::{self, Credential, Parameter};
+use rscaler_model::{Credential, Parameter};
 
-use crate::error::Problem;
 use crate::request::Request;
-use crate::types::{Argument, Arguments, FieldError};
+use rscaler_types::Problem;
+use rscaler_types::{Argument, Arguments, FieldError};
 
 /// Checks and converts `given`. An unknown name is refused here, because its value may be a secret with a typing error in its name.
 pub(crate) fn prepare(
     request: &Request,
     parameters: &[Parameter],
     given: Arguments,
-) -> Result<model::Arguments, Problem> {
-    let (mut prepared, mut errors) = (model::Arguments::new(), Vec::new());
+) -> Result<rscaler_model::Arguments, Problem> {
+    let (mut prepared, mut errors) = (rscaler_model::Arguments::new(), Vec::new());
     for (name, argument) in given {
         let named: Vec<&Parameter> = parameters.iter().filter(|parameter| parameter.name == name).collect();
         let checked = match &argument {
@@ -21,8 +21,10 @@ pub(crate) fn prepare(
             Argument::Secret(secret) => {
                 let caller = request.caller()?;
                 request.ctx.handle().read(|state| caller.may_give(state, secret))?;
-                let exists =
-                    request.ctx.handle().read(|state| state.object(model::Kind::Secret, secret).is_some());
+                let exists = request
+                    .ctx
+                    .handle()
+                    .read(|state| state.object(rscaler_model::Kind::Secret, secret).is_some());
                 if exists { Ok(()) } else { Err(format!("there is no secret `{secret}`")) }
             }
             Argument::Hidden => Err(format!("the secret `{name}` was not kept: give it again")),
@@ -35,7 +37,7 @@ pub(crate) fn prepare(
             Argument::Text(text) if named.iter().any(|parameter| parameter.secret) => {
                 let sealed =
                     request.ctx.handle().keyring().seal(&Parameter::sealed_path(&name), text.as_bytes());
-                model::Argument::Hidden(Credential::Sealed(
+                rscaler_model::Argument::Hidden(Credential::Sealed(
                     sealed.map_err(|error| Problem::internal(&error))?,
                 ))
             }

@@ -3,16 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use rscaler_raft::command::Activity;
-use rscaler_raft::model::TaskId;
+use rscaler_command::Activity;
+use rscaler_model::TaskId;
 
-use crate::access::{Access, On};
-use crate::error::Problem;
 use crate::request::Request;
 use crate::routes::ask::ask;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::{reply, runs};
-use crate::types::{GivenAnswer, Input, Subject, Task, TaskInput};
+use rscaler_access::{Access, On};
+use rscaler_types::Problem;
+use rscaler_types::{GivenAnswer, Input, Subject, Task, TaskInput};
 
 /// How long the task's peer may take to accept the answer.
 const LIMIT: Duration = Duration::from_secs(5);

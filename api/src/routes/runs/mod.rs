@@ -13,18 +13,19 @@ pub(super) mod terminals;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rscaler_raft::command::{Command, Rejection, RetryRun};
-use rscaler_raft::model::{self, Cause, Name, PeerId, Right, RunId, Target, TaskId};
-use rscaler_raft::state::State;
+use rscaler_command::{Command, Rejection, RetryRun};
+use rscaler_model::{Cause, Name, PeerId, Right, RunId, Target, TaskId};
+use rscaler_state::State;
 use utoipa::openapi::Required;
 
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
 use super::resources::cursor;
-use crate::access::{About, Access, On};
-use crate::error::Problem;
 use crate::request::{Query, Request};
-use crate::types::{
+use rscaler_access::{Access, On};
+use rscaler_types::About;
+use rscaler_types::Problem;
+use rscaler_types::{
     Decision, List, RetryRequest, Run, RunStarted, RunState, Task, TaskState, UsedProject, read,
 };
 
@@ -132,7 +133,7 @@ async fn list_runs(request: Request) -> Answer {
     let held = query.flag("held")?;
     let messages_of = query.value::<Name>("messages_of")?;
     query.finish()?;
-    let passes = |run: &&Arc<model::Run>| {
+    let passes = |run: &&Arc<rscaler_model::Run>| {
         state.is_none_or(|state| RunState::from(run.state) == state)
             && cluster.as_ref().is_none_or(|wanted| run.scope.cluster.as_ref() == Some(wanted))
             && node.as_ref().is_none_or(|wanted| is_about(run, wanted))
@@ -151,11 +152,11 @@ async fn list_runs(request: Request) -> Answer {
             )
             && (!held
                 || run.is_paused
-                || run.steps.iter().any(|step| step.state == model::StepState::NeedsApproval))
+                || run.steps.iter().any(|step| step.state == rscaler_model::StepState::NeedsApproval))
     };
     let caller = request.caller()?;
     let (found, next) = request.ctx.handle().read(|state| {
-        let passes = |run: &&Arc<model::Run>| passes(run) && caller.sees(state, &About::Run(run.id));
+        let passes = |run: &&Arc<rscaler_model::Run>| passes(run) && caller.sees(state, &About::Run(run.id));
         let page = page(state.runs_before(before).map(|run| (run.id.0, run)), limit, passes);
         (page.found.into_iter().map(|run| Found::new(state, run)).collect::<Vec<_>>(), page.next)
     });
@@ -170,22 +171,23 @@ async fn list_runs(request: Request) -> Answer {
 }
 
 /// Whether a run was started for a node, alone or together with others.
-pub(super) fn is_about(run: &model::Run, node: &Name) -> bool {
-    let names = |step: &model::RunStep| matches!(&step.target, Target::These(nodes) if nodes.contains(node));
+pub(super) fn is_about(run: &rscaler_model::Run, node: &Name) -> bool {
+    let names =
+        |step: &rscaler_model::RunStep| matches!(&step.target, Target::These(nodes) if nodes.contains(node));
     run.scope.node.as_ref() == Some(node) || run.steps.iter().any(names)
 }
 
 /// A run with the actions of its steps. Collected while the state is locked, converted afterwards.
 struct Found {
-    run: Arc<model::Run>,
+    run: Arc<rscaler_model::Run>,
     asking: u32,
-    clock: model::Clock,
-    actions: Vec<Option<Arc<model::Action>>>,
+    clock: rscaler_model::Clock,
+    actions: Vec<Option<Arc<rscaler_model::Action>>>,
     projects: Vec<UsedProject>,
 }
 
 impl Found {
-    fn new(state: &State, run: &Arc<model::Run>) -> Found {
+    fn new(state: &State, run: &Arc<rscaler_model::Run>) -> Found {
         let actions = run.steps.iter().map(|step| state.plan(&step.plan).cloned()).collect();
         let asking = u32::try_from(state.questions_in(run.id)).unwrap_or(u32::MAX);
         let projects =
@@ -246,7 +248,7 @@ async fn pause(mut request: Request, paused: bool) -> Answer {
     request.query()?.finish()?;
     no_body(&mut request).await?;
     request.submit(0, Command::PauseRun { run: id, paused }).await?;
-    let is_done = |run: &&Arc<model::Run>| run.is_paused == paused || run.finished.is_some();
+    let is_done = |run: &&Arc<rscaler_model::Run>| run.is_paused == paused || run.finished.is_some();
     request.ctx.wait_for(|state| state.run(id).filter(is_done).map(drop)).await;
     reply::ok(&find_run(&request, id)?)
 }
@@ -314,7 +316,7 @@ async fn list_tasks(request: Request) -> Answer {
     query.finish()?;
     let caller = request.caller()?;
     let (found, next) = request.ctx.handle().read(|state| {
-        let passes = |task: &&Arc<model::Task>| {
+        let passes = |task: &&Arc<rscaler_model::Task>| {
             node.as_ref().is_none_or(|wanted| task.node.as_ref() == Some(wanted))
                 && peer.is_none_or(|wanted| task.peer() == Some(wanted))
                 && match wanted {
@@ -353,20 +355,20 @@ async fn list_tasks(request: Request) -> Answer {
     reply::ok(&List { items, next: next.map(|id| id.to_string()) })
 }
 
-fn numbered(task: &Arc<model::Task>) -> (u64, &Arc<model::Task>) {
+fn numbered(task: &Arc<rscaler_model::Task>) -> (u64, &Arc<rscaler_model::Task>) {
     (task.id.0, task)
 }
 
 /// A task with its run and action. Collected while the state is locked, converted afterwards.
 struct FoundTask {
-    task: Arc<model::Task>,
-    run: Option<Arc<model::Run>>,
-    action: Option<Arc<model::Action>>,
+    task: Arc<rscaler_model::Task>,
+    run: Option<Arc<rscaler_model::Run>>,
+    action: Option<Arc<rscaler_model::Action>>,
     why_queued: Option<String>,
 }
 
 impl FoundTask {
-    fn new(state: &State, task: &Arc<model::Task>) -> FoundTask {
+    fn new(state: &State, task: &Arc<rscaler_model::Task>) -> FoundTask {
         let (run, action) = (state.run(task.run).cloned(), state.action_of(task.id));
         FoundTask { task: Arc::clone(task), run, action, why_queued: state.why_queued(task.id) }
     }

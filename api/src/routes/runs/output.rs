@@ -4,20 +4,20 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::stream;
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{self, TaskId};
-use rscaler_raft::shared_state::Committed;
-use rscaler_raft::state::Notice;
+use rscaler_handle::Handle;
+use rscaler_handle::shared_state::Committed;
+use rscaler_model::TaskId;
+use rscaler_state::Notice;
 use tokio::sync::broadcast::{self, error::RecvError};
 
 use super::find_task;
-use crate::access::{Access, On};
-use crate::error::Problem;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::stream::{Form, place};
-use crate::types::{Output, OutputChunk, Stream, TaskOutput, Transcript};
+use rscaler_access::{Access, On};
+use rscaler_types::Problem;
+use rscaler_types::{Output, OutputChunk, Stream, TaskOutput, Transcript};
 
 /// How much output is read while holding the lock of the state, and kept in memory for a client that reads slowly.
 const PIECE_BYTES_MAX: usize = 64 << 10;
@@ -208,7 +208,7 @@ impl Reader {
         self.next = if read_all { last.max(task.output.next) } else { last };
         let has_gap = self.next - from > chunks.len() as u64;
         // Not for every viewer, and with a route of its own.
-        chunks.retain(|(_, chunk)| chunk.stream != model::Stream::Recording);
+        chunks.retain(|(_, chunk)| chunk.stream != rscaler_model::Stream::Recording);
         let output = Output {
             task: self.task.0,
             state: task.state.into(),

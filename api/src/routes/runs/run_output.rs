@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rscaler_raft::model::{OutputChunk, RunId, Stream, Task, TaskState};
-use rscaler_raft::secrets::sha256;
+use rscaler_model::secrets::sha256;
+use rscaler_model::{OutputChunk, RunId, Stream, Task, TaskState};
 use tokio::sync::Semaphore;
 
-use crate::access::{Access, On};
-use crate::error::Problem;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
-use crate::types::{OutputGroup, RunOutput};
+use rscaler_access::{Access, On};
+use rscaler_types::Problem;
+use rscaler_types::{OutputGroup, RunOutput};
 
 const GROUPS_MAX: usize = 200;
 const TEXT_BYTES_MAX: usize = 16 << 10;

@@ -1,15 +1,16 @@
 //! Additional routes of schedules: their next times and their last runs.
 
-use rscaler_raft::model::{Kind, Name, Schedule, Times, Timestamp};
-use rscaler_raft::state::State;
+use rscaler_model::{Kind, Name, Schedule, Times, Timestamp};
+use rscaler_state::State;
 
-use crate::access::{About, Access};
-use crate::cron::Calendar;
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::cursor;
-use crate::types::{LastRun, List, ScheduleState};
+use rscaler_access::Access;
+use rscaler_types::About;
+use rscaler_types::cron::Calendar;
+use rscaler_types::{LastRun, List, ScheduleState};
 
 const TIMES_SHOWN: usize = 5;
 

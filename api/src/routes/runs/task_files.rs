@@ -1,16 +1,16 @@
 //! Files that tasks have left behind.
 
-use rscaler_raft::model::TaskId;
+use rscaler_model::TaskId;
 use warp::http::{HeaderValue, header};
 use warp::reply::Reply as _;
 
 use super::find_task;
-use crate::access::{Access, On};
-use crate::error::Problem;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
-use crate::types::{List, TaskFile};
+use rscaler_access::{Access, On};
+use rscaler_types::Problem;
+use rscaler_types::{List, TaskFile};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![

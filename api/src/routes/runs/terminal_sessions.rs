@@ -2,17 +2,18 @@
 
 use std::sync::Arc;
 
-use rscaler_raft::model::{self, ActionKind, Cause, Name, RunId, Stream};
-use rscaler_raft::state::State;
+use rscaler_model::{ActionKind, Cause, Name, RunId, Stream};
+use rscaler_state::State;
 
 use super::page;
-use crate::access::{About, Access, On};
-use crate::error::Problem;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::cursor;
-use crate::types::{List, TerminalSession};
+use rscaler_access::{Access, On};
+use rscaler_types::About;
+use rscaler_types::Problem;
+use rscaler_types::{List, TerminalSession};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
@@ -40,7 +41,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 }
 
 /// The session that a run is, if it is one.
-fn session(state: &State, run: &model::Run) -> Option<TerminalSession> {
+fn session(state: &State, run: &rscaler_model::Run) -> Option<TerminalSession> {
     let [step] = &run.steps[..] else { return None };
     let plan = state.plan(&step.plan)?;
     let (ActionKind::Terminal(terminal), Cause::Person(origin)) = (&plan.kind, &run.cause) else {

@@ -7,18 +7,19 @@ pub(super) mod stored_samples;
 use std::str::FromStr;
 use std::sync::Arc;
 
-use rscaler_raft::model::{FormerNode, Kind, Name, SeriesId, SeriesKey, Timestamp};
-use rscaler_raft::series::{self, Limits, Query as SeriesQuery, Selector, execute, split_former};
-use rscaler_raft::state::{SCALING_COUNTER, State, scaling_place};
+use rscaler_model::{FormerNode, Kind, Name, SeriesId, SeriesKey, Timestamp};
+use rscaler_series::{Limits, Query as SeriesQuery, Selector, execute, split_former};
+use rscaler_state::{SCALING_COUNTER, State, scaling_place};
 
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
-use crate::access::{About, Access, On, VIEW};
 use crate::context::Context;
-use crate::error::Problem;
 use crate::fair::FairPermit;
 use crate::request::{Query, Request, missing};
-use crate::types::{
+use rscaler_access::{Access, On, VIEW};
+use rscaler_types::About;
+use rscaler_types::Problem;
+use rscaler_types::{
     Agg, List, Pushed, RolledUp, SamplesAnswer, SamplesPushed, SeriesInfo, SeriesPoints, Span, Time,
 };
 
@@ -28,7 +29,7 @@ const LIMITS: Limits = Limits { series: 10_000, points: 250_000, samples: 50_000
 const PLANS_MAX: usize = 5;
 const HOUR_MS: i64 = 3_600_000;
 /// The samples of a former node may be a little later than its departure, in ms.
-const AFTER_LEAVING_MS: i64 = 2 * series::FUTURE_MS;
+const AFTER_LEAVING_MS: i64 = 2 * rscaler_series::FUTURE_MS;
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let samples = |path: &str, on: On, summary: &str, handler| {
@@ -330,7 +331,7 @@ async fn read(
 }
 
 /// `None` if the row is of a former node whose samples were deleted since they were read.
-fn points(state: &State, row: series::Row, counter: &str, unit: &str) -> Option<SeriesPoints> {
+fn points(state: &State, row: rscaler_series::Row, counter: &str, unit: &str) -> Option<SeriesPoints> {
     let key = row.key.as_deref();
     let former = match key.filter(|key| key.is_former()) {
         Some(key) => Some(state.former_node(&key.node)?.as_ref().into()),
@@ -353,7 +354,7 @@ pub(crate) async fn run(
     place: &Arc<FairPermit>,
     query: SeriesQuery,
     limits: Limits,
-) -> Result<series::QueryResult, Problem> {
+) -> Result<rscaler_series::QueryResult, Problem> {
     for _ in 0..PLANS_MAX {
         let plan = ctx.handle().read(|state| state.series().plan(&query, &limits)).map_err(refused)?;
         let blocks = Arc::clone(ctx.handle().blocks());
@@ -364,19 +365,19 @@ pub(crate) async fn run(
         });
         match done.await.map_err(|error| Problem::internal(&error))? {
             // The blocks of the plan were merged with others in the meantime: plan again.
-            Err(series::Error::Gone(_)) => {}
+            Err(rscaler_series::Error::Gone(_)) => {}
             other => return other.map_err(refused),
         }
     }
     Err(Problem::unavailable("the samples are being reorganised: try again"))
 }
 
-fn refused(error: series::Error) -> Problem {
+fn refused(error: rscaler_series::Error) -> Problem {
     match error {
-        series::Error::Invalid(_) | series::Error::Limit { .. } => {
+        rscaler_series::Error::Invalid(_) | rscaler_series::Error::Limit { .. } => {
             Problem::new(warp::http::StatusCode::UNPROCESSABLE_ENTITY, "invalid", error.to_string())
         }
-        series::Error::Source { .. } => {
+        rscaler_series::Error::Source { .. } => {
             tracing::error!(error = &error as &dyn std::error::Error, "could not read stored samples");
             Problem::unavailable(
                 "this peer can't read some stored samples, and asks the others for them: try again, or ask another peer",
@@ -386,15 +387,15 @@ fn refused(error: series::Error) -> Problem {
     }
 }
 
-fn agg_of(agg: Agg) -> series::Agg {
+fn agg_of(agg: Agg) -> rscaler_series::Agg {
     match agg {
-        Agg::Avg => series::Agg::Avg,
-        Agg::Min => series::Agg::Min,
-        Agg::Max => series::Agg::Max,
-        Agg::Sum => series::Agg::Sum,
-        Agg::Count => series::Agg::Count,
-        Agg::Last => series::Agg::Last,
-        Agg::Rate => series::Agg::Rate,
+        Agg::Avg => rscaler_series::Agg::Avg,
+        Agg::Min => rscaler_series::Agg::Min,
+        Agg::Max => rscaler_series::Agg::Max,
+        Agg::Sum => rscaler_series::Agg::Sum,
+        Agg::Count => rscaler_series::Agg::Count,
+        Agg::Last => rscaler_series::Agg::Last,
+        Agg::Rate => rscaler_series::Agg::Rate,
     }
 }
 
@@ -411,16 +412,16 @@ pub(crate) fn fuzz_queries(data: &[u8]) {
         |query| query.flag("follow").is_ok(),
         |query| super::resources::cursor::<Place>(query).is_ok(),
         |query| super::resources::cursor::<Name>(query).is_ok(),
-        |query| super::resources::cursor::<rscaler_raft::model::EventId>(query).is_ok(),
+        |query| super::resources::cursor::<rscaler_model::EventId>(query).is_ok(),
         |query| super::resources::cursor::<u64>(query).is_ok(),
-        |query| query.value::<rscaler_raft::model::LabelSelector>("selector").is_ok(),
+        |query| query.value::<rscaler_model::LabelSelector>("selector").is_ok(),
         |query| query.value::<Span>("step").is_ok(),
         |query| query.word::<Agg>("agg").is_ok(),
-        |query| query.word::<crate::types::TaskState>("state").is_ok(),
+        |query| query.word::<rscaler_types::TaskState>("state").is_ok(),
         |query| moment(query, "from", 1_700_000_000_000).is_ok(),
         |query| moment(query, "to", i64::MIN).is_ok(),
         |query| moment(query, "at", i64::MAX).is_ok(),
-        |query| query.value::<rscaler_raft::model::PeerId>("peer").is_ok(),
+        |query| query.value::<rscaler_model::PeerId>("peer").is_ok(),
     ];
     for way in ways {
         let Ok(mut query) = Query::parse(text) else { return };

@@ -5,17 +5,18 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::RangeInclusive;
 
 use foldhash::fast::RandomState;
-use rscaler_raft::command::{Command, Reply, RowSeries, SampleBatch, SampleRow, SampleSource};
-use rscaler_raft::model::{Counter, CounterSource, Kind, Name, SeriesKey};
-use rscaler_raft::series::{KeyRef, SEAL_SPAN_MS, SeriesId};
-use rscaler_raft::state::State;
+use rscaler_command::{Command, Reply, RowSeries, SampleBatch, SampleRow, SampleSource};
+use rscaler_model::{Counter, CounterSource, Kind, Name, SeriesKey};
+use rscaler_series::{KeyRef, SEAL_SPAN_MS, SeriesId};
+use rscaler_state::State;
 
-use crate::access::{About, OPERATE};
-use crate::error::Problem;
 use crate::request::Request;
 use crate::routes::endpoint::Answer;
 use crate::routes::reply;
-use crate::types::{FieldError, Pushed, Sample, SamplesPushed};
+use rscaler_access::OPERATE;
+use rscaler_types::About;
+use rscaler_types::Problem;
+use rscaler_types::{FieldError, Pushed, Sample, SamplesPushed};
 
 /// The size of a full batch with long names.
 const BATCH_BYTES_MAX: usize = 4 << 20;

@@ -11,20 +11,21 @@ use std::ops::Range;
 use foldhash::fast::RandomState;
 use prost::Message;
 use prost::encoding::{self, DecodeContext, WireType};
-use rscaler_raft::command::SampleBatch;
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{ClusterSelector, CounterSource, Kind, Name};
-use rscaler_raft::state::State;
+use rscaler_command::SampleBatch;
+use rscaler_handle::Handle;
+use rscaler_model::{ClusterSelector, CounterSource, Kind, Name};
+use rscaler_state::State;
 use warp::http::header;
 
 use super::push::{INSTANCE_BYTES_MAX, Measured, Sender, store};
-use crate::access::{About, Access, OPERATE};
-use crate::auth::Caller;
-use crate::error::Problem;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
-use crate::types::SamplesPushed;
+use rscaler_access::caller::Caller;
+use rscaler_access::{Access, OPERATE};
+use rscaler_types::About;
+use rscaler_types::Problem;
+use rscaler_types::SamplesPushed;
 
 /// Log filters know this module by this path.
 const LOG_TARGET: &str = "rscaler_api::routes::remote_write";

@@ -3,20 +3,21 @@
 use std::str::FromStr;
 use std::sync::Arc;
 
-use rscaler_raft::command::Command;
-use rscaler_raft::handle::Handle;
-use rscaler_raft::model::{self, Kind, Name, SeriesId, Timestamp};
-use rscaler_raft::series::DiskUse;
-use rscaler_raft::state::{State, scaling_place};
+use rscaler_command::Command;
+use rscaler_handle::Handle;
+use rscaler_model::{Kind, Name, SeriesId, Timestamp};
+use rscaler_series::DiskUse;
+use rscaler_state::{State, scaling_place};
 
-use crate::access::{ADMINISTER, About, Access, VIEW};
-use crate::auth::Caller;
-use crate::error::Problem;
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::cursor;
-use crate::types::{DeleteSamples, FormerNode, List, SampleUsage, SamplesDeleted};
+use rscaler_access::caller::Caller;
+use rscaler_access::{ADMINISTER, Access, VIEW};
+use rscaler_types::About;
+use rscaler_types::Problem;
+use rscaler_types::{DeleteSamples, FormerNode, List, SampleUsage, SamplesDeleted};
 
 /// The series of this many nodes are looked up at once, because the state is locked meanwhile.
 const NODES_AT_ONCE: usize = 128;
@@ -161,7 +162,7 @@ async fn delete(request: Request) -> Answer {
 
 /// The nodes whose samples are meant, as their series name them, and the id of the next new series.
 fn places(state: &State, caller: &Caller, asked: &DeleteSamples) -> Result<(Vec<String>, SeriesId), Problem> {
-    let (mut present, mut former): (Vec<&Name>, Vec<&Arc<model::FormerNode>>) =
+    let (mut present, mut former): (Vec<&Name>, Vec<&Arc<rscaler_model::FormerNode>>) =
         match (&asked.node, &asked.cluster) {
             (Some(node), _) => (vec![node], state.former_nodes_named(node).collect()),
             (None, Some(cluster)) => (

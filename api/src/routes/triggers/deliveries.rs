@@ -1,12 +1,13 @@
 //! Messages that don't get through.
 
-use rscaler_raft::model::Kind;
+use rscaler_model::Kind;
 
-use crate::access::{About, Access};
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
-use crate::types::{DeliveryTrouble, List};
+use rscaler_access::Access;
+use rscaler_types::About;
+use rscaler_types::{DeliveryTrouble, List};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![

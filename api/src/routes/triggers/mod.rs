@@ -5,18 +5,19 @@ pub(super) mod trigger_test;
 
 use std::sync::Arc;
 
-use rscaler_raft::command::Command;
-use rscaler_raft::model::{self, Data, Held, Kind, Name, SeriesKey, Subject, SubjectReport, TriggerReport};
-use rscaler_raft::state::State;
+use rscaler_command::Command;
+use rscaler_model::{Data, Held, Kind, Name, SeriesKey, Subject, SubjectReport, TriggerReport};
+use rscaler_state::State;
 use utoipa::openapi::Required;
 
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
 use super::resources::cursor;
 use super::runs::act;
-use crate::access::{About, Access};
 use crate::request::{Request, missing};
-use crate::types::{
+use rscaler_access::Access;
+use rscaler_types::About;
+use rscaler_types::{
     Acknowledge, Acknowledgement, ExecuteTrigger, List, RunStarted, Standing, TestTrigger, TriggerFiring,
     TriggerState, TriggerSubject, TriggerTest,
 };
@@ -86,7 +87,7 @@ async fn states(request: Request) -> Answer {
     let limit = query.limit()?;
     let after = cursor::<Name>(&mut query)?;
     let cluster = query.value::<Name>("cluster")?;
-    let wanted = query.word::<Standing>("state")?.map(model::Standing::from);
+    let wanted = query.word::<Standing>("state")?.map(rscaler_model::Standing::from);
     query.finish()?;
     if let Some(cluster) = &cluster
         && request.ctx.handle().read(|state| state.object(Kind::Cluster, cluster).is_none())
@@ -132,7 +133,7 @@ async fn states(request: Request) -> Answer {
 struct Found {
     report: TriggerReport,
     /// One entry for each of the report's `alarms`.
-    runs: Vec<Option<Arc<model::Run>>>,
+    runs: Vec<Option<Arc<rscaler_model::Run>>>,
     /// See [`State::acknowledgement`].
     acknowledged: Option<Option<Acknowledgement>>,
 }
@@ -145,20 +146,21 @@ impl Found {
 }
 
 fn show(trigger: Name, Found { report, runs, acknowledged }: Found) -> TriggerState {
-    let firing = |(report, run): (model::AlarmReport, Option<Arc<model::Run>>)| TriggerFiring {
-        node: report.node,
-        active: report.alarm.raised,
-        fired: report.alarm.fired.map(Into::into),
-        run: report.alarm.run.map(|run| run.0),
-        run_state: run.as_ref().map(|run| run.state.into()),
-        run_reason: run.and_then(|run| run.reason.clone()),
-        refused: report.alarm.refused,
-        held_back: report.alarm.held.and_then(|held| match held {
-            Held::Cooldown => report.cooldown_until.map(|_| "cooldown".to_string()),
-            Held::Maintenance(window) => Some(format!("maintenance {window}")),
-        }),
-        cooldown_until: report.cooldown_until.map(Into::into),
-    };
+    let firing =
+        |(report, run): (rscaler_model::AlarmReport, Option<Arc<rscaler_model::Run>>)| TriggerFiring {
+            node: report.node,
+            active: report.alarm.raised,
+            fired: report.alarm.fired.map(Into::into),
+            run: report.alarm.run.map(|run| run.0),
+            run_state: run.as_ref().map(|run| run.state.into()),
+            run_reason: run.and_then(|run| run.reason.clone()),
+            refused: report.alarm.refused,
+            held_back: report.alarm.held.and_then(|held| match held {
+                Held::Cooldown => report.cooldown_until.map(|_| "cooldown".to_string()),
+                Held::Maintenance(window) => Some(format!("maintenance {window}")),
+            }),
+            cooldown_until: report.cooldown_until.map(Into::into),
+        };
     let since = match report.subjects.first() {
         Some(subject) if report.data == Data::Missing => subject.at,
         _ => report.phase.since(),

@@ -4,23 +4,24 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rscaler_raft::command::{Change, Expect};
-use rscaler_raft::decide::replay::{self, Stay};
-use rscaler_raft::decide::rolled::{Kept, replay_kept_stays};
-use rscaler_raft::model::{self, Kind, Name, SeriesKey, Spec, Timestamp};
-use rscaler_raft::series::{Agg, Limits, Query, Selector};
-use rscaler_raft::state::State;
+use rscaler_command::{Change, Expect};
+use rscaler_decide::replay;
+use rscaler_decide::replay::Stay;
+use rscaler_decide::rolled::{Kept, replay_kept_stays};
+use rscaler_model::{Kind, Name, SeriesKey, Spec, Timestamp};
+use rscaler_series::{Agg, Limits, Query, Selector};
+use rscaler_state::State;
 
-use crate::access::{About, VIEW};
-use crate::auth::Caller;
 use crate::context::Context;
-use crate::documents;
-use crate::error::Problem;
 use crate::fair::FairPermit;
 use crate::request::{Request, missing};
 use crate::routes::endpoint::Answer;
 use crate::routes::{reply, samples};
-use crate::types::{FieldError, Span, TestFiring, TestTrigger, Trigger, TriggerTest, read_document};
+use rscaler_access::VIEW;
+use rscaler_access::caller::Caller;
+use rscaler_types::About;
+use rscaler_types::Problem;
+use rscaler_types::{FieldError, Span, TestFiring, TestTrigger, Trigger, TriggerTest, read_document};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 const SINCE_MAX: Duration = Duration::from_secs(366 * 24 * 3600);
@@ -95,13 +96,22 @@ struct Past {
 }
 
 impl Past {
-    fn new(state: &State, caller: &Caller, trigger: &model::Trigger, from: Timestamp, to: Timestamp) -> Past {
+    fn new(
+        state: &State,
+        caller: &Caller,
+        trigger: &rscaler_model::Trigger,
+        from: Timestamp,
+        to: Timestamp,
+    ) -> Past {
         let counters = trigger.conditions.iter().filter_map(|condition| {
             Some((condition.counter.clone(), state.counter(&condition.counter)?.interval))
         });
         let counters: BTreeMap<_, _> = counters.collect();
-        let silence =
-            if let model::NoData::FireAfter(after) = trigger.no_data { after } else { Duration::ZERO };
+        let silence = if let rscaler_model::NoData::FireAfter(after) = trigger.no_data {
+            after
+        } else {
+            Duration::ZERO
+        };
         let before = trigger.hold.max(silence) + counters.values().max().copied().unwrap_or_default() * 3;
         let begin = from - before;
         let former = state.former_nodes_of(&trigger.cluster, begin);
@@ -187,16 +197,17 @@ fn other_definition(
     request: &Request,
     name: &Name,
     document: serde_json::Value,
-) -> Result<model::Trigger, Problem> {
+) -> Result<rscaler_model::Trigger, Problem> {
     let under = |errors: Vec<FieldError>| {
         let under = errors
             .into_iter()
             .map(|error| FieldError::new(format!("/trigger{}", error.pointer), error.detail));
         Problem::invalid(under.collect())
     };
-    let document = documents::parse_json_body(document.to_string().as_bytes())?.to_document_of(Kind::Trigger);
+    let document =
+        rscaler_documents::parse_json_body(document.to_string().as_bytes())?.to_document_of(Kind::Trigger);
     let draft = read_document::<Trigger>(document).map_err(under)?;
-    let trigger = model::Trigger::try_from(draft.spec).map_err(under)?;
+    let trigger = rscaler_model::Trigger::try_from(draft.spec).map_err(under)?;
     let change = Change::Put {
         name: name.clone(),
         spec: Spec::Trigger(Box::new(trigger.clone())),

@@ -9,7 +9,7 @@ use rcgen::{
     BasicConstraints, CertifiedIssuer, IsCa, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, PublicKeyData,
     SerialNumber, SignatureAlgorithm,
 };
-use rscaler_raft::secrets::{Keyring, sha256};
+use rscaler_model::secrets::{Keyring, sha256};
 
 use super::{AUTHORITY_NAME, Certificate, Error, server_params};
 

@@ -1,7 +1,7 @@
 //! The audit trail.
 
 use reqwest::Method;
-use rscaler_api::types::Event;
+use rscaler_types::Event;
 use serde_json::{Value, json};
 
 use crate::support::{ADMIN, Fixture, OPERATOR, TIMEOUT, VIEWER, start};

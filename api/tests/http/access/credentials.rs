@@ -1,8 +1,8 @@
 //! Tests that passwords and keys in profiles are stored encrypted and never returned.
 
 use reqwest::Method;
-use rscaler_raft::codec::encode_plain;
-use rscaler_raft::model::{Kind, Spec};
+use rscaler_codec::encode_plain;
+use rscaler_model::{Kind, Spec};
 use serde_json::{Value, json};
 
 use crate::support::{ADMIN, Answer, Fixture, VIEWER, name, start};

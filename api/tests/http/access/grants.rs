@@ -2,7 +2,7 @@
 
 use futures::StreamExt;
 use reqwest::Method;
-use rscaler_api::client::WatchEvent;
+use rscaler_client::WatchEvent;
 use serde_json::{Value, json};
 
 use crate::access::{ask, routes};

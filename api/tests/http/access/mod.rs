@@ -199,7 +199,7 @@ async fn an_ended_token_does_not_work() {
     let text = created.json()["token"].as_str().unwrap().to_string();
     let client = fixture.client(&text);
     assert!(client.whoami().await.is_ok());
-    rscaler_raft::in_memory::InMemoryEngine::advance(&fixture.handle, std::time::Duration::from_secs(61))
+    rscaler_handle::in_memory::InMemoryEngine::advance(&fixture.handle, std::time::Duration::from_secs(61))
         .await
         .unwrap();
     assert_eq!(client.whoami().await.unwrap_err().status(), Some(401));

@@ -7,10 +7,10 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use reqwest::header::{CONTENT_TYPE, COOKIE, ORIGIN, SET_COOKIE};
 use reqwest::{Method, RequestBuilder};
-use rscaler_raft::command::Command;
-use rscaler_raft::in_memory::InMemoryEngine;
-use rscaler_raft::model::{Actor, Kind, PeerId, Spec};
-use rscaler_raft::secrets::{Purpose, sha256};
+use rscaler_command::Command;
+use rscaler_handle::in_memory::InMemoryEngine;
+use rscaler_model::secrets::{Purpose, sha256};
+use rscaler_model::{Actor, Kind, PeerId, Spec};
 use serde_json::{Value, json};
 
 use crate::support::{self, ADMIN, Answer, Fixture, TIMEOUT, VIEWER, http, start};

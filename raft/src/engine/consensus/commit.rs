@@ -10,11 +10,11 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::errors::ClientWriteError;
 use tokio::sync::oneshot;
 
+use super::convert::to_position;
 use super::engine::{Raft, RaftEngine};
 use super::wire::Proposed;
-use crate::level;
-use crate::model::LogPosition;
-use crate::payload::Payload;
+use rscaler_command::payload::Payload;
+use rscaler_model::level;
 
 /// How long an unhurried proposal waits if no tick comes.
 const WAIT_MAX: Duration = Duration::from_millis(250);
@@ -73,9 +73,7 @@ impl RaftEngine {
         let is_up_to_date = {
             let metrics = self.raft.metrics();
             let metrics = metrics.borrow_watched();
-            metrics
-                .last_applied
-                .is_some_and(|applied| LogPosition::from(applied).term == metrics.current_term)
+            metrics.last_applied.is_some_and(|applied| to_position(applied).term == metrics.current_term)
         };
         let refusal = self.replica.read(|state| state.check_level(level)).err()?;
         Some(if is_up_to_date { Proposed::Applied(Err(refusal)) } else { Proposed::NotLeader })

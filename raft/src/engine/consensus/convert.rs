@@ -4,11 +4,11 @@ use openraft::vote::RaftLeaderId;
 use openraft::{EntryPayload, Membership, RaftTypeConfig};
 
 use super::types::{LeaderId, PeerAddress, TypeConfig};
-use crate::codec::{self, FormatKind};
-use crate::model::LogPosition;
-use crate::payload::Payload;
-use crate::store::wal::{Record, Vote};
-use crate::store::{Applied, MembershipRecord, StoredMembership};
+use crate::engine::store::wal::{Record, Vote};
+use crate::engine::store::{Applied, MembershipRecord, StoredMembership};
+use rscaler_codec::FormatKind;
+use rscaler_command::payload::Payload;
+use rscaler_model::LogPosition;
 
 /// The schema of a membership in the log.
 const MEMBERSHIP_SCHEMA: u16 = 1;
@@ -20,16 +20,12 @@ pub(crate) type RaftVote = openraft::Vote<LeaderId>;
 pub(crate) type RaftMembership = openraft::StoredMembership<Term, u64, PeerAddress>;
 pub(crate) type SnapshotMeta = openraft::SnapshotMeta<Term, u64, PeerAddress>;
 
-impl From<LogId> for LogPosition {
-    fn from(id: LogId) -> LogPosition {
-        LogPosition { term: **id.committed_leader_id(), index: id.index() }
-    }
+pub(crate) fn to_position(id: LogId) -> LogPosition {
+    LogPosition { term: **id.committed_leader_id(), index: id.index() }
 }
 
-impl From<LogPosition> for LogId {
-    fn from(position: LogPosition) -> LogId {
-        LogId::new(Term::new(position.term), position.index)
-    }
+pub(crate) fn to_log_id(position: LogPosition) -> LogId {
+    LogId::new(Term::new(position.term), position.index)
 }
 
 impl From<RaftVote> for Vote {
@@ -59,20 +55,22 @@ impl From<&Membership<u64, PeerAddress>> for MembershipRecord {
 /// Converts a membership to openraft's type.
 ///
 /// # Errors
-/// [`codec::Error::Corrupt`] if a voter has no address.
+/// [`rscaler_codec::Error::Corrupt`] if a voter has no address.
 pub(crate) fn membership_from(
     record: &MembershipRecord,
-) -> Result<Membership<u64, PeerAddress>, codec::Error> {
+) -> Result<Membership<u64, PeerAddress>, rscaler_codec::Error> {
     let peers: std::collections::BTreeMap<u64, PeerAddress> =
         record.peers.iter().map(|(id, addr)| (*id, PeerAddress { addr: addr.clone() })).collect();
-    Membership::new(record.voters.clone(), peers)
-        .map_err(|error| codec::Error::Corrupt { what: "membership".to_string(), detail: error.to_string() })
+    Membership::new(record.voters.clone(), peers).map_err(|error| rscaler_codec::Error::Corrupt {
+        what: "membership".to_string(),
+        detail: error.to_string(),
+    })
 }
 
 impl From<&RaftMembership> for StoredMembership {
     fn from(stored: &RaftMembership) -> StoredMembership {
         StoredMembership {
-            position: stored.log_id().map(LogPosition::from),
+            position: stored.log_id().map(to_position),
             membership: stored.membership().into(),
         }
     }
@@ -82,16 +80,15 @@ impl From<&RaftMembership> for StoredMembership {
 ///
 /// # Errors
 /// Like [`membership_from`].
-pub(crate) fn stored_membership_from(stored: &StoredMembership) -> Result<RaftMembership, codec::Error> {
-    Ok(RaftMembership::new(stored.position.map(LogId::from), membership_from(&stored.membership)?))
+pub(crate) fn stored_membership_from(
+    stored: &StoredMembership,
+) -> Result<RaftMembership, rscaler_codec::Error> {
+    Ok(RaftMembership::new(stored.position.map(to_log_id), membership_from(&stored.membership)?))
 }
 
 impl From<&SnapshotMeta> for Applied {
     fn from(meta: &SnapshotMeta) -> Applied {
-        Applied {
-            position: meta.last_log_id.map(LogPosition::from),
-            membership: (&meta.last_membership).into(),
-        }
+        Applied { position: meta.last_log_id.map(to_position), membership: (&meta.last_membership).into() }
     }
 }
 
@@ -99,9 +96,9 @@ impl From<&SnapshotMeta> for Applied {
 ///
 /// # Errors
 /// Like [`membership_from`].
-pub(crate) fn snapshot_meta_from(applied: &Applied) -> Result<SnapshotMeta, codec::Error> {
+pub(crate) fn snapshot_meta_from(applied: &Applied) -> Result<SnapshotMeta, rscaler_codec::Error> {
     Ok(SnapshotMeta {
-        last_log_id: applied.position.map(LogId::from),
+        last_log_id: applied.position.map(to_log_id),
         last_membership: stored_membership_from(&applied.membership)?,
     })
 }
@@ -109,31 +106,31 @@ pub(crate) fn snapshot_meta_from(applied: &Applied) -> Result<SnapshotMeta, code
 /// Converts an entry to a record of the log.
 ///
 /// # Errors
-/// [`codec::Error::TooLarge`].
-pub(crate) fn record_from(entry: &Entry) -> Result<(LogPosition, Record), codec::Error> {
+/// [`rscaler_codec::Error::TooLarge`].
+pub(crate) fn record_from(entry: &Entry) -> Result<(LogPosition, Record), rscaler_codec::Error> {
     let record = match &entry.payload {
         EntryPayload::Blank => Record::Blank,
         EntryPayload::Normal(payload) => Record::Normal(payload.0.clone()),
         EntryPayload::Membership(membership) => {
             let record = MembershipRecord::from(membership);
-            Record::Membership(codec::encode(FormatKind::Log, MEMBERSHIP_SCHEMA, &record)?.into())
+            Record::Membership(rscaler_codec::encode(FormatKind::Log, MEMBERSHIP_SCHEMA, &record)?.into())
         }
     };
-    Ok((LogPosition::from(entry.log_id), record))
+    Ok((to_position(entry.log_id), record))
 }
 
 /// Converts a record of the log to an entry.
 ///
 /// # Errors
-/// [`codec::Error`] if a membership can't be decoded.
-pub(crate) fn entry_from(position: LogPosition, record: Record) -> Result<Entry, codec::Error> {
+/// [`rscaler_codec::Error`] if a membership can't be decoded.
+pub(crate) fn entry_from(position: LogPosition, record: Record) -> Result<Entry, rscaler_codec::Error> {
     let payload = match record {
         Record::Blank => EntryPayload::Blank,
         Record::Normal(bytes) => EntryPayload::Normal(Payload(bytes)),
         Record::Membership(bytes) => {
-            let record: MembershipRecord = codec::decode(FormatKind::Log, MEMBERSHIP_SCHEMA, &bytes)?;
+            let record: MembershipRecord = rscaler_codec::decode(FormatKind::Log, MEMBERSHIP_SCHEMA, &bytes)?;
             EntryPayload::Membership(membership_from(&record)?)
         }
     };
-    Ok(Entry { log_id: position.into(), payload })
+    Ok(Entry { log_id: to_log_id(position), payload })
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::store::Space;
+use crate::engine::store::Space;
 
 const SMALL_SNAPSHOT_BYTES: u64 = 8 << 20;
 

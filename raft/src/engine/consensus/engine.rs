@@ -21,14 +21,14 @@ use super::machine::compare::Comparison;
 use super::transfer::Snapshots;
 use super::types::TypeConfig;
 use super::wire::Proposed;
-use crate::engine::{Answerer, EngineError, Leadership};
-use crate::model::PeerId;
-use crate::network::client::{CallError, Lane, Link};
-use crate::network::links::Links;
-use crate::network::message::Pong;
-use crate::payload::Payload;
-use crate::shared_state::SharedState;
-use crate::store::{Fatal, Space};
+use crate::engine::network::client::{CallError, Lane, Link};
+use crate::engine::network::links::Links;
+use crate::engine::network::message::Pong;
+use crate::engine::store::{Fatal, Space};
+use rscaler_command::payload::Payload;
+use rscaler_handle::shared_state::SharedState;
+use rscaler_handle::{Answerer, EngineError, Leadership};
+use rscaler_model::PeerId;
 
 pub(super) type Raft = openraft::Raft<TypeConfig, Applier>;
 pub(super) type Metrics = RaftMetrics<TypeConfig>;
@@ -45,7 +45,7 @@ pub struct RaftEngine {
     pub(super) comparison: Arc<Comparison>,
     pub(super) links: Arc<Links>,
     pub(super) leadership: watch::Sender<Leadership>,
-    /// See [`crate::engine::Engine::handed_over_term`].
+    /// See [`rscaler_handle::Engine::handed_over_term`].
     pub(super) handed_over_term: AtomicU64,
     pub(super) statuses: Mutex<BTreeMap<PeerId, Status>>,
     pub(super) seeds: BTreeMap<PeerId, String>,

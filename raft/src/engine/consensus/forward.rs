@@ -8,10 +8,10 @@ use tokio::sync::{Semaphore, mpsc};
 
 use super::engine::{Forward, RaftEngine};
 use super::wire::{Propose, Proposed};
-use crate::model::PeerId;
-use crate::network::client::{CallError, Lane};
-use crate::network::frame::GROUP;
-use crate::network::message::Blob;
+use crate::engine::network::client::{CallError, Lane};
+use crate::engine::network::frame::GROUP;
+use crate::engine::network::message::Blob;
+use rscaler_model::PeerId;
 
 /// The maximum number of proposals that wait for a batch.
 pub(super) const QUEUE_MAX: usize = 4096;

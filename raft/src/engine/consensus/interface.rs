@@ -16,14 +16,16 @@ use super::forward::SMALL_BYTES_MAX;
 use super::leadership::TRANSFER_TRY;
 use super::wire::{AskPeer, ProposeUnhurried, Proposed};
 use super::{progress, reads};
-use crate::command::Outcome;
-use crate::engine::{Answerer, Engine, EngineError, Leadership, Member};
-use crate::model::PeerId;
-use crate::network::client::{CallError, Lane};
-use crate::network::frame::GROUP;
-use crate::network::message::Blob;
-use crate::payload::Payload;
-use crate::{backoff, level, limits};
+use crate::engine::network::client::{CallError, Lane};
+use crate::engine::network::frame::GROUP;
+use crate::engine::network::message::Blob;
+use rscaler_command::Outcome;
+use rscaler_command::payload::Payload;
+use rscaler_handle::{Answerer, Engine, EngineError, Leadership, Member};
+use rscaler_model::PeerId;
+use rscaler_model::level;
+use rscaler_state::limits;
+use rscaler_util::backoff;
 
 /// The size of all proposals in progress on this peer, in units of [`BYTES_UNIT`]: 64 MiB.
 pub(super) const ROOM_UNITS: usize = 64 << 10;

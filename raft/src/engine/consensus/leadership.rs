@@ -12,13 +12,13 @@ use tracing::{info, warn};
 
 use super::engine::{ALIVE_WITHIN, RaftEngine, Status};
 use super::wire::HandOver;
-use crate::engine::{EngineError, Leadership};
-use crate::model::PeerId;
-use crate::network::client::{CallError, Lane};
-use crate::network::frame::GROUP;
-use crate::network::message::{FailureCode, Ping, Pong};
-use crate::store::Space;
-use crate::wakeups;
+use crate::engine::network::client::{CallError, Lane};
+use crate::engine::network::frame::GROUP;
+use crate::engine::network::message::{FailureCode, Ping, Pong};
+use crate::engine::store::Space;
+use crate::engine::wakeups;
+use rscaler_handle::{EngineError, Leadership};
+use rscaler_model::PeerId;
 
 /// How often peers ask each other for their status.
 const PING_INTERVAL: Duration = Duration::from_millis(500);

@@ -11,11 +11,12 @@ use openraft::{LogState, OptionalSend, RaftLogReader};
 use tokio::sync::{oneshot, watch};
 
 use super::convert::{self, Entry, LogId, RaftVote};
+use super::convert::{to_log_id, to_position};
 use super::types::TypeConfig;
-use crate::model::LogPosition;
-use crate::planted::{Bug, is_planted};
-use crate::store::Log;
-use crate::store::wal::Record;
+use crate::engine::store::Log;
+use crate::engine::store::wal::Record;
+use rscaler_model::LogPosition;
+use rscaler_util::planted::{Bug, is_planted};
 
 /// The maximum size of one read, in bytes. A single larger entry is still returned.
 const READ_BYTES_MAX: usize = 1 << 20;
@@ -120,8 +121,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     async fn get_log_state(&mut self) -> Result<LogState<TypeConfig>, io::Error> {
         let state = self.wal.state();
         Ok(LogState {
-            last_purged_log_id: state.purged.map(LogId::from),
-            last_log_id: state.last.map(LogId::from),
+            last_purged_log_id: state.purged.map(to_log_id),
+            last_log_id: state.last.map(to_log_id),
         })
     }
 
@@ -141,13 +142,13 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), io::Error> {
         match committed {
-            Some(committed) => self.wal.save_committed(committed.into()),
+            Some(committed) => self.wal.save_committed(to_position(committed)),
             None => Ok(()),
         }
     }
 
     async fn read_committed(&mut self) -> Result<Option<LogId>, io::Error> {
-        Ok(self.wal.state().committed.map(LogId::from))
+        Ok(self.wal.state().committed.map(to_log_id))
     }
 
     async fn append<I>(&mut self, entries: I, callback: IOFlushed<TypeConfig>) -> Result<(), io::Error>
@@ -180,7 +181,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn purge(&mut self, log_id: LogId) -> Result<(), io::Error> {
         if is_planted(Bug::PurgedPastCheckpoint) {
-            return self.wal.purge(self.wal.state().committed.unwrap_or(log_id.into()));
+            return self.wal.purge(self.wal.state().committed.unwrap_or(to_position(log_id)));
         }
         let next = *self.checkpointed.borrow();
         if log_id.index() >= next {
@@ -191,6 +192,6 @@ impl RaftLogStorage<TypeConfig> for LogStore {
                 log_id.index()
             )));
         }
-        self.wal.purge(log_id.into())
+        self.wal.purge(to_position(log_id))
     }
 }

@@ -15,7 +15,7 @@ use tracing::{info, warn};
 
 use super::engine::RaftEngine;
 use super::types::PeerAddress;
-use crate::model::{PeerId, PeerRole};
+use rscaler_model::{PeerId, PeerRole};
 
 const LOOK_INTERVAL: Duration = Duration::from_millis(250);
 const STEP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -154,7 +154,7 @@ pub(super) async fn run(consensus: Arc<RaftEngine>) {
     let leadership = consensus.leadership.subscribe();
     let mut told: Option<String> = None;
     loop {
-        crate::wakeups::next(LOOK_INTERVAL).await;
+        crate::engine::wakeups::next(LOOK_INTERVAL).await;
         if !leadership.borrow().is_local() {
             told = None;
             continue;

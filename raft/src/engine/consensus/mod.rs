@@ -11,12 +11,6 @@ mod convert;
 mod due;
 mod engine;
 mod forward;
-#[cfg(any(test, feature = "fuzz"))]
-#[path = "../../testing/fuzz/consensus.rs"]
-pub(crate) mod fuzz;
-#[cfg(test)]
-#[path = "../../testing/golden/consensus.rs"]
-pub(crate) mod golden;
 mod heartbeats;
 mod integrity;
 mod interface;
@@ -32,6 +26,8 @@ mod reads;
 mod runtime;
 mod service;
 mod start;
+#[cfg(any(test, feature = "fuzz"))]
+pub(crate) mod testing;
 mod timers;
 mod transfer;
 mod types;

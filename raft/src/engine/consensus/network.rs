@@ -21,11 +21,11 @@ use super::convert::RaftVote;
 use super::transfer::{SnapshotData, SnapshotOf, Snapshots};
 use super::types::{PeerAddress, TypeConfig};
 use super::wire::{Append, AskPreVote, AskVote, TransferLeader};
-use crate::model::PeerId;
-use crate::network::client::{CallError, Lane, Link, Pending};
-use crate::network::frame::GROUP;
-use crate::network::links::Links;
-use crate::network::message::FailureCode;
+use crate::engine::network::client::{CallError, Lane, Link, Pending};
+use crate::engine::network::frame::GROUP;
+use crate::engine::network::links::Links;
+use crate::engine::network::message::FailureCode;
+use rscaler_model::PeerId;
 
 type Rpc<T> = Result<T, RPCError<TypeConfig>>;
 
@@ -102,7 +102,7 @@ impl Network {
         }
     }
 
-    fn unreadable(&self, error: crate::codec::Error) -> RPCError<TypeConfig> {
+    fn unreadable(&self, error: rscaler_codec::Error) -> RPCError<TypeConfig> {
         RPCError::Unreachable(Unreachable::from_string(error))
     }
 }

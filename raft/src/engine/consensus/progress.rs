@@ -10,14 +10,15 @@ use tokio::time::Instant;
 use tracing::debug;
 
 use super::convert::LogId;
+use super::convert::to_position;
 use super::engine::RaftEngine;
 use super::wire::{AskProgress, Progress};
-use crate::engine::Member;
-use crate::model::{LogPosition, Neighbour, PeerId};
-use crate::network::client::Lane;
-use crate::network::frame::GROUP;
-use crate::network::message::{AskKeys, AskPeers};
-use crate::secrets::SecretBytes;
+use crate::engine::network::client::Lane;
+use crate::engine::network::frame::GROUP;
+use crate::engine::network::message::{AskKeys, AskPeers};
+use rscaler_handle::Member;
+use rscaler_model::secrets::SecretBytes;
+use rscaler_model::{LogPosition, Neighbour, PeerId};
 
 /// How long to wait for the leader's answer before using only what this peer knows.
 const LEADER_TIMEOUT: Duration = Duration::from_millis(500);
@@ -103,7 +104,7 @@ impl RaftEngine {
             return BTreeMap::new();
         };
         // Another leader could still remove uncommitted entries.
-        let last = |id: &LogId| LogPosition::from(*id).min((*committed).into());
+        let last = |id: &LogId| to_position(*id).min(to_position(*committed));
         all.iter().filter_map(|(peer, id)| Some((PeerId(*peer), last(id.as_ref()?)))).collect()
     }
 

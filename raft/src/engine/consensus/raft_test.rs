@@ -17,11 +17,11 @@ use openraft::type_config::async_runtime::watch::WatchReceiver;
 use openraft::{OptionalSend, Raft};
 
 use super::*;
-use crate::command::{Command, Proposal, Reply};
-use crate::model::{Actor, Timestamp};
-use crate::payload::Payload;
-use crate::store::wal::{Expected, Wal, WalConfig};
-use crate::store::{Error, Fatal, Opened, SnapshotHandle, Store, StoreConfig};
+use crate::engine::store::wal::{Expected, Wal, WalConfig};
+use crate::engine::store::{Error, Fatal, Opened, SnapshotHandle, Store, StoreConfig};
+use rscaler_command::payload::Payload;
+use rscaler_command::{Command, Proposal, Reply};
+use rscaler_model::{Actor, Timestamp};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -73,7 +73,7 @@ impl RaftNetworkV2<TypeConfig> for Alone {
 async fn start(
     dir: &Path,
     expected: Expected,
-) -> (Raft<TypeConfig, Applier>, Arc<crate::shared_state::SharedState>, Arc<Wal>) {
+) -> (Raft<TypeConfig, Applier>, Arc<rscaler_handle::shared_state::SharedState>, Arc<Wal>) {
     let fatal = Fatal::new();
     let wal = WalConfig { chunk_bytes_max: 16 << 10, ..WalConfig::new(dir.join("wal")) };
     // Raft's futures close the log some time after it is shut down.
@@ -124,8 +124,8 @@ async fn raft_writes_snapshots_purges_and_restarts() {
         |metrics: &openraft::RaftMetrics<TypeConfig>| metrics.purged.is_some_and(|id| id.index() > 300);
     raft.wait(Some(TIMEOUT)).metrics(purged, "the log is purged behind the snapshot").await.unwrap();
     write(&raft, 500..520).await;
-    let clock = replica.read(crate::state::State::clock);
-    let digest = replica.read(crate::state::State::digest);
+    let clock = replica.read(rscaler_state::State::clock);
+    let digest = replica.read(rscaler_state::State::digest);
     assert_eq!(clock.wall, Timestamp(519));
     let before = wal.state();
     raft.shutdown().await.unwrap();
@@ -135,8 +135,8 @@ async fn raft_writes_snapshots_purges_and_restarts() {
     assert_eq!(wal.state().purged, before.purged);
     raft.wait(Some(TIMEOUT)).current_leader(1, "it leads again").await.unwrap();
     assert!(replica.wait_applied(before.last.unwrap().index, TIMEOUT).await);
-    assert_eq!(replica.read(crate::state::State::clock), clock);
-    assert_eq!(replica.read(crate::state::State::digest), digest);
+    assert_eq!(replica.read(rscaler_state::State::clock), clock);
+    assert_eq!(replica.read(rscaler_state::State::digest), digest);
     let nodes = raft.metrics().borrow_watched().membership_config.nodes().count();
     assert_eq!(nodes, 2);
     write(&raft, 520..530).await;

@@ -8,9 +8,9 @@ use tokio::time::Instant;
 
 use super::engine::{RaftEngine, ReadRequest};
 use super::wire::ReadIndex;
-use crate::engine::EngineError;
-use crate::network::client::Lane;
-use crate::network::frame::GROUP;
+use crate::engine::network::client::Lane;
+use crate::engine::network::frame::GROUP;
+use rscaler_handle::EngineError;
 
 /// The maximum number of callers that may wait for the next round.
 pub(super) const QUEUE_MAX: usize = 4096;

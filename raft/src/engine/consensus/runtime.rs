@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 
-use crate::priority::raise_priority;
+use crate::engine::priority::raise_priority;
 
 /// One thread is enough. An entry passes through a dozen futures, and waking another thread for each would cost more
 /// than their work. Slow work goes through [`aside`].
@@ -35,7 +35,7 @@ impl RaftRuntime {
     /// # Errors
     /// I/O errors of the operating system.
     pub fn start() -> io::Result<RaftRuntime> {
-        crate::wakeups::align();
+        crate::engine::wakeups::align();
         let runtime = Builder::new_multi_thread()
             .worker_threads(THREADS)
             .thread_name("raft")

@@ -19,14 +19,16 @@ use super::wire::{
     Append, AskPeer, AskPreVote, AskProgress, AskRows, AskVote, HandOver, Propose, ProposeUnhurried,
     ReadIndex, TransferLeader, Vote, Voted,
 };
-use crate::engine::EngineError;
-use crate::network::client::Lane;
-use crate::network::frame::Kind;
-use crate::network::message::{AskKeys, AskPeers, Blob, Failure, FailureCode, Join, Joined, Ping, Pong};
-use crate::network::server::{Incoming, Service};
-use crate::payload::Payload;
-use crate::secrets::SecretBytes;
-use crate::state::State;
+use crate::engine::network::client::Lane;
+use crate::engine::network::frame::Kind;
+use crate::engine::network::message::{
+    AskKeys, AskPeers, Blob, Failure, FailureCode, Join, Joined, Ping, Pong,
+};
+use crate::engine::network::server::{Incoming, Service};
+use rscaler_command::payload::Payload;
+use rscaler_handle::EngineError;
+use rscaler_model::secrets::SecretBytes;
+use rscaler_state::State;
 
 /// How many batches of entries are passed to openraft before the first one is answered.
 const APPENDS_UNDER_WAY_MAX: usize = 64;
@@ -287,7 +289,7 @@ impl PeerService {
         let answer = async {
             let hand_over: HandOver = request.read()?;
             let deadline = Instant::now() + HAND_OVER_TIMEOUT;
-            let to = crate::model::PeerId(hand_over.to);
+            let to = rscaler_model::PeerId(hand_over.to);
             let done = self.consensus()?.transfer_as_leader(to, deadline).await;
             done.map_err(|error| match error {
                 EngineError::Refused(why) => Failure::new(FailureCode::Refused, why),
@@ -396,7 +398,7 @@ async fn manifest_with(consensus: &RaftEngine, index: u64) -> Result<Blob, Failu
 
 async fn take_snapshot(
     consensus: &RaftEngine,
-    from: crate::model::PeerId,
+    from: rscaler_model::PeerId,
     offer: SnapshotOffer,
 ) -> Result<Vote, Failure> {
     let vote = RaftVote::from(offer.vote);

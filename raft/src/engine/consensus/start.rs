@@ -26,11 +26,11 @@ use super::timers::Timers;
 use super::transfer::Snapshots;
 use super::types::PeerAddress;
 use super::{forward, heartbeats, membership, reads};
-use crate::engine::Leadership;
-use crate::model::PeerId;
-use crate::network::links::Links;
-use crate::shared_state::SharedState;
-use crate::store::{Fatal, Space};
+use crate::engine::network::links::Links;
+use crate::engine::store::{Fatal, Space};
+use rscaler_handle::Leadership;
+use rscaler_handle::shared_state::SharedState;
+use rscaler_model::PeerId;
 
 /// How long a stopping peer tries to hand over leadership. A voter that is running takes over at once.
 const HANDOVER_MAX: Duration = Duration::from_secs(2);

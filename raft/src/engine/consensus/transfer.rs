@@ -13,11 +13,10 @@ use tracing::{debug, info};
 use super::convert::RaftVote;
 use super::types::TypeConfig;
 use super::wire::Vote;
-use crate::codec;
-use crate::network::client::{CallError, Link};
-use crate::network::frame::{GROUP, Kind};
-use crate::network::message::{Blob, Failure, FailureCode, Request};
-use crate::store::{BlockKey, Blocks, Error as StoreError, Manifest, SnapshotHandle, Store, Wanted};
+use crate::engine::network::client::{CallError, Link};
+use crate::engine::network::frame::{GROUP, Kind};
+use crate::engine::network::message::{Blob, Failure, FailureCode, Request};
+use crate::engine::store::{BlockKey, Blocks, Error as StoreError, Manifest, SnapshotHandle, Store, Wanted};
 
 /// The type in which openraft passes snapshots between the state machine and the network.
 pub(super) type SnapshotData = SnapshotHandle;
@@ -94,7 +93,7 @@ pub enum ReceiveError {
     Store(#[from] StoreError),
     /// The received manifest can't be decoded.
     #[error("the snapshot's manifest can't be read")]
-    Format(#[from] codec::Error),
+    Format(#[from] rscaler_codec::Error),
 }
 
 /// Sends snapshots to other peers, and receives theirs.
@@ -163,7 +162,7 @@ impl Snapshots {
     }
 
     /// The manifest of the current snapshot, if it contains the entry at `index`.
-    pub(super) fn manifest_with(&self, index: u64) -> Option<Result<Blob, codec::Error>> {
+    pub(super) fn manifest_with(&self, index: u64) -> Option<Result<Blob, rscaler_codec::Error>> {
         let snapshot = self.store.current_snapshot()?;
         let manifest = snapshot.manifest();
         (manifest.id() > index).then(|| Ok(Blob(manifest.encode()?.into())))

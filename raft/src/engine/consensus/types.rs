@@ -1,7 +1,7 @@
 use serde::{Deserialize, Serialize};
 
-use crate::command::Outcome;
-use crate::payload::Payload;
+use rscaler_command::Outcome;
+use rscaler_command::payload::Payload;
 
 openraft::declare_raft_types!(
     /// The types that openraft uses. The proposing peer encodes a payload once, and it travels as bytes.

@@ -11,9 +11,9 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::machine::{Applier, Core};
-use crate::shared_state::SharedState;
-use crate::store::{Blocks, Error, NewBlock, Space, Store};
-use crate::{series, wakeups};
+use crate::engine::store::{Blocks, Error, NewBlock, Space, Store};
+use crate::engine::wakeups;
+use rscaler_handle::shared_state::SharedState;
 
 /// How often to check what is due by time.
 const TICK: Duration = Duration::from_secs(1);
@@ -150,7 +150,7 @@ fn seal_some(replica: &SharedState, blocks: &Blocks) -> Result<bool, Error> {
                 put.extend(made.into_iter().map(NewBlock::from));
             }
             Err(error) => {
-                if !matches!(error, series::Error::Gone(_)) {
+                if !matches!(error, rscaler_series::Error::Gone(_)) {
                     // Only a merge reads stored blocks, which can be damaged. Its inputs are kept, and the job is
                     // offered again.
                     tracing::error!(series = job.series().0, %error, "could not merge blocks of samples");

@@ -3,13 +3,14 @@
 use serde::{Deserialize, Serialize};
 
 use super::convert::{self, Entry, LogId, RaftVote};
+use super::convert::{to_log_id, to_position};
 use super::types::TypeConfig;
-use crate::codec;
-use crate::command::Outcome;
-use crate::model::{LogPosition, PeerId};
-use crate::network::frame::Kind;
-use crate::network::message::{Blob, Request};
-use crate::store::wal::{self, Record};
+use crate::engine::network::frame::Kind;
+use crate::engine::network::message::{Blob, Request};
+use crate::engine::store::wal;
+use crate::engine::store::wal::Record;
+use rscaler_command::Outcome;
+use rscaler_model::{LogPosition, PeerId};
 
 type AppendRequest = openraft::raft::AppendEntriesRequest<TypeConfig>;
 type AppendResult = openraft::raft::StreamAppendResult<TypeConfig>;
@@ -41,7 +42,7 @@ impl From<Vote> for RaftVote {
 }
 
 fn positions(id: Option<LogId>) -> Option<LogPosition> {
-    id.map(LogPosition::from)
+    id.map(to_position)
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -59,7 +60,7 @@ enum Content {
 }
 
 impl WireEntry {
-    fn from_entry(entry: &Entry) -> Result<WireEntry, codec::Error> {
+    fn from_entry(entry: &Entry) -> Result<WireEntry, rscaler_codec::Error> {
         let (position, record) = convert::record_from(entry)?;
         let content = match record {
             Record::Blank => Content::Blank,
@@ -69,7 +70,7 @@ impl WireEntry {
         Ok(WireEntry { position, content })
     }
 
-    fn into_entry(self) -> Result<Entry, codec::Error> {
+    fn into_entry(self) -> Result<Entry, rscaler_codec::Error> {
         let record = match self.content {
             Content::Blank => Record::Blank,
             Content::Normal(bytes) => Record::Normal(bytes.0),
@@ -89,7 +90,7 @@ pub(crate) struct Append {
 }
 
 impl Append {
-    pub(crate) fn from_raft(request: &AppendRequest) -> Result<Append, codec::Error> {
+    pub(crate) fn from_raft(request: &AppendRequest) -> Result<Append, rscaler_codec::Error> {
         Ok(Append {
             vote: request.vote.into(),
             prev: positions(request.prev_log_id),
@@ -98,10 +99,10 @@ impl Append {
         })
     }
 
-    pub(crate) fn into_raft(self) -> Result<AppendRequest, codec::Error> {
+    pub(crate) fn into_raft(self) -> Result<AppendRequest, rscaler_codec::Error> {
         // openraft expects entries without gaps.
         let corrupt =
-            |detail: String| codec::Error::Corrupt { what: "entries of the log".to_string(), detail };
+            |detail: String| rscaler_codec::Error::Corrupt { what: "entries of the log".to_string(), detail };
         let ends = || corrupt("no entry can follow the largest possible index".to_string());
         let first = self.prev.map_or(Some(0), |prev| prev.index.checked_add(1)).ok_or_else(ends)?;
         for (next, entry) in (first..u64::MAX).zip(&self.entries) {
@@ -114,9 +115,9 @@ impl Append {
         }
         Ok(AppendRequest {
             vote: self.vote.into(),
-            prev_log_id: self.prev.map(LogId::from),
+            prev_log_id: self.prev.map(to_log_id),
             entries: self.entries.into_iter().map(WireEntry::into_entry).collect::<Result<_, _>>()?,
-            leader_commit: self.committed.map(LogId::from),
+            leader_commit: self.committed.map(to_log_id),
         })
     }
 }
@@ -136,7 +137,7 @@ impl From<AppendResult> for Appended {
     fn from(result: AppendResult) -> Appended {
         match result {
             Ok(matching) => Appended::Matches(positions(matching)),
-            Err(AppendError::Conflict(at)) => Appended::Conflict(at.into()),
+            Err(AppendError::Conflict(at)) => Appended::Conflict(to_position(at)),
             Err(AppendError::HigherVote(vote)) => Appended::HigherVote(vote.into()),
         }
     }
@@ -145,8 +146,8 @@ impl From<AppendResult> for Appended {
 impl From<Appended> for AppendResult {
     fn from(appended: Appended) -> AppendResult {
         match appended {
-            Appended::Matches(matching) => Ok(matching.map(LogId::from)),
-            Appended::Conflict(at) => Err(AppendError::Conflict(at.into())),
+            Appended::Matches(matching) => Ok(matching.map(to_log_id)),
+            Appended::Conflict(at) => Err(AppendError::Conflict(to_log_id(at))),
             Appended::HigherVote(vote) => Err(AppendError::HigherVote(vote.into())),
         }
     }
@@ -188,7 +189,7 @@ impl From<VoteRequest> for AskVote {
 
 impl From<AskVote> for VoteRequest {
     fn from(ask: AskVote) -> VoteRequest {
-        let mut request = VoteRequest::new(ask.vote.into(), ask.last.map(LogId::from));
+        let mut request = VoteRequest::new(ask.vote.into(), ask.last.map(to_log_id));
         request.leadership_transfer = ask.transfer;
         request
     }
@@ -206,7 +207,7 @@ impl From<VoteResponse> for Voted {
 
 impl From<Voted> for VoteResponse {
     fn from(voted: Voted) -> VoteResponse {
-        VoteResponse::new(RaftVote::from(voted.vote), voted.last.map(LogId::from), voted.granted)
+        VoteResponse::new(RaftVote::from(voted.vote), voted.last.map(to_log_id), voted.granted)
     }
 }
 
@@ -260,7 +261,7 @@ impl From<TransferRequest> for TransferLeader {
 
 impl From<TransferLeader> for TransferRequest {
     fn from(transfer: TransferLeader) -> TransferRequest {
-        TransferRequest::new(transfer.from.into(), transfer.to, transfer.last.map(LogId::from))
+        TransferRequest::new(transfer.from.into(), transfer.to, transfer.last.map(to_log_id))
     }
 }
 
@@ -286,8 +287,8 @@ impl From<Transferred> for TransferResult {
                 Err(TransferError::VoteChanged { expected: expected.into(), actual: actual.into() })
             }
             Transferred::LogNotFlushed { expected, actual } => Err(TransferError::LogNotFlushed {
-                expected: expected.map(LogId::from),
-                actual: actual.map(LogId::from),
+                expected: expected.map(to_log_id),
+                actual: actual.map(to_log_id),
             }),
         }
     }
@@ -322,7 +323,7 @@ impl Request for Propose {
     type Answer = Vec<Proposed>;
 }
 
-/// A payload for the leader to commit with its next write. Only peers of level [`crate::level::COMPACT`] know this request.
+/// A payload for the leader to commit with its next write. Only peers of level [`rscaler_model::level::COMPACT`] know this request.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct ProposeUnhurried {
     pub(crate) payload: Blob,
@@ -412,9 +413,9 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::consensus::PeerAddress;
-    use crate::network::message;
-    use crate::payload::Payload;
+    use crate::engine::consensus::PeerAddress;
+    use crate::engine::network::message;
+    use rscaler_command::payload::Payload;
 
     fn position() -> impl Strategy<Value = LogPosition> {
         (0u64..9, 0u64..1000).prop_map(|(term, index)| LogPosition { term, index })
@@ -444,14 +445,14 @@ mod tests {
         ) {
             let first = prev.map_or(0, |prev| prev.index + 1);
             let entries: Vec<Entry> = contents.into_iter().zip(first..).map(|(payload, index)| Entry {
-                log_id: LogPosition { term: 9, index }.into(),
+                log_id: to_log_id(LogPosition { term: 9, index }),
                 payload,
             }).collect();
             let request = AppendRequest {
                 vote: RaftVote::new_committed(9, 1),
-                prev_log_id: prev.map(LogId::from),
+                prev_log_id: prev.map(to_log_id),
                 entries,
-                leader_commit: committed.map(LogId::from),
+                leader_commit: committed.map(to_log_id),
             };
             let bytes = message::encode(1, &Append::from_raft(&request).unwrap()).unwrap();
             let read = message::decode::<Append>(1, &bytes).unwrap().into_raft().unwrap();
@@ -499,19 +500,19 @@ mod tests {
             committed: None,
         };
         assert_eq!(
-            codec::encode_plain(&append),
+            rscaler_codec::encode_plain(&append),
             [3, 2, 1, 1, 1, 5, 1, 3, 6, 1, 1, 0xaa, 0],
             "the form of Append is the format: a change needs a new schema"
         );
         let ask = AskVote { vote: Vote { term: 3, peer: 2, committed: false }, last: None, transfer: true };
-        assert_eq!(codec::encode_plain(&ask), [3, 2, 0, 0, 1]);
-        assert_eq!(codec::encode_plain(&Appended::HigherVote(ask.vote)), [2, 3, 2, 0]);
-        assert_eq!(codec::encode_plain(&Proposed::Refused("x".to_string())), [2, 1, b'x']);
+        assert_eq!(rscaler_codec::encode_plain(&ask), [3, 2, 0, 0, 1]);
+        assert_eq!(rscaler_codec::encode_plain(&Appended::HigherVote(ask.vote)), [2, 3, 2, 0]);
+        assert_eq!(rscaler_codec::encode_plain(&Proposed::Refused("x".to_string())), [2, 1, b'x']);
         let progress = Progress { peer: PeerId(3), answers: true, last_log: Some(9), applied: None };
-        assert_eq!(codec::encode_plain(&progress), [3, 1, 1, 9, 0]);
+        assert_eq!(rscaler_codec::encode_plain(&progress), [3, 1, 1, 9, 0]);
         let ask = AskRows::Hashes { index: 7, after: b"O".to_vec() };
-        assert_eq!(codec::encode_plain(&ask), [0, 7, 1, b'O']);
+        assert_eq!(rscaler_codec::encode_plain(&ask), [0, 7, 1, b'O']);
         let rows = Rows::Values { applied: 8, values: vec![Some(vec![1]), None] };
-        assert_eq!(codec::encode_plain(&rows), [1, 8, 2, 1, 1, 1, 0]);
+        assert_eq!(rscaler_codec::encode_plain(&rows), [1, 8, 2, 1, 1, 1, 0]);
     }
 }

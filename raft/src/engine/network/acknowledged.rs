@@ -9,7 +9,7 @@ use std::sync::{Arc, Weak};
 
 use tokio::sync::watch;
 
-use crate::model::{LogPosition, PeerId};
+use rscaler_model::{LogPosition, PeerId};
 
 /// Tells where this peer's log ends, and what the others have acknowledged.
 pub trait Logs: Send + Sync + 'static {

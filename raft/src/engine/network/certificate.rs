@@ -11,9 +11,10 @@ use rcgen::{
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
-use crate::identity::ControlPlaneId;
-use crate::model::{Fingerprint, PeerId};
-use crate::secrets::{self, SecretBytes};
+use crate::engine::identity::ControlPlaneId;
+use rscaler_model::secrets;
+use rscaler_model::secrets::SecretBytes;
+use rscaler_model::{Fingerprint, PeerId};
 
 /// Why a key or a certificate can't be made or read.
 #[derive(Debug, thiserror::Error)]

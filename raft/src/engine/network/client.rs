@@ -32,9 +32,8 @@ use super::certificate::PeerCertificate;
 use super::frame::{self, Bounds, Frame, Kind};
 use super::message::{self, Failure, FailureCode, Hello, PROTOCOLS, Request, Welcome};
 use super::tls::Tls;
-use crate::backoff::varied_pause;
-use crate::codec;
-use crate::model::PeerId;
+use rscaler_model::PeerId;
+use rscaler_util::backoff::varied_pause;
 
 const DIAL_TIMEOUT: Duration = Duration::from_secs(3);
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
@@ -74,7 +73,7 @@ pub enum CallError {
     Failed(#[from] Failure),
     /// The request can't be encoded, or the answer can't be decoded.
     #[error(transparent)]
-    Format(#[from] codec::Error),
+    Format(#[from] rscaler_codec::Error),
 }
 
 impl CallError {
@@ -445,7 +444,7 @@ enum GreetError {
     #[error("it closed the connection")]
     Closed,
     #[error(transparent)]
-    Format(#[from] codec::Error),
+    Format(#[from] rscaler_codec::Error),
     #[error(transparent)]
     Failed(#[from] Failure),
 }
@@ -474,7 +473,7 @@ pub(super) async fn exchange<R: Request, E>(
     patience: Duration,
 ) -> Result<R::Answer, E>
 where
-    E: From<frame::Error> + From<codec::Error> + From<Failure> + From<Closed>,
+    E: From<frame::Error> + From<rscaler_codec::Error> + From<Failure> + From<Closed>,
 {
     use tokio::io::AsyncWriteExt;
     let body = message::encode(R::SCHEMA, request)?;
@@ -498,11 +497,11 @@ impl From<Closed> for GreetError {
 fn read_answer<R: Request>(
     kind: Result<Kind, u16>,
     body: &[u8],
-) -> Result<Result<R::Answer, Failure>, codec::Error> {
+) -> Result<Result<R::Answer, Failure>, rscaler_codec::Error> {
     match kind {
         Ok(kind) if kind == R::KIND => Ok(Ok(message::decode(R::SCHEMA, body)?)),
         Ok(Kind::Failure) => Ok(Err(message::decode(1, body)?)),
-        _ => Err(codec::Error::Corrupt {
+        _ => Err(rscaler_codec::Error::Corrupt {
             what: format!("the answer to {:?}", R::KIND),
             detail: format!("it is of kind {kind:?}"),
         }),

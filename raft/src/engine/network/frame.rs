@@ -5,7 +5,7 @@
 //! ```
 //!
 //! Numbers are little-endian. `len` is the number of bytes after it. `req` pairs an answer with its request. `group` is
-//! the Raft group, always 0 today. The body is an envelope of [`crate::codec`] with its schema, or empty.
+//! the Raft group, always 0 today. The body is an envelope of [`rscaler_codec`] with its schema, or empty.
 
 use std::time::Duration;
 

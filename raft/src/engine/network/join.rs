@@ -9,13 +9,8 @@
 //! The new peer saves its key before it sends the request. A request with the same key, token and name gives the same
 //! peer, so a join whose answer was lost can be repeated.
 
-use std::fmt;
-use std::str::FromStr;
 use std::time::Duration;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use ring::hmac;
 use rustls::pki_types::ServerName;
 use rustls::{AlertDescription, InvalidMessage};
 use tokio::net::TcpStream;
@@ -27,113 +22,13 @@ use super::client::{Closed, exchange};
 use super::frame;
 use super::message::{Challenge, Failure, FailureCode, Join, Joined, PROTOCOLS, Request};
 use super::tls;
-use crate::codec;
-use crate::model::Sealed;
-use crate::secrets::{self, Keyring, SecretBytes};
+pub use rscaler_model::secrets::join_token::{InvalidToken, JoinToken, TOKEN_LIFE_MAX, hash_secret, prove};
+use rscaler_model::secrets::{Keyring, SecretBytes};
 
-/// The longest life of a join token.
-pub const TOKEN_LIFE_MAX: Duration = Duration::from_secs(3600);
 const CONNECT_MAX: Duration = Duration::from_secs(5);
 /// Longer than the answering peer takes to time out, so that its error message arrives.
 const ANSWER_MAX: Duration = Duration::from_secs(40);
 const ANSWER_BYTES_MAX: usize = 1 << 20;
-
-/// A single-use right to join: 32 random bytes. As text, URL-safe base64.
-#[derive(Clone, PartialEq, Eq)]
-pub struct JoinToken(SecretBytes);
-
-impl JoinToken {
-    /// A new token.
-    ///
-    /// # Errors
-    /// [`secrets::Error::NoRandom`].
-    pub fn generate() -> Result<JoinToken, secrets::Error> {
-        Ok(JoinToken::of(secrets::random()?))
-    }
-
-    /// The token with this secret.
-    pub fn of(secret: [u8; 32]) -> JoinToken {
-        JoinToken(SecretBytes::new(secret.to_vec()))
-    }
-
-    /// The hash under which the state stores it.
-    pub fn hash(&self) -> [u8; 32] {
-        hash_secret(&self.0)
-    }
-
-    /// The key with which any peer can prove that it knows the token, sealed for storage in the state.
-    ///
-    /// # Errors
-    /// [`secrets::Error`].
-    pub fn seal_proof(&self, keyring: &Keyring) -> Result<Sealed, secrets::Error> {
-        keyring.seal(&place(&self.hash()), &self.proof_key())
-    }
-
-    fn proof_key(&self) -> [u8; 32] {
-        secrets::sha256(&[b"rscaler join proof", &self.0])
-    }
-
-    /// The proof that the holder of the token expects on the connection identified by `binding`.
-    #[cfg(test)]
-    pub(super) fn prove(&self, binding: &[u8; 32]) -> [u8; 32] {
-        tag(&self.proof_key(), binding)
-    }
-}
-
-/// The hash under which the state stores the join token with this secret.
-pub fn hash_secret(secret: &[u8]) -> [u8; 32] {
-    secrets::sha256(&[b"rscaler join token", secret])
-}
-
-/// Proves that the control plane knows the token with this hash. The proof is valid only on the connection identified
-/// by `binding`.
-///
-/// # Errors
-/// [`secrets::Error`] if this peer's keyring can't open `sealed`.
-pub fn prove(
-    keyring: &Keyring,
-    token: &[u8; 32],
-    sealed: &Sealed,
-    binding: &[u8; 32],
-) -> Result<[u8; 32], secrets::Error> {
-    Ok(tag(&keyring.open(&place(token), sealed)?, binding))
-}
-
-fn place(token: &[u8; 32]) -> String {
-    format!("join-token/{}", URL_SAFE_NO_PAD.encode(token))
-}
-
-fn tag(key: &[u8], binding: &[u8; 32]) -> [u8; 32] {
-    let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), binding);
-    let mut out = [0; 32];
-    out.copy_from_slice(tag.as_ref());
-    out
-}
-
-impl fmt::Display for JoinToken {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&URL_SAFE_NO_PAD.encode(&*self.0))
-    }
-}
-
-impl fmt::Debug for JoinToken {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("JoinToken(***)")
-    }
-}
-
-/// The text is not a join token.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("this is not a join token: it should be the 43 characters that `rscaler peers token` printed")]
-pub struct InvalidToken;
-
-impl FromStr for JoinToken {
-    type Err = InvalidToken;
-    fn from_str(text: &str) -> Result<Self, InvalidToken> {
-        let bytes = URL_SAFE_NO_PAD.decode(text.trim()).map_err(|_| InvalidToken)?;
-        bytes.try_into().map(JoinToken::of).map_err(|_| InvalidToken)
-    }
-}
 
 /// Why a peer could not join.
 #[derive(Debug, thiserror::Error)]
@@ -188,7 +83,7 @@ pub enum Error {
         addr: String,
         /// The error of the decoder.
         #[source]
-        source: codec::Error,
+        source: rscaler_codec::Error,
     },
     /// TLS can't be set up.
     #[error(transparent)]
@@ -219,7 +114,7 @@ pub struct Applicant {
     pub api_url: String,
     /// Its private key, already saved to disk.
     pub key: SecretBytes,
-    /// Its feature level ([`crate::level`]).
+    /// Its feature level ([`rscaler_model::level`]).
     pub feature_level: u16,
 }
 
@@ -237,14 +132,13 @@ pub async fn join(addr: &str, token: &JoinToken, applicant: &Applicant) -> Resul
 
     let binding = tls::binding(stream.get_ref().1).map_err(tls::Error::from)?;
     let proof = ask(addr, &mut stream, &Challenge { token: token.hash() }).await?;
-    let expected = hmac::Key::new(hmac::HMAC_SHA256, &token.proof_key());
-    if hmac::verify(&expected, &binding, &proof).is_err() {
+    if !token.is_proved(&binding, &proof) {
         return Err(Error::Impostor { addr: addr.to_string() });
     }
     let join = Join {
         protocols: PROTOCOLS,
         feature_level: applicant.feature_level,
-        secret: token.0.clone(),
+        secret: token.secret().clone(),
         key,
         name: applicant.name.clone(),
         peer_addr: applicant.peer_addr.clone(),
@@ -301,7 +195,7 @@ fn is_other_protocol(error: &std::io::Error) -> bool {
 enum ExchangeError {
     Frame(frame::Error),
     Closed,
-    Format(codec::Error),
+    Format(rscaler_codec::Error),
     Failed(Failure),
 }
 
@@ -317,8 +211,8 @@ impl From<Closed> for ExchangeError {
     }
 }
 
-impl From<codec::Error> for ExchangeError {
-    fn from(error: codec::Error) -> Self {
+impl From<rscaler_codec::Error> for ExchangeError {
+    fn from(error: rscaler_codec::Error) -> Self {
         ExchangeError::Format(error)
     }
 }
@@ -326,35 +220,5 @@ impl From<codec::Error> for ExchangeError {
 impl From<Failure> for ExchangeError {
     fn from(error: Failure) -> Self {
         ExchangeError::Failed(error)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-    use super::*;
-
-    #[test]
-    fn a_token_reads_back_from_its_text_and_is_not_printed() {
-        let token = JoinToken::generate().unwrap();
-        let text = token.to_string();
-        assert_eq!(text.len(), 43);
-        assert_eq!(format!(" {text}\n").parse::<JoinToken>().unwrap(), token);
-        assert_eq!(format!("{token:?}"), "JoinToken(***)");
-        for bad in ["", "rsc_abc", &text[..42], &format!("{text}AA")] {
-            assert_eq!(bad.parse::<JoinToken>(), Err(InvalidToken), "{bad}");
-        }
-    }
-
-    #[test]
-    fn a_peer_proves_a_token_with_the_state_and_the_keyring_only_on_the_same_connection() {
-        let keyring = Keyring::generate().unwrap();
-        let (token, other) = (JoinToken::of([1; 32]), JoinToken::of([2; 32]));
-        let sealed = token.seal_proof(&keyring).unwrap();
-        let proof = prove(&keyring, &token.hash(), &sealed, &[7; 32]).unwrap();
-        assert_eq!(proof, token.prove(&[7; 32]));
-        assert_ne!(proof, token.prove(&[8; 32]));
-        assert_ne!(proof, other.prove(&[7; 32]));
-        assert!(prove(&keyring, &other.hash(), &sealed, &[7; 32]).is_err());
     }
 }

@@ -10,7 +10,7 @@ use tokio::sync::{Notify, watch};
 
 use super::acknowledged::Acknowledgements;
 use super::certificate::PeerCertificate;
-use crate::model::{Fingerprint, Neighbour, PeerId};
+use rscaler_model::{Fingerprint, Neighbour, PeerId};
 
 /// How this peer treats a client with a given certificate.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

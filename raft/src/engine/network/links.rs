@@ -6,7 +6,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 use super::client::{Dialer, Lane, Link};
-use crate::model::PeerId;
+use rscaler_model::PeerId;
 
 /// One [`Link`] per peer and lane.
 pub struct Links {

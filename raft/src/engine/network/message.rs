@@ -1,5 +1,5 @@
 //! The messages in frames: requests, their answers, and the handshake. Each is the body of a [`super::frame`], encoded
-//! in an envelope. The requests of Raft itself are in [`crate::consensus`].
+//! in an envelope. The requests of Raft itself are in [`crate::engine::consensus`].
 
 use std::fmt;
 use std::sync::Arc;
@@ -8,10 +8,10 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::frame::Kind;
-use crate::codec::{self, FormatKind};
-use crate::identity::ControlPlaneId;
-use crate::model::{Fingerprint, LogPosition, Neighbour, PeerId};
-use crate::secrets::SecretBytes;
+use crate::engine::identity::ControlPlaneId;
+use rscaler_codec::FormatKind;
+use rscaler_model::secrets::SecretBytes;
+use rscaler_model::{Fingerprint, LogPosition, Neighbour, PeerId};
 
 /// The versions of the protocol that this program speaks, oldest and newest.
 pub const PROTOCOLS: (u16, u16) = (1, 1);
@@ -29,17 +29,17 @@ pub trait Request: Serialize + DeserializeOwned + Send + 'static {
 /// Encodes a body in an envelope.
 ///
 /// # Errors
-/// [`codec::Error::TooLarge`].
-pub fn encode<T: Serialize>(schema: u16, value: &T) -> Result<Vec<u8>, codec::Error> {
-    codec::encode(FormatKind::Frame, schema, value)
+/// [`rscaler_codec::Error::TooLarge`].
+pub fn encode<T: Serialize>(schema: u16, value: &T) -> Result<Vec<u8>, rscaler_codec::Error> {
+    rscaler_codec::encode(FormatKind::Frame, schema, value)
 }
 
 /// Reads what [`encode`] wrote.
 ///
 /// # Errors
-/// [`codec::Error`].
-pub fn decode<T: DeserializeOwned>(schema: u16, bytes: &[u8]) -> Result<T, codec::Error> {
-    codec::decode(FormatKind::Frame, schema, bytes)
+/// [`rscaler_codec::Error`].
+pub fn decode<T: DeserializeOwned>(schema: u16, bytes: &[u8]) -> Result<T, rscaler_codec::Error> {
+    rscaler_codec::decode(FormatKind::Frame, schema, bytes)
 }
 
 /// The first frame of a connection, from the side that dialled.
@@ -142,7 +142,7 @@ impl Request for Ping {
 pub struct Join {
     /// The oldest and newest version of the protocol that the sender speaks.
     pub protocols: (u16, u16),
-    /// Its feature level ([`crate::level`]).
+    /// Its feature level ([`rscaler_model::level`]).
     pub feature_level: u16,
     /// The secret of the join token, which authorizes the request.
     pub secret: SecretBytes,
@@ -165,7 +165,7 @@ pub struct Challenge {
 
 impl Request for Challenge {
     const KIND: Kind = Kind::Challenge;
-    /// See [`super::join::prove`].
+    /// See [`rscaler_model::secrets::join_token::prove`].
     type Answer = [u8; 32];
 }
 
@@ -176,7 +176,7 @@ pub struct Joined {
     pub peer: PeerId,
     /// The control plane that it has joined.
     pub control_plane: ControlPlaneId,
-    /// The control plane's secret keys: an encoded [`crate::secrets::Keyring`].
+    /// The control plane's secret keys: an encoded [`rscaler_model::secrets::Keyring`].
     pub keyring: SecretBytes,
     /// The addresses and keys with which it connects to the other peers.
     pub members: Vec<Neighbour>,
@@ -202,7 +202,7 @@ pub struct AskKeys {}
 
 impl Request for AskKeys {
     const KIND: Kind = Kind::Keys;
-    /// An encoded [`crate::secrets::Keyring`].
+    /// An encoded [`rscaler_model::secrets::Keyring`].
     type Answer = SecretBytes;
 }
 
@@ -223,7 +223,7 @@ impl fmt::Debug for Joined {
 
 /// Shared bytes, encoded as a whole instead of byte by byte.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Blob(#[serde(with = "codec::bytes")] pub Arc<[u8]>);
+pub struct Blob(#[serde(with = "rscaler_codec::bytes")] pub Arc<[u8]>);
 
 impl fmt::Debug for Blob {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -1,5 +1,5 @@
 //! Connections between peers: authentication, framing, and how a new peer joins. This module knows nothing of Raft; the
-//! requests of Raft are defined in [`crate::consensus`]. See `DESIGN.md`, "Between peers".
+//! requests of Raft are defined in [`crate::engine::consensus`]. See `DESIGN.md`, "Between peers".
 
 pub mod acknowledged;
 pub mod certificate;

@@ -31,7 +31,7 @@ use super::frame::{self, Bounds, Frame, GROUP, Kind};
 use super::known_peers::Standing;
 use super::message::{self, Challenge, Failure, FailureCode, Hello, Join, Request, Welcome};
 use super::tls::{self, Tls};
-use crate::model::PeerId;
+use rscaler_model::PeerId;
 
 /// Bounds of the peer port.
 #[derive(Clone, Copy, Debug)]

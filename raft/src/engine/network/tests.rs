@@ -21,15 +21,17 @@ use super::acknowledged::Logs;
 use super::certificate;
 use super::client::{CallError, Dialer, Lane, Link};
 use super::frame::{self, Bounds, FRAME_BYTES_MAX, Frame, GROUP, Kind};
-use super::join::{self, Applicant, JoinToken};
+use super::join;
+use super::join::Applicant;
 use super::known_peers::{Keys, KnownPeers};
 use super::message::{self, AskPeers, Failure, FailureCode, Hello, Join, Joined, Ping, Pong, Welcome};
 use super::server::{Incoming, Limits, Server, Service};
 use super::tls::{self, Tls};
-use crate::identity::ControlPlaneId;
-use crate::level::FEATURE_LEVEL;
-use crate::model::{Fingerprint, LogPosition, Neighbour, PeerId};
-use crate::secrets::SecretBytes;
+use crate::engine::identity::ControlPlaneId;
+use rscaler_model::level::FEATURE_LEVEL;
+use rscaler_model::secrets::SecretBytes;
+use rscaler_model::secrets::join_token::JoinToken;
+use rscaler_model::{Fingerprint, LogPosition, Neighbour, PeerId};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 

@@ -17,8 +17,8 @@ use rustls::{ClientConfig, ConnectionCommon, ServerConfig};
 use self::verify::{Anybody, Dialled, SaysWho};
 use super::certificate;
 use super::known_peers::KnownPeers;
-use crate::identity::ControlPlaneId;
-use crate::model::PeerId;
+use crate::engine::identity::ControlPlaneId;
+use rscaler_model::PeerId;
 
 /// The ALPN protocol of peers.
 pub const PEER_PROTOCOL: &[u8] = b"rscaler-peer/1";

@@ -5,7 +5,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use super::Error;
-use crate::series::{BLOCK_BYTES_MAX, Block, BlockId, BlockMeta};
+use rscaler_series::{BLOCK_BYTES_MAX, Block, BlockId, BlockMeta};
 
 /// A block's id as bytes. The keys have the same order as the ids.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

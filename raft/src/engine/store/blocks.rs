@@ -11,7 +11,7 @@ use tokio::sync::Notify;
 use super::Error;
 use super::block_format::{BlockInfo, BlockKey, NewBlock};
 use super::database::{Database, Worker};
-use crate::series::{self, BlockId, BlockSource};
+use rscaler_series::{BlockId, BlockSource};
 
 /// The blocks of this peer. Cheap to clone.
 #[derive(Clone)]
@@ -123,7 +123,7 @@ impl Blocks {
         let blocks = self.clone();
         let checked = self.database.blocking(move || {
             let Some(info) = blocks.info(&key) else { return Ok(None) };
-            let is_same = info.meta().is_ok_and(|meta| series::is_block(&meta, &bytes));
+            let is_same = info.meta().is_ok_and(|meta| rscaler_series::is_block(&meta, &bytes));
             Ok(is_same.then_some(NewBlock { info, bytes }))
         });
         let checked =
@@ -187,9 +187,9 @@ impl Blocks {
 }
 
 impl BlockSource for Blocks {
-    fn get(&self, id: &BlockId) -> Result<Option<Arc<[u8]>>, series::Error> {
+    fn get(&self, id: &BlockId) -> Result<Option<Arc<[u8]>>, rscaler_series::Error> {
         Blocks::get(self, &BlockKey::from(id))
-            .map_err(|error| series::Error::Source { what: id.to_string(), source: Box::new(error) })
+            .map_err(|error| rscaler_series::Error::Source { what: id.to_string(), source: Box::new(error) })
     }
 }
 

@@ -19,9 +19,9 @@ use super::layers::{self, Layer, Layers};
 use super::parts::{Joiner, Part, Row, check_size, split, stored_key};
 use super::volume::{Batch, Database, Entries, Tree};
 use super::{Applied, Error};
-use crate::codec::{self, FormatKind};
-use crate::series::RowChange;
-use crate::state::is_measurement;
+use rscaler_codec::FormatKind;
+use rscaler_series::RowChange;
+use rscaler_state::is_measurement;
 
 const SCHEMA: u16 = 7;
 /// The schema in which all rows were in sled.
@@ -52,11 +52,11 @@ struct Record {
 }
 
 impl Record {
-    fn decode(bytes: &[u8]) -> Result<Record, codec::Error> {
-        match codec::decode(FormatKind::Checkpoint, SCHEMA, bytes) {
-            Err(codec::Error::UnknownSchema { found: SCHEMA_WITHOUT_LAYERS, .. }) => {
+    fn decode(bytes: &[u8]) -> Result<Record, rscaler_codec::Error> {
+        match rscaler_codec::decode(FormatKind::Checkpoint, SCHEMA, bytes) {
+            Err(rscaler_codec::Error::UnknownSchema { found: SCHEMA_WITHOUT_LAYERS, .. }) => {
                 let (number, parts, applied) =
-                    codec::decode(FormatKind::Checkpoint, SCHEMA_WITHOUT_LAYERS, bytes)?;
+                    rscaler_codec::decode(FormatKind::Checkpoint, SCHEMA_WITHOUT_LAYERS, bytes)?;
                 Ok(Record { generation: Generation { number, parts, layers: Vec::new() }, applied })
             }
             record => record,
@@ -191,7 +191,7 @@ impl Rows {
     }
 
     fn commit(&mut self, mut batch: Batch, record: Record, puts: u64) -> Result<(), Error> {
-        batch.insert(RECORD_KEY, codec::encode(FormatKind::Checkpoint, SCHEMA, &record)?);
+        batch.insert(RECORD_KEY, rscaler_codec::encode(FormatKind::Checkpoint, SCHEMA, &record)?);
         batch.insert(PUTS_KEY, &stored_puts(puts));
         self.tree.apply(batch)?;
         self.db.sync()?;
@@ -433,16 +433,16 @@ impl NewGeneration {
     }
 }
 
-/// The golden bytes of checkpoints ([`crate::golden`]).
+/// The golden bytes of checkpoints ([`crate::testing::golden`]).
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
-pub(super) fn golden(applied: &Applied) -> Vec<crate::golden::Entry> {
+pub(super) fn golden(applied: &Applied) -> Vec<rscaler_codec::golden::Entry> {
     let layers = vec![Layer { number: 4, bytes: 5000, crc: 11 }];
     let record =
         Record { generation: Generation { number: 2, parts: 300, layers }, applied: applied.clone() };
-    let sealed = |record: &Record| codec::encode(FormatKind::Checkpoint, SCHEMA, record).unwrap();
+    let sealed = |record: &Record| rscaler_codec::encode(FormatKind::Checkpoint, SCHEMA, record).unwrap();
     let without_layers = |Record { generation, applied }: &Record| {
-        codec::encode(
+        rscaler_codec::encode(
             FormatKind::Checkpoint,
             SCHEMA_WITHOUT_LAYERS,
             &(generation.number, generation.parts, applied),
@@ -454,23 +454,25 @@ pub(super) fn golden(applied: &Applied) -> Vec<crate::golden::Entry> {
     let (key, value) = (part.stored_key(2), part.stored_value());
     let len = key.len();
     vec![
-        crate::golden::raw("checkpoint", without_layers(&record), move |bytes| {
+        rscaler_codec::golden::raw("checkpoint", without_layers(&record), move |bytes| {
             Ok(without_layers(&read(bytes)?))
         }),
-        crate::golden::raw("checkpoint-with-layers", sealed(&record), move |bytes| Ok(sealed(&read(bytes)?))),
-        crate::golden::raw("checkpoint-key", RECORD_KEY.to_vec(), |bytes| Ok(bytes.to_vec())),
-        crate::golden::raw("checkpoint-puts", [PUTS_KEY, &stored_puts(300)].concat(), |bytes| {
+        rscaler_codec::golden::raw("checkpoint-with-layers", sealed(&record), move |bytes| {
+            Ok(sealed(&read(bytes)?))
+        }),
+        rscaler_codec::golden::raw("checkpoint-key", RECORD_KEY.to_vec(), |bytes| Ok(bytes.to_vec())),
+        rscaler_codec::golden::raw("checkpoint-puts", [PUTS_KEY, &stored_puts(300)].concat(), |bytes| {
             let (key, value) = bytes.split_at(PUTS_KEY.len());
             let read = read_puts(value).map_err(|error| error.to_string())?;
             Ok([key, &stored_puts(read)].concat())
         }),
-        crate::golden::raw("stored-part", [key, value].concat(), move |bytes| {
+        rscaler_codec::golden::raw("stored-part", [key, value].concat(), move |bytes| {
             let (key, value) = bytes.split_at(len);
             let read = Part::read(key, value).map_err(|error| error.to_string())?;
             Ok([read.stored_key(2), read.stored_value()].concat())
         }),
         layers::golden(),
-        crate::golden::entry(
+        rscaler_codec::golden::entry(
             "prefixes-in-layers",
             &(0..=u8::MAX).filter(|first| is_measurement(&[*first])).collect::<Vec<_>>(),
         ),
@@ -478,7 +480,7 @@ pub(super) fn golden(applied: &Applied) -> Vec<crate::golden::Entry> {
     ]
 }
 
-/// Fuzz target for [`crate::fuzz`]: a layer, and a stored row. The first byte is the length of its key. The row is decoded as it is,
+/// Fuzz target for [`crate::testing::fuzz`]: a layer, and a stored row. The first byte is the length of its key. The row is decoded as it is,
 /// and again with a correct checksum.
 #[cfg(any(test, feature = "fuzz"))]
 #[allow(clippy::unwrap_used)]
@@ -495,7 +497,7 @@ pub(crate) fn fuzz_rows(data: &[u8]) {
         let part = Part { key, part: word(0), parts: word(2), bytes };
         assert_eq!(Part::read(&part.stored_key(7), &part.stored_value()).is_ok(), part.part < part.parts);
     }
-    crate::fuzz::stable::<Record>(value);
+    rscaler_codec::fuzz::stable::<Record>(value);
     let _ = Record::decode(value);
     if let Ok(puts) = read_puts(value) {
         assert_eq!(stored_puts(puts), value);

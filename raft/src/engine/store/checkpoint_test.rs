@@ -5,11 +5,11 @@ use std::path::Path;
 use proptest::prelude::*;
 
 use super::*;
-use crate::model::LogPosition;
-use crate::series::HEAD_PREFIX;
-use crate::store::files;
-use crate::store::parts::PART_BYTES_MAX;
-use crate::store::volume::{System, Volume};
+use crate::engine::store::files;
+use crate::engine::store::parts::PART_BYTES_MAX;
+use crate::engine::store::volume::{System, Volume};
+use rscaler_model::LogPosition;
+use rscaler_series::HEAD_PREFIX;
 
 fn open(dir: &Path) -> Rows {
     let volume: Arc<dyn Volume> = Arc::new(System);
@@ -158,7 +158,8 @@ fn measurements_that_an_older_version_has_left_in_sled_are_moved() {
     let mut writer = rows.writer(1, &[]);
     old.iter().for_each(|row| writer.add_to_sled(row.clone()).unwrap());
     let record =
-        codec::encode(FormatKind::Checkpoint, SCHEMA_WITHOUT_LAYERS, &(1u32, 3u64, applied(4))).unwrap();
+        rscaler_codec::encode(FormatKind::Checkpoint, SCHEMA_WITHOUT_LAYERS, &(1u32, 3u64, applied(4)))
+            .unwrap();
     writer.batch.insert(RECORD_KEY, record);
     writer.finish().unwrap();
     drop(rows);

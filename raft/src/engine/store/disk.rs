@@ -16,7 +16,7 @@ use super::snapshot::{self, Incoming, Manifest, SnapshotHandle, Snapshots};
 use super::volume::{System, Volume};
 use super::wal::WalState;
 use super::{Applied, BlockKey, Error, Fatal, StoreConfig};
-use crate::series::Drain;
+use rscaler_series::Drain;
 
 /// How many damaged databases are kept for later inspection.
 const DAMAGED_KEPT_MAX: usize = 2;
@@ -121,7 +121,7 @@ impl Store {
         recover_dir(&*volume, &config.rows_dir())?;
         let (mut worker, damage) = match open_checked(&volume, config) {
             Ok(worker) => (worker, None),
-            Err(Error::Codec(error @ crate::codec::Error::UnknownSchema { .. })) => {
+            Err(Error::Codec(error @ rscaler_codec::Error::UnknownSchema { .. })) => {
                 return Err(Error::Refused(error.to_string()));
             }
             Err(error @ (Error::Corrupt { .. } | Error::Codec(_))) => {

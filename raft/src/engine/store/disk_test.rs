@@ -10,8 +10,8 @@ use proptest::prelude::*;
 use super::snapshot;
 use super::wal::WalState;
 use super::*;
-use crate::model::LogPosition;
-use crate::series::{BlockId, Drain, RowChange};
+use rscaler_model::LogPosition;
+use rscaler_series::{BlockId, Drain, RowChange};
 
 type Content = (BTreeMap<Vec<u8>, Vec<u8>>, Vec<BlockKey>, Applied);
 
@@ -51,7 +51,7 @@ async fn content(store: &Store) -> Content {
 
 /// Every fourth row is a measurement.
 fn row(key: u32, value: Vec<u8>) -> RowChange {
-    let prefix = (key % 4 == 2).then_some(crate::series::HEAD_PREFIX);
+    let prefix = (key % 4 == 2).then_some(rscaler_series::HEAD_PREFIX);
     RowChange {
         key: prefix.into_iter().chain(key.to_be_bytes()).collect(),
         value: Some(Box::new(move || value)),
@@ -527,7 +527,7 @@ async fn a_failed_job_is_fatal_and_later_ones_are_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_checkpoint_that_cannot_be_written_stops_the_peer_where_it_was() {
-    let too_large = row(1, vec![0; crate::codec::BYTES_MAX + 1]);
+    let too_large = row(1, vec![0; rscaler_codec::BYTES_MAX + 1]);
     let long_key = RowChange { key: vec![1; 70_000], value: Some(Box::new(Vec::new)) };
     for (bad, why) in [(too_large, "has 16777217 bytes"), (long_key, "key is too long")] {
         let dir = tempfile::tempdir().unwrap();

@@ -1,7 +1,5 @@
 use std::io;
 
-use crate::codec;
-
 /// A storage error. Every error stops the peer (see [`super::Fatal`]), except an [`Error::Refused`] that is returned
 /// before anything was written.
 #[derive(Debug, thiserror::Error)]
@@ -25,7 +23,7 @@ pub enum Error {
     },
     /// Data can't be decoded, or has an unknown version.
     #[error(transparent)]
-    Codec(#[from] codec::Error),
+    Codec(#[from] rscaler_codec::Error),
     /// It is not safe to continue. The message says what to do.
     #[error("{0}")]
     Refused(String),

@@ -5,7 +5,7 @@ use std::io;
 use std::path::Path;
 
 use super::Error;
-use crate::durable;
+use rscaler_util::durable;
 
 fn describe(doing: &str, path: &Path) -> impl FnOnce(io::Error) -> Error {
     let text = format!("{doing} {}", path.display());

@@ -18,7 +18,6 @@ use serde::{Deserialize, Serialize};
 use super::Error;
 use super::parts::{Row, check_size};
 use super::volume::{File, Mode, Volume};
-use crate::codec;
 
 /// The name of a layer while it is being written.
 pub(super) const UNFINISHED: &str = "unfinished";
@@ -216,7 +215,7 @@ impl Reader {
         let buffered = self.buffer.len() - self.taken;
         if count > buffered {
             let left = usize::try_from(self.layer.bytes - self.read).unwrap_or(usize::MAX);
-            if count > codec::BYTES_MAX || count - buffered > left {
+            if count > rscaler_codec::BYTES_MAX || count - buffered > left {
                 return Err(damaged(&self.layer, "a row in it has an impossible length"));
             }
             self.buffer.drain(..std::mem::take(&mut self.taken));
@@ -277,11 +276,11 @@ pub(super) fn again(bytes: &[u8]) -> Result<Vec<u8>, Error> {
     Ok(out)
 }
 
-/// The golden bytes ([`crate::golden`]).
+/// The golden bytes ([`crate::testing::golden`]).
 #[cfg(test)]
-pub(super) fn golden() -> crate::golden::Entry {
+pub(super) fn golden() -> rscaler_codec::golden::Entry {
     let mut bytes = Vec::new();
     put_change(&mut bytes, b"Ca", None);
     put_change(&mut bytes, b"Cb", Some(b"value"));
-    crate::golden::raw("layer", bytes, |bytes| again(bytes).map_err(|error| error.to_string()))
+    rscaler_codec::golden::raw("layer", bytes, |bytes| again(bytes).map_err(|error| error.to_string()))
 }

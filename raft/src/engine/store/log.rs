@@ -1,7 +1,7 @@
 use std::io;
 
 use super::wal::{Completion, Record, Vote, Wal, WalState};
-use crate::model::LogPosition;
+use rscaler_model::LogPosition;
 
 /// The Raft log and the vote, as consensus uses them. [`Wal`] is the implementation on a real disk. An implementation
 /// must keep the order of votes and appends, and may report a write as done only when it is on disk.

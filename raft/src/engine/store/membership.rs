@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::LogPosition;
+use rscaler_model::LogPosition;
 
 /// Raft's membership, in the format of the log, checkpoints and snapshots. It does not depend on openraft.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

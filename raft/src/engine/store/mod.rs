@@ -20,10 +20,8 @@ mod error;
 mod fatal;
 mod files;
 #[cfg(any(test, feature = "fuzz"))]
-#[path = "../../testing/fuzz/store.rs"]
 pub(crate) mod fuzz;
 #[cfg(test)]
-#[path = "../../testing/golden/store.rs"]
 pub(crate) mod golden;
 mod layers;
 mod log;

@@ -9,7 +9,6 @@
 //! ```
 
 use super::Error;
-use crate::codec;
 
 /// The maximum number of bytes of a value under one key.
 pub(super) const PART_BYTES_MAX: usize = 6 << 10;
@@ -74,8 +73,8 @@ pub(super) fn check_size(key: &[u8], value: &[u8]) -> Result<(), Error> {
     if key.len() > usize::from(u16::MAX) {
         return Err(Error::Refused("a row's key is too long".to_string()));
     }
-    if value.len() > codec::BYTES_MAX {
-        let (key, bytes, most) = (key.escape_ascii(), value.len(), codec::BYTES_MAX);
+    if value.len() > rscaler_codec::BYTES_MAX {
+        let (key, bytes, most) = (key.escape_ascii(), value.len(), rscaler_codec::BYTES_MAX);
         return Err(Error::Refused(format!("the row {key} has {bytes} bytes; at most {most} can be stored")));
     }
     Ok(())

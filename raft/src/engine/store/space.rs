@@ -95,7 +95,7 @@ impl SpaceWatch {
                 tracing::warn!(error = error.chain(), "could not determine the free disk space");
             }
             failing = !matches!(looked, Ok(Ok(_)));
-            crate::wakeups::next(Self::EVERY).await;
+            crate::engine::wakeups::next(Self::EVERY).await;
         }
     }
 }

@@ -5,15 +5,16 @@ use std::io::Read;
 
 use super::directory::{BlockCopy, SCHEMA};
 use super::{blocking, first_key, rows};
-use crate::backup::{self, Piece, Reader};
-use crate::codec::{self, FormatKind};
-use crate::model::{Fingerprint, Kind};
-use crate::peer::Error;
-use crate::secrets::Keyring;
-use crate::state::State;
-use crate::store::{
+use crate::engine::backup;
+use crate::engine::backup::{Piece, Reader};
+use crate::engine::store::{
     Applied, BlockKey, Blocks, Joiner, Manifest, NewBlock, Row, SectionKind, Store, read_infos, read_parts,
 };
+use crate::peer::Error;
+use rscaler_codec::FormatKind;
+use rscaler_model::secrets::Keyring;
+use rscaler_model::{Fingerprint, Kind};
+use rscaler_state::State;
 
 /// Whether a file that begins with these bytes is a backup of the first release.
 pub(in crate::peer) fn is_backup(beginning: &[u8]) -> bool {
@@ -46,7 +47,7 @@ fn read(source: impl Read, blocks: &Blocks) -> Result<(Vec<Row>, Applied), Error
     let broken = |why| Error::Backup(backup::Error::Broken(why));
     let (mut reader, _, manifest) = Reader::begin_with_schema(source, SCHEMA)?;
     let manifest: Manifest =
-        codec::decode(FormatKind::Snapshot, SCHEMA, &manifest).map_err(backup::Error::from)?;
+        rscaler_codec::decode(FormatKind::Snapshot, SCHEMA, &manifest).map_err(backup::Error::from)?;
     let (mut rows, mut joiner, mut infos) = (Vec::new(), Joiner::default(), BTreeMap::new());
     for (position, section) in manifest.offsets() {
         let bytes = match reader.next_part()? {

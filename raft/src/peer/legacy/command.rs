@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 
 use super::model::{Action, Settings, Spec};
-use crate::command::{CheckBatch, EndingResult, Expect, FilePut, SampleBatch};
-use crate::model::{
+use rscaler_command::{CheckBatch, EndingResult, Expect, FilePut, SampleBatch};
+use rscaler_model::{
     Actor, Capabilities, Kind, Name, OnFailure, OutputChunk, PeerId, PeerRole, RequestId, RunId, Scope,
     Target, TaskId, Timestamp,
 };

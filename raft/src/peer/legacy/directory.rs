@@ -13,15 +13,17 @@ use std::sync::Arc;
 use tracing::{info, warn};
 
 use super::command::Proposal;
-use crate::codec::{self, FormatKind};
-use crate::identity::{self, DataDir, Identity};
-use crate::model::{LogPosition, PeerId};
-use crate::peer::Error;
-use crate::store::volume::{System, Tree, Volume};
-use crate::store::wal::{Expected, Record, Wal, WalConfig};
-use crate::store::{
-    self, Applied, BlockInfo, Blocks, Fatal, Joiner, MembershipRecord, NewBlock, Part, Row, recover_dir,
+use crate::engine::identity;
+use crate::engine::identity::{DataDir, Identity};
+use crate::engine::store;
+use crate::engine::store::volume::{System, Tree, Volume};
+use crate::engine::store::wal::{Expected, Record, Wal, WalConfig};
+use crate::engine::store::{
+    Applied, BlockInfo, Blocks, Fatal, Joiner, MembershipRecord, NewBlock, Part, Row, recover_dir,
 };
+use crate::peer::Error;
+use rscaler_codec::FormatKind;
+use rscaler_model::{LogPosition, PeerId};
 
 /// The schema of everything in an envelope.
 pub(super) const SCHEMA: u16 = 1;
@@ -34,19 +36,21 @@ const PROGRESS_BYTES: u64 = 256 << 20;
 
 /// The identity of a directory of the first release. `None` for any other directory.
 pub(in crate::peer) fn identity(data: &DataDir) -> Result<Option<Identity>, Error> {
-    let Err(identity::Error::Format { path, source: codec::Error::UnknownSchema { found: SCHEMA, .. } }) =
-        data.identity()
+    let Err(identity::Error::Format {
+        path,
+        source: rscaler_codec::Error::UnknownSchema { found: SCHEMA, .. },
+    }) = data.identity()
     else {
         return Ok(None);
     };
     let bytes = std::fs::read(&path).map_err(|error| store::Error::io("reading the identity", error))?;
-    Ok(Some(codec::decode(FormatKind::Identity, SCHEMA, &bytes).map_err(store::Error::from)?))
+    Ok(Some(rscaler_codec::decode(FormatKind::Identity, SCHEMA, &bytes).map_err(store::Error::from)?))
 }
 
 /// The addresses of the peers that a new peer was told of. Its log may not have them yet.
 pub(super) fn neighbours(dir: &Path) -> Vec<(PeerId, String)> {
     let bytes = std::fs::read(dir.join("neighbours")).unwrap_or_default();
-    codec::decode(FormatKind::Identity, SCHEMA, &bytes).unwrap_or_default()
+    rscaler_codec::decode(FormatKind::Identity, SCHEMA, &bytes).unwrap_or_default()
 }
 
 pub(super) struct Original {
@@ -76,7 +80,9 @@ impl Original {
         };
         let (rows, blocks) = (tree("state", "rows")?, tree("blocks", "blocks")?);
         let (generation, parts, applied): (u32, u64, Applied) = match rows.get(RECORD_KEY)? {
-            Some(record) => codec::decode(FormatKind::Checkpoint, SCHEMA, &record).map_err(damaged)?,
+            Some(record) => {
+                rscaler_codec::decode(FormatKind::Checkpoint, SCHEMA, &record).map_err(damaged)?
+            }
             None => (1, 0, Applied::default()),
         };
         if applied.next_index() < wal.state().first_index() {
@@ -162,11 +168,12 @@ impl Original {
                     Record::Normal(bytes) => {
                         apply(
                             position.index,
-                            codec::decode(FormatKind::Proposal, SCHEMA, &bytes).map_err(damaged)?,
+                            rscaler_codec::decode(FormatKind::Proposal, SCHEMA, &bytes).map_err(damaged)?,
                         )?;
                     }
                     Record::Membership(bytes) => {
-                        membership = codec::decode(FormatKind::Log, SCHEMA, &bytes).map_err(damaged)?;
+                        membership =
+                            rscaler_codec::decode(FormatKind::Log, SCHEMA, &bytes).map_err(damaged)?;
                     }
                 }
             }

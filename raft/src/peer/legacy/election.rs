@@ -22,20 +22,22 @@ use tracing::{info, warn};
 
 use super::blocking;
 use super::keys::Keys;
-use crate::codec::{self, FormatKind};
-use crate::consensus::{ReceiveError, Snapshots};
-use crate::durable;
-use crate::identity::Identity;
-use crate::model::{LogPosition, PeerId};
-use crate::network::client::{CallError, Dialer, Lane, Link};
-use crate::network::frame::{GROUP, Kind};
-use crate::network::known_peers::{self, KnownPeers};
-use crate::network::message::{Failure, FailureCode, Join, Joined, Request};
-use crate::network::server::{Incoming, Server, Service};
-use crate::network::tls::Tls;
+use crate::engine::consensus::{ReceiveError, Snapshots};
+use crate::engine::identity::Identity;
+use crate::engine::network::client::{CallError, Dialer, Lane, Link};
+use crate::engine::network::frame::{GROUP, Kind};
+use crate::engine::network::known_peers;
+use crate::engine::network::known_peers::KnownPeers;
+use crate::engine::network::message::{Failure, FailureCode, Join, Joined, Request};
+use crate::engine::network::server::{Incoming, Server, Service};
+use crate::engine::network::tls::Tls;
+use crate::engine::store;
+use crate::engine::store::{MembershipRecord, Store};
 use crate::peer::{Error, PeerSetup};
-use crate::secrets;
-use crate::store::{self, MembershipRecord, Store};
+use rscaler_codec::FormatKind;
+use rscaler_model::secrets;
+use rscaler_model::{LogPosition, PeerId};
+use rscaler_util::durable;
 
 /// The file with this peer's [`Ballot`], once it supports another peer.
 pub(super) const BALLOT_FILE: &str = "conversion.ballot";
@@ -244,9 +246,10 @@ impl Election<'_> {
     /// The ballot of an earlier attempt. It is void if the earlier release has run since.
     fn saved_ballot(&self) -> Result<Ballot, Error> {
         let saved: Option<Ballot> = match std::fs::read(self.setup.data.path().join(BALLOT_FILE)) {
-            Ok(bytes) => {
-                Some(codec::decode(FormatKind::Identity, BALLOT_SCHEMA, &bytes).map_err(store::Error::from)?)
-            }
+            Ok(bytes) => Some(
+                rscaler_codec::decode(FormatKind::Identity, BALLOT_SCHEMA, &bytes)
+                    .map_err(store::Error::from)?,
+            ),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => None,
             Err(error) => return Err(store::Error::io("reading the ballot of the conversion", error).into()),
         };
@@ -257,8 +260,8 @@ impl Election<'_> {
 
     async fn save_ballot(&self, ballot: Ballot) -> Result<(), Error> {
         let path = self.setup.data.path().join(BALLOT_FILE);
-        let bytes =
-            codec::encode(FormatKind::Identity, BALLOT_SCHEMA, &ballot).map_err(store::Error::from)?;
+        let bytes = rscaler_codec::encode(FormatKind::Identity, BALLOT_SCHEMA, &ballot)
+            .map_err(store::Error::from)?;
         let failed = |error| store::Error::io("saving the ballot of the conversion", error).into();
         blocking(move || durable::write(&path, &bytes).map_err(failed)).await
     }

@@ -10,12 +10,12 @@ use std::path::Path;
 
 use ring::hmac;
 
-use crate::codec::{self, FormatKind};
-use crate::identity;
-use crate::model::{Fingerprint, PeerId};
-use crate::network::certificate;
+use crate::engine::identity;
+use crate::engine::network::certificate;
 use crate::peer::Error;
-use crate::secrets::{Keyring, SecretBytes};
+use rscaler_codec::FormatKind;
+use rscaler_model::secrets::{Keyring, SecretBytes};
+use rscaler_model::{Fingerprint, PeerId};
 
 /// The keyring has kept its schema, although it has lost its last field.
 const KEYRING_SCHEMA: u16 = 1;
@@ -43,16 +43,16 @@ impl Keys {
         Ok(Keys::decode(&bytes).map_err(|source| identity::Error::Format { path, source })?)
     }
 
-    fn decode(bytes: &[u8]) -> Result<Keys, codec::Error> {
+    fn decode(bytes: &[u8]) -> Result<Keys, rscaler_codec::Error> {
         let (current, keys, authority): (u32, BTreeMap<u32, SecretBytes>, SecretBytes) =
-            codec::decode(FormatKind::Identity, KEYRING_SCHEMA, bytes)?;
+            rscaler_codec::decode(FormatKind::Identity, KEYRING_SCHEMA, bytes)?;
         let keyring =
-            Keyring::decode(&codec::encode(FormatKind::Identity, KEYRING_SCHEMA, &(current, keys))?)?;
+            Keyring::decode(&rscaler_codec::encode(FormatKind::Identity, KEYRING_SCHEMA, &(current, keys))?)?;
         Ok(Keys { keyring, authority })
     }
 
     #[cfg(test)]
-    pub(super) fn generate() -> Result<Keys, crate::secrets::Error> {
+    pub(super) fn generate() -> Result<Keys, rscaler_model::secrets::Error> {
         Ok(Keys { keyring: Keyring::generate()?, authority: SecretBytes::new(vec![7; 32]) })
     }
 

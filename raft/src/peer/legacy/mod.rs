@@ -39,12 +39,12 @@ use self::election::{Election, Rank, Won};
 pub(super) use self::keys::read_keyring;
 use super::start::open_store;
 use super::{Error, PeerSetup};
-use crate::identity::{DataDir, Identity};
-use crate::model::LogPosition;
-use crate::secrets::Keyring;
-use crate::state::State;
-use crate::store::wal::{Expected, Wal};
-use crate::store::{Applied, Changes, Fatal, MembershipRecord, Opened, Store, StoredMembership};
+use crate::engine::identity::{DataDir, Identity};
+use crate::engine::store::wal::{Expected, Wal};
+use crate::engine::store::{Applied, Changes, Fatal, MembershipRecord, Opened, Store, StoredMembership};
+use rscaler_model::LogPosition;
+use rscaler_model::secrets::Keyring;
+use rscaler_state::State;
 
 /// Converts the data directory if it is one of the first release, together with the other peers.
 pub(super) fn convert(setup: &PeerSetup) -> BoxFuture<'_, Result<(), Error>> {

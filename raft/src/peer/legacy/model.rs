@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
-use crate::model::{
+use rscaler_model::{
     ActionKind, Actor, Aggregate, Attempt, CheckOutput, Condition, Counter, Elapsed, EventId, EventKind,
     Evidence, Executor, FailureKind, File, HostKeyPolicy, JvmTransport, MaintenanceWindow, Matching, Name,
     NoData, OnExecutorLoss, OnFailure, OutputTotals, PeerRole, Per, Retry, Role, RunId, RunState, Scope,

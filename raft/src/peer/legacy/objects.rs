@@ -8,12 +8,13 @@ use std::time::Duration;
 use tracing::warn;
 
 use super::model as old;
-use crate::model::{
+use rscaler_model::secrets;
+use rscaler_model::secrets::{Keyring, Purpose, sha256};
+use rscaler_model::{
     Action, Cluster, Credential, File, JvmProfile, Kind, Name, Node, Notify, PasswordHash, Per, Sealed,
     Settings, Spec, Spread, SshProfile, Step, StepOptions, Token, TokenHash, Trigger, User, Value,
 };
-use crate::secrets::{self, Keyring, Purpose, sha256};
-use crate::state::State;
+use rscaler_state::State;
 
 /// The label by which a login or a browser's session tells whether its password or token is still the same.
 const MARK_LABEL: &str = "rscaler/password";

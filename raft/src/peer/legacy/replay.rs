@@ -16,18 +16,19 @@ use super::command as old;
 use super::keys::Keys;
 use super::model::JoinToken;
 use super::objects::{Converter, files_of, profiles};
-use crate::command::{
+use crate::peer::Error;
+use rscaler_command::{
     Change, CheckBatch, Command, Ending, FieldError, Outcome, Progress, Proposal, RejectionKind, Reply,
     RetryRun, RowSeries, SampleBatch, SampleRow, SampleSource, StartRun, StartStep, TaskReport, What,
 };
-use crate::decide::spread::{self, Group};
-use crate::level;
-use crate::model::{
+use rscaler_decide::spread;
+use rscaler_decide::spread::Group;
+use rscaler_model::level;
+use rscaler_model::{
     ActionKind, Actor, Arguments, Assignment, Capabilities, Credential, Elapsed, Kind, Name, PeerId,
     RequestId, Spec, Target,
 };
-use crate::peer::Error;
-use crate::state::State;
+use rscaler_state::State;
 
 const JOIN_TOKEN_TTL_MAX: Duration = Duration::from_secs(3600);
 /// How long the first release answered a repeated request of a peer, and one that a client had named.
@@ -367,8 +368,8 @@ mod tests {
 
     use super::super::model;
     use super::*;
-    use crate::command::{Expect, FilePut};
-    use crate::model::{File, HostKeyPolicy, Value};
+    use rscaler_command::{Expect, FilePut};
+    use rscaler_model::{File, HostKeyPolicy, Value};
 
     fn name(text: &str) -> Name {
         Name::new(text).unwrap()

@@ -9,19 +9,20 @@ use serde::de::DeserializeOwned;
 use super::model as old;
 use super::objects::Converter;
 use super::replay::{Ledger, Replay, without_room};
-use crate::codec::{self, decode_plain};
-use crate::consensus::read_state;
-use crate::level;
-use crate::model::{
+use crate::engine::consensus::read_state;
+use crate::engine::store;
+use crate::engine::store::{Applied, Changes, Row, Store};
+use crate::peer::Error;
+use rscaler_codec::decode_plain;
+use rscaler_model::level;
+use rscaler_model::secrets::Keyring;
+use rscaler_model::{
     Action, Arguments, Cause, CheckStatus, Event, Fingerprint, HostPath, Link, Meta, Name, Object, Peer,
     PeerId, Phase, PlanId, RecordedKeys, RequestId, Run, RunStep, Session, StepTasks, SubjectState, Task,
     Watched, When,
 };
-use crate::peer::Error;
-use crate::secrets::Keyring;
-use crate::series::{Drain, RowChange};
-use crate::state::{ImportedGlobals, State, plan_row};
-use crate::store::{self, Applied, Changes, Row, Store};
+use rscaler_series::{Drain, RowChange};
+use rscaler_state::{ImportedGlobals, State, plan_row};
 
 /// How many bytes of rows are stored at a time.
 const BATCH_BYTES: usize = 16 << 20;
@@ -47,7 +48,7 @@ impl Tables {
 }
 
 fn row(table: u8, key: &[u8], value: &impl Serialize) -> Row {
-    ([&[table], key].concat(), codec::encode_plain(value))
+    ([&[table], key].concat(), rscaler_codec::encode_plain(value))
 }
 
 fn damaged(detail: impl Into<String>) -> Error {
@@ -76,7 +77,7 @@ pub(super) fn convert(
             ledger.assignments.insert(name(rest)?, decode_plain(&value).map_err(store::Error::from)?);
         }
         if *table == b'Q' {
-            let expires = codec::decode_first(&value).map_err(store::Error::from)?;
+            let expires = rscaler_codec::decode_first(&value).map_err(store::Error::from)?;
             ledger.requests.insert(RequestId(u128::from_be_bytes(fixed(rest)?)), expires);
         } else if UNCHANGED.contains(table) {
             rows.push((key, value));

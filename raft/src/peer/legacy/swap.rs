@@ -8,9 +8,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::election::BALLOT_FILE;
-use crate::durable;
-use crate::identity;
+use crate::engine::identity;
 use crate::peer::Error;
+use rscaler_util::durable;
 
 const DIRS: [&str; 6] = ["log", "state", "layers", "blocks", "snapshots", "incoming"];
 /// `tls` is not replaced as a whole, because people keep certificates of their own there.

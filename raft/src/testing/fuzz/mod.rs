@@ -10,28 +10,25 @@
 mod seeds;
 
 use std::io::Cursor;
-use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use serde::Serialize;
-use serde::de::DeserializeOwned;
-
-use crate::backup::{self, Piece};
-use crate::codec::{self, FormatKind};
-use crate::command::{Outcome, Proposal};
-use crate::consensus::fuzz as consensus;
-use crate::identity::Identity;
-use crate::model::{Neighbour, SeriesKey};
-use crate::network::certificate::PeerCertificate;
-use crate::network::frame::{self, Bounds};
-use crate::network::join::JoinToken;
-use crate::secrets::Keyring;
-use crate::series::fuzz as series;
-use crate::state::fuzz as state;
-use crate::store::fuzz as store;
-
-/// The name of a fuzz target and its function.
-pub type Target = (&'static str, fn(&[u8]));
+use crate::engine::backup;
+use crate::engine::backup::Piece;
+use crate::engine::consensus::testing::fuzz as consensus;
+use crate::engine::identity::Identity;
+use crate::engine::network::certificate::PeerCertificate;
+use crate::engine::network::frame;
+use crate::engine::network::frame::Bounds;
+use crate::engine::store::fuzz as store;
+use rscaler_codec::FormatKind;
+pub use rscaler_codec::fuzz::{Target, replay};
+use rscaler_codec::fuzz::{parts, stable};
+use rscaler_command::{Outcome, Proposal};
+use rscaler_model::secrets::Keyring;
+use rscaler_model::secrets::join_token::JoinToken;
+use rscaler_model::{Neighbour, SeriesKey};
+use rscaler_series::fuzz as series;
+use rscaler_state::fuzz as state;
 
 /// All fuzz targets of this package.
 pub const TARGETS: &[Target] = &[
@@ -57,45 +54,6 @@ pub fn run(name: &str, data: &[u8]) {
     target.expect("fuzzers name targets that there are").1(data);
 }
 
-/// The directory with the seeds and the inputs that failed before. It has a subdirectory for each target.
-fn seeds() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/fuzz/seeds")
-}
-
-/// Runs `targets` with all their seeds. For the normal tests of each package.
-pub fn replay(targets: &[Target]) {
-    for (name, target) in targets {
-        let files: Vec<_> = std::fs::read_dir(seeds().join(name)).unwrap().collect();
-        assert!(!files.is_empty(), "{name} has seeds");
-        for file in files {
-            let path = file.unwrap().path();
-            println!("{}", path.display());
-            target(&std::fs::read(path).unwrap());
-        }
-    }
-}
-
-/// Decodes `body`, and checks that the value survives encoding and decoding. Compares the encoded bytes, because not every
-/// type can be compared.
-pub(crate) fn stable<T: Serialize + DeserializeOwned>(body: &[u8]) -> Option<T> {
-    let value: T = codec::decode_plain(body).ok()?;
-    let bytes = codec::encode_plain(&value);
-    let again: T = codec::decode_plain(&bytes).unwrap();
-    assert_eq!(bytes, codec::encode_plain(&again));
-    Some(value)
-}
-
-/// Splits `data` into parts. Each part follows its length in two bytes; the last one may be shorter than its length says.
-pub(crate) fn parts(mut data: &[u8]) -> impl Iterator<Item = &[u8]> {
-    std::iter::from_fn(move || {
-        let (len, rest) = data.split_first_chunk()?;
-        let len = usize::from(u16::from_le_bytes(*len)).min(rest.len());
-        let (part, rest) = rest.split_at(len);
-        data = rest;
-        Some(part)
-    })
-}
-
 fn frames(data: &[u8]) {
     thread_local! {
         static RUNTIME: tokio::runtime::Runtime =
@@ -118,7 +76,7 @@ fn frames(data: &[u8]) {
 }
 
 fn proposals(data: &[u8]) {
-    let _ = codec::decode::<Proposal>(FormatKind::Proposal, 1, data);
+    let _ = rscaler_codec::decode::<Proposal>(FormatKind::Proposal, 1, data);
     stable::<Proposal>(data);
     stable::<Outcome>(data);
 }
@@ -134,7 +92,7 @@ fn backups(data: &[u8]) {
     let mut whole = Vec::new();
     for part in parts(data) {
         stable::<Piece>(part);
-        let sealed = codec::seal(FormatKind::Backup, 1, part).unwrap();
+        let sealed = rscaler_codec::seal(FormatKind::Backup, 1, part).unwrap();
         whole.extend_from_slice(&u32::try_from(sealed.len()).unwrap().to_le_bytes());
         whole.extend_from_slice(&sealed);
     }
@@ -145,11 +103,11 @@ fn own_files(data: &[u8]) {
     stable::<Identity>(data);
     stable::<Vec<Neighbour>>(data);
     stable::<SeriesKey>(data);
-    let sealed = codec::seal(FormatKind::Identity, 1, data).unwrap();
+    let sealed = rscaler_codec::seal(FormatKind::Identity, 1, data).unwrap();
     if let Ok(keyring) = Keyring::decode(&sealed) {
         assert!(Keyring::decode(&keyring.encode().unwrap()).unwrap() == keyring);
     }
-    crate::identity::fuzz_pem(data);
+    crate::engine::identity::fuzz_pem(data);
 }
 
 fn certificates(data: &[u8]) {
@@ -169,7 +127,7 @@ mod tests {
     fn what_fuzzers_begin_with_and_what_they_found_harms_nobody() {
         if std::env::var_os("UPDATE_SEEDS").is_some() {
             for (target, name, bytes) in super::seeds::all() {
-                let path = seeds().join(target);
+                let path = rscaler_codec::fuzz::seeds().join(target);
                 std::fs::create_dir_all(&path).unwrap();
                 std::fs::write(path.join(name), bytes).unwrap();
             }

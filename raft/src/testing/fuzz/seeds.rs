@@ -1,25 +1,26 @@
 //! Seeds for the fuzzers: small, realistic inputs. With `UPDATE_SEEDS=1`, a test writes them to `tests/fuzz/seeds`.
 #![allow(clippy::unwrap_used)]
 
-use crate::backup::Piece;
-use crate::codec::{self, encode_plain};
-use crate::command::{Command, EndingResult, Progress, Proposal, Reply, StartStep, What};
-use crate::consensus::fuzz as consensus;
-use crate::identity::{ControlPlaneId, Identity, Origin};
-use crate::model::*;
-use crate::network::certificate;
-use crate::network::frame::{self, Frame, Kind as FrameKind};
-use crate::network::join::JoinToken;
-use crate::secrets::Keyring;
-use crate::series::fuzz as series;
-use crate::state::fuzz::settled;
-use crate::state::testing::{Driver, name};
-use crate::store::{Applied, Manifest, Section, SectionKind};
+use crate::engine::backup::Piece;
+use crate::engine::consensus::testing::fuzz as consensus;
+use crate::engine::identity::{ControlPlaneId, Identity, Origin};
+use crate::engine::network::certificate;
+use crate::engine::network::frame;
+use crate::engine::network::frame::{Frame, Kind as FrameKind};
+use crate::engine::store::{Applied, Manifest, Section, SectionKind};
+use rscaler_codec::encode_plain;
+use rscaler_command::{Command, EndingResult, Progress, Proposal, Reply, StartStep, What};
+use rscaler_model::secrets::Keyring;
+use rscaler_model::secrets::join_token::JoinToken;
+use rscaler_model::*;
+use rscaler_series::fuzz as series;
+use rscaler_state::fuzz::settled;
+use rscaler_state::testing::{Driver, name};
 
 /// A seed: target, file name, bytes.
 type Seed = (&'static str, String, Vec<u8>);
 
-/// Joins parts in the format that [`crate::fuzz::parts`] splits.
+/// Joins parts in the format that [`rscaler_codec::fuzz::parts`] splits.
 pub(crate) fn joined(parts: impl IntoIterator<Item = Vec<u8>>) -> Vec<u8> {
     let with_length = |part: Vec<u8>| [&u16::try_from(part.len()).unwrap().to_le_bytes()[..], &part].concat();
     parts.into_iter().flat_map(with_length).collect()
@@ -50,7 +51,7 @@ fn lived() -> (Driver, usize) {
         driver.report(task, Progress::Started);
         let chunks = vec![OutputChunk { attempt: 1, stream: Stream::Stdout, bytes: (*b"hello\n").into() }];
         driver.report(task, Progress::Output { chunks, missed_bytes: 3 });
-        driver.report(task, crate::state::testing::finished(EndingResult::Succeeded));
+        driver.report(task, rscaler_state::testing::finished(EndingResult::Succeeded));
     }
     let path = driver.state.host_path(&name("web01")).unwrap();
     driver
@@ -131,7 +132,7 @@ fn of_files(seeds: &mut Vec<Seed>) {
     let neighbours = vec![neighbour];
     seeds.push(("own_files", "neighbours".to_string(), encode_plain(&neighbours)));
     let keyring = Keyring::generate().unwrap().encode().unwrap();
-    seeds.push(("own_files", "keyring".to_string(), keyring[codec::HEADER_BYTES..].to_vec()));
+    seeds.push(("own_files", "keyring".to_string(), keyring[rscaler_codec::HEADER_BYTES..].to_vec()));
     let pem = "-----BEGIN PRIVATE KEY-----\nAAECAw==\n-----END PRIVATE KEY-----\n";
     seeds.push(("own_files", "pem".to_string(), pem.into()));
 

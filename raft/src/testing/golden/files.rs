@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::{Entry, entries, entry, raw, variants};
-use crate::backup::Piece;
-use crate::codec::{self, FormatKind};
-use crate::identity::{ControlPlaneId, IDENTITY_SCHEMA, Identity, Origin};
-use crate::model::{LogPosition, PeerId};
-use crate::secrets::Keyring;
-use crate::store::{Applied, Manifest, MembershipRecord, Section, SectionKind, StoredMembership};
+use crate::engine::backup::Piece;
+use crate::engine::identity::{ControlPlaneId, IDENTITY_SCHEMA, Identity, Origin};
+use crate::engine::store::{Applied, Manifest, MembershipRecord, Section, SectionKind, StoredMembership};
+use rscaler_codec::FormatKind;
+use rscaler_codec::golden::{Entry, entries, entry, raw, variants};
+use rscaler_model::secrets::Keyring;
+use rscaler_model::{LogPosition, PeerId};
 
 variants!(origins: Origin {
     Origin::Bootstrap => Origin::Bootstrap,
@@ -66,9 +66,9 @@ fn sealed<T: serde::Serialize + serde::de::DeserializeOwned>(
     schema: u16,
     value: &T,
 ) -> Entry {
-    raw(name, codec::encode(kind, schema, value).unwrap(), move |bytes| {
-        let read: T = codec::decode(kind, schema, bytes).map_err(|error| error.to_string())?;
-        Ok(codec::encode(kind, schema, &read).unwrap())
+    raw(name, rscaler_codec::encode(kind, schema, value).unwrap(), move |bytes| {
+        let read: T = rscaler_codec::decode(kind, schema, bytes).map_err(|error| error.to_string())?;
+        Ok(rscaler_codec::encode(kind, schema, &read).unwrap())
     })
 }
 
@@ -82,9 +82,9 @@ pub(super) fn family() -> Vec<Entry> {
     let mut all: Vec<Entry> = format_kinds()
         .into_iter()
         .map(|kind| {
-            raw(format!("envelope-{kind:?}"), codec::seal(kind, 1, &[0xaa]).unwrap(), move |bytes| {
-                let body = codec::open(kind, 1, bytes).map_err(|error| error.to_string())?;
-                Ok(codec::seal(kind, 1, body).unwrap())
+            raw(format!("envelope-{kind:?}"), rscaler_codec::seal(kind, 1, &[0xaa]).unwrap(), move |bytes| {
+                let body = rscaler_codec::open(kind, 1, bytes).map_err(|error| error.to_string())?;
+                Ok(rscaler_codec::seal(kind, 1, body).unwrap())
             })
         })
         .collect();
@@ -103,7 +103,6 @@ pub(super) fn family() -> Vec<Entry> {
         let read = Keyring::decode(bytes).map_err(|error| error.to_string())?;
         Ok(read.encode().unwrap().to_vec())
     }));
-    all.extend(crate::store::golden::family(&applied()));
-    all.extend(crate::series::golden::family());
+    all.extend(crate::engine::store::golden::family(&applied()));
     all
 }

@@ -1,13 +1,14 @@
-//! Messages between peers. Those of Raft itself are in `consensus::golden`.
+//! Messages between peers. Those of Raft itself are in `consensus::testing::golden`.
 
-use super::{Entry, entries, entry, raw, variants};
-use crate::identity::ControlPlaneId;
-use crate::model::{Fingerprint, LogPosition, Neighbour, PeerId};
-use crate::network::frame::{self, Frame, Kind};
-use crate::network::message::{
+use crate::engine::identity::ControlPlaneId;
+use crate::engine::network::frame;
+use crate::engine::network::frame::{Frame, Kind};
+use crate::engine::network::message::{
     AskKeys, AskPeers, Challenge, Failure, FailureCode, Hello, Join, Joined, Ping, Pong, Welcome,
 };
-use crate::secrets::SecretBytes;
+use rscaler_codec::golden::{Entry, entries, entry, raw, variants};
+use rscaler_model::secrets::SecretBytes;
+use rscaler_model::{Fingerprint, LogPosition, Neighbour, PeerId};
 
 variants!(failure_codes: FailureCode {
     FailureCode::Unavailable => FailureCode::Unavailable,
@@ -115,6 +116,6 @@ pub(super) fn family() -> Vec<Entry> {
         let name = format!("frame-{kind:?}");
         all.push(raw(name, written(&Frame::answer(0x0102_0304_0506_0708, kind, 9, vec![0xaa, 0xbb])), read));
     }
-    all.extend(crate::consensus::golden::family());
+    all.extend(crate::engine::consensus::testing::golden::family());
     all
 }

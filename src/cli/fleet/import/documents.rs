@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rscaler_api::types::{Document, Fields, Kind, Name, read_document};
-use rscaler_raft::model::{Credential, ValidationErrors};
+use rscaler_model::{Credential, ValidationErrors};
+use rscaler_types::{Document, Fields, Kind, Name, read_document};
 use serde_json::{Value, json};
 
-use crate::cli::failure::{Done, field_of};
-use crate::cli::objects::kind;
-use crate::cli::output::{self, Format};
+use crate::failure::{Done, field_of};
+use crate::objects::kind;
+use crate::output;
+use crate::output::Format;
 
 /// The headings of a report that depend on the tool.
 pub(super) struct Titles {
@@ -156,7 +157,7 @@ fn told<'a>(errors: impl Iterator<Item = (&'a str, &'a str)>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use rscaler_api::types::{Cluster, JvmProfile, Node};
+    use rscaler_types::{Cluster, JvmProfile, Node};
 
     use super::*;
 

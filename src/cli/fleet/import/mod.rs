@@ -8,12 +8,12 @@ mod pyscaler;
 
 use clap::Subcommand;
 
-use crate::cli::failure::Done;
-use crate::cli::output::Format;
+use crate::failure::Done;
+use crate::output::Format;
 
 /// The tools whose configuration can be imported.
 #[derive(Subcommand, Debug)]
-pub(crate) enum ImportCommand {
+pub enum ImportCommand {
     /// Print the hosts of OpenSSH's configuration as documents for `rscaler apply`, and on standard error what was left out
     SshConfig(hosts::SshConfigArgs),
     /// Print the hosts of an Ansible inventory as documents for `rscaler apply`, and on standard error what was left out

@@ -2,10 +2,10 @@
 
 use std::fmt::Write as _;
 
-use rscaler_api::types::Mbean;
+use rscaler_types::Mbean;
 use serde_json::Value;
 
-use crate::cli::output::{Column, cell};
+use crate::output::{Column, cell};
 
 const VALUE_CHARS_MAX: usize = 80;
 const DEPTH_MAX: usize = 6;

@@ -1,10 +1,10 @@
 //! A new counter for an attribute that a JVM has.
 
-use rscaler_api::types::Mbean;
+use rscaler_types::Mbean;
 use serde_json::Value;
 
 use super::browsed::leaves;
-use crate::cli::failure::{Done, Failure};
+use crate::failure::{Done, Failure};
 
 /// Checks that a counter of this attribute and key could read values from the MBeans that were found.
 pub(super) fn check(found: &[Mbean], mbean: &str, attribute: &str, key: Option<&str>) -> Done {
@@ -65,7 +65,7 @@ pub(super) fn name(mbean: &str, attribute: &str, key: Option<&str>) -> String {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::cli::fleet::jmx::browsed::tests::mbean;
+    use crate::fleet::jmx::browsed::tests::mbean;
 
     #[test]
     fn names_of_counters_are_made_of_what_they_read() {

@@ -5,21 +5,21 @@ mod counter;
 mod starter;
 
 use clap::Subcommand;
-use rscaler_api::client::{Client, Error};
-use rscaler_api::types::{Kind, Mbean, Span};
+use rscaler_client::{Client, Error};
+use rscaler_types::{Kind, Mbean, Span};
 use serde_json::json;
 
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output;
-use crate::cli::output::{Format, field};
-use crate::cli::values;
+use crate::failure::{Done, Failure};
+use crate::output;
+use crate::output::{Format, field};
+use crate::values;
 
 /// The most MBeans that are shown.
 const MBEANS_MAX: usize = 5000;
 
 /// What can be done with JVMs.
 #[derive(Subcommand, Debug)]
-pub(crate) enum JmxCommand {
+pub enum JmxCommand {
     /// Show MBeans of a JVM with their attributes, present values and operations
     Browse {
         /// The node and its JVM, such as web01/tomcat
@@ -77,7 +77,7 @@ pub(crate) enum JmxCommand {
 
 /// A JVM of a node.
 #[derive(Clone, Debug)]
-pub(crate) struct Place {
+pub struct Place {
     node: String,
     jvm: String,
 }

@@ -1,6 +1,6 @@
 //! The documents of counters that are useful for most JVMs.
 
-use rscaler_api::types::Span;
+use rscaler_types::Span;
 
 const JVM: &str = include_str!("starter-jvm.yaml");
 const TOMCAT: &str = include_str!("starter-tomcat.yaml");
@@ -28,8 +28,8 @@ mod tests {
         let mut count = 0;
         for document in serde_norway::Deserializer::from_str(&text) {
             let value = Value::deserialize(document).unwrap();
-            let draft = rscaler_api::types::read_document::<rscaler_api::types::Counter>(value).unwrap();
-            rscaler_raft::model::Counter::try_from(draft.spec).unwrap();
+            let draft = rscaler_types::read_document::<rscaler_types::Counter>(value).unwrap();
+            rscaler_model::Counter::try_from(draft.spec).unwrap();
             count += 1;
         }
         assert_eq!(count, 18);

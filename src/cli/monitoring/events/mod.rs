@@ -7,21 +7,21 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use futures::StreamExt;
-use rscaler_api::client::{Client, EventFilter};
-use rscaler_api::types::{Event, Expiry, Kind};
+use rscaler_client::{Client, EventFilter};
+use rscaler_types::{Event, Expiry, Kind};
 use serde_json::Value;
 
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output;
-use crate::cli::output::{Column, Format, cell, moment};
-use crate::cli::values;
+use crate::failure::{Done, Failure};
+use crate::output;
+use crate::output::{Column, Format, cell, moment};
+use crate::values;
 
 /// How much of a changed value a table shows.
 const VALUE_CHARS_MAX: usize = 60;
 
 #[derive(Args, Debug)]
 #[command(args_conflicts_with_subcommands = true)]
-pub(crate) struct EventsArgs {
+pub struct EventsArgs {
     #[command(subcommand)]
     command: Option<EventsCommand>,
     #[command(flatten)]
@@ -151,7 +151,7 @@ pub(crate) async fn events(
             let list = async |client: &Client| {
                 output::items(format, &client.events(&filter, args.limit).await?, columns)
             };
-            crate::cli::shown(&connect()?, list).await
+            crate::commands::shown(&connect()?, list).await
         }
     };
     // The error names the parameters of the API.

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 
-use rscaler_api::client::{Client, EventFilter};
-use rscaler_api::types::{AuditLink, Event};
+use rscaler_client::{Client, EventFilter};
+use rscaler_types::{AuditLink, Event};
 use serde_json::{Value, json};
 
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output;
+use crate::failure::{Done, Failure};
+use crate::output;
 
 /// The most findings that are printed.
 const SHOWN_MAX: usize = 50;

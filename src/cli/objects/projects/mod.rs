@@ -6,21 +6,21 @@ mod push;
 use std::io::Write;
 
 use clap::Subcommand;
-use rscaler_api::client::{Client, ITEMS_MAX};
-use rscaler_api::types::{Kind, Name, ProjectFile, ProjectState, ProjectVersion};
+use rscaler_client::{Client, ITEMS_MAX};
+use rscaler_types::{Kind, Name, ProjectFile, ProjectState, ProjectVersion};
 
-use crate::cli::failure::Done;
-use crate::cli::output;
-use crate::cli::output::{Column, Format, ago, cell};
-use crate::cli::runs::run;
-use crate::cli::{complete, values};
+use crate::failure::Done;
+use crate::output;
+use crate::output::{Column, Format, ago, cell};
+use crate::runs::run;
+use crate::{complete, values};
 
 /// How many digits of a commit's hash are shown in tables.
 const HASH_SHOWN: usize = 12;
 
 /// What can be done with projects.
 #[derive(Subcommand, Debug)]
-pub(crate) enum ProjectsCommand {
+pub enum ProjectsCommand {
     /// List the projects with their newest versions
     List,
     /// Upload a directory as a new version, without what git ignores
@@ -57,7 +57,7 @@ pub(crate) enum ProjectsCommand {
 }
 
 #[derive(clap::Args, Debug)]
-pub(crate) struct Which {
+pub struct Which {
     /// The name of the project
     #[arg(value_parser = values::name, add = complete::names(Kind::Project))]
     project: Name,

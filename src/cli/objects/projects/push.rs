@@ -6,17 +6,18 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use futures::{StreamExt, stream};
-use rscaler_api::client::Client;
-use rscaler_api::project_archive::{self, Entry, EntryKind};
-use rscaler_api::types::{Kind, Name, ProjectPush};
-use rscaler_raft::model::Piece;
+use rscaler_archive::{Entry, EntryKind};
+use rscaler_client::Client;
+use rscaler_model::Piece;
+use rscaler_types::{Kind, Name, ProjectPush};
 
 use super::ignored::Ignored;
 use super::size;
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output::{self, Format};
-use crate::cli::{complete, values};
-use crate::pack;
+use crate::failure::{Done, Failure};
+use crate::output;
+use crate::output::Format;
+use crate::{complete, values};
+use rscaler_archive::pack;
 
 /// How many pieces are on their way at the same time.
 const AT_ONCE: usize = 4;
@@ -26,7 +27,7 @@ const ROUNDS_MAX: usize = 4;
 const NAMED_MAX: usize = 10;
 
 #[derive(clap::Args, Debug)]
-pub(crate) struct PushArgs {
+pub struct PushArgs {
     /// The name of the project. It is created if it does not exist
     #[arg(value_parser = values::name, add = complete::names(Kind::Project))]
     project: Name,
@@ -52,7 +53,7 @@ pub(super) async fn push(client: &Client, format: Format, args: PushArgs) -> Don
     let failed =
         |error: io::Error| Failure::Failed(format!("{} can't be pushed: {error}", directory.display()));
     let entries = chosen(&args).map_err(failed)?;
-    let (files, bytes) = project_archive::totals(&entries);
+    let (files, bytes) = rscaler_archive::totals(&entries);
     if files == 0 {
         return Err(failed(io::Error::other("it has no files, or git ignores all of them")));
     }
@@ -113,7 +114,7 @@ fn chosen(args: &PushArgs) -> io::Result<Vec<Entry>> {
         eprintln!("left out .git. If a script calls git in its directory, add --with-git");
     }
     if let Some(Entry { path, kind: EntryKind::Link(target), .. }) =
-        project_archive::links_to_outside(&entries).first()
+        rscaler_archive::links_to_outside(&entries).first()
     {
         let why = if target.is_absolute() { "an absolute path" } else { "outside of it" };
         return Err(io::Error::other(format!(

@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 
 use super::Home;
 use crate::first_path::nodes;
-use crate::hosts::Host;
-use crate::plane::Plane;
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::Plane;
 
 const INI: &str = r#"
 ; Hosts before the first section are in no group.

@@ -1,7 +1,7 @@
 //! RMI and Jolokia give the same value for the same attribute, whatever is read beside it.
 
 use super::*;
-use crate::jvms::{Door, Jvm};
+use rscaler_test_support::jvms::{Door, Jvm};
 
 const SAMPLES: &str = "samples:type=Samples";
 

@@ -1,7 +1,7 @@
 //! MBeans can be listed, become counters, and their operations can be invoked.
 
 use super::*;
-use crate::jvms::Jvm;
+use rscaler_test_support::jvms::Jvm;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_peers_with_java_get_rmi_and_any_peer_browses() {

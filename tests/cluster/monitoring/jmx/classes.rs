@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use crate::plane::binary;
+use rscaler_test_support::plane::binary;
 
 #[test]
 fn the_classes_that_are_kept_are_those_of_the_source() {

@@ -1,7 +1,7 @@
 //! The child process that embeds Java really runs out of memory.
 
 use super::*;
-use crate::jvms::{Door, Jvm};
+use rscaler_test_support::jvms::{Door, Jvm};
 
 /// The number of JVMs that fill the child's memory.
 const BAD: usize = 4;

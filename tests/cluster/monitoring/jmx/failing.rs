@@ -4,8 +4,8 @@ use std::path::Path;
 use std::process::Command;
 
 use super::*;
-use crate::hosts::secret;
-use crate::jvms::{Door, Jvm, free_port};
+use rscaler_test_support::hosts::secret;
+use rscaler_test_support::jvms::{Door, Jvm, free_port};
 
 /// No other test may use it: this one looks for it in the command lines of the whole machine.
 const PASSWORD: &str = "word-of-the-guarded-jvm";

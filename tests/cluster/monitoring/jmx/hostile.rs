@@ -1,7 +1,7 @@
 //! A JVM whose answers take forever to read, or do harm when they are read, affects only its own samples.
 
 use super::*;
-use crate::jvms::{Door, Jvm};
+use rscaler_test_support::jvms::{Door, Jvm};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_jvm_that_sends_what_is_dangerous_to_read_disturbs_no_other() {

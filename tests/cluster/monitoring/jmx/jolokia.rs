@@ -1,8 +1,8 @@
 //! JMX as JSON over HTTP. The peer has no Java.
 
 use super::*;
-use crate::hosts::secret;
-use crate::jvms::{Door, Jvm, key_store, key_store_for};
+use rscaler_test_support::hosts::secret;
+use rscaler_test_support::jvms::{Door, Jvm, key_store, key_store_for};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn jolokia_gives_the_same_without_java() {

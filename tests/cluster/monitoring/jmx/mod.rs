@@ -18,8 +18,8 @@ use std::time::Duration;
 pub(crate) use failing::child_of;
 use serde_json::{Value, json};
 
-use crate::plane::Plane;
-use crate::wait::until;
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::wait::until;
 
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 pub(crate) const THING: &str = "fixture:type=Thing";

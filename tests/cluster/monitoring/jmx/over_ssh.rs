@@ -4,8 +4,8 @@ use std::io::Read;
 use std::process::Command;
 
 use super::*;
-use crate::hosts::{Host, node, secret};
-use crate::jvms::{Door, Jvm};
+use rscaler_test_support::hosts::{Host, node, secret};
+use rscaler_test_support::jvms::{Door, Jvm};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rmi_goes_over_ssh_whatever_the_jvm_calls_itself() {

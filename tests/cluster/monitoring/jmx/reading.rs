@@ -1,7 +1,7 @@
 //! Attributes of all types become samples.
 
 use super::*;
-use crate::jvms::Jvm;
+use rscaler_test_support::jvms::Jvm;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn attributes_become_samples_and_a_bad_one_costs_only_itself() {

@@ -1,8 +1,8 @@
 //! Certificates and trust stores.
 
 use super::*;
-use crate::hosts::secret;
-use crate::jvms::{Door, Jvm, jks, key_store, key_store_for};
+use rscaler_test_support::hosts::secret;
+use rscaler_test_support::jvms::{Door, Jvm, jks, key_store, key_store_for};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tls_is_spoken_with_those_that_show_a_trusted_certificate() {

@@ -1,7 +1,7 @@
 //! A real Tomcat.
 
 use super::*;
-use crate::jvms::Jvm;
+use rscaler_test_support::jvms::Jvm;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_tomcat_is_watched_by_the_starter_counters() {

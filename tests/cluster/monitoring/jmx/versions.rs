@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::*;
-use crate::hosts::secret;
-use crate::jvms::{Door, Jvm, key_store};
+use rscaler_test_support::hosts::secret;
+use rscaler_test_support::jvms::{Door, Jvm, key_store};
 
 /// The Java runtimes by version. They are searched in `/usr/lib/jvm` and in the directories in `RSCALER_TEST_JAVA_HOMES`, which
 /// are separated by colons.

@@ -8,7 +8,7 @@ use rscaler_api::client::{Client, Listing, RunFilter, Written};
 use rscaler_api::types::{ActionType, ApplyOptions, CounterType, Kind, RunRequest, SshProfile};
 use serde_json::json;
 
-use crate::plane::Plane;
+use rscaler_test_support::plane::Plane;
 
 /// It compiles as long as every name exists.
 #[allow(unused_imports)]

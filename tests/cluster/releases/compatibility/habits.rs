@@ -3,8 +3,8 @@
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::hosts::{Host, node, profile};
-use crate::plane::Plane;
+use rscaler_test_support::hosts::{Host, node, profile};
+use rscaler_test_support::plane::Plane;
 
 /// Runs the CLI, which must succeed, and returns what it printed on standard output and standard error.
 fn both_streams(plane: &Plane, arguments: &[&str]) -> (String, String) {

@@ -6,7 +6,7 @@ use clap::{Arg, Command};
 use regex::Regex;
 use serde_json::Value;
 
-use crate::plane::Plane;
+use rscaler_test_support::plane::Plane;
 
 /// The lines of `old` that `new` lacks, and what `new` newly requires of a command that `old` has.
 pub(super) fn breaks(old: &BTreeSet<String>, new: &BTreeSet<String>) -> BTreeSet<String> {

@@ -2,18 +2,18 @@
 
 mod web;
 
-use rscaler_raft::model::{Kind, Name};
+use rscaler_model::{Kind, Name};
 use warp::http::header::{CONNECTION, SEC_WEBSOCKET_KEY, SEC_WEBSOCKET_VERSION, UPGRADE};
 use warp::http::{HeaderMap, HeaderValue, StatusCode, header};
 
-use crate::access::Access;
 use crate::auth;
-use crate::error::Problem;
 use crate::node_access::{NotConnected, Visitor};
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::stream::place;
-use crate::types::{TerminalMessage, TerminalSize};
+use rscaler_access::Access;
+use rscaler_types::Problem;
+use rscaler_types::{TerminalMessage, TerminalSize};
 
 /// The size of a terminal if the client does not say it.
 const USUAL: TerminalSize = TerminalSize { columns: 80, rows: 24 };

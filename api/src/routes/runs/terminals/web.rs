@@ -12,10 +12,10 @@ use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Error, Message};
 
-use crate::error::Problem;
 use crate::node_access::{NodeSession, NotConnected, TerminalInput};
 use crate::server::UpgradedStream;
-use crate::types::{TerminalEnd, TerminalMessage, TerminalSize};
+use rscaler_types::Problem;
+use rscaler_types::{TerminalEnd, TerminalMessage, TerminalSize};
 
 /// The largest frame that a client may send. A browser sends pasted text as one frame.
 const FRAME_BYTES_MAX: usize = 1 << 20;

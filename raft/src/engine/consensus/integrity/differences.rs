@@ -6,12 +6,12 @@ use std::fmt::Write as _;
 
 use tokio::time::Instant;
 
-use crate::consensus::engine::RaftEngine;
-use crate::consensus::wire::{AskRows, Rows};
-use crate::model::PeerId;
-use crate::network::client::{CallError, Lane};
-use crate::network::frame::GROUP;
-use crate::network::message::{Failure, FailureCode};
+use crate::engine::consensus::engine::RaftEngine;
+use crate::engine::consensus::wire::{AskRows, Rows};
+use crate::engine::network::client::{CallError, Lane};
+use crate::engine::network::frame::GROUP;
+use crate::engine::network::message::{Failure, FailureCode};
+use rscaler_model::PeerId;
 
 /// How many hashes of rows are sent at once.
 const HASHES_MAX: usize = 8192;

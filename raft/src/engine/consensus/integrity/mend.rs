@@ -7,11 +7,11 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
 
-use crate::consensus::engine::RaftEngine;
-use crate::model::PeerId;
-use crate::network::client::Lane;
-use crate::series::BlockId;
-use crate::store::BlockKey;
+use crate::engine::consensus::engine::RaftEngine;
+use crate::engine::network::client::Lane;
+use crate::engine::store::BlockKey;
+use rscaler_model::PeerId;
+use rscaler_series::BlockId;
 
 /// Log filters know this module by this path.
 const LOG_TARGET: &str = "rscaler_raft::engine::consensus::mend";

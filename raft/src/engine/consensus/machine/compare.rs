@@ -12,8 +12,8 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use crate::state::{StateDigest, Undigested, digests_differ};
-use crate::store::Error;
+use crate::engine::store::Error;
+use rscaler_state::{StateDigest, Undigested, digests_differ};
 
 /// How many digests are kept for comparison.
 const DIGESTS_MAX: usize = 8;
@@ -25,7 +25,7 @@ const JOBS_MAX: usize = 4;
 pub struct Digest {
     /// The log index of the last entry that the digest covers.
     pub index: u64,
-    /// [`crate::state::State::digest`] right after this entry.
+    /// [`rscaler_state::State::digest`] right after this entry.
     pub digest: [u8; 32],
 }
 
@@ -163,7 +163,7 @@ impl Comparison {
         }
     }
 
-    /// The newest digest of the state, for the leader to propose ([`crate::command::Command::VerifyDigest`]).
+    /// The newest digest of the state, for the leader to propose ([`rscaler_command::Command::VerifyDigest`]).
     pub fn newest(&self) -> watch::Receiver<Option<Digest>> {
         self.newest.subscribe()
     }

@@ -13,18 +13,19 @@ use openraft::{EntryPayload, Membership, RaftSnapshotBuilder, StorageError};
 use tempfile::TempDir;
 use tokio::sync::watch;
 
-use crate::command::{Change, Command, Expect, Proposal, RowSeries, SampleBatch, SampleRow, SampleSource};
-use crate::consensus::convert::Entry;
-use crate::consensus::*;
-use crate::level::FEATURE_LEVEL;
-use crate::model::{
+use crate::engine::consensus::convert::Entry;
+use crate::engine::consensus::convert::to_log_id;
+use crate::engine::consensus::*;
+use crate::engine::store::wal::{Expected, Wal, WalConfig};
+use crate::engine::store::{Fatal, Manifest, Opened, Space, Store, StoreConfig, Wanted};
+use rscaler_command::payload::Payload;
+use rscaler_command::{Change, Command, Expect, Proposal, RowSeries, SampleBatch, SampleRow, SampleSource};
+use rscaler_model::level::FEATURE_LEVEL;
+use rscaler_model::{
     Actor, Cluster, ClusterSelector, Counter, CounterSource, File, Kind, LogPosition, Name, Node, SeriesKey,
     Spec, Timestamp,
 };
-use crate::payload::Payload;
-use crate::series::{Agg, Limits, Query, Selector, execute};
-use crate::store::wal::{Expected, Wal, WalConfig};
-use crate::store::{Fatal, Manifest, Opened, Space, Store, StoreConfig, Wanted};
+use rscaler_series::{Agg, Limits, Query, Selector, execute};
 
 /// The storage of a peer, opened as in a server.
 struct Parts {
@@ -70,7 +71,7 @@ fn at(index: u64) -> LogPosition {
 
 fn entry(index: u64, command: Command) -> Entry {
     let proposal = Proposal { request: None, origin: Actor::System.into(), command };
-    Entry { log_id: at(index).into(), payload: EntryPayload::Normal(Payload::encode(&proposal).unwrap()) }
+    Entry { log_id: to_log_id(at(index)), payload: EntryPayload::Normal(Payload::encode(&proposal).unwrap()) }
 }
 
 fn put(name: &str, spec: Spec) -> Change {
@@ -89,7 +90,7 @@ fn tick(index: u64) -> Entry {
 
 fn members(index: u64) -> Entry {
     let membership = Membership::new_with_defaults(vec![[1, 2, 3].into()], []);
-    Entry { log_id: at(index).into(), payload: EntryPayload::Membership(membership) }
+    Entry { log_id: to_log_id(at(index)), payload: EntryPayload::Membership(membership) }
 }
 
 /// Ticks, with files of several sizes among them.
@@ -113,7 +114,7 @@ async fn apply(machine: &mut Applier, entries: Vec<Entry>) {
 }
 
 fn digest(machine: &Applier) -> [u8; 32] {
-    machine.replica().read(crate::state::State::digest)
+    machine.replica().read(rscaler_state::State::digest)
 }
 
 fn copy_dir(from: &Path, to: &Path) {
@@ -154,10 +155,10 @@ async fn a_peer_that_restarts_applies_what_lies_behind_its_checkpoint() {
         drop(parts);
         parts = open_in(&crashed, Expected::Log, UpkeepConfig::default()).await;
         let (applied, membership) = parts.machine.applied_state().await.unwrap();
-        assert_eq!(applied, Some(at(upto - 1).into()));
-        assert_eq!(membership.log_id(), &Some(at(0).into()));
+        assert_eq!(applied, Some(to_log_id(at(upto - 1))));
+        assert_eq!(membership.log_id(), &Some(to_log_id(at(0))));
         assert_eq!(parts.machine.replica().applied(), upto - 1);
-        assert_eq!(parts.log.get_log_state().await.unwrap().last_log_id, Some(at(79).into()));
+        assert_eq!(parts.log.get_log_state().await.unwrap().last_log_id, Some(to_log_id(at(79))));
         done = upto;
         // Continue with the copy, in the original directory.
         drop(parts);
@@ -175,8 +176,8 @@ async fn an_entry_of_a_newer_version_stops_the_peer() {
     for (schema, body) in [(99, (1, 1)), (Payload::SCHEMA, unknown_command)] {
         let dir = tempfile::tempdir().unwrap();
         let mut parts = open_in(dir.path(), Expected::Nothing, UpkeepConfig::default()).await;
-        let newer = crate::codec::encode(crate::codec::FormatKind::Proposal, schema, &body).unwrap();
-        let entry = Entry { log_id: at(0).into(), payload: EntryPayload::Normal(Payload(newer.into())) };
+        let newer = rscaler_codec::encode(rscaler_codec::FormatKind::Proposal, schema, &body).unwrap();
+        let entry = Entry { log_id: to_log_id(at(0)), payload: EntryPayload::Normal(Payload(newer.into())) };
         assert!(parts.machine.apply(stream::iter([Ok((entry, None))])).await.is_err());
         let reason = parts.fatal.reason().unwrap();
         assert!(
@@ -236,11 +237,11 @@ async fn the_log_is_not_purged_beyond_the_checkpoint() {
     let mut parts = open_in(dir.path(), Expected::Nothing, UpkeepConfig::default()).await;
     append(&mut parts.log, entries(0..20)).await;
     apply(&mut parts.machine, entries(0..20)).await;
-    assert!(parts.log.purge(at(5).into()).await.is_err());
+    assert!(parts.log.purge(to_log_id(at(5))).await.is_err());
     parts.machine.try_create_snapshot_builder(true).await.unwrap().build_snapshot().await.unwrap();
-    parts.log.purge(at(5).into()).await.unwrap();
-    parts.log.purge(at(19).into()).await.unwrap();
-    assert!(parts.log.purge(at(20).into()).await.is_err());
+    parts.log.purge(to_log_id(at(5))).await.unwrap();
+    parts.log.purge(to_log_id(at(19))).await.unwrap();
+    assert!(parts.log.purge(to_log_id(at(20))).await.is_err());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -256,7 +257,7 @@ async fn a_snapshot_travels_whole_and_restarts_with_its_receiver() {
     let before = digest(&giver.machine);
     apply(&mut giver.machine, entries(60..70)).await;
     let snapshot = builder.build_snapshot().await.unwrap();
-    assert_eq!(snapshot.meta.last_log_id, Some(at(59).into()));
+    assert_eq!(snapshot.meta.last_log_id, Some(to_log_id(at(59))));
 
     let there = dir.path().join("taker");
     let mut taker = open_in(&there, Expected::Nothing, UpkeepConfig::default()).await;
@@ -308,7 +309,7 @@ async fn upkeep_checkpoints_and_asks_for_snapshots_by_size() {
     // The store is in use until then.
     assert!(running.await.unwrap_err().is_cancelled());
     let object =
-        |state: &crate::state::State| state.object(Kind::File, &Name::new("large").unwrap()).is_some();
+        |state: &rscaler_state::State| state.object(Kind::File, &Name::new("large").unwrap()).is_some();
     assert!(parts.machine.replica().read(object));
 }
 
@@ -343,7 +344,7 @@ async fn a_snapshot_is_asked_for_only_after_the_checkpoint_that_is_due_with_it()
     apply(&mut parts.machine, vec![file(0, "large", 20_000)]).await;
     let (checkpointed, (ask, mut asked)) =
         (parts.machine.store().checkpointed(), tokio::sync::mpsc::unbounded_channel());
-    let (_space, space) = tokio::sync::watch::channel(crate::store::Space::Ok);
+    let (_space, space) = tokio::sync::watch::channel(crate::engine::store::Space::Ok);
     let upkeep =
         Upkeep::new(&parts.machine).run(space, || async { ask.send(*checkpointed.borrow()).unwrap() });
     tokio::select! {
@@ -359,7 +360,7 @@ async fn samples_bring_the_next_checkpoint_nearer_however_well_they_compress() {
     let rows = vec![SampleRow { series: RowSeries::New(0), at: 0, value: 0.0 }; 2000];
     let packed =
         Command::Samples(SampleBatch { source: SampleSource::Push, keys: Vec::new(), rows }).packed();
-    assert!(crate::codec::size_plain(&packed) < 100);
+    assert!(rscaler_codec::size_plain(&packed) < 100);
     apply(&mut parts.machine, vec![entry(0, packed)]).await;
     assert!(parts.machine.core().since().0.bytes > 3000);
 }

@@ -25,15 +25,15 @@ use super::convert::{self, LogId, RaftMembership, SnapshotMeta};
 use super::due::{Since, UpkeepConfig};
 use super::runtime::aside;
 use super::types::{Answer, PeerAddress, TypeConfig};
-use crate::command::{Command, Outcome, Proposal};
-use crate::model::LogPosition;
-use crate::series;
-use crate::shared_state::SharedState;
-use crate::state::{LoadError, State, View};
-use crate::store::{
+use crate::engine::consensus::convert::{to_log_id, to_position};
+use crate::engine::store::{
     Applied, BlockInfos, Changes, Error, Log, MembershipRecord, RowSource, SnapshotHandle, Store,
     StoredMembership,
 };
+use rscaler_command::{Command, Outcome, Proposal};
+use rscaler_handle::shared_state::SharedState;
+use rscaler_model::LogPosition;
+use rscaler_state::{LoadError, State, View};
 
 /// How many entries, and how many bytes of them, are applied under one lock.
 const BATCH_ENTRIES_MAX: usize = 512;
@@ -84,7 +84,7 @@ struct Progress {
 /// Completes a snapshot that was begun when openraft asked for the builder.
 pub struct SnapshotBuilder {
     core: Arc<Core>,
-    begun: Option<Result<crate::store::PendingSnapshot, Error>>,
+    begun: Option<Result<crate::engine::store::PendingSnapshot, Error>>,
     gate: Option<tokio::sync::OwnedMutexGuard<()>>,
 }
 
@@ -176,7 +176,7 @@ impl Applier {
         &self.core
     }
 
-    /// Installs a snapshot before Raft has started, if [`crate::store::Opened::NeedsSnapshot`] asked for one.
+    /// Installs a snapshot before Raft has started, if [`crate::engine::store::Opened::NeedsSnapshot`] asked for one.
     ///
     /// # Errors
     /// [`Error`]. It is fatal.
@@ -188,8 +188,8 @@ impl Applier {
 /// Converts a snapshot to the type that openraft passes to [`RaftStateMachine::install_snapshot`].
 ///
 /// # Errors
-/// [`crate::codec::Error`] if its membership is not valid.
-pub fn snapshot_of(handle: SnapshotHandle) -> Result<Snapshot, crate::codec::Error> {
+/// [`rscaler_codec::Error`] if its membership is not valid.
+pub fn snapshot_of(handle: SnapshotHandle) -> Result<Snapshot, rscaler_codec::Error> {
     Ok(Snapshot { meta: convert::snapshot_meta_from(&handle.manifest().applied)?, snapshot: handle })
 }
 
@@ -213,7 +213,7 @@ pub(crate) fn read_state(
     }
     state.map_err(|error| match error {
         LoadError::Row(error) => error.into(),
-        LoadError::Series(error @ series::Error::Version { .. }) => Error::Refused(error.to_string()),
+        LoadError::Series(error @ rscaler_series::Error::Version { .. }) => Error::Refused(error.to_string()),
         LoadError::Series(error) => Error::corrupt("the stored samples", error.to_string()),
     })
 }
@@ -226,7 +226,7 @@ fn undigested(replica: &Arc<SharedState>) -> Option<ReadUndigested> {
 }
 
 fn decode(entry: convert::Entry, responder: Option<ApplyResponder<TypeConfig>>) -> Result<Decoded, Error> {
-    let position = LogPosition::from(entry.log_id);
+    let position = to_position(entry.log_id);
     let (stored, content) = match entry.payload {
         EntryPayload::Blank => (0, Content::Blank),
         EntryPayload::Membership(membership) => (0, Content::Membership((&membership).into())),
@@ -421,7 +421,7 @@ impl RaftStateMachine<TypeConfig> for Applier {
     async fn applied_state(&mut self) -> Result<(Option<LogId>, RaftMembership), io::Error> {
         let applied = self.core.progress.lock().applied.clone();
         let membership = convert::stored_membership_from(&applied.membership).map_err(Error::from)?;
-        Ok((applied.position.map(LogId::from), membership))
+        Ok((applied.position.map(to_log_id), membership))
     }
 
     async fn apply<Strm>(&mut self, mut entries: Strm) -> Result<(), io::Error>

@@ -13,9 +13,11 @@ use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
 use super::{CallError, Connected, Dialer, Lane, Stream};
-use crate::model::PeerId;
-use crate::network::frame::{self, Bounds, FRAME_BYTES_MAX, Frame, GROUP, Kind};
-use crate::network::message::{self, Ping};
+use crate::engine::network::frame;
+use crate::engine::network::frame::{Bounds, FRAME_BYTES_MAX, Frame, GROUP, Kind};
+use crate::engine::network::message;
+use crate::engine::network::message::Ping;
+use rscaler_model::PeerId;
 
 const QUEUE_FRAMES_MAX: usize = 1024;
 /// In units of [`BYTES_UNIT`].
@@ -179,7 +181,7 @@ impl Connection {
     async fn watch(&self, lane: Lane) -> Arc<str> {
         let silence_max = lane.silence_max();
         loop {
-            crate::wakeups::next(silence_max / 4).await;
+            crate::engine::wakeups::next(silence_max / 4).await;
             let owed_since = self.waiting.lock().owed_since;
             let quiet = owed_since.map_or(Duration::ZERO, |since| since.elapsed());
             if quiet > silence_max {

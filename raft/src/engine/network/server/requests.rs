@@ -10,10 +10,11 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio_util::sync::CancellationToken;
 
 use super::Limits;
-use crate::codec;
-use crate::model::PeerId;
-use crate::network::frame::{self, Bounds, FRAME_BYTES_MAX, Frame, GROUP, Kind};
-use crate::network::message::{self, Failure, FailureCode, Join, Joined, Request};
+use crate::engine::network::frame;
+use crate::engine::network::frame::{Bounds, FRAME_BYTES_MAX, Frame, GROUP, Kind};
+use crate::engine::network::message;
+use crate::engine::network::message::{Failure, FailureCode, Join, Joined, Request};
+use rscaler_model::PeerId;
 
 const REQUESTS_MAX: usize = 512;
 /// The size of all requests in progress on one connection, in units of [`BYTES_UNIT`].
@@ -101,8 +102,8 @@ pub(super) fn failure(req: u64, failure: &Failure) -> Frame {
     Frame::answer(req, Kind::Failure, GROUP, body)
 }
 
-impl From<codec::Error> for Failure {
-    fn from(error: codec::Error) -> Failure {
+impl From<rscaler_codec::Error> for Failure {
+    fn from(error: rscaler_codec::Error) -> Failure {
         Failure::new(FailureCode::NotUnderstood, error.to_string())
     }
 }

@@ -8,8 +8,9 @@ use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, SignatureScheme};
 
 use super::provider;
-use crate::network::certificate::{self, PeerCertificate};
-use crate::network::known_peers::KnownPeers;
+use crate::engine::network::certificate;
+use crate::engine::network::certificate::PeerCertificate;
+use crate::engine::network::known_peers::KnownPeers;
 
 /// The methods that both verifier traits of rustls have in common. Only signatures of TLS 1.3 are accepted.
 macro_rules! only_tls13_signatures {

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use parking_lot::RwLock;
 
-use crate::store::volume::File;
-use crate::store::{BlockInfo, BlockKey, Error};
+use crate::engine::store::volume::File;
+use crate::engine::store::{BlockInfo, BlockKey, Error};
 
 /// The number of the segment of blocks that are not written yet.
 pub(super) const UNWRITTEN: u32 = 0;

@@ -9,8 +9,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::codec::{self, FormatKind};
-use crate::store::{BlockInfo, BlockKey, Error, NewBlock};
+use crate::engine::store::{BlockInfo, BlockKey, Error, NewBlock};
+use rscaler_codec::FormatKind;
 
 pub(super) const HEAD_BYTES: usize = 12;
 const LIST_SCHEMA: u16 = 1;
@@ -24,11 +24,11 @@ pub(super) struct List {
 
 impl List {
     pub(super) fn encode(&self) -> Result<Vec<u8>, Error> {
-        Ok(codec::encode(FormatKind::Segments, LIST_SCHEMA, self)?)
+        Ok(rscaler_codec::encode(FormatKind::Segments, LIST_SCHEMA, self)?)
     }
 
     pub(super) fn decode(bytes: &[u8]) -> Result<List, Error> {
-        Ok(codec::decode(FormatKind::Segments, LIST_SCHEMA, bytes)?)
+        Ok(rscaler_codec::decode(FormatKind::Segments, LIST_SCHEMA, bytes)?)
     }
 }
 
@@ -94,7 +94,7 @@ impl Index {
             )
         };
         let entries: Vec<Entry> = self.added.iter().map(entry).collect();
-        let index = codec::encode_plain(&(entries, &self.deleted));
+        let index = rscaler_codec::encode_plain(&(entries, &self.deleted));
         let blocks: u32 = self.added.iter().map(|info| info.bytes).sum();
         let lengths = [(index.len() as u32).to_be_bytes(), blocks.to_be_bytes()].concat();
         [&lengths[..], &checksum(&lengths, &index), &index].concat()
@@ -105,7 +105,7 @@ impl Index {
         let (counted, crc) = head.split_at(8);
         let is_whole = crc == checksum(counted, index);
         let (entries, deleted): (Vec<Entry>, Vec<u32>) =
-            is_whole.then(|| codec::decode_plain(index).ok())??;
+            is_whole.then(|| rscaler_codec::decode_plain(index).ok())??;
         let mut last = [0_i64; 7];
         let add = |(differences, digest, crc): Entry| {
             last = std::array::from_fn(|at| last[at].wrapping_add(differences[at]));
@@ -118,24 +118,24 @@ impl Index {
     }
 }
 
-/// The golden bytes ([`crate::golden`]).
+/// The golden bytes ([`crate::testing::golden`]).
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
-pub(in crate::engine::store) fn golden(info: BlockInfo) -> Vec<crate::golden::Entry> {
+pub(in crate::engine::store) fn golden(info: BlockInfo) -> Vec<rscaler_codec::golden::Entry> {
     let index = Index { added: vec![info, BlockInfo { count: 99, ..info }], deleted: vec![12] };
     let list = List { puts: 300, lengths: vec![(1, 4096)] };
     vec![
-        crate::golden::raw("segment-frame", index.encode(), |bytes| {
+        rscaler_codec::golden::raw("segment-frame", index.encode(), |bytes| {
             let (head, index) = bytes.split_first_chunk().ok_or("it is too short")?;
             Ok(Index::decode(head, index).ok_or("it is damaged")?.encode())
         }),
-        crate::golden::raw("segment-list", list.encode().unwrap(), |bytes| {
+        rscaler_codec::golden::raw("segment-list", list.encode().unwrap(), |bytes| {
             List::decode(bytes).and_then(|list| list.encode()).map_err(|error| error.to_string())
         }),
     ]
 }
 
-/// Fuzz target for [`crate::fuzz`]: a list, and the length of blocks and an index, with the right checksum.
+/// Fuzz target for [`crate::testing::fuzz`]: a list, and the length of blocks and an index, with the right checksum.
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) fn fuzz_segments(data: &[u8]) {
     let _ = List::decode(data);

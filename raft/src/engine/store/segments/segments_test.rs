@@ -4,7 +4,7 @@ use std::path::Path;
 use proptest::prelude::*;
 
 use super::*;
-use crate::store::volume::System;
+use crate::engine::store::volume::System;
 
 type Content = BTreeMap<BlockKey, Arc<[u8]>>;
 
@@ -24,7 +24,7 @@ fn content(segments: &Segments) -> Result<Content, Error> {
 }
 
 fn bytes_in(dir: &Path) -> u64 {
-    crate::store::files::bytes_in(dir, ".segment").unwrap()
+    crate::engine::store::files::bytes_in(dir, ".segment").unwrap()
 }
 
 #[derive(Clone, Debug)]

@@ -10,10 +10,10 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::{LIST, Segments};
-use crate::store::checkpoint::read_puts;
-use crate::store::compaction::{fresh_dir, recover_dir};
-use crate::store::volume::{Tree, Volume};
-use crate::store::{BlockInfo, Error, NewBlock};
+use crate::engine::store::checkpoint::read_puts;
+use crate::engine::store::compaction::{fresh_dir, recover_dir};
+use crate::engine::store::volume::{Tree, Volume};
+use crate::engine::store::{BlockInfo, Error, NewBlock};
 
 const CACHE_BYTES: u64 = 4 << 20;
 

@@ -3,11 +3,11 @@ use std::sync::Arc;
 
 use super::manifest::{Manifest, Section, SectionKind, put_part};
 use super::{Snapshots, Stored};
-use crate::store::Error;
-use crate::store::block_format::BlockInfo;
-use crate::store::database::Worker;
-use crate::store::parts::split;
-use crate::store::volume::{File, Mode, Volume};
+use crate::engine::store::Error;
+use crate::engine::store::block_format::BlockInfo;
+use crate::engine::store::database::Worker;
+use crate::engine::store::parts::split;
+use crate::engine::store::volume::{File, Mode, Volume};
 
 /// Creates a snapshot of the last checkpoint. Runs on the storage thread, so the rows can't change meanwhile. Keeps one
 /// section in memory.

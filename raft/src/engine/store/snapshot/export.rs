@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::manifest::{SectionKind, read_infos};
 use super::{Section, SnapshotHandle};
-use crate::store::{BlockKey, Error};
+use crate::engine::store::{BlockKey, Error};
 
 /// A part of a snapshot.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -7,12 +7,13 @@ use tokio::sync::OwnedMutexGuard;
 
 use super::SnapshotHandle;
 use super::manifest::{Manifest, Section, SectionKind, read_infos};
-use crate::store::block_format::{BlockInfo, NewBlock};
-use crate::store::blocks::{self, Blocks};
-use crate::store::database::Database;
-use crate::store::deletions::Pin;
-use crate::store::volume::{File, Mode, Volume};
-use crate::store::{BlockKey, Error};
+use crate::engine::store::block_format::{BlockInfo, NewBlock};
+use crate::engine::store::blocks;
+use crate::engine::store::blocks::Blocks;
+use crate::engine::store::database::Database;
+use crate::engine::store::deletions::Pin;
+use crate::engine::store::volume::{File, Mode, Volume};
+use crate::engine::store::{BlockKey, Error};
 
 /// How many bytes of blocks are collected before they are written.
 const BUFFERED_BYTES_MAX: usize = 1 << 20;

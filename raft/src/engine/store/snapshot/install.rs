@@ -3,13 +3,13 @@
 
 use super::manifest::{SectionKind, read_infos, read_parts};
 use super::{Manifest, SnapshotHandle, Snapshots, Source, Stored};
-use crate::store::Error;
-use crate::store::block_format::{BlockInfo, NewBlock};
-use crate::store::blocks;
-use crate::store::checkpoint::Generation;
-use crate::store::database::Worker;
-use crate::store::parts::Joiner;
-use crate::store::volume::Mode;
+use crate::engine::store::Error;
+use crate::engine::store::block_format::{BlockInfo, NewBlock};
+use crate::engine::store::blocks;
+use crate::engine::store::checkpoint::Generation;
+use crate::engine::store::database::Worker;
+use crate::engine::store::parts::Joiner;
+use crate::engine::store::volume::Mode;
 
 /// First step: writes the rows as a new generation, and the missing blocks, and syncs both.
 pub(in crate::engine::store) fn write_generation(

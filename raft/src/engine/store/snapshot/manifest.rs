@@ -1,9 +1,9 @@
 use serde::{Deserialize, Serialize};
 
-use crate::codec::{self, FormatKind};
-use crate::store::block_format::BlockInfo;
-use crate::store::parts::{PART_BYTES_MAX, Part};
-use crate::store::{Applied, Error};
+use crate::engine::store::block_format::BlockInfo;
+use crate::engine::store::parts::{PART_BYTES_MAX, Part};
+use crate::engine::store::{Applied, Error};
+use rscaler_codec::FormatKind;
 
 /// Describes a snapshot. It is small, no matter how large the snapshot is: the rows and the list of blocks are sections
 /// of a file, and a receiver fetches the blocks that it does not have one by one.
@@ -74,27 +74,27 @@ impl Manifest {
     /// Encodes the manifest in an envelope.
     ///
     /// # Errors
-    /// [`codec::Error::TooLarge`].
-    pub fn encode(&self) -> Result<Vec<u8>, codec::Error> {
-        codec::encode(FormatKind::Snapshot, Self::SCHEMA, self)
+    /// [`rscaler_codec::Error::TooLarge`].
+    pub fn encode(&self) -> Result<Vec<u8>, rscaler_codec::Error> {
+        rscaler_codec::encode(FormatKind::Snapshot, Self::SCHEMA, self)
     }
 
     /// Decodes a manifest, which may come from another peer.
     ///
     /// # Errors
-    /// [`codec::Error`].
-    pub fn decode(bytes: &[u8]) -> Result<Manifest, codec::Error> {
-        let manifest: Manifest = codec::decode(FormatKind::Snapshot, Self::SCHEMA, bytes)?;
+    /// [`rscaler_codec::Error`].
+    pub fn decode(bytes: &[u8]) -> Result<Manifest, rscaler_codec::Error> {
+        let manifest: Manifest = rscaler_codec::decode(FormatKind::Snapshot, Self::SCHEMA, bytes)?;
         let sound = |section: &Section| (1..=Section::BYTES_MAX).contains(&(section.len as usize));
         if !manifest.sections.iter().all(sound) || !manifest.sections.is_sorted_by_key(|section| section.kind)
         {
-            return Err(codec::Error::Corrupt {
+            return Err(rscaler_codec::Error::Corrupt {
                 what: "a snapshot's manifest".to_string(),
                 detail: "its sections are not possible".to_string(),
             });
         }
         if manifest.feature_level > Self::FEATURE_LEVEL {
-            return Err(codec::Error::UnknownSchema {
+            return Err(rscaler_codec::Error::UnknownSchema {
                 what: "the snapshot's feature level".to_string(),
                 found: u16::try_from(manifest.feature_level).unwrap_or(u16::MAX),
                 known: 1,
@@ -159,15 +159,15 @@ pub(crate) fn read_infos(section: &[u8]) -> Result<Vec<BlockInfo>, Error> {
     Ok(infos)
 }
 
-/// The golden bytes of sections ([`crate::golden`]).
+/// The golden bytes of sections ([`crate::testing::golden`]).
 #[cfg(test)]
 #[allow(clippy::unwrap_used)]
-pub(in crate::engine::store) fn golden() -> Vec<crate::golden::Entry> {
+pub(in crate::engine::store) fn golden() -> Vec<rscaler_codec::golden::Entry> {
     let mut section = Vec::new();
     for part in 0..2 {
         put_part(&mut section, Part { key: b"Ok", part, parts: 2, bytes: b"value" }).unwrap();
     }
-    vec![crate::golden::raw("section-of-rows", section, |bytes| {
+    vec![rscaler_codec::golden::raw("section-of-rows", section, |bytes| {
         let mut again = Vec::new();
         for part in read_parts(bytes).map_err(|error| error.to_string())? {
             put_part(&mut again, part).unwrap();
@@ -176,13 +176,13 @@ pub(in crate::engine::store) fn golden() -> Vec<crate::golden::Entry> {
     })]
 }
 
-/// Fuzz target for [`crate::fuzz`]: decodes the data as a manifest and as each kind of section.
+/// Fuzz target for [`crate::testing::fuzz`]: decodes the data as a manifest and as each kind of section.
 #[cfg(any(test, feature = "fuzz"))]
 #[allow(clippy::unwrap_used)]
 pub(crate) fn fuzz_sections(data: &[u8]) {
     let _ = Manifest::decode(data);
     if let Ok(manifest) =
-        Manifest::decode(&codec::seal(FormatKind::Snapshot, Manifest::SCHEMA, data).unwrap())
+        Manifest::decode(&rscaler_codec::seal(FormatKind::Snapshot, Manifest::SCHEMA, data).unwrap())
     {
         assert_eq!(Manifest::decode(&manifest.encode().unwrap()).unwrap(), manifest);
         let ends = manifest.offsets().map(|(offset, section)| offset + u64::from(section.len)).max();

@@ -13,8 +13,7 @@ use std::ops::Bound;
 use serde::{Deserialize, Serialize};
 
 use super::{Batch, Bytes, Database, Entries, Tree};
-use crate::codec;
-use crate::store::Error;
+use crate::engine::store::Error;
 
 /// How many changes of the journal are made at once.
 const GROUP: usize = 1024;
@@ -32,8 +31,8 @@ pub(super) struct SledTree {
 
 #[derive(Serialize, Deserialize)]
 enum Change {
-    Insert(#[serde(with = "codec::bytes")] Vec<u8>, #[serde(with = "codec::bytes")] Vec<u8>),
-    Remove(#[serde(with = "codec::bytes")] Vec<u8>),
+    Insert(#[serde(with = "rscaler_codec::bytes")] Vec<u8>, #[serde(with = "rscaler_codec::bytes")] Vec<u8>),
+    Remove(#[serde(with = "rscaler_codec::bytes")] Vec<u8>),
 }
 
 impl SledTree {
@@ -65,7 +64,7 @@ impl SledTree {
         };
         let mut parts = Batch::default();
         for (group, changes) in (0u32..).zip(batch.changes.chunks(GROUP)) {
-            let bytes = codec::encode_plain(&changes.iter().map(change).collect::<Vec<_>>());
+            let bytes = rscaler_codec::encode_plain(&changes.iter().map(change).collect::<Vec<_>>());
             for (part, bytes) in (0u32..).zip(bytes.chunks(PART_BYTES)) {
                 parts.insert([group.to_be_bytes(), part.to_be_bytes()].concat(), bytes);
             }
@@ -86,7 +85,7 @@ impl SledTree {
             if bytes.is_empty() {
                 break;
             }
-            let changes: Vec<Change> = codec::decode_plain(&bytes)
+            let changes: Vec<Change> = rscaler_codec::decode_plain(&bytes)
                 .map_err(|error| Error::corrupt("the journal of the state's database", error.to_string()))?;
             let mut batch = Batch::default();
             for change in changes {
@@ -155,10 +154,10 @@ fn write(tree: &sled::Tree, batch: Batch) -> Result<(), Error> {
     Ok(())
 }
 
-/// The golden bytes ([`crate::golden`]) of a group in the journal.
+/// The golden bytes ([`crate::testing::golden`]) of a group in the journal.
 #[cfg(test)]
-pub(crate) fn golden_journal() -> crate::golden::Entry {
-    crate::golden::entry(
+pub(crate) fn golden_journal() -> rscaler_codec::golden::Entry {
+    rscaler_codec::golden::entry(
         "journal",
         &vec![Change::Insert(UNFINISHED.into(), b"value".into()), Change::Remove(b"key".into())],
     )

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use super::sled_tree::{SledTree, sled_error};
 use super::{Database, File, Jobs, Mode, Tree, Volume};
-use crate::store::{Error, files};
+use crate::engine::store::{Error, files};
 
 /// How long to wait for a database that was just closed and is still locked.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(5);

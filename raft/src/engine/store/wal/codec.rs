@@ -7,8 +7,12 @@ use std::sync::Arc;
 
 use codeq::{Decode, Encode};
 
-use crate::codec::{BYTES_MAX, HEADER_BYTES};
-use crate::model::LogPosition;
+use rscaler_codec::{BYTES_MAX, HEADER_BYTES};
+use rscaler_model::LogPosition;
+
+/// A position in the format of the log.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct LogId(pub(crate) LogPosition);
 
 /// A vote in the format of the log. Votes have the same order as in Raft: within one term, a leader that a majority has
 /// elected counts more than the candidate that this peer voted for.
@@ -29,7 +33,7 @@ pub enum Record {
     Blank,
     /// A proposal in its envelope.
     Normal(Arc<[u8]>),
-    /// A [`crate::store::MembershipRecord`] in its envelope.
+    /// A [`crate::engine::store::MembershipRecord`] in its envelope.
     Membership(Arc<[u8]>),
 }
 
@@ -110,16 +114,16 @@ fn read_words<const N: usize>(mut from: impl Read, salt: u32, what: &str) -> io:
     Ok(read)
 }
 
-impl Encode for LogPosition {
+impl Encode for LogId {
     fn encode<W: Write>(&self, out: W) -> io::Result<usize> {
-        write_words(out, POSITION_SALT, [self.term, self.index])
+        write_words(out, POSITION_SALT, [self.0.term, self.0.index])
     }
 }
 
-impl Decode for LogPosition {
+impl Decode for LogId {
     fn decode<R: Read>(from: R) -> io::Result<Self> {
         let [term, index] = read_words(from, POSITION_SALT, "a log position")?;
-        Ok(LogPosition { term, index })
+        Ok(LogId(LogPosition { term, index }))
     }
 }
 
@@ -187,7 +191,7 @@ impl Decode for Record {
     }
 }
 
-/// Fuzz target for [`crate::fuzz`]: decodes the bytes as they are, and again with correct checksums, to test the code
+/// Fuzz target for [`crate::testing::fuzz`]: decodes the bytes as they are, and again with correct checksums, to test the code
 /// behind the checks.
 #[cfg(any(test, feature = "fuzz"))]
 #[allow(clippy::unwrap_used)]
@@ -204,10 +208,10 @@ pub(crate) fn fuzz_records(data: &[u8]) {
         let (fixed, rest) = data.split_at(fixed.min(data.len()));
         [fixed, &checksum(salt, fixed).to_be_bytes()[..], rest].concat()
     };
-    read::<LogPosition>(data);
+    read::<LogId>(data);
     read::<Vote>(data);
     read::<Record>(data);
-    read::<LogPosition>(&with_checksum(POSITION_SALT, 16));
+    read::<LogId>(&with_checksum(POSITION_SALT, 16));
     read::<Vote>(&with_checksum(VOTE_SALT, 24));
     read::<Record>(&with_checksum(LENGTH_SALT, 4));
 }
@@ -231,7 +235,10 @@ mod tests {
         let position = LogPosition { term: 1, index: 3 };
         let vote = Vote { term: 1, peer: 2, committed: true };
         let entry = Record::Normal(Arc::from(&b"ab"[..]));
-        assert_eq!(encoded(&position), [0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 3, 69, 152, 192, 148]);
+        assert_eq!(
+            encoded(&LogId(position)),
+            [0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 3, 69, 152, 192, 148]
+        );
         assert_eq!(
             encoded(&vote),
             [0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 1, 222, 208, 232, 67]
@@ -250,8 +257,8 @@ mod tests {
     proptest! {
         #[test]
         fn what_was_encoded_decodes(term: u64, peer: u64, index: u64, committed: bool, content: Vec<u8>, kind in 0..3) {
-            let position = LogPosition { term, index };
-            prop_assert_eq!(LogPosition::decode(&encoded(&position)[..]).unwrap(), position);
+            let position = LogId(LogPosition { term, index });
+            prop_assert_eq!(LogId::decode(&encoded(&position)[..]).unwrap(), position);
             let vote = Vote { term, peer, committed };
             prop_assert_eq!(Vote::decode(&encoded(&vote)[..]).unwrap(), vote);
             let record = match kind {
@@ -267,14 +274,14 @@ mod tests {
         #[test]
         fn a_flipped_bit_never_looks_like_a_torn_tail(content: Vec<u8>, at: prop::sample::Index, bit in 0u8..8) {
             for mut bytes in [
-                encoded(&LogPosition { term: 3, index: 99 }),
+                encoded(&LogId(LogPosition { term: 3, index: 99 })),
                 encoded(&Vote { term: 3, peer: 1, committed: true }),
                 encoded(&Record::Normal(content.clone().into())),
             ] {
                 let at = at.index(bytes.len());
                 bytes[at] ^= 1 << bit;
                 for error in [
-                    LogPosition::decode(&bytes[..]).err().filter(|_| bytes.len() >= 20),
+                    LogId::decode(&bytes[..]).err().filter(|_| bytes.len() >= 20),
                     Vote::decode(&bytes[..]).err().filter(|_| bytes.len() >= 28),
                     Record::decode(&bytes[..]).err(),
                 ].into_iter().flatten() {
@@ -286,8 +293,8 @@ mod tests {
         #[test]
         fn a_vote_is_never_read_as_a_position(term: u64, peer: u64, index: u64, committed: bool) {
             let vote = encoded(&Vote { term, peer, committed });
-            prop_assert!(LogPosition::decode(&vote[..]).is_err());
-            let position = encoded(&LogPosition { term, index });
+            prop_assert!(LogId::decode(&vote[..]).is_err());
+            let position = encoded(&LogId(LogPosition { term, index }));
             prop_assert!(Vote::decode(&position[..]).is_err());
         }
     }

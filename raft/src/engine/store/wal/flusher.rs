@@ -12,8 +12,8 @@ use parking_lot::{Condvar, Mutex};
 use raft_log::api::raft_log_writer::RaftLogWriter;
 
 use super::{Completion, Log, Shared};
-use crate::priority::raise_priority;
-use crate::store::{Error, Fatal};
+use crate::engine::priority::raise_priority;
+use crate::engine::store::{Error, Fatal};
 
 /// Decides when to sync. Its lock is never held while the log is used. Code that needs both locks takes the log's lock
 /// first.

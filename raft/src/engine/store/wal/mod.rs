@@ -20,6 +20,7 @@ use parking_lot::RwLock;
 use raft_log::RaftLog;
 use raft_log::api::raft_log_writer::RaftLogWriter;
 
+pub(super) use codec::LogId;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use codec::fuzz_records;
 pub use codec::{Record, Vote};
@@ -28,8 +29,8 @@ pub use flusher::SyncTimes;
 use self::flusher::{Flushed, Turns};
 use self::tail::Tail;
 use super::{Error, Fatal, files};
-use crate::model::LogPosition;
-use crate::priority::raise_priority;
+use crate::engine::priority::raise_priority;
+use rscaler_model::LogPosition;
 
 /// Called when the write is on disk, or with the error if it failed. Must not block, and must not use the log.
 pub type Completion = Box<dyn FnOnce(io::Result<()>) + Send>;
@@ -101,14 +102,14 @@ impl WalState {
 struct Types;
 
 impl raft_log::Types for Types {
-    type LogId = LogPosition;
+    type LogId = LogId;
     type LogPayload = Record;
     type Vote = Vote;
     type Callback = Flushed;
     type UserData = u64;
 
-    fn log_index(position: &LogPosition) -> u64 {
-        position.index
+    fn log_index(id: &LogId) -> u64 {
+        id.0.index
     }
 
     fn payload_size(record: &Record) -> u64 {
@@ -190,7 +191,7 @@ impl Wal {
             for (position, record) in entries {
                 bytes += record.bytes() as u64 + 64;
                 log.tail.push(position.index, record.bytes() + 64);
-                log.raft_log.append([(position, record)])?;
+                log.raft_log.append([(LogId(position), record)])?;
             }
             Ok(bytes)
         })
@@ -223,7 +224,7 @@ impl Wal {
     /// # Errors
     /// Every error is fatal and reported.
     pub fn purge(&self, upto: LogPosition) -> io::Result<()> {
-        self.write("purging the log", None, |log| log.raft_log.purge(upto).map(|_| 64))?;
+        self.write("purging the log", None, |log| log.raft_log.purge(LogId(upto)).map(|_| 64))?;
         self.shared.turns.want_sync();
         Ok(())
     }
@@ -237,7 +238,7 @@ impl Wal {
         self.write("saving what is committed", None, |log| {
             let state = log.state();
             if Some(committed) > state.committed && Some(committed) <= state.last {
-                log.raft_log.commit(committed)?;
+                log.raft_log.commit(LogId(committed))?;
             }
             Ok(0)
         })
@@ -261,7 +262,7 @@ impl Wal {
         let mut bytes = 0;
         let mut next = from;
         for entry in log.raft_log.read(from, to) {
-            let (position, record) = entry.map_err(|error| self.fail("reading the log", error))?;
+            let (LogId(position), record) = entry.map_err(|error| self.fail("reading the log", error))?;
             if entries.is_empty() && state.purged.is_none() {
                 // The first entry of a log may have an index above 0.
                 next = position.index;
@@ -302,7 +303,7 @@ impl Wal {
     /// more than `bytes_max`. Only whole files are deleted.
     pub fn surplus(&self, before: u64, bytes_max: u64) -> Option<u64> {
         let files = self.shared.log.read().raft_log.stat().closed_chunks;
-        let ends = files.iter().rev().filter_map(|file| Some((file.log_state.last()?.index, file.size)));
+        let ends = files.iter().rev().filter_map(|file| Some((file.log_state.last()?.0.index, file.size)));
         let mut bytes = 0;
         let mut behind = ends.filter(|(last, _)| *last < before);
         let (last, _) = behind.find(|(_, size)| {
@@ -375,9 +376,9 @@ impl Log {
         let state = self.raft_log.log_state();
         WalState {
             vote: state.vote().copied(),
-            last: state.last().copied(),
-            committed: state.committed().copied(),
-            purged: state.purged().copied(),
+            last: state.last().map(|id| id.0),
+            committed: state.committed().map(|id| id.0),
+            purged: state.purged().map(|id| id.0),
         }
     }
 }
@@ -461,14 +462,14 @@ fn sync_files(dir: &Path) -> Result<(), Error> {
 /// missing files at the beginning.
 fn check_complete(raft_log: &RaftLog<Types>, dir: &Path) -> Result<(), Error> {
     let state = raft_log.log_state();
-    let first = state.purged().map_or(0, |purged| purged.index + 1);
-    let next = state.last().map_or(0, |last| last.index + 1);
+    let first = state.purged().map_or(0, |purged| purged.0.index + 1);
+    let next = state.last().map_or(0, |last| last.0.index + 1);
     for index in [first, next.saturating_sub(1)] {
         if first >= next {
             break;
         }
         let found = raft_log.read(index, index + 1).next();
-        if !matches!(found, Some(Ok((position, _))) if position.index == index) {
+        if !matches!(found, Some(Ok((LogId(position), _))) if position.index == index) {
             return Err(Error::corrupt(
                 format!("the log in {}", dir.display()),
                 format!(

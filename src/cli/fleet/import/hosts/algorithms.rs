@@ -1,6 +1,6 @@
 //! The weak algorithms that options of OpenSSH turn on for old servers.
 
-use rscaler_api::types::SshProfile;
+use rscaler_types::SshProfile;
 
 /// The options of OpenSSH that list algorithms.
 pub(super) const OPTIONS: [&str; 5] =

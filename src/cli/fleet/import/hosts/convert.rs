@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
-use rscaler_api::types::{Cluster, Kind, Name, Node, SshProfile};
+use rscaler_types::{Cluster, Kind, Name, Node, SshProfile};
 use serde_json::{Value, json};
 
 use super::host::{GROUP_LABEL, Host, HostKey, Route};
 use super::local;
 use super::notes::Notes;
 use super::secrets::{Secret, is_secret_name, is_secret_value};
-use crate::cli::fleet::import::documents::{Import, check};
-use crate::cli::values;
+use crate::fleet::import::documents::{Import, check};
+use crate::values;
 
 /// The cluster of hosts for which nobody names one.
 const DEFAULT_CLUSTER: &str = "imported";

@@ -3,7 +3,7 @@
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use rscaler_api::documents::decode;
+use rscaler_documents::decode;
 
 use super::notes::Notes;
 

@@ -25,8 +25,9 @@ use self::convert::Options;
 use self::host::Host;
 use self::notes::Notes;
 use super::documents::{Import, Titles};
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output::{self, Format};
+use crate::failure::{Done, Failure};
+use crate::output;
+use crate::output::Format;
 
 /// The most objects that the control plane changes at once.
 const PART_DOCUMENTS: usize = 10_000;
@@ -35,7 +36,7 @@ const TITLES: Titles =
 
 /// Options of `import ssh-config`.
 #[derive(Args, Debug)]
-pub(crate) struct SshConfigArgs {
+pub struct SshConfigArgs {
     /// The configuration; `-` is standard input. Default: ~/.ssh/config
     file: Option<PathBuf>,
     #[command(flatten)]
@@ -44,7 +45,7 @@ pub(crate) struct SshConfigArgs {
 
 /// Options of `import ansible-inventory`.
 #[derive(Args, Debug)]
-pub(crate) struct AnsibleArgs {
+pub struct AnsibleArgs {
     /// Inventories in INI or YAML, or directories with such files; `-` is standard input
     #[arg(required = true, value_name = "INVENTORY")]
     inventories: Vec<PathBuf>,
@@ -60,7 +61,7 @@ pub(crate) struct AnsibleArgs {
 
 /// Options of `import hosts`.
 #[derive(Args, Debug)]
-pub(crate) struct ListArgs {
+pub struct ListArgs {
     /// A list with one `user@host:port` on each line (user and port are optional), or a CSV file; `-` is standard input
     file: PathBuf,
     /// The columns of a CSV file that has no header, such as `name,hostname,-,zone`; `-` skips a column

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::cli::fleet::import::documents::Import;
+use crate::fleet::import::documents::Import;
 
 /// How many subjects a remark names. What was left out is always named in full.
 const SUBJECTS_SHOWN_MAX: usize = 5;

@@ -1,6 +1,6 @@
 //! Keys and passwords, and how to tell that a variable or a column may hold one.
 
-use rscaler_api::types::Name;
+use rscaler_types::Name;
 
 /// A name that contains one of these probably stands for a secret.
 const SECRET_PARTS: [&str; 14] = [

@@ -4,12 +4,12 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use rscaler_api::types::{self, Kind, Name, Span};
+use rscaler_types::{Kind, Name, Span};
 use serde_json::{Value, json};
 
 use super::convert::{Names, Profiles, ReadFile, each};
 use super::fixture::{Email, Fixture, Number};
-use crate::cli::fleet::import::documents::Import;
+use crate::fleet::import::documents::Import;
 
 /// An instance may take that long until it can be used.
 const LAUNCH_TIMEOUT_MIN: Span = Span::secs(15 * 60);
@@ -31,7 +31,7 @@ pub(super) fn convert(
 ) -> Names {
     let names = each(&fixture.actions, |id, action| {
         if let Some(email) = fixture.emails.get(&id) {
-            return import.add::<types::Action>(&action.name, email_fields(email, mail));
+            return import.add::<rscaler_types::Action>(&action.name, email_fields(email, mail));
         }
         let mut fields = match fields(fixture, id, profiles, read_file, import) {
             Ok(fields) => fields,
@@ -48,7 +48,7 @@ pub(super) fn convert(
             fields["timeout"] = json!(if is_puppet { timeout.max(PUPPET_TIMEOUT_MIN) } else { timeout });
             fields["parallelism"] = json!(1);
         }
-        import.add::<types::Action>(&action.name, fields)
+        import.add::<rscaler_types::Action>(&action.name, fields)
     });
     if !names.is_empty() {
         import.differences.push(
@@ -141,5 +141,5 @@ fn file(path: &str, read_file: &ReadFile<'_>, import: &mut Import) -> Result<Nam
         Ok(text) => json!({"content": text}),
         Err(other) => json!({"content_base64": STANDARD.encode(other.as_bytes())}),
     };
-    import.add::<types::File>(name, content).ok_or(format!("{path} was left out"))
+    import.add::<rscaler_types::File>(name, content).ok_or(format!("{path} was left out"))
 }

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rscaler_api::types::{self, Kind, Name, Span};
+use rscaler_types::{Kind, Name, Span};
 use serde_json::json;
 
 use super::actions::{self, Mail};
 use super::fixture::{Fixture, Number, Table};
 use super::triggers;
-use crate::cli::fleet::import::documents::Import;
+use crate::fleet::import::documents::Import;
 
 /// The names of the new objects, by the ids of their records. What was left out is missing.
 pub(super) type Names = BTreeMap<Number, Name>;
@@ -27,7 +27,7 @@ pub(super) type ReadFile<'a> = dyn Fn(&str) -> Result<Vec<u8>, String> + 'a;
 pub(super) fn convert(fixture: &Fixture, mail: &Mail<'_>, read_file: &ReadFile<'_>) -> Import {
     let mut import = Import::default();
     let clusters =
-        each(&fixture.clusters, |_, cluster| import.add::<types::Cluster>(&cluster.name, json!({})));
+        each(&fixture.clusters, |_, cluster| import.add::<rscaler_types::Cluster>(&cluster.name, json!({})));
     let ssh_profiles = ssh_profiles(fixture, &mut import);
     let jvm_profiles = jvm_profiles(fixture, &mut import);
     let ec2_profiles = ec2_profiles(fixture, &mut import);
@@ -55,7 +55,7 @@ fn ssh_profiles(fixture: &Fixture, import: &mut Import) -> Names {
         let mut secret = || keys.entry(path).or_insert_with(|| private_key(path, import)).clone();
         let key = (!path.is_empty()).then(|| json!({"secret": secret()}));
         let fields = json!({"user": profile.user, "key": key, "host_key": "accept-new"});
-        import.add::<types::SshProfile>(&profile.name, fields)
+        import.add::<rscaler_types::SshProfile>(&profile.name, fields)
     })
 }
 
@@ -75,7 +75,7 @@ fn jvm_profiles(fixture: &Fixture, import: &mut Import) -> Names {
         let password = user.as_ref().and_then(|_| given(&profile.password));
         let has_password = password.is_some();
         let fields = json!({"port": profile.port.0, "user": user, "password": password});
-        let name = import.add::<types::JvmProfile>(&profile.name, fields)?;
+        let name = import.add::<rscaler_types::JvmProfile>(&profile.name, fields)?;
         import.passwords += usize::from(has_password);
         Some(name)
     })
@@ -95,7 +95,7 @@ fn ec2_profiles(fixture: &Fixture, import: &mut Import) -> Names {
             "user_data": given(&profile.user_data),
             "load_balancers": given(&profile.load_balancer).into_iter().collect::<Vec<_>>(),
         });
-        let name = import.add::<types::Ec2Profile>(&profile.name, fields)?;
+        let name = import.add::<rscaler_types::Ec2Profile>(&profile.name, fields)?;
         if !others.is_empty() {
             let why =
                 format!("its security groups {}: add their ids as `security_groups`", others.join(", "));
@@ -132,7 +132,7 @@ fn nodes(
             "ssh_profile": ssh_profile,
             "jvms": (!jvms.is_empty()).then_some(&jvms),
         });
-        let is_added = import.add::<types::Node>(&node.name, fields).is_some();
+        let is_added = import.add::<rscaler_types::Node>(&node.name, fields).is_some();
         if is_added && ssh_profile.is_none() {
             import.leave_out(Kind::Node, &node.name, "its SSH profile was left out, so no script runs on it");
         }
@@ -165,7 +165,7 @@ fn counters(fixture: &Fixture, clusters: &Names, import: &mut Import) -> Names {
             import.leave_out(Kind::Counter, &counter.name, why);
             return None;
         }
-        let name = import.add::<types::Counter>(&counter.name, fields)?;
+        let name = import.add::<rscaler_types::Counter>(&counter.name, fields)?;
         if clusters.is_empty() {
             import.differences.push(format!(
                 "counter {name}: no trigger uses it, so it was never read; to read it, add its `clusters`"

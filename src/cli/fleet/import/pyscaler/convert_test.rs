@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 use super::actions::Mail;
 use super::convert::convert;
 use super::fixture::Fixture;
-use crate::cli::fleet::import::documents::Import;
-use crate::cli::output;
+use crate::fleet::import::documents::Import;
+use crate::output;
 
 const DUMP: &str = include_str!("../../../../../tests/fixtures/pyscaler/dump.json");
 

@@ -10,14 +10,14 @@ use std::io::Read;
 use std::path::{Component, Path, PathBuf};
 
 use clap::Args;
-use rscaler_raft::model::File;
+use rscaler_model::File;
 use rustix::fs::{FileType, Mode};
 
 use self::actions::Mail;
 use self::fixture::Fixture;
 use super::documents::Titles;
-use crate::cli::failure::{Done, Failure};
-use crate::cli::output::Format;
+use crate::failure::{Done, Failure};
+use crate::output::Format;
 
 const TITLES: Titles = Titles {
     commands: "Before you apply the documents, run this on PyScaler's host:",
@@ -26,7 +26,7 @@ const TITLES: Titles = Titles {
 
 /// Options of `import pyscaler`.
 #[derive(Args, Debug)]
-pub(crate) struct PyscalerArgs {
+pub struct PyscalerArgs {
     /// The output of PyScaler's `manage.py dumpdata`, as JSON or YAML; `-` is standard input
     dump: PathBuf,
     /// PyScaler's directory, or a copy of it, to read its Fabric scripts and Puppet manifests from

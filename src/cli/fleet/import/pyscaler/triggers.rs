@@ -3,12 +3,12 @@
 //! PyScaler counts for each node how many readings in a row are beyond the threshold. If there are more than the trigger's
 //! `timing`, it logs that, and begins to count again.
 
-use rscaler_api::types::{self, Kind, Name, Span};
+use rscaler_types::{Kind, Name, Span};
 use serde_json::{Value, json};
 
 use super::convert::{Names, each};
 use super::fixture::{Fixture, Number, Trigger};
-use crate::cli::fleet::import::documents::Import;
+use crate::fleet::import::documents::Import;
 
 pub(super) fn convert(
     fixture: &Fixture,
@@ -40,7 +40,7 @@ pub(super) fn convert(
             // A trigger needs a condition. Nothing sends values to this counter.
             let counter = by_hand.get_or_insert_with(|| {
                 let fields = json!({"type": "push", "clusters": clusters.values().collect::<Vec<_>>()});
-                import.add::<types::Counter>("by-hand", fields)
+                import.add::<rscaler_types::Counter>("by-hand", fields)
             });
             conditions.push(json!({"counter": counter, "op": ">", "threshold": 0}));
         }
@@ -48,8 +48,9 @@ pub(super) fn convert(
         let acts = !steps.is_empty();
         if !acts {
             // A trigger needs a step. This one does nothing, so that it fires and people can see that.
-            let pause =
-                pause.get_or_insert_with(|| import.add::<types::Action>("record", json!({"type": "pause"})));
+            let pause = pause.get_or_insert_with(|| {
+                import.add::<rscaler_types::Action>("record", json!({"type": "pause"}))
+            });
             steps.push(json!({"action": pause}));
         }
         let readings = trigger.timing.map_or(0, |timing| u32::try_from(timing.0.max(0)).unwrap_or(u32::MAX));
@@ -60,7 +61,7 @@ pub(super) fn convert(
             "enabled": trigger.enabled && !acts,
             "steps": steps,
         });
-        let name = import.add::<types::Trigger>(&trigger.name, fields)?;
+        let name = import.add::<rscaler_types::Trigger>(&trigger.name, fields)?;
         if is_manual {
             import.differences.push(format!(
                 "trigger {name}: it has no counters, so it never fires. Start its steps with `rscaler trigger execute {name}`"

@@ -1,5 +1,5 @@
 /**
- * Reads a document as people type it. The API has the same rules (`api/src/documents/shape.rs`), and would take these forms too;
+ * Reads a document as people type it. The API has the same rules (`api/documents/shape.rs`), and would take these forms too;
  * they are applied here because the form shows the same value.
  */
 

@@ -1,12 +1,12 @@
 //! The variables with which Ansible's plugin `ssh` reaches a host.
 
 use super::scope::Scope;
-use crate::cli::fleet::import::hosts::host::{Host, HostKey, Login};
-use crate::cli::fleet::import::hosts::notes::Notes;
-use crate::cli::fleet::import::hosts::proxy;
-use crate::cli::fleet::import::hosts::proxy::Arguments;
-use crate::cli::fleet::import::hosts::secrets::Secret;
-use crate::cli::fleet::import::hosts::{address, algorithms};
+use crate::fleet::import::hosts::host::{Host, HostKey, Login};
+use crate::fleet::import::hosts::notes::Notes;
+use crate::fleet::import::hosts::proxy;
+use crate::fleet::import::hosts::proxy::Arguments;
+use crate::fleet::import::hosts::secrets::Secret;
+use crate::fleet::import::hosts::{address, algorithms};
 
 const CONNECTION: &[&str] = &["ansible_connection"];
 const HOST: &[&str] = &["ansible_host", "ansible_ssh_host"];

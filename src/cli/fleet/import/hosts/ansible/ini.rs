@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use super::inventory::{Inventory, UNGROUPED, Value, Variable, Variables};
-use crate::cli::fleet::import::hosts::files::File;
+use crate::fleet::import::hosts::files::File;
 
 #[derive(Clone, Copy)]
 enum Section {

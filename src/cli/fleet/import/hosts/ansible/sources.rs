@@ -6,8 +6,8 @@ use std::rc::Rc;
 
 use super::inventory::{Inventory, Variables};
 use super::{ini, tree, yaml};
-use crate::cli::fleet::import::hosts::files::{File, Reader};
-use crate::cli::fleet::import::hosts::notes::Notes;
+use crate::fleet::import::hosts::files::{File, Reader};
+use crate::fleet::import::hosts::notes::Notes;
 
 /// How deep directories may be nested.
 const DEPTH_MAX: usize = 16;

@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use rscaler_api::documents::{Event, Events, Style, Token};
+use rscaler_documents::{Event, Events, Style, Token};
 
 use super::inventory::Value;
-use crate::cli::fleet::import::hosts::files::File;
-use crate::cli::fleet::import::hosts::notes::Notes;
+use crate::fleet::import::hosts::files::File;
+use crate::fleet::import::hosts::notes::Notes;
 
 /// How deep lists and maps may be nested. A group takes two levels.
 const DEPTH_MAX: usize = 100;

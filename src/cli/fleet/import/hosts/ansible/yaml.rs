@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use super::inventory::{Inventory, Value, Variable, Variables};
 use super::tree::{self, Entry, Node};
-use crate::cli::fleet::import::hosts::files::File;
-use crate::cli::fleet::import::hosts::notes::Notes;
+use crate::fleet::import::hosts::files::File;
+use crate::fleet::import::hosts::notes::Notes;
 
 /// Why an inventory that is a program, or the settings of one, is left out.
 pub(super) const DYNAMIC: &str =

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::expand;
 use super::parse::{Condition, Config, Criterion};
-use crate::cli::fleet::import::hosts::address::is_ip;
-use crate::cli::fleet::import::hosts::notes::Notes;
+use crate::fleet::import::hosts::address::is_ip;
+use crate::fleet::import::hosts::notes::Notes;
 
 /// The most hosts times patterns that have to be tried for every host.
 const COMPARISONS_MAX: usize = 50_000_000;

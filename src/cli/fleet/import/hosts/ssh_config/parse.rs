@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use wildmatch::WildMatch;
 
-use crate::cli::fleet::import::hosts::files::Reader;
-use crate::cli::fleet::import::hosts::host::check_count;
-use crate::cli::fleet::import::hosts::notes::Notes;
-use crate::cli::fleet::import::hosts::proxy::split_keyword;
-use crate::cli::fleet::import::hosts::{address, local};
+use crate::fleet::import::hosts::files::Reader;
+use crate::fleet::import::hosts::host::check_count;
+use crate::fleet::import::hosts::notes::Notes;
+use crate::fleet::import::hosts::proxy::split_keyword;
+use crate::fleet::import::hosts::{address, local};
 
 /// How deep files may include each other, as in OpenSSH.
 const INCLUDE_DEPTH_MAX: usize = 16;

@@ -1,0 +1,142 @@
+//! Which steps callers may start, if they are operators of only some nodes.
+
+use rscaler_command::{StartRun, What};
+use rscaler_model::{
+    Action, Argument, Arguments, Cause, Credential, Kind, Name, NodeSelector, ObjectContent, Place,
+    References, Right, Run, Target,
+};
+use rscaler_state::State;
+
+use super::OPERATE;
+use crate::caller::Caller;
+use crate::places;
+use crate::places::{PRESENT, Site};
+use rscaler_types::About;
+use rscaler_types::Problem;
+
+impl Caller {
+    /// Refuses a run with a step that the caller may not start.
+    pub fn may_start(&self, state: &State, start: &StartRun) -> Result<(), Problem> {
+        if self.has(OPERATE) {
+            // An admin has vouched for stored actions, but not for those that come with the request.
+            return start.steps.iter().try_for_each(|step| match &step.what {
+                What::Inline(action) => self.may_use(state, OPERATE, action),
+                What::Named(_) => Ok(()),
+            });
+        }
+        let site = Site::new(state, &start.scope, PRESENT);
+        for step in &start.steps {
+            let action = match &step.what {
+                What::Inline(action) => &**action,
+                What::Named(name) => {
+                    stored(state, name).ok_or_else(|| Problem::not_found(Kind::Action, name))?
+                }
+            };
+            if let Target::These(nodes) = &step.target {
+                for node in nodes {
+                    self.need_for(state, OPERATE, &About::Object(Kind::Node, node.clone()))?;
+                }
+            }
+            let all =
+                if action.kind.changes_nodes() { " for the whole cluster" } else { " for all these nodes" };
+            self.need_at(OPERATE, &site.places(Some(action), &step.target), all)?;
+            self.may_use(state, OPERATE, action)?;
+        }
+        Ok(())
+    }
+
+    /// A new run acts on the nodes that have the old names today.
+    pub fn may_repeat(&self, state: &State, run: &Run) -> Result<(), Problem> {
+        if self.has(OPERATE) {
+            return Ok(());
+        }
+        self.need_at(
+            OPERATE,
+            &places::of_run(state, run, PRESENT),
+            " for all nodes that the new run would act on",
+        )?;
+        // If an admin has set up steps for these nodes, they get the secrets again and again anyway.
+        for step in run.steps.iter().filter(|_| matches!(run.cause, Cause::Person(_))) {
+            state.plan(&step.plan).map_or(Ok(()), |action| self.may_use(state, OPERATE, action))?;
+            self.may_pass(state, &step.with)?;
+        }
+        Ok(())
+    }
+
+    /// Refuses to run the steps of a trigger by hand where the caller may not operate.
+    pub fn may_execute(&self, state: &State, trigger: &Name) -> Result<(), Problem> {
+        let Some(trigger) = state.trigger(trigger).filter(|trigger| !trigger.steps.is_empty()) else {
+            return Ok(());
+        };
+        let places = places::of_steps(state, Some(&trigger.cluster), &trigger.steps);
+        self.need_at(OPERATE, &places, " for all nodes that the steps of this trigger act on")
+    }
+
+    /// Whether the caller is an operator of every node that a selector can choose, whichever labels change meanwhile.
+    pub fn operates_all(&self, state: &State, selector: &NodeSelector) -> bool {
+        let cluster = selector.cluster.as_ref().map(|cluster| places::of_cluster(state, cluster.as_str()));
+        self.has_at(OPERATE, &cluster.unwrap_or_default().selected(&selector.labels))
+    }
+
+    /// A script can print the secrets that it gets, or send them anywhere.
+    pub fn may_give(&self, state: &State, secret: &Name) -> Result<(), Problem> {
+        if self.has_for(state, Right::Secrets, &About::Object(Kind::Secret, secret.clone())) {
+            return Ok(());
+        }
+        let lack = self.lacks(Right::Secrets, " for that secret");
+        Err(Problem::forbidden(format!("the script would get secret `{secret}`: {}", lack.detail)))
+    }
+
+    pub(super) fn may_pass(&self, state: &State, arguments: &Arguments) -> Result<(), Problem> {
+        arguments.values().try_for_each(|argument| match argument {
+            Argument::Hidden(Credential::Secret(secret)) => self.may_give(state, secret),
+            _ => Ok(()),
+        })
+    }
+
+    /// Checks the secrets and profiles of an action, because the operator of a node can read all that is sent there. The secrets
+    /// of a message go only to its receiver.
+    pub(super) fn may_use(&self, state: &State, role: Right, action: &Action) -> Result<(), Problem> {
+        let inner = action.kind.content().inner_steps().iter().filter_map(|name| stored(state, name));
+        let mut references = References::default();
+        for action in inner.chain([action]).filter(|action| !action.kind.content().is_message()) {
+            action.refer(&mut references);
+        }
+        references
+            .found
+            .into_iter()
+            .try_for_each(|((kind, name), _)| self.may_log_in_with(state, role, kind, name))
+    }
+
+    /// Checks a reference to a secret or a profile. With a profile, a node could lead to any host that accepts it, or to one
+    /// that catches its password.
+    pub(super) fn may_log_in_with(
+        &self,
+        state: &State,
+        role: Right,
+        kind: Kind,
+        name: Name,
+    ) -> Result<(), Problem> {
+        match kind {
+            Kind::Secret => self.may_give(state, &name),
+            Kind::SshProfile | Kind::JvmProfile | Kind::Ec2Profile => {
+                let about = About::Object(kind, name);
+                if self.has_for(state, role, &about) {
+                    return Ok(());
+                }
+                let what =
+                    format!(" for {about} (a profile belongs to the cluster that its label `cluster` names)");
+                Err(self.lacks(role, &what))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    pub(super) fn need_at(&self, right: Right, places: &[Place<'_>], what: &str) -> Result<(), Problem> {
+        if self.has_in_every(right, places) { Ok(()) } else { Err(self.lacks(right, what)) }
+    }
+}
+
+pub(super) fn stored<'a>(state: &'a State, name: &Name) -> Option<&'a Action> {
+    state.spec(Kind::Action, name)?.get()
+}

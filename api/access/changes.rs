@@ -1,0 +1,144 @@
+//! Which objects callers may change, if they are not admins of the whole control plane.
+
+use rscaler_command::{Change, Expect};
+use rscaler_model::{Kind, Meta, Name, Object, Right, Spec, Target};
+use rscaler_state::State;
+
+use super::{ADMINISTER, Access, OPERATE, On, acts};
+use crate::caller::Caller;
+use crate::places;
+use rscaler_types::About;
+use rscaler_types::Problem;
+
+/// Who may create, change and delete objects of a kind.
+pub fn right_to_change(kind: Kind) -> Access {
+    let is_shared = !places::is_of_clusters(kind) && !matches!(kind, Kind::Counter | Kind::Secret);
+    Access::Needs(right(kind), if is_shared { On::Everything } else { On::Something })
+}
+
+fn right(kind: Kind) -> Right {
+    match kind {
+        Kind::Secret => Right::Secrets,
+        // Those who are woken by a trigger must be able to mute it.
+        Kind::MaintenanceWindow => OPERATE,
+        _ => ADMINISTER,
+    }
+}
+
+impl Caller {
+    /// Checks the object as it is now. This comes before a document is compared with it, which would tell whether a password is right.
+    pub fn may_touch(&self, state: &State, kind: Kind, name: &Name) -> Result<(), Problem> {
+        if right_to_change(kind) == Access::ADMIN {
+            return self.need(ADMINISTER);
+        }
+        state.object(kind, name).map_or(Ok(()), |object| self.may_own(state, name, object))
+    }
+
+    /// Checks a change, and makes it depend on the version that was checked.
+    pub fn may_change(&self, state: &State, change: &mut Change) -> Result<(), Problem> {
+        let (kind, name, after, expect) = match change {
+            Change::Put { name, spec, labels, expect, .. } => {
+                let meta = Meta { labels: labels.clone(), ..Meta::default() };
+                (spec.kind(), &*name, Some(Object { meta, spec: spec.clone() }), expect)
+            }
+            Change::Delete { kind, name, expect } => (*kind, &*name, None, expect),
+        };
+        if self.has(right(kind)) {
+            return Ok(());
+        }
+        self.may_touch(state, kind, name)?;
+        let before = state.object(kind, name);
+        if let Some(after) = &after {
+            self.may_own(state, name, after)?;
+            if kind != Kind::MaintenanceWindow && before.is_none_or(|before| before.spec != after.spec) {
+                self.may_refer(state, &after.spec)?;
+            }
+            match kind {
+                Kind::Node => self.may_attract(state, name, before.map(|it| &it.meta), &after.meta)?,
+                // Secrets, profiles and old runs may still name a cluster that was deleted.
+                Kind::Cluster if before.is_none() => self.need(ADMINISTER)?,
+                _ => {}
+            }
+        }
+        *expect = match (*expect, before) {
+            (Expect::Absent, _) | (Expect::Any, None) => Expect::Absent,
+            (_, None) => return Err(Problem::not_found(kind, name)),
+            (Expect::Version(version), _) => Expect::Version(version),
+            (_, Some(before)) => Expect::Version(before.meta.version),
+        };
+        Ok(())
+    }
+
+    fn may_own(&self, state: &State, name: &Name, object: &Object) -> Result<(), Problem> {
+        let kind = object.spec.kind();
+        let mut places = places::of_object(state, name, object);
+        let mut what = format!(" for {kind} `{name}`");
+        match &object.spec {
+            Spec::Trigger(trigger) => {
+                places.extend(places::of_steps(state, Some(&trigger.cluster), &trigger.steps));
+                what += " and all nodes that its steps act on";
+            }
+            Spec::Schedule(_) => what += " and all nodes that its steps act on",
+            Spec::Secret(_) => what += " (a secret belongs to the cluster that its label `cluster` names)",
+            _ => {}
+        }
+        self.need_at(right(kind), &places, &what)
+    }
+
+    fn may_refer(&self, state: &State, spec: &Spec) -> Result<(), Problem> {
+        for ((kind, name), _) in spec.references() {
+            match kind {
+                Kind::Action => self.may_use_stored(state, &name)?,
+                Kind::Trigger => self.need_to_see(state, &About::Object(kind, name))?,
+                // The labels of a node must not open somebody else's cluster to it.
+                Kind::Cluster if matches!(spec, Spec::Node(_)) => {
+                    let place = places::of_cluster(state, name.as_str());
+                    self.need_at(ADMINISTER, &[place], &format!(" for cluster `{name}`"))?;
+                }
+                _ => self.may_log_in_with(state, ADMINISTER, kind, name)?,
+            }
+        }
+        Ok(())
+    }
+
+    fn may_use_stored(&self, state: &State, action: &Name) -> Result<(), Problem> {
+        acts::stored(state, action).map_or(Ok(()), |action| self.may_use(state, ADMINISTER, action))
+    }
+
+    /// Steps that choose nodes of all clusters by label or name would bring their secrets to a node that begins to fit.
+    fn may_attract(
+        &self,
+        state: &State,
+        node: &Name,
+        before: Option<&Meta>,
+        after: &Meta,
+    ) -> Result<(), Problem> {
+        for (name, object) in
+            [Kind::Trigger, Kind::Schedule].into_iter().flat_map(|kind| state.objects_of(kind))
+        {
+            let steps = match &object.spec {
+                Spec::Trigger(trigger) => &trigger.steps,
+                Spec::Schedule(schedule) => &schedule.steps,
+                _ => continue,
+            };
+            for step in steps {
+                let Target::Selected(selector) = &step.target else { continue };
+                let fits =
+                    |meta: &Meta| selector.labels.matches(&meta.labels) && selector.name_filter()(node);
+                if selector.cluster.is_some() || !fits(after) || before.is_some_and(fits) {
+                    continue;
+                }
+                let allowed =
+                    self.may_use_stored(state, &step.action).and(self.may_pass(state, &step.options.with));
+                allowed.map_err(|problem| {
+                    let kind = object.spec.kind();
+                    Problem::forbidden(format!(
+                        "{kind} `{name}` would then act on node `{node}`, and {}",
+                        problem.detail
+                    ))
+                })?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,251 @@
+//! Who may do what, and where. [`caller`] finds out who the caller is.
+//!
+//! Of our crates it uses `command`, `model`, `state` and `types`.
+//!
+//! Each endpoint declares its [`Access`], which is checked before its handler runs. Unless it says otherwise, the right must
+//! hold everywhere, so a new endpoint is closed to callers whose rights are limited to clusters or labels. `places` says where
+//! things are, `acts` who may start which steps, and `changes` who may change which objects.
+
+mod acts;
+pub mod caller;
+mod changes;
+mod former;
+mod places;
+mod starter;
+
+use rscaler_model::{Event, EventKind, Grant, Kind, Name, Place, Revision, Right, Role};
+use rscaler_state::State;
+
+pub use self::changes::right_to_change;
+use crate::caller::Caller;
+pub use crate::starter::may_operate;
+use rscaler_types::About;
+use rscaler_types::Problem;
+
+/// The right to read.
+pub const VIEW: Right = Right::Role(Role::Viewer);
+/// The right to run actions.
+pub const OPERATE: Right = Right::Role(Role::Operator);
+/// The right to change the configuration.
+pub const ADMINISTER: Right = Right::Role(Role::Admin);
+
+fn not_found(about: &About) -> Problem {
+    match about {
+        About::Object(kind, name) => Problem::not_found(kind, name),
+        About::Run(id) => Problem::not_found("run", id),
+        About::Task(id) => Problem::not_found("task", id),
+    }
+}
+
+/// Who may call a route.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Access {
+    /// Anybody, without a token.
+    Public,
+    /// Callers that have this right there.
+    Needs(Right, On),
+}
+
+/// Where a right must hold.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum On {
+    /// In the whole control plane.
+    Everything,
+    /// Somewhere. The handler checks the rest, and leaves out what the caller may not see.
+    Something,
+    /// For the object of this kind that the path names first.
+    Object(Kind),
+    /// For the run that the path names.
+    Run,
+    /// For the task that the path names.
+    Task,
+}
+
+impl Access {
+    /// Viewers of the whole control plane.
+    pub const VIEWER: Access = Access::Needs(VIEW, On::Everything);
+    /// Operators of the whole control plane.
+    pub const OPERATOR: Access = Access::Needs(OPERATE, On::Everything);
+    /// Admins of the whole control plane.
+    pub const ADMIN: Access = Access::Needs(ADMINISTER, On::Everything);
+    /// Those who may open terminals everywhere.
+    pub const TERMINALS: Access = Access::Needs(Right::Terminals, On::Everything);
+
+    /// The same right, in another place.
+    pub const fn on(self, on: On) -> Access {
+        match self {
+            Access::Public => Access::Public,
+            Access::Needs(right, _) => Access::Needs(right, on),
+        }
+    }
+
+    /// The same right, for the object that the path names.
+    pub const fn of(self, kind: Kind) -> Access {
+        self.on(On::Object(kind))
+    }
+
+    /// The same right, in any place.
+    pub const fn somewhere(self) -> Access {
+        self.on(On::Something)
+    }
+}
+
+impl On {
+    /// Its name in the OpenAPI description.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            On::Everything => "everywhere",
+            On::Something => "somewhere",
+            On::Object(kind) => kind.as_str(),
+            On::Run => "run",
+            On::Task => "task",
+        }
+    }
+}
+
+/// What a request needs, and a stream for as long as it is open.
+#[derive(Clone)]
+pub struct Permit {
+    /// Who asks.
+    pub caller: Caller,
+    /// The right that the route needs.
+    pub right: Right,
+    /// Where it must hold.
+    pub on: On,
+    /// The first parameter of the path.
+    pub parameter: String,
+}
+
+impl Permit {
+    /// # Errors
+    /// 403 if the caller lacks the right, 404 if that depends on something that does not exist.
+    pub fn check(&self, state: &State) -> Result<(), Problem> {
+        let Permit { caller, right, on, parameter } = self;
+        let about = match *on {
+            _ if caller.has(*right) => return Ok(()),
+            On::Something if caller.has_somewhere(*right) => return Ok(()),
+            _ if !caller.has_somewhere(*right) => return Err(caller.lacks(*right, "")),
+            On::Everything | On::Something => return caller.need(*right),
+            On::Object(kind) => Name::new(parameter).ok().map(|name| About::Object(kind, name)),
+            On::Run => parameter.parse().ok().map(About::Run),
+            On::Task => parameter.parse().ok().map(About::Task),
+        };
+        let missing = || Problem::not_found(on.as_str(), parameter.chars().take(80).collect::<String>());
+        caller.need_for(state, *right, &about.ok_or_else(missing)?)
+    }
+
+    /// Like [`Permit::check`], with the rights that the token has by now.
+    pub fn check_again(&self, state: &State) -> Result<(), Problem> {
+        Permit { caller: caller::refreshed(state, &self.caller)?, ..self.clone() }.check(state)
+    }
+}
+
+impl Caller {
+    /// Whether the right holds everywhere.
+    pub fn has(&self, right: Right) -> bool {
+        self.has_at(right, &Place::default())
+    }
+
+    /// Whether it has the right in at least one place.
+    pub fn has_somewhere(&self, right: Right) -> bool {
+        self.grants.iter().any(|grant| grant.gives(right))
+    }
+
+    fn has_at(&self, right: Right, place: &Place<'_>) -> bool {
+        self.grants.iter().any(|grant| grant.gives(right) && grant.covers(place))
+    }
+
+    /// What is nowhere in particular needs the right everywhere.
+    fn has_in_every(&self, right: Right, places: &[Place<'_>]) -> bool {
+        self.has(right) || !places.is_empty() && places.iter().all(|place| self.has_at(right, place))
+    }
+
+    /// The highest role that holds everywhere.
+    pub fn role(&self) -> Option<Role> {
+        self.grants.iter().filter(|grant| !grant.is_limited()).map(|grant| grant.role).max()
+    }
+
+    /// Refuses callers for whom the right does not hold everywhere.
+    pub fn need(&self, right: Right) -> Result<(), Problem> {
+        if self.has(right) { Ok(()) } else { Err(self.lacks(right, " for the whole control plane")) }
+    }
+
+    /// Refuses unless it has the right in all places of `about`.
+    pub fn need_for(&self, state: &State, right: Right, about: &About) -> Result<(), Problem> {
+        if self.has(right) {
+            return Ok(());
+        }
+        let places = places::of(state, about).ok_or_else(|| not_found(about))?;
+        if self.has_in_every(right, &places) {
+            Ok(())
+        } else {
+            Err(self.lacks(right, &format!(" for {about}")))
+        }
+    }
+
+    /// Whether it has the right in all places of `about`.
+    pub fn has_for(&self, state: &State, right: Right, about: &About) -> bool {
+        self.has(right) || places::of(state, about).is_some_and(|places| self.has_in_every(right, &places))
+    }
+
+    /// Whether the caller may read it. What all clusters share can be read by every caller, except for users and their rights.
+    /// A cluster is shown to those who may see one of its nodes.
+    pub fn sees(&self, state: &State, about: &About) -> bool {
+        match about {
+            _ if self.has_for(state, VIEW, about) => true,
+            About::Object(Kind::Cluster, cluster)
+                if self.grants.iter().any(|grant| !grant.labels.0.is_empty()) =>
+            {
+                state.nodes_of(cluster).any(|node| self.sees_node(state, node))
+            }
+            About::Object(kind, _) => !places::is_of_clusters(*kind) && !kind.is_of_access(),
+            About::Run(_) | About::Task(_) => false,
+        }
+    }
+
+    /// Refuses unless it [`sees`](Caller::sees) it.
+    pub fn need_to_see(&self, state: &State, about: &About) -> Result<(), Problem> {
+        if self.sees(state, about) { Ok(()) } else { self.need_for(state, VIEW, about) }
+    }
+
+    /// Whether it may read a node.
+    pub fn sees_node(&self, state: &State, node: &Name) -> bool {
+        self.has(VIEW) || self.sees(state, &About::Object(Kind::Node, node.clone()))
+    }
+
+    /// Callers with limited rights see their own events, and those about their clusters and nodes.
+    pub fn sees_event(&self, state: &State, event: &Event) -> bool {
+        if self.has(VIEW) || event.origin.actor == self.actor {
+            return true;
+        }
+        if let (EventKind::Deleted(kind, name), Some(Revision::Object(Some(object), _))) =
+            (&event.kind, &event.revision)
+        {
+            return !kind.is_of_access() && self.has_in_every(VIEW, &places::of_object(state, name, object));
+        }
+        About::of_event(&event.kind).is_some_and(|about| {
+            // The name may have belonged to somebody else's object.
+            let is_same = |kind, name| state.object(kind, name).is_some_and(|it| it.meta.created <= event.at);
+            let fits = match &about {
+                About::Object(kind, name) => !kind.is_of_access() && is_same(*kind, name),
+                About::Run(_) | About::Task(_) => true,
+            };
+            fits && self.has_for(state, VIEW, &about)
+        })
+    }
+
+    /// The refusal. `place` is empty, or says for what the right is needed.
+    pub fn lacks(&self, right: Right, place: &str) -> Problem {
+        let place = if self.grants.iter().any(Grant::is_limited) { place } else { "" };
+        let needed = match right {
+            Right::Role(role) => format!("role {}", rscaler_types::Role::from(role).as_str()),
+            Right::Terminals => "the right `terminals`".to_string(),
+            Right::Secrets => "the right `secrets`".to_string(),
+        };
+        let mut has: Vec<String> =
+            self.grants.iter().take(6).map(|it| rscaler_types::Grant::from(it).to_string()).collect();
+        has.extend((self.grants.len() > has.len()).then(|| "more".to_string()));
+        let has = if has.is_empty() { "no role".to_string() } else { format!("role {}", has.join("; ")) };
+        Problem::forbidden(format!("this needs {needed}{place}; {} has {has}", self.actor))
+    }
+}

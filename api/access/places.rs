@@ -1,0 +1,149 @@
+//! Where things are, as far as grants are concerned. A right for something must hold in all of its places.
+
+use rscaler_model::{
+    Action, ClusterSelector, Kind, Name, Object, Place, Run, Scope, Spec, Step, Target, Timestamp,
+    WindowScope,
+};
+use rscaler_state::State;
+use rscaler_types::About;
+
+/// The label that gives a secret or a profile to a cluster.
+const CLUSTER_LABEL: &str = "cluster";
+/// Stands for the nodes as they are now: it is later than the creation of each.
+pub(crate) const PRESENT: Timestamp = Timestamp(i64::MAX);
+
+/// Whether objects of this kind belong to clusters. Those of other kinds are shared by all.
+pub(crate) fn is_of_clusters(kind: Kind) -> bool {
+    use Kind as K;
+    match kind {
+        K::Cluster | K::Node | K::Trigger | K::Schedule | K::ScalingPolicy | K::MaintenanceWindow => true,
+        K::Counter | K::Action | K::File | K::Secret | K::SshProfile | K::JvmProfile | K::Ec2Profile => false,
+        K::Project | K::User | K::Token | K::Group | K::IdentityProvider => false,
+    }
+}
+
+/// `None` if it does not exist.
+pub(crate) fn of<'a>(state: &'a State, about: &'a About) -> Option<Vec<Place<'a>>> {
+    match about {
+        About::Object(kind, name) => Some(of_object(state, name, state.object(*kind, name)?)),
+        About::Run(id) => state.run(*id).map(|run| of_run(state, run, run.created)),
+        About::Task(id) => {
+            let task = state.task(*id)?;
+            match task.node.as_ref().and_then(|node| of_node(state, node, task.created)) {
+                Some(place) => Some(vec![place]),
+                None => state.run(task.run).map(|run| of_run(state, run, run.created)),
+            }
+        }
+    }
+}
+
+pub(crate) fn of_cluster<'a>(state: &'a State, name: &'a str) -> Place<'a> {
+    let place = Place { cluster: Some(name), labels: Vec::new() };
+    match Name::new(name).ok().and_then(|name| state.object(Kind::Cluster, &name)) {
+        Some(cluster) => place.labelled(&cluster.meta.labels),
+        None => place,
+    }
+}
+
+/// `None` if there is no such node, or if the name belonged to another one at that time.
+fn of_node<'a>(state: &'a State, name: &'a Name, at: Timestamp) -> Option<Place<'a>> {
+    let object = state.object(Kind::Node, name).filter(|object| object.meta.created <= at)?;
+    of_object(state, name, object).pop()
+}
+
+/// The object need not be stored yet.
+pub(crate) fn of_object<'a>(state: &'a State, name: &'a Name, object: &'a Object) -> Vec<Place<'a>> {
+    let cluster = |name: &'a Name| of_cluster(state, name.as_str());
+    let labels = &object.meta.labels;
+    let place = match &object.spec {
+        Spec::Cluster(_) => Place { cluster: Some(name.as_str()), labels: Vec::new() }.labelled(labels),
+        Spec::Node(node) => cluster(&node.cluster).labelled(labels),
+        Spec::Trigger(trigger) => cluster(&trigger.cluster),
+        Spec::ScalingPolicy(policy) => cluster(&policy.cluster),
+        Spec::Schedule(schedule) => {
+            let mut places = of_steps(state, schedule.cluster.as_ref(), &schedule.steps);
+            places.extend(schedule.cluster.as_ref().map(cluster));
+            return places;
+        }
+        Spec::MaintenanceWindow(window) => match &window.scope {
+            WindowScope::Cluster(name) => cluster(name),
+            WindowScope::Node(node) => of_node(state, node, PRESENT).unwrap_or_default(),
+            WindowScope::Trigger(name) => {
+                state.trigger(name).map(|it| cluster(&it.cluster)).unwrap_or_default()
+            }
+            WindowScope::Labels(selector) => Place::default().selected(selector),
+        },
+        Spec::Counter(counter) => {
+            let place = |selector: &'a ClusterSelector| match selector {
+                ClusterSelector::All => Place::default(),
+                ClusterSelector::Named(name) => cluster(name),
+            };
+            return counter.clusters.iter().map(place).collect();
+        }
+        Spec::Secret(_) | Spec::SshProfile(_) | Spec::JvmProfile(_) | Spec::Ec2Profile(_) => {
+            labels.get(CLUSTER_LABEL).map(|name| of_cluster(state, name)).unwrap_or_default().labelled(labels)
+        }
+        Spec::Action(_)
+        | Spec::File(_)
+        | Spec::Project(_)
+        | Spec::User(_)
+        | Spec::Token(_)
+        | Spec::Group(_)
+        | Spec::IdentityProvider(_) => Place::default(),
+    };
+    vec![place]
+}
+
+/// The places on which the steps of a trigger or a schedule act.
+pub(crate) fn of_steps<'a>(state: &'a State, cluster: Option<&'a Name>, steps: &'a [Step]) -> Vec<Place<'a>> {
+    let site = Site { state, cluster, node: None, at: PRESENT };
+    let action = |step: &Step| state.spec(Kind::Action, &step.action)?.get();
+    steps.iter().flat_map(|step| site.places(action(step), &step.target)).collect()
+}
+
+/// The places on which a run acts, with the nodes that existed at the time `at`.
+pub(crate) fn of_run<'a>(state: &'a State, run: &'a Run, at: Timestamp) -> Vec<Place<'a>> {
+    let site = Site::new(state, &run.scope, at);
+    // Inner steps act on the machine of the step that they belong to.
+    let steps = run.steps.iter().filter(|step| !step.is_inner);
+    steps.flat_map(|step| site.places(state.plan(&step.plan).map(|action| &**action), &step.target)).collect()
+}
+
+/// What the targets of steps refer to.
+pub(crate) struct Site<'a> {
+    state: &'a State,
+    cluster: Option<&'a Name>,
+    node: Option<&'a Name>,
+    at: Timestamp,
+}
+
+impl<'a> Site<'a> {
+    pub(crate) fn new(state: &'a State, scope: &'a Scope, at: Timestamp) -> Site<'a> {
+        let of_node = || Some(&state.node(scope.node.as_ref()?)?.cluster);
+        Site { state, cluster: scope.cluster.as_ref().or_else(of_node), node: scope.node.as_ref(), at }
+    }
+
+    pub(crate) fn places(&self, action: Option<&Action>, target: &'a Target) -> Vec<Place<'a>> {
+        let in_cluster = |name: Option<&'a Name>| {
+            name.map(|name| of_cluster(self.state, name.as_str())).unwrap_or_default()
+        };
+        let cluster = || in_cluster(self.cluster);
+        let node = |name: &'a Name| of_node(self.state, name, self.at);
+        let changes_nodes = action.is_some_and(|action| action.kind.changes_nodes());
+        let mut places = match target {
+            Target::Cluster | Target::OtherNodes | Target::LastNode => vec![cluster()],
+            Target::Node | Target::FiringNode | Target::Nowhere => {
+                vec![self.node.and_then(node).unwrap_or_else(cluster)]
+            }
+            // The machine is yet to be made, or was removed.
+            Target::Named(name) if changes_nodes => node(name).into_iter().collect(),
+            Target::Named(name) => vec![node(name).unwrap_or_default()],
+            Target::These(names) => names.iter().map(|name| node(name).unwrap_or_else(cluster)).collect(),
+            Target::Selected(selector) => {
+                vec![in_cluster(selector.cluster.as_ref()).selected(&selector.labels)]
+            }
+        };
+        places.extend(changes_nodes.then(cluster));
+        places
+    }
+}

@@ -1,0 +1,32 @@
+//! The rights of the person or program that has started a run, while it runs.
+
+use rscaler_model::{Actor, Grant, Group, Kind, Name, Origin, Right, Role, User};
+use rscaler_state::State;
+
+use super::caller;
+use super::places;
+use rscaler_types::About;
+
+/// Whether the sender of a request may by now run commands on `node`. The control plane itself may everywhere.
+pub fn may_operate(state: &State, origin: &Origin, node: &Name) -> bool {
+    if !origin.actor.is_client() {
+        return true;
+    }
+    let about = About::Object(Kind::Node, node.clone());
+    let Some(places) = places::of(state, &about) else { return false };
+    let covers = |grant: &Grant| {
+        grant.gives(Right::Role(Role::Operator)) && places.iter().all(|place| grant.covers(place))
+    };
+    // A run goes on after its person has logged out.
+    let token = match &origin.actor {
+        Actor::User(name) => {
+            let group = |name: &Name| Some(&state.spec(Kind::Group, name)?.get::<Group>()?.rights);
+            let user = state.spec(Kind::User, name).and_then(|spec| spec.get::<User>());
+            return user.is_some_and(|user| user.rights.grants(group).any(covers));
+        }
+        Actor::Token(name) => Some(name),
+        _ => origin.token_name(),
+    };
+    let caller = token.and_then(|token| caller::caller(state, token));
+    caller.is_some_and(|caller| caller.grants.iter().any(covers))
+}

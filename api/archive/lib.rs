@@ -1,0 +1,281 @@
+//! Reads the archive of a project's version. A peer reads it before it accepts the version, and again whenever it unpacks it, so
+//! both follow the same rules.
+//!
+//! Of our crates it uses `model`.
+
+pub mod pack;
+
+use std::cell::Cell;
+use std::collections::BTreeMap;
+use std::io::{self, Cursor, Read};
+use std::path::{Component, Path, PathBuf};
+use std::sync::Arc;
+
+use flate2::read::MultiGzDecoder;
+use tar::{Archive, EntryType};
+
+/// The size of all files of a version, in bytes.
+pub const BYTES_MAX: u64 = 512 << 20;
+/// How many files, directories and links a version may have.
+pub const ENTRIES_MAX: usize = 50_000;
+/// The longest path, and the longest target of a link.
+const PATH_BYTES_MAX: usize = 1024;
+/// How much an archive may say about one entry. It is read into memory.
+const HEADER_BYTES_MAX: u64 = 64 << 10;
+/// Through how many links a path may lead, as on Linux.
+const LINKS_IN_A_ROW_MAX: usize = 40;
+
+/// A file, a directory or a symbolic link of a project.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Entry {
+    /// From the project's root, without `.` and `..`.
+    pub path: PathBuf,
+    /// The permissions, at most `0o777`.
+    pub mode: u32,
+    /// What it is.
+    pub kind: EntryKind,
+}
+
+impl Entry {
+    /// Whether people count it as a file of their project. Directories are none, and neither are the files of git itself.
+    pub fn is_counted(&self) -> bool {
+        self.kind != EntryKind::Directory && !self.path.iter().any(|part| part == ".git")
+    }
+}
+
+/// What an [`Entry`] is.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum EntryKind {
+    /// A file of this many bytes.
+    File(u64),
+    /// A directory.
+    Directory,
+    /// A symbolic link with this target.
+    Link(PathBuf),
+}
+
+/// Reads an archive, and returns its entries in their order. `visit` is called with each, and with its content.
+///
+/// Only the result says that the archive is valid. So `visit` must not create links: a later entry could be written through one.
+///
+/// # Errors
+/// The archive is damaged or exceeds a limit, something in it leads outside, or `visit` has failed.
+pub fn read(
+    pieces: &[Arc<[u8]>],
+    mut visit: impl FnMut(&Entry, &mut dyn Read) -> io::Result<()>,
+) -> io::Result<Vec<Entry>> {
+    let allowance = Cell::new(HEADER_BYTES_MAX);
+    let joined = Joined { pieces, current: Cursor::new(&[]) };
+    let mut archive = Archive::new(Limited { from: MultiGzDecoder::new(joined), allowance: &allowance });
+    let (mut entries, mut bytes) = (Vec::new(), 0_u64);
+    for (count, stored) in archive.entries()?.enumerate() {
+        let mut stored = stored?;
+        bytes = bytes.saturating_add(stored.size());
+        check_size(count + 1, bytes)?;
+        allowance.set(stored.size() + HEADER_BYTES_MAX);
+        if let Some(entry) = describe(&stored)? {
+            visit(&entry, &mut stored)?;
+            entries.push(entry);
+        }
+        io::copy(&mut stored, &mut io::sink())?;
+        allowance.set(HEADER_BYTES_MAX);
+    }
+    check_paths(&entries)?;
+    if let Some(Entry { path, kind: EntryKind::Link(target), .. }) = links_to_outside(&entries).first() {
+        return Err(refused(format!(
+            "{} links to {}, which is outside of the project",
+            path.display(),
+            target.display()
+        )));
+    }
+    Ok(entries)
+}
+
+/// How many of the entries [are counted](Entry::is_counted), and their size in bytes.
+pub fn totals(entries: &[Entry]) -> (u32, u64) {
+    let bytes = |entry: &Entry| if let EntryKind::File(bytes) = entry.kind { bytes } else { 0 };
+    let counted = entries.iter().filter(|entry| entry.is_counted());
+    counted.fold((0, 0), |(files, sum), entry| (files + 1, sum + bytes(entry)))
+}
+
+/// Checks the number of entries and the size of their files.
+///
+/// # Errors
+/// One of them is too large for a project.
+pub fn check_size(entries: usize, bytes: u64) -> io::Result<()> {
+    if entries > ENTRIES_MAX {
+        return Err(refused(format!("a project has at most {ENTRIES_MAX} files and directories")));
+    }
+    if bytes > BYTES_MAX {
+        return Err(refused(format!("the files of a project take at most {} MiB", BYTES_MAX >> 20)));
+    }
+    Ok(())
+}
+
+/// `None` for what is no part of the tree: the root itself, and remarks about the whole archive.
+fn describe(stored: &tar::Entry<'_, impl Read>) -> io::Result<Option<Entry>> {
+    let path: PathBuf = stored.path()?.components().filter(|part| *part != Component::CurDir).collect();
+    let target = stored.link_name()?.unwrap_or_default().into_owned();
+    if path.as_os_str().len().max(target.as_os_str().len()) > PATH_BYTES_MAX {
+        return Err(refused(format!("a path in a project takes at most {PATH_BYTES_MAX} bytes")));
+    }
+    if !path.components().all(|part| matches!(part, Component::Normal(_))) {
+        return Err(refused(format!("{} is outside of the project", path.display())));
+    }
+    let is_root = path.as_os_str().is_empty();
+    let kind = match stored.header().entry_type() {
+        EntryType::XGlobalHeader => return Ok(None),
+        EntryType::Directory if is_root => return Ok(None),
+        EntryType::Directory => EntryKind::Directory,
+        EntryType::Regular if !is_root => EntryKind::File(stored.size()),
+        EntryType::Symlink if !is_root => EntryKind::Link(target),
+        _ => {
+            return Err(refused(format!(
+                "`{}` is neither a file, a directory nor a symbolic link",
+                path.display()
+            )));
+        }
+    };
+    Ok(Some(Entry { path, mode: stored.header().mode()? & 0o777, kind }))
+}
+
+fn check_paths(entries: &[Entry]) -> io::Result<()> {
+    let mut kinds = BTreeMap::new();
+    if let Some(twice) = entries.iter().find(|entry| kinds.insert(&*entry.path, &entry.kind).is_some()) {
+        return Err(refused(format!("it has {} twice", twice.path.display())));
+    }
+    // Paths are sorted by their parts, so what is below an entry follows it at once.
+    let pairs = kinds.iter().zip(kinds.keys().skip(1));
+    for ((path, kind), next) in pairs {
+        if **kind != EntryKind::Directory && next.starts_with(path) {
+            return Err(refused(format!(
+                "it has {}, but {} is no directory",
+                next.display(),
+                path.display()
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// The links that lead out of the tree, even if only through other links. A link to something that is missing in the tree is none
+/// of them.
+pub fn links_to_outside(entries: &[Entry]) -> Vec<&Entry> {
+    let links = entries.iter().filter_map(|entry| match &entry.kind {
+        EntryKind::Link(target) => Some((&*entry.path, &**target)),
+        _ => None,
+    });
+    let links: BTreeMap<&Path, &Path> = links.collect();
+    let leaves = |link: &Path| {
+        let (mut at, mut followed) = (PathBuf::new(), 0);
+        let mut rest: Vec<Component<'_>> = link.components().rev().collect();
+        while let Some(part) = rest.pop() {
+            match part {
+                Component::CurDir => {}
+                Component::ParentDir if at.pop() => {}
+                Component::Normal(name) => at.push(name),
+                _ => return true,
+            }
+            if let Some(target) = links.get(&*at) {
+                followed += 1;
+                if followed > LINKS_IN_A_ROW_MAX {
+                    // The kernel gives up here, too.
+                    return false;
+                }
+                at.pop();
+                rest.extend(target.components().rev());
+            }
+        }
+        false
+    };
+    entries.iter().filter(|entry| links.contains_key(&*entry.path) && leaves(&entry.path)).collect()
+}
+
+fn refused(why: String) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, why)
+}
+
+/// The pieces, one after the other.
+struct Joined<'a> {
+    pieces: &'a [Arc<[u8]>],
+    current: Cursor<&'a [u8]>,
+}
+
+impl Read for Joined<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        loop {
+            match (self.current.read(buffer)?, self.pieces) {
+                (0, [next, rest @ ..]) if !buffer.is_empty() => {
+                    (self.current, self.pieces) = (Cursor::new(&next[..]), rest)
+                }
+                (count, _) => return Ok(count),
+            }
+        }
+    }
+}
+
+/// Fails when more is read than `allowance` says.
+struct Limited<'a, R> {
+    from: R,
+    allowance: &'a Cell<u64>,
+}
+
+impl<R: Read> Read for Limited<'_, R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.from.read(buffer)?;
+        let left = self.allowance.get().checked_sub(count as u64);
+        self.allowance.set(left.ok_or_else(|| refused("the description of a file is too long".to_string()))?);
+        Ok(count)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use flate2::Compression;
+    use flate2::write::GzEncoder;
+
+    use super::*;
+
+    /// The entries are `path`, `path/` or `path -> target`.
+    fn read_all(entries: &[&str]) -> Result<usize, String> {
+        let mut archive = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::fast()));
+        for entry in entries {
+            let mut header = tar::Header::new_gnu();
+            let (path, target) = entry.split_once(" -> ").unwrap_or((entry, ""));
+            header.as_mut_bytes()[..path.len()].copy_from_slice(path.as_bytes());
+            header.set_link_name_literal(target).unwrap();
+            header.set_entry_type(match (target, path.ends_with('/')) {
+                ("", true) => EntryType::Directory,
+                ("", false) => EntryType::Regular,
+                _ => EntryType::Symlink,
+            });
+            header.set_mode(0o644);
+            header.set_size(0);
+            header.set_cksum();
+            archive.append(&header, io::empty()).unwrap();
+        }
+        let packed = archive.into_inner().unwrap().finish().unwrap();
+        let pieces: Vec<Arc<[u8]>> = packed.chunks(7).map(Arc::from).collect();
+        read(&pieces, |_, _| Ok(())).map(|entries| entries.len()).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn links_may_lead_anywhere_inside_and_nothing_may_lead_outside() {
+        assert_eq!(
+            read_all(&["./", "./a/", "a/up -> ../b", "b", "gone -> a/missing", "loop -> loop"]),
+            Ok(5)
+        );
+        for (entries, why) in [
+            (&["../a"][..], "outside"),
+            (&["/a"], "outside"),
+            (&["a -> /tmp"], "a links to /tmp"),
+            (&["a/b -> ../../c"], "a/b links to"),
+            (&["here -> .", "up -> here/.."], "up links to"),
+            (&["a -> b", "a.txt", "a/c"], "a is no directory"),
+            (&["a", "a -> b"], "twice"),
+        ] {
+            let error = read_all(entries).unwrap_err();
+            assert!(error.contains(why), "{entries:?}: {error}");
+        }
+    }
+}

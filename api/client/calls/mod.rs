@@ -1,0 +1,44 @@
+//! One method for each endpoint, by resource. All of them fail with [`Error`](super::Error).
+
+mod deprecated;
+mod nodes;
+mod objects;
+mod plane;
+mod projects;
+mod runs;
+mod samples;
+mod scaling;
+mod triggers;
+
+#[allow(deprecated)]
+pub use deprecated::{Listing, Written};
+pub use nodes::CheckFilter;
+pub use plane::EventFilter;
+pub use runs::{RunFilter, TaskFilter};
+
+/// Escapes text that becomes one segment of a path, so that `../x` is looked up as a name and leads nowhere else.
+pub(super) fn segment(text: &str) -> String {
+    let mut out = String::new();
+    for byte in text.bytes() {
+        if byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte) {
+            out.push(char::from(byte));
+        } else {
+            out.push_str(&format!("%{byte:02X}"));
+        }
+    }
+    // A segment of dots alone would lead up the path.
+    if out.bytes().all(|byte| byte == b'.') { out.replace('.', "%2E") } else { out }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rscaler_types::Kind;
+
+    #[test]
+    fn a_wrong_name_stays_one_segment() {
+        assert_eq!(objects::object_path(Kind::Node, "web01"), "/api/v1/nodes/web01");
+        assert_eq!(segment("../x y"), "..%2Fx%20y");
+        assert_eq!(segment(".."), "%2E%2E");
+    }
+}

@@ -1,0 +1,84 @@
+//! Nodes: their state, host keys, connection, JVMs, and the last readings of counters on them.
+
+use reqwest::header::{CONNECTION, UPGRADE};
+use reqwest::{Method, Upgraded};
+use serde::Serialize;
+use serde_json::json;
+
+use super::objects::object_path;
+use super::segment;
+use crate::{Call, Client, Error, ITEMS_MAX};
+use rscaler_types::{Check, ConnectionTest, HostKeys, Kind, Mbean, Name, NodeState};
+
+/// Which readings are searched for.
+#[derive(Clone, PartialEq, Debug, Default, Serialize)]
+pub struct CheckFilter {
+    /// Only on nodes of this cluster.
+    pub cluster: Option<Name>,
+    /// Only of this counter.
+    pub counter: Option<Name>,
+    /// Only if the script's output or the reason of the failure contains this text.
+    pub search: Option<String>,
+    /// Only readings that failed.
+    pub failing: bool,
+}
+
+impl Client {
+    /// The state of every node.
+    pub async fn node_states(&self) -> Result<Vec<NodeState>, Error> {
+        self.read_list(Call::get("/api/v1/node-states"), ITEMS_MAX).await
+    }
+
+    /// Lets a peer connect to a node, step by step.
+    pub async fn test_connection(&self, node: &str) -> Result<ConnectionTest, Error> {
+        self.fetch(Call::post(node_path(node, "test-connection"))).await
+    }
+
+    /// Opens a connection to an SSH server that leads to a node. `user` is the name with which the SSH client will log in.
+    pub async fn open_ssh(&self, node: &str, user: Option<&str>) -> Result<Upgraded, Error> {
+        let call = Call::get(node_path(node, "ssh")).header(CONNECTION, "upgrade").header(UPGRADE, "ssh");
+        self.upgrade(call.filter(&json!({"user": user}))?.streams()).await
+    }
+
+    /// The SSH host keys that are recorded for a node.
+    pub async fn host_keys(&self, node: &str) -> Result<HostKeys, Error> {
+        self.fetch(Call::get(node_path(node, "host-keys"))).await
+    }
+
+    /// Replaces the SSH host keys that are recorded for a node.
+    pub async fn set_host_keys(&self, node: &str, keys: &HostKeys) -> Result<HostKeys, Error> {
+        self.fetch(Call::new(Method::PUT, node_path(node, "host-keys")).json(keys)?).await
+    }
+
+    /// Deletes the SSH host keys that are recorded for a node.
+    pub async fn forget_host_keys(&self, node: &str) -> Result<(), Error> {
+        self.tell(Call::new(Method::DELETE, node_path(node, "host-keys"))).await
+    }
+
+    /// The last reading of every counter on a node, also of counters that have not been read yet.
+    pub async fn checks(&self, node: &str) -> Result<Vec<Check>, Error> {
+        self.read_list(Call::get(node_path(node, "checks")), ITEMS_MAX).await
+    }
+
+    /// Last readings on all nodes, by node and counter; at most `most`.
+    pub async fn search_checks(&self, filter: &CheckFilter, most: usize) -> Result<Vec<Check>, Error> {
+        self.read_list(Call::get("/api/v1/checks").filter(filter)?, most).await
+    }
+
+    /// MBeans of a node's JVM whose names match `pattern`, at most `most`; their attributes have values if `values`.
+    pub async fn mbeans(
+        &self,
+        node: &str,
+        jvm: &str,
+        pattern: Option<&str>,
+        values: bool,
+        most: usize,
+    ) -> Result<Vec<Mbean>, Error> {
+        let call = Call::get(node_path(node, &format!("jvms/{}/mbeans", segment(jvm))));
+        self.read_list(call.filter(&json!({"pattern": pattern, "values": values}))?, most).await
+    }
+}
+
+fn node_path(node: &str, rest: &str) -> String {
+    format!("{}/{rest}", object_path(Kind::Node, node))
+}

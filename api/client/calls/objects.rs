@@ -1,0 +1,126 @@
+//! Configuration objects.
+//!
+//! The document of an object is read into a [`Resource`](rscaler_types::Resource) of its kind, or into a
+//! [`Value`], which fits every kind.
+
+use bytes::Bytes;
+use reqwest::Method;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use super::segment;
+use crate::{Call, Client, Error};
+use rscaler_types::{ApplyAnswer, ApplyOptions, FabricTasks, FileVersion, Kind, List};
+
+impl Client {
+    /// Objects of a kind in the order of their names, at most `most`. If there is a `selector`, only objects with
+    /// these labels: `app=web,tier!=db,owner,!old`.
+    pub async fn list<T: DeserializeOwned>(
+        &self,
+        kind: Kind,
+        selector: Option<&str>,
+        most: usize,
+    ) -> Result<Vec<T>, Error> {
+        self.read_list(Call::get(kind_path(kind)).filter(&json!({"selector": selector}))?, most).await
+    }
+
+    /// An object. The error has status 404 if there is none of this name.
+    pub async fn get<T: DeserializeOwned>(&self, kind: Kind, name: &str) -> Result<T, Error> {
+        self.fetch(Call::get(object_path(kind, name))).await
+    }
+
+    /// Creates an object. The error has status 409 if the name is taken.
+    pub async fn create<T: Serialize + DeserializeOwned>(&self, kind: Kind, object: &T) -> Result<T, Error> {
+        self.fetch(Call::post(kind_path(kind)).json(object)?).await
+    }
+
+    /// Creates or replaces an object. With a `version`, the object is replaced only if it still has that version;
+    /// otherwise the error has status 412.
+    pub async fn put<T: Serialize + DeserializeOwned>(
+        &self,
+        kind: Kind,
+        name: &str,
+        object: &T,
+        version: Option<u64>,
+    ) -> Result<T, Error> {
+        Ok(self.put_with_warnings(kind, name, object, version).await?.0)
+    }
+
+    /// Like [`Client::put`], and also returns what the peer warns of.
+    pub async fn put_with_warnings<T: Serialize + DeserializeOwned>(
+        &self,
+        kind: Kind,
+        name: &str,
+        object: &T,
+        version: Option<u64>,
+    ) -> Result<(T, Vec<String>), Error> {
+        let call = Call::new(Method::PUT, object_path(kind, name)).json(object)?;
+        let answer = self.read(call.if_version(version)).await?;
+        Ok((answer.json()?, answer.warnings))
+    }
+
+    /// Changes the fields of an object that a JSON merge patch (RFC 7396) names.
+    pub async fn patch(&self, kind: Kind, name: &str, patch: &Value) -> Result<Value, Error> {
+        self.fetch(Call::merge(object_path(kind, name), patch)).await
+    }
+
+    /// Deletes an object. The error has status 409 if another object needs it.
+    pub async fn delete(&self, kind: Kind, name: &str) -> Result<(), Error> {
+        self.tell(Call::new(Method::DELETE, object_path(kind, name))).await
+    }
+
+    /// Applies documents, in YAML or JSON: all of them, or none. The error has status 422 and names every mistake.
+    pub async fn apply(
+        &self,
+        documents: impl Into<Bytes>,
+        options: &ApplyOptions,
+    ) -> Result<ApplyAnswer, Error> {
+        self.fetch(Call::post("/api/v1/apply").body("application/yaml", documents.into()).filter(options)?)
+            .await
+    }
+
+    /// Like [`Client::apply`], for documents that are already parsed.
+    pub async fn apply_values(
+        &self,
+        documents: &[Value],
+        options: &ApplyOptions,
+    ) -> Result<ApplyAnswer, Error> {
+        self.fetch(Call::post("/api/v1/apply").json(&documents)?.filter(options)?).await
+    }
+
+    /// The OpenAPI description of the peer's API, with the fields of every kind.
+    pub async fn openapi(&self) -> Result<Value, Error> {
+        self.fetch(Call::get("/api/openapi.json")).await
+    }
+
+    /// The versions of a file that are kept, oldest first.
+    pub async fn file_versions(&self, name: &str) -> Result<List<FileVersion>, Error> {
+        self.fetch(Call::get(format!("{}/versions", object_path(Kind::File, name)))).await
+    }
+
+    /// The content of a file: the newest, or that of a `version`.
+    pub async fn file_content(&self, name: &str, version: Option<u64>) -> Result<Vec<u8>, Error> {
+        let call = Call::get(format!("{}/content", object_path(Kind::File, name)));
+        Ok(self.read(call.filter(&json!({"version": version}))?).await?.body)
+    }
+
+    /// Replaces the content of a file, or creates the file.
+    pub async fn put_file_content(&self, name: &str, content: impl Into<Bytes>) -> Result<(), Error> {
+        let call = Call::new(Method::PUT, format!("{}/content", object_path(Kind::File, name)));
+        self.tell(call.body("application/octet-stream", content.into())).await
+    }
+
+    /// The tasks of a Fabric script.
+    pub async fn fabric_tasks(&self, file: &str) -> Result<FabricTasks, Error> {
+        self.fetch(Call::get(format!("{}/tasks", object_path(Kind::File, file)))).await
+    }
+}
+
+pub(super) fn kind_path(kind: Kind) -> String {
+    format!("/api/v1/{}", kind.plural())
+}
+
+pub(super) fn object_path(kind: Kind, name: &str) -> String {
+    format!("{}/{}", kind_path(kind), segment(name))
+}

@@ -1,0 +1,160 @@
+//! The control plane itself: its events, peers, settings and backups, and who is logged in.
+
+use reqwest::Method;
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use crate::{ByteStream, Call, Client, Error, ITEMS_MAX};
+use rscaler_types::{
+    Counts, Diagnosis, Event, Identity, IssuedToken, JoinToken, Login, LoginAnswer, NewLeader,
+    PasswordChange, Peer, Settings, Steadiness, Usage,
+};
+
+/// Which events are listed.
+#[derive(Clone, PartialEq, Debug, Default, Serialize)]
+pub struct EventFilter {
+    /// Only events of this type, such as `run-started`.
+    #[serde(rename = "type")]
+    pub kind: Option<String>,
+    /// Only what this actor did: `user/NAME`, `token/NAME`, `peer/ID`, `system`.
+    pub actor: Option<String>,
+    /// Only what was requested from this IP address.
+    pub address: Option<String>,
+    /// Only events since this time: RFC 3339, or `-1h` from now.
+    pub from: Option<String>,
+    /// Only events before this time.
+    pub to: Option<String>,
+    /// Only what was requested with the token or login of this name.
+    pub token: Option<String>,
+    /// Only events about this kind of object.
+    pub object: Option<String>,
+    /// Only events about the object of this name.
+    pub name: Option<String>,
+    /// For lists: only the audit trail.
+    pub audit: Option<bool>,
+    /// For exports: only events that come after this number in the audit trail.
+    pub after: Option<u64>,
+}
+
+impl Client {
+    /// Events, newest first, at most `most`.
+    pub async fn events(&self, filter: &EventFilter, most: usize) -> Result<Vec<Event>, Error> {
+        self.read_list(Call::get("/api/v1/events").filter(filter)?, most).await
+    }
+
+    /// The audit trail as JSON lines, oldest first.
+    pub async fn export_events(&self, filter: &EventFilter) -> Result<ByteStream, Error> {
+        self.bytes(Call::get("/api/v1/events/export").filter(filter)?.streams()).await
+    }
+
+    /// How much space runs, events and so on take, and how much they may take.
+    pub async fn usage(&self) -> Result<Vec<Usage>, Error> {
+        self.read_list(Call::get("/api/v1/usage"), ITEMS_MAX).await
+    }
+
+    /// How many clusters and nodes there are.
+    pub async fn counts(&self) -> Result<Counts, Error> {
+        self.fetch(Call::get("/api/v1/counts")).await
+    }
+
+    /// The settings of the control plane.
+    pub async fn settings(&self) -> Result<Settings, Error> {
+        self.fetch(Call::get("/api/v1/settings")).await
+    }
+
+    /// Changes the settings that a JSON merge patch (RFC 7396) names.
+    pub async fn change_settings(&self, patch: &Value) -> Result<Settings, Error> {
+        self.fetch(Call::merge("/api/v1/settings", patch)).await
+    }
+
+    /// The members of the control plane.
+    pub async fn peers(&self) -> Result<Vec<Peer>, Error> {
+        self.read_list(Call::get("/api/v1/peers"), ITEMS_MAX).await
+    }
+
+    /// What has disturbed the control plane in the last hour. The error has status 404 if the peer is too old to know.
+    pub async fn steadiness(&self) -> Result<Steadiness, Error> {
+        self.fetch(Call::get("/api/v1/steadiness")).await
+    }
+
+    /// Lets a peer examine its own machine.
+    pub async fn diagnose_peer(&self, id: u64) -> Result<Diagnosis, Error> {
+        self.fetch(Call::get(format!("/api/v1/peers/{id}/diagnosis"))).await
+    }
+
+    /// Makes a learner a voter.
+    pub async fn promote_peer(&self, id: u64) -> Result<(), Error> {
+        self.tell(Call::post(format!("/api/v1/peers/{id}/promote"))).await
+    }
+
+    /// Makes a voter a learner. The error has status 409 if the remaining voters would have no majority.
+    pub async fn demote_peer(&self, id: u64) -> Result<(), Error> {
+        self.tell(Call::post(format!("/api/v1/peers/{id}/demote"))).await
+    }
+
+    /// Gives a peer no new work: other peers collect from its nodes. Tasks that it already runs continue.
+    pub async fn drain_peer(&self, id: u64) -> Result<(), Error> {
+        self.tell(Call::post(format!("/api/v1/peers/{id}/drain"))).await
+    }
+
+    /// Gives a drained peer work again.
+    pub async fn resume_peer(&self, id: u64) -> Result<(), Error> {
+        self.tell(Call::post(format!("/api/v1/peers/{id}/resume"))).await
+    }
+
+    /// Removes a peer at once and for good. Drain it first: the tasks that it runs are lost.
+    pub async fn remove_peer(&self, id: u64) -> Result<(), Error> {
+        self.tell(Call::new(Method::DELETE, format!("/api/v1/peers/{id}"))).await
+    }
+
+    /// Fails as [`Client::remove_peer`] would, and removes nothing.
+    pub async fn check_peer_removal(&self, id: u64) -> Result<(), Error> {
+        let call = Call::new(Method::DELETE, format!("/api/v1/peers/{id}"));
+        self.tell(call.filter(&json!({"dry_run": true}))?).await
+    }
+
+    /// Starts to replace the keys that seal secrets. It is done when every live peer has the new keys.
+    pub async fn rotate_keys(&self) -> Result<(), Error> {
+        self.tell(Call::post("/api/v1/peers/rotate-keys")).await
+    }
+
+    /// Hands leadership to a voter.
+    pub async fn transfer_leader(&self, to: u64) -> Result<(), Error> {
+        self.tell(Call::post("/api/v1/peers/leader").json(&NewLeader { to })?).await
+    }
+
+    /// Creates a token with which one new peer can join.
+    pub async fn join_token(&self, request: &JoinToken) -> Result<IssuedToken, Error> {
+        self.fetch(Call::post("/api/v1/peers/join-tokens").json(request)?).await
+    }
+
+    /// Streams a consistent backup of the control plane.
+    pub async fn backup(&self) -> Result<ByteStream, Error> {
+        self.bytes(Call::get("/api/v1/backup").streams()).await
+    }
+
+    /// Exchanges a user's password for a token. The error has status 401 if the user or the password is wrong.
+    pub async fn login(&self, login: &Login) -> Result<LoginAnswer, Error> {
+        self.fetch(Call::post("/api/v1/login").json(login)?).await
+    }
+
+    /// Changes the password of the user who is logged in. This client's token keeps working; the user's other logins end.
+    pub async fn change_password(&self, change: &PasswordChange) -> Result<(), Error> {
+        self.tell(Call::post("/api/v1/password").json(change)?).await
+    }
+
+    /// Revokes the token that this client uses, if a login created it.
+    pub async fn logout(&self) -> Result<(), Error> {
+        self.tell(Call::post("/api/v1/logout")).await
+    }
+
+    /// The user or token that this client is authenticated as.
+    pub async fn whoami(&self) -> Result<Identity, Error> {
+        self.fetch(Call::get("/api/v1/whoami")).await
+    }
+
+    /// Fails with status 503 and the reason if the peer can't serve requests.
+    pub async fn ready(&self) -> Result<(), Error> {
+        self.tell(Call::get("/readyz")).await
+    }
+}

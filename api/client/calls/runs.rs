@@ -1,0 +1,203 @@
+//! Runs, tasks and their output.
+
+use reqwest::header::ACCEPT;
+use serde::Serialize;
+use serde_json::json;
+
+use super::objects::object_path;
+use super::segment;
+use crate::{ByteStream, Call, Client, Error, ITEMS_MAX};
+use rscaler_types::{
+    Decision, Input, Kind, Name, Output, RetryRequest, Run, RunOutput, RunRequest, RunStarted, ScheduleState,
+    Selected, Selector, Stream, Task, TaskFile, TerminalSession,
+};
+
+/// Which runs are listed.
+#[derive(Clone, PartialEq, Debug, Default, Serialize)]
+pub struct RunFilter {
+    /// Only runs in this state.
+    pub state: Option<String>,
+    /// Only runs that were started for this cluster.
+    pub cluster: Option<String>,
+    /// Only runs on this node.
+    pub node: Option<Name>,
+    /// Only runs that this trigger started.
+    pub trigger: Option<Name>,
+    /// Only runs that this schedule started.
+    pub schedule: Option<Name>,
+    /// Only runs that send a message about this trigger, schedule or cluster.
+    pub messages_of: Option<Name>,
+}
+
+/// Which tasks are listed.
+#[derive(Clone, PartialEq, Debug, Default, Serialize)]
+pub struct TaskFilter {
+    /// Only tasks of this run.
+    pub run: Option<u64>,
+    /// Only tasks in this state; `open` stands for all that have not ended.
+    pub state: Option<String>,
+    /// Only tasks on this node.
+    pub node: Option<Name>,
+    /// Only tasks that this peer runs or ran last.
+    pub peer: Option<u64>,
+    /// Only tasks of this action.
+    pub action: Option<Name>,
+}
+
+impl TaskFilter {
+    /// Chooses the tasks of one run.
+    pub fn of_run(id: u64) -> TaskFilter {
+        TaskFilter { run: Some(id), ..TaskFilter::default() }
+    }
+}
+
+impl Client {
+    /// Runs a command or an action on every node of a cluster.
+    pub async fn run_on_cluster(&self, cluster: &str, request: &RunRequest) -> Result<RunStarted, Error> {
+        self.fetch(Call::post(format!("{}/run", object_path(Kind::Cluster, cluster))).json(request)?).await
+    }
+
+    /// Runs a command or an action on a node.
+    pub async fn run_on_node(&self, node: &str, request: &RunRequest) -> Result<RunStarted, Error> {
+        self.fetch(Call::post(format!("{}/run", object_path(Kind::Node, node))).json(request)?).await
+    }
+
+    /// Runs, newest first, at most `most`.
+    pub async fn runs(&self, filter: &RunFilter, most: usize) -> Result<Vec<Run>, Error> {
+        self.read_list(Call::get("/api/v1/runs").filter(filter)?, most).await
+    }
+
+    /// A run, with all that its steps do.
+    pub async fn run(&self, id: u64) -> Result<Run, Error> {
+        self.fetch(Call::get(format!("/api/v1/runs/{id}"))).await
+    }
+
+    /// Asks a run and its tasks to end. The error has status 409 if the run has ended already.
+    pub async fn cancel_run(&self, id: u64) -> Result<(), Error> {
+        self.tell(Call::post(format!("/api/v1/runs/{id}/cancel"))).await
+    }
+
+    /// Starts a new run with the same steps. The error has status 409 if the old run has not ended.
+    pub async fn retry_run(&self, id: u64, request: &RetryRequest) -> Result<RunStarted, Error> {
+        self.fetch(Call::post(format!("/api/v1/runs/{id}/retry")).json(request)?).await
+    }
+
+    /// Lets no further task of a run begin.
+    pub async fn pause_run(&self, id: u64) -> Result<Run, Error> {
+        self.fetch(Call::post(format!("/api/v1/runs/{id}/pause"))).await
+    }
+
+    /// Continues a paused run.
+    pub async fn resume_run(&self, id: u64) -> Result<Run, Error> {
+        self.fetch(Call::post(format!("/api/v1/runs/{id}/resume"))).await
+    }
+
+    /// Lets the step with this index begin. The error has status 409 if it does not wait for that.
+    pub async fn approve_step(&self, run: u64, step: u32) -> Result<Run, Error> {
+        self.fetch(Call::post(format!("/api/v1/runs/{run}/approve")).json(&Decision { step: Some(step) })?)
+            .await
+    }
+
+    /// Lets the step with this index fail. The error has status 409 if it does not wait for approval.
+    pub async fn reject_step(&self, run: u64, step: u32) -> Result<Run, Error> {
+        self.fetch(Call::post(format!("/api/v1/runs/{run}/reject")).json(&Decision { step: Some(step) })?)
+            .await
+    }
+
+    /// The output of a run, in groups of tasks that printed the same. With `search`, only the lines that contain it.
+    pub async fn run_output(&self, id: u64, search: Option<&str>) -> Result<RunOutput, Error> {
+        self.fetch(Call::get(format!("/api/v1/runs/{id}/output")).filter(&json!({"search": search}))?).await
+    }
+
+    /// Runs a command or an action on the nodes that the request chooses.
+    pub async fn run_on_nodes(&self, request: &RunRequest) -> Result<RunStarted, Error> {
+        self.fetch(Call::post("/api/v1/nodes/run").json(request)?).await
+    }
+
+    /// The nodes that a selector chooses now.
+    pub async fn selected_nodes(
+        &self,
+        Selector { cluster, nodes, labels }: &Selector,
+    ) -> Result<Selected, Error> {
+        let nodes = (!nodes.is_empty()).then(|| nodes.join(","));
+        self.fetch(
+            Call::get("/api/v1/selected-nodes")
+                .filter(&json!({"cluster": cluster, "nodes": nodes, "labels": labels}))?,
+        )
+        .await
+    }
+
+    /// The next times and the last run of a schedule.
+    pub async fn schedule_state(&self, name: &str) -> Result<ScheduleState, Error> {
+        self.fetch(Call::get(format!("{}/next", object_path(Kind::Schedule, name)))).await
+    }
+
+    /// The same for all schedules.
+    pub async fn schedule_states(&self) -> Result<Vec<ScheduleState>, Error> {
+        self.read_list(Call::get("/api/v1/schedule-states"), ITEMS_MAX).await
+    }
+
+    /// Tasks, newest first, at most `most`.
+    pub async fn tasks(&self, filter: &TaskFilter, most: usize) -> Result<Vec<Task>, Error> {
+        self.read_list(Call::get("/api/v1/tasks").filter(filter)?, most).await
+    }
+
+    /// A task.
+    pub async fn task(&self, id: u64) -> Result<Task, Error> {
+        self.fetch(Call::get(format!("/api/v1/tasks/{id}"))).await
+    }
+
+    /// Asks a task to end. The error has status 409 if it has ended already.
+    pub async fn cancel_task(&self, id: u64) -> Result<(), Error> {
+        self.tell(Call::post(format!("/api/v1/tasks/{id}/cancel"))).await
+    }
+
+    /// Answers the question of a task. The error has status 409 if the task does not ask it any more.
+    pub async fn answer_task(&self, id: u64, input: &Input) -> Result<Task, Error> {
+        self.fetch(Call::post(format!("/api/v1/tasks/{id}/input")).json(input)?).await
+    }
+
+    /// The files that a task has left behind.
+    pub async fn task_files(&self, id: u64) -> Result<Vec<TaskFile>, Error> {
+        self.read_list(Call::get(format!("/api/v1/tasks/{id}/files")), ITEMS_MAX).await
+    }
+
+    /// The content of a file that a task has left behind.
+    pub async fn task_file(&self, id: u64, name: &str) -> Result<Vec<u8>, Error> {
+        Ok(self.read(Call::get(format!("/api/v1/tasks/{id}/files/{}", segment(name)))).await?.body)
+    }
+
+    /// What people did in terminals, newest first, at most `most`.
+    pub async fn terminal_sessions(
+        &self,
+        node: Option<&Name>,
+        most: usize,
+    ) -> Result<Vec<TerminalSession>, Error> {
+        self.read_list(Call::get("/api/v1/terminal-sessions").filter(&json!({"node": node}))?, most).await
+    }
+
+    /// The recording of a terminal, in the format of asciinema. Empty if there is none.
+    pub async fn terminal_recording(&self, id: u64) -> Result<String, Error> {
+        let call = Call::get(format!("/api/v1/terminal-sessions/{id}/recording"));
+        Ok(String::from_utf8_lossy(&self.read(call).await?.body).into_owned())
+    }
+
+    /// The output of a task as text, of one stream or of all. The text says where output is missing.
+    pub async fn output_text(&self, task: u64, stream: Option<Stream>) -> Result<Vec<u8>, Error> {
+        Ok(self.read(output_call(task).filter(&json!({"stream": stream}))?).await?.body)
+    }
+
+    /// Streams the same text while it is written, until the task has ended.
+    pub async fn follow_text(&self, task: u64, stream: Option<Stream>) -> Result<ByteStream, Error> {
+        self.bytes(output_call(task).filter(&json!({"stream": stream, "follow": true}))?.streams()).await
+    }
+
+    /// The output of a task from sequence number `from` on, in chunks.
+    pub async fn output(&self, task: u64, from: u64) -> Result<Output, Error> {
+        self.fetch(output_call(task).query("from", from).header(ACCEPT, "application/json")).await
+    }
+}
+
+fn output_call(task: u64) -> Call {
+    Call::get(format!("/api/v1/tasks/{task}/output"))
+}

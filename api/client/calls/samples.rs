@@ -1,0 +1,63 @@
+//! Series and their samples.
+
+use reqwest::Method;
+use serde_json::json;
+
+use super::objects::object_path;
+use super::segment;
+use crate::{Call, Client, Error};
+use rscaler_types::{
+    DeleteSamples, FormerNode, Kind, Pushed, SampleQuery, SampleUsage, SamplesAnswer, SamplesDeleted,
+    SamplesPushed, SeriesInfo,
+};
+
+impl Client {
+    /// The samples of a counter on all nodes of a cluster.
+    pub async fn cluster_samples(
+        &self,
+        cluster: &str,
+        counter: &str,
+        query: &SampleQuery,
+    ) -> Result<SamplesAnswer, Error> {
+        let path = format!("{}/counters/{}/samples", object_path(Kind::Cluster, cluster), segment(counter));
+        self.fetch(Call::get(path).filter(query)?).await
+    }
+
+    /// The samples of a counter on a node, or on one of its JVMs.
+    pub async fn node_samples(
+        &self,
+        node: &str,
+        jvm: Option<&str>,
+        counter: &str,
+        query: &SampleQuery,
+    ) -> Result<SamplesAnswer, Error> {
+        let jvm = jvm.map_or_else(String::new, |jvm| format!("/jvms/{}", segment(jvm)));
+        let path = format!("{}{jvm}/counters/{}/samples", object_path(Kind::Node, node), segment(counter));
+        self.fetch(Call::get(path).filter(query)?).await
+    }
+
+    /// The series of a cluster's nodes, at most `most`; of all nodes if there is no `cluster`.
+    pub async fn series(&self, cluster: Option<&str>, most: usize) -> Result<Vec<SeriesInfo>, Error> {
+        self.read_list(Call::get("/api/v1/series").filter(&json!({"cluster": cluster}))?, most).await
+    }
+
+    /// The nodes that have left a cluster and still have samples, at most `most`; those of all clusters if there is no `cluster`.
+    pub async fn former_nodes(&self, cluster: Option<&str>, most: usize) -> Result<Vec<FormerNode>, Error> {
+        self.read_list(Call::get("/api/v1/former-nodes").filter(&json!({"cluster": cluster}))?, most).await
+    }
+
+    /// How much room the samples take.
+    pub async fn sample_usage(&self) -> Result<SampleUsage, Error> {
+        self.fetch(Call::get("/api/v1/samples/usage")).await
+    }
+
+    /// Deletes samples, or only counts their series.
+    pub async fn delete_samples(&self, which: &DeleteSamples) -> Result<SamplesDeleted, Error> {
+        self.fetch(Call::new(Method::DELETE, "/api/v1/samples").filter(which)?).await
+    }
+
+    /// Writes samples of counters of type `push`.
+    pub async fn push_samples(&self, samples: &Pushed) -> Result<SamplesPushed, Error> {
+        self.fetch(Call::post("/api/v1/samples").json(samples)?).await
+    }
+}

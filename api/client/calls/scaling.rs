@@ -1,0 +1,52 @@
+//! Scaling of clusters, and EC2 profiles.
+
+use serde_json::json;
+
+use super::objects::object_path;
+use crate::{Call, Client, Error};
+use rscaler_types::{
+    ClusterScaling, Desired, Ec2Check, Ec2Instance, Ec2Policy, Ec2Running, Kind, RenewalRequest, ScalingTest,
+    TestScaling,
+};
+
+impl Client {
+    /// How many nodes a cluster has and should have, and why.
+    pub async fn scaling(&self, cluster: &str) -> Result<ClusterScaling, Error> {
+        self.fetch(Call::get(format!("{}/scaling", object_path(Kind::Cluster, cluster)))).await
+    }
+
+    /// Changes how many nodes a cluster should have.
+    pub async fn scale(&self, cluster: &str, desired: u32) -> Result<ClusterScaling, Error> {
+        let call = Call::post(format!("{}/scale", object_path(Kind::Cluster, cluster)));
+        self.fetch(call.json(&Desired { desired })?).await
+    }
+
+    /// What a scaling policy would have done.
+    pub async fn test_scaling(&self, policy: &str, request: &TestScaling) -> Result<ScalingTest, Error> {
+        let call = Call::post(format!("{}/test", object_path(Kind::ScalingPolicy, policy)));
+        self.fetch(call.json(request)?).await
+    }
+
+    /// Replaces all machines of a cluster, or changes how that continues.
+    pub async fn renew(&self, cluster: &str, request: &RenewalRequest) -> Result<ClusterScaling, Error> {
+        let call = Call::post(format!("{}/renew", object_path(Kind::Cluster, cluster)));
+        self.fetch(call.json(request)?).await
+    }
+
+    /// Checks an EC2 profile and the permissions of its credentials.
+    pub async fn check_ec2_profile(&self, profile: &str) -> Result<Ec2Check, Error> {
+        self.fetch(Call::post(format!("{}/check", object_path(Kind::Ec2Profile, profile)))).await
+    }
+
+    /// The least IAM policy with which an EC2 profile works.
+    pub async fn ec2_policy(&self, profile: &str) -> Result<Ec2Policy, Error> {
+        self.fetch(Call::get(format!("{}/policy", object_path(Kind::Ec2Profile, profile)))).await
+    }
+
+    /// The running instances that have a tag, such as `role=web`.
+    pub async fn ec2_instances(&self, profile: &str, tag: &str) -> Result<Vec<Ec2Instance>, Error> {
+        let call = Call::get(format!("{}/instances", object_path(Kind::Ec2Profile, profile)));
+        let listed: Ec2Running = self.fetch(call.filter(&json!({"tag": tag}))?).await?;
+        Ok(listed.instances)
+    }
+}

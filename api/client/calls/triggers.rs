@@ -1,0 +1,46 @@
+//! Triggers: their state, a run by hand, and a test against stored samples.
+
+use super::objects::object_path;
+use crate::{Call, Client, Error, ITEMS_MAX};
+use rscaler_types::{
+    Acknowledge, DeliveryTrouble, ExecuteTrigger, Kind, RunStarted, TestAction, TestTrigger, TriggerState,
+    TriggerTest,
+};
+
+impl Client {
+    /// The state of every trigger.
+    pub async fn trigger_states(&self) -> Result<Vec<TriggerState>, Error> {
+        self.read_list(Call::get("/api/v1/trigger-states"), ITEMS_MAX).await
+    }
+
+    /// The state of a trigger, with everything that it watches.
+    pub async fn trigger_state(&self, name: &str) -> Result<TriggerState, Error> {
+        self.fetch(Call::get(format!("{}/state", object_path(Kind::Trigger, name)))).await
+    }
+
+    /// Runs the steps of a trigger now.
+    pub async fn execute_trigger(&self, name: &str, request: &ExecuteTrigger) -> Result<RunStarted, Error> {
+        self.fetch(Call::post(format!("{}/execute", object_path(Kind::Trigger, name))).json(request)?).await
+    }
+
+    /// Says that the caller takes care of what a trigger has reported.
+    pub async fn acknowledge(&self, name: &str, request: &Acknowledge) -> Result<TriggerState, Error> {
+        self.fetch(Call::post(format!("{}/acknowledge", object_path(Kind::Trigger, name))).json(request)?)
+            .await
+    }
+
+    /// The actions whose messages don't get through.
+    pub async fn delivery_troubles(&self) -> Result<Vec<DeliveryTrouble>, Error> {
+        self.read_list(Call::get("/api/v1/delivery-troubles"), ITEMS_MAX).await
+    }
+
+    /// Sends a test message with an action.
+    pub async fn test_action(&self, name: &str, request: &TestAction) -> Result<RunStarted, Error> {
+        self.fetch(Call::post(format!("{}/test", object_path(Kind::Action, name))).json(request)?).await
+    }
+
+    /// Replays stored samples and tells when a trigger would have fired.
+    pub async fn test_trigger(&self, name: &str, request: &TestTrigger) -> Result<TriggerTest, Error> {
+        self.fetch(Call::post(format!("{}/test", object_path(Kind::Trigger, name))).json(request)?).await
+    }
+}

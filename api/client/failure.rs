@@ -1,0 +1,185 @@
+//! Explains why a request did not reach a peer, so that people know what to do about it.
+
+use std::error::Error as StdError;
+
+use jiff::Timestamp;
+use rustls::pki_types::UnixTime;
+use rustls::{AlertDescription, CertificateError};
+
+/// Why a peer was not reached.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct NotReached {
+    pub(super) why: String,
+    /// Whether every further try would fail in the same way.
+    pub(super) lasts: bool,
+}
+
+/// Explains an error by the most useful of its causes.
+pub(super) fn not_reached(error: &reqwest::Error) -> NotReached {
+    if speaks_no_http(error) {
+        return NotReached { why: format!("it speaks no HTTP; {WRONG_PORT}"), lasts: true };
+    }
+    let causes = causes(error);
+    if let Some(why) = causes.iter().find_map(|cause| tls_error(*cause)).and_then(of_tls) {
+        return NotReached { why, lasts: true };
+    }
+    let why = if error.is_timeout() {
+        "it does not answer in time".to_string()
+    } else {
+        causes.last().map_or_else(|| error.to_string(), ToString::to_string)
+    };
+    NotReached { why, lasts: error.is_builder() }
+}
+
+fn causes(error: &reqwest::Error) -> Vec<&(dyn StdError + 'static)> {
+    std::iter::successors(error.source(), |&cause| cause.source()).collect()
+}
+
+/// Whether the server answered with something that is not HTTP. Then it did not carry out the request.
+pub(super) fn speaks_no_http(error: &reqwest::Error) -> bool {
+    causes(error).iter().any(|cause| cause.downcast_ref().is_some_and(hyper::Error::is_parse))
+}
+
+/// An error with its causes, in one line.
+pub(super) fn chain(error: &dyn StdError) -> String {
+    let mut text = error.to_string();
+    let mut cause = error.source();
+    while let Some(error) = cause {
+        let next = error.to_string();
+        if !text.contains(&next) {
+            text.push_str(": ");
+            text.push_str(&next);
+        }
+        cause = error.source();
+    }
+    text
+}
+
+/// The TLS error in an error, also if I/O errors are wrapped around it.
+fn tls_error<'a>(error: &'a (dyn StdError + 'static)) -> Option<&'a rustls::Error> {
+    if let Some(error) = error.downcast_ref() {
+        return Some(error);
+    }
+    tls_error(error.downcast_ref::<std::io::Error>()?.get_ref()?)
+}
+
+/// Explains a TLS error if the certificate or the port is to blame. `None` if it is the network.
+fn of_tls(error: &rustls::Error) -> Option<String> {
+    match error {
+        rustls::Error::InvalidCertificate(error) => Some(of_certificate(error)),
+        rustls::Error::InvalidMessage(rustls::InvalidMessage::InvalidContentType) => {
+            Some("it speaks no TLS: write http://".to_string())
+        }
+        rustls::Error::AlertReceived(AlertDescription::NoApplicationProtocol) => Some(WRONG_PORT.to_string()),
+        _ => None,
+    }
+}
+
+/// What is said of the port where peers listen for each other.
+const WRONG_PORT: &str = "this looks like the port for peers: give that of the API, 7700 by default";
+const UNTRUSTED: &str = "its certificate is neither trusted here nor signed by an authority that is";
+
+fn of_certificate(error: &CertificateError) -> String {
+    match error {
+        // If another authority has the same name as ours, its signature does not fit.
+        CertificateError::UnknownIssuer | CertificateError::BadSignature => UNTRUSTED.to_string(),
+        // The error for a self-signed certificate that may also sign others.
+        CertificateError::Other(other) if other.to_string().contains("CaUsedAsEndEntity") => {
+            UNTRUSTED.to_string()
+        }
+        CertificateError::Expired => "its certificate has expired".to_string(),
+        CertificateError::ExpiredContext { not_after, .. } => {
+            format!("its certificate expired on {}", moment(*not_after))
+        }
+        CertificateError::NotValidYetContext { not_before, .. } => {
+            format!("its certificate is not valid before {}", moment(*not_before))
+        }
+        CertificateError::NotValidForNameContext { expected, presented } => {
+            let names: Vec<&str> = presented.iter().map(|name| bare(name)).collect();
+            format!("its certificate is for {}, not for {}", listed(&names), expected.to_str())
+        }
+        CertificateError::ApplicationVerificationFailure => {
+            "its certificate is not the one with the given fingerprint".to_string()
+        }
+        other => format!("its certificate is of no use: {other}"),
+    }
+}
+
+fn listed(names: &[&str]) -> String {
+    if names.is_empty() { "no name".to_string() } else { names.join(", ") }
+}
+
+/// The name in `DnsName("a.example")`.
+fn bare(name: &str) -> &str {
+    let inner = name.split_once('(').and_then(|(_, rest)| rest.strip_suffix(')')).unwrap_or(name);
+    inner.trim_matches('"')
+}
+
+fn moment(at: UnixTime) -> String {
+    let seconds = i64::try_from(at.as_secs()).unwrap_or(i64::MAX);
+    Timestamp::from_second(seconds).map_or_else(|_| "an unknown day".to_string(), |at| at.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use std::time::Duration;
+
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+    use super::*;
+
+    #[test]
+    fn what_is_wrong_with_a_certificate_is_said_in_words() {
+        let at = |seconds| UnixTime::since_unix_epoch(Duration::from_secs(seconds));
+        for (error, words) in [
+            (CertificateError::UnknownIssuer, UNTRUSTED),
+            (CertificateError::BadSignature, UNTRUSTED),
+            (
+                CertificateError::ExpiredContext { time: at(1_800_000_000), not_after: at(1_767_139_200) },
+                "its certificate expired on 2025-12-31T00:00:00Z",
+            ),
+            (
+                CertificateError::NotValidYetContext { time: at(0), not_before: at(1_893_456_000) },
+                "its certificate is not valid before 2030-01-01T00:00:00Z",
+            ),
+            (
+                CertificateError::NotValidForNameContext {
+                    expected: "10.0.0.1".try_into().unwrap(),
+                    presented: vec![
+                        "DnsName(\"p1.example.org\")".to_string(),
+                        "IpAddress(10.0.0.2)".to_string(),
+                    ],
+                },
+                "its certificate is for p1.example.org, 10.0.0.2, not for 10.0.0.1",
+            ),
+        ] {
+            assert_eq!(of_certificate(&error), words);
+        }
+    }
+
+    #[test]
+    fn a_tls_error_is_found_inside_a_streams_error() {
+        let tls = rustls::Error::InvalidMessage(rustls::InvalidMessage::InvalidContentType);
+        let io = std::io::Error::other(std::io::Error::new(std::io::ErrorKind::InvalidData, tls));
+        assert_eq!(tls_error(&io).and_then(of_tls).unwrap(), "it speaks no TLS: write http://");
+    }
+
+    #[tokio::test]
+    async fn the_port_for_peers_is_told_from_the_apis() {
+        let refused = rustls::Error::AlertReceived(AlertDescription::NoApplicationProtocol);
+        assert_eq!(of_tls(&refused).unwrap(), WRONG_PORT);
+
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        tokio::spawn(async move {
+            let (mut tcp, _) = listener.accept().await.unwrap();
+            let _ = tcp.read(&mut [0; 4096]).await;
+            // A TLS server answers plain text with this alert.
+            let _ = tcp.write_all(b"\x15\x03\x03\0\x02\x02\x32").await;
+        });
+        let client = crate::Client::builder().endpoint(&url).build().unwrap();
+        let told = client.ready().await.unwrap_err().to_string();
+        assert!(told.contains(WRONG_PORT), "{told}");
+    }
+}

@@ -1,0 +1,38 @@
+//! Which certificates of peers are trusted.
+
+use rustls::ClientConfig;
+
+use super::Error;
+
+/// Which certificates of peers are trusted.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub enum Trust {
+    /// Certificates that the system trusts.
+    #[default]
+    System,
+    /// Certificates that one of these authorities signed, and these certificates themselves. One or more, in PEM.
+    Authority(Vec<u8>),
+    /// The same, but every certificate must be for the host that is connected to, also one that is listed itself.
+    Named(Vec<u8>),
+    /// Only the certificate with this SHA-256 fingerprint, whatever its names and dates are.
+    Fingerprint([u8; 32]),
+    /// Every certificate. Anybody on the way to the peer can read and change everything.
+    Insecure,
+}
+
+impl Trust {
+    /// The settings of a TLS client that trusts these certificates.
+    ///
+    /// # Errors
+    /// [`Error::Config`] if the PEM text has no certificate, or a wrong one.
+    pub fn client_config(&self) -> Result<ClientConfig, Error> {
+        let config = match self {
+            Trust::System => rscaler_trust::named(None),
+            Trust::Authority(pem) => rscaler_trust::authority(pem),
+            Trust::Named(pem) => rscaler_trust::named(Some(pem)),
+            Trust::Fingerprint(wanted) => rscaler_trust::pinned(*wanted),
+            Trust::Insecure => rscaler_trust::anybody(),
+        };
+        config.map_err(|error| Error::Config(error.to_string()))
+    }
+}

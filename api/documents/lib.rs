@@ -1,0 +1,84 @@
+//! Reads configuration documents from YAML and JSON, as people type them and as editors save them.
+//!
+//! Of our crates it uses `model` and `types`.
+//!
+//! [`decode`] turns bytes into text, and [`parse`] turns that into a [`Node`] for each document. A node keeps each scalar as it
+//! was typed, because only its field tells whether `1.10` is a number or a text. [`Node::to_document`] decides that by the schema
+//! of the kind. Its result is for [`read_document`](rscaler_types::read_document), which is strict: nothing here refuses a value,
+//! it only writes unambiguous forms in the usual way.
+
+mod encoding;
+mod json;
+mod libyaml;
+mod quoting;
+mod shape;
+#[cfg(test)]
+mod tests;
+mod tree;
+
+pub use encoding::decode;
+pub use libyaml::Events;
+pub use shape::parse_flag;
+pub use tree::{Event, Node, Position, Style, Token};
+
+use rscaler_types::Problem;
+
+/// Why a text has no documents. The messages name the line, and quote no value, because that may be a secret.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum Error {
+    /// The text is not in the format: `YAML`, `JSON`, `UTF-8` or `UTF-16`.
+    #[error("this is not {0}: {1}")]
+    Syntax(&'static str, String),
+    /// The text is well-formed as far as it was read, but is ambiguous or exceeds a limit.
+    #[error("{0}")]
+    Refused(String),
+    /// The text has too many values.
+    #[error("there are more than {} values: apply the documents in parts", tree::VALUES_MAX)]
+    TooManyValues,
+}
+
+impl From<Error> for Problem {
+    fn from(error: Error) -> Problem {
+        match error {
+            Error::TooManyValues => Problem::too_large(error.to_string()),
+            _ => Problem::malformed(error.to_string()),
+        }
+    }
+}
+
+/// Parses YAML or JSON. Each item of a list is a document, and empty documents are skipped.
+///
+/// # Errors
+/// The first mistake. The work until then is in proportion to the text that was read.
+pub fn parse(text: &str) -> Result<Vec<Node>, Error> {
+    // Not all of JSON is YAML: several objects in a row are not, and neither are some characters in texts.
+    if text.trim_start().starts_with(['{', '['])
+        && let Ok(events) = json::Events::new(text)
+    {
+        return tree::build(events).map(tree::documents);
+    }
+    parse_yaml(text).map(tree::documents)
+}
+
+/// Like [`parse`], for a text that must be JSON.
+pub fn parse_json(text: &str) -> Result<Vec<Node>, Error> {
+    tree::build(json::Events::new(text)?).map(tree::documents)
+}
+
+/// Parses a request body that must be exactly one JSON value.
+pub fn parse_json_body(body: &[u8]) -> Result<Node, Error> {
+    let text = decode(body)?;
+    match <[Node; 1]>::try_from(tree::build(json::Events::new(&text)?)?) {
+        Ok([node]) => Ok(node),
+        Err(nodes) => Err(Error::Syntax("JSON", format!("one value is needed, not {}", nodes.len()))),
+    }
+}
+
+fn parse_yaml(text: &str) -> Result<Vec<Node>, Error> {
+    let build = |text: &str| tree::build(libyaml::Events::new(text)?);
+    match build(text) {
+        Err(error @ Error::Syntax(..)) => quoting::repair(text).map_or(Err(error), |text| build(&text)),
+        other => other,
+    }
+}

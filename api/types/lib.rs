@@ -1,0 +1,116 @@
+//! Request and response bodies, one file per resource, in folders by topic.
+//!
+//! Of our crates it uses `command`, `decide`, `handle`, `model`, `state` and `trust`.
+//!
+//! Configuration objects look the same in YAML files and in JSON bodies: `name`, `labels`, `description` and the fields
+//! of their kind, all at the top level ([`Resource`]). Unknown fields are errors. Durations are strings such as `5m`
+//! ([`Span`]), timestamps are RFC 3339 ([`Time`]). Some texts may refer to a secret or a file instead:
+//! `{secret: NAME}`, `{file: NAME}` ([`Text`]).
+
+mod about;
+pub mod cron;
+mod deprecated;
+mod documents;
+mod monitoring;
+mod objects;
+mod plane;
+mod problem;
+mod runs;
+
+mod scaling;
+
+pub use about::About;
+#[allow(deprecated)]
+pub use deprecated::{ActionType, CounterType};
+pub use documents::apply::{Applied, ApplyAnswer, ApplyOptions, Difference};
+pub use documents::read::read;
+pub use documents::resource::NAME_PATTERN;
+pub use documents::resource::Patch;
+pub use documents::resource::{
+    Document, Draft, FieldError, Fields, Filter, List, Resource, Seal, read_document,
+};
+pub use documents::scalar::{Credential, InvalidSpan, Span, Text, Time};
+pub use documents::size::{InvalidSize, Size};
+pub use documents::typed::Typed;
+pub use documents::unique::UniqueFields;
+pub use monitoring::check::{Check, CheckFailure, CheckOutput, HostKeys, PluginAlert};
+pub use monitoring::connection_test::{ConnectionQuestion, ConnectionStage, ConnectionStep, ConnectionTest};
+pub use monitoring::delivery::DeliveryTrouble;
+pub use monitoring::mbean::{
+    JvmAnswer, JvmQuestion, Mbean, MbeanArgument, MbeanAttribute, MbeanOperation, Mbeans,
+};
+pub use monitoring::node_state::NodeState;
+pub use monitoring::sample::{
+    Agg, Pushed, RolledUp, Sample, SampleQuery, SamplesAnswer, SamplesPushed, SeriesInfo, SeriesPoints,
+};
+pub use monitoring::stored_samples::{DeleteSamples, FormerNode, SampleUsage, SamplesDeleted};
+pub use monitoring::trigger_state::{
+    Acknowledge, Acknowledgement, ExecuteTrigger, Standing, TestFiring, TestTrigger, TriggerFiring,
+    TriggerState, TriggerSubject, TriggerTest,
+};
+pub use objects::action::*;
+pub use objects::cluster::Cluster;
+pub use objects::counter::{
+    Counter, CounterOptions, CounterSource, JmxCounter, Parse, PushCounter, SshCounter,
+};
+pub use objects::ec2_profile::{Ec2Address, Ec2Disk, Ec2Profile, OneOrMore};
+pub use objects::file::sha256_hex;
+pub use objects::file::{File, FileVersion};
+pub use objects::group::Group;
+pub use objects::identity_provider::IdentityProvider;
+pub use objects::identity_provider::is_protected;
+pub use objects::jvm_profile::{JvmProfile, JvmTransport};
+pub use objects::maintenance_window::{MaintenanceWindow, WindowPart};
+pub use objects::node::Node;
+pub use objects::parameter::show_arguments;
+pub use objects::parameter::{Argument, Arguments, Parameter};
+pub use objects::project::{
+    Project, ProjectFile, ProjectFiles, ProjectPush, ProjectPushed, ProjectState, ProjectVersion, SyncPolicy,
+    UsedProject,
+};
+pub use objects::scaling_policy::{Amount, ScalingPolicy, ScalingRule};
+pub use objects::schedule::{LastRun, Missed, Overlap, Schedule, ScheduleState};
+pub use objects::secret::Secret;
+pub use objects::ssh_profile::{HostKeyPolicy, SshProfile};
+pub use objects::step::{OnFailure, Step, When};
+pub use objects::target::{Labels, Selector, Target};
+pub use objects::token::{Expiry, Token};
+pub use objects::trigger::{Aggregate, Condition, Escalation, Match, NoData, Operator, Per, Trigger};
+pub use objects::user::User;
+pub use plane::event::{AuditLink, Event, EventType, Evidence};
+pub use plane::login::{
+    Identity, Login, LoginAnswer, LoginProvider, LoginProviders, NewSession, PasswordChange, ProviderAnswer,
+    Redirect, Session,
+};
+pub use plane::peer::*;
+pub use plane::rights::{GivenRights, Grant, Role};
+pub use plane::settings::Settings;
+pub use plane::steadiness::{LikelyCause, Steadiness};
+pub use plane::usage::{Counts, Usage};
+pub use plane::watch::{Change, Changes};
+pub use problem::Problem;
+pub use runs::fabric_tasks::{FabricArgument, FabricTask, FabricTasks};
+pub use runs::question::{GivenAnswer, ListedTasks, PeerQuestion, Subject, TaskInput};
+pub use runs::run::{
+    Approval, Cause, Decision, Invoke, RetryRequest, Run, RunRequest, RunStarted, RunState, RunStep,
+    Selected, StepState,
+};
+pub use runs::run_output::{OutputGroup, RunOutput};
+pub use runs::task::{Attempt, Input, Output, OutputChunk, Question, Stream, Task, TaskOutput, TaskState};
+pub use runs::terminal::{TerminalEnd, TerminalMessage, TerminalSize};
+pub use runs::terminal_session::{TaskFile, TerminalSession};
+pub use runs::transcript::Transcript;
+pub use scaling::ec2_check::{
+    Ec2Check, Ec2Checked, Ec2Finding, Ec2Instance, Ec2Instances, Ec2Policy, Ec2Running,
+};
+pub use scaling::explain as explain_scaling;
+pub use scaling::{
+    ClusterScaling, Desired, Forecast, Machine, MachineStage, MachineWait, Renewal, RenewalRequest,
+    RenewalStep, ReplaceReason, RuleWant, ScalingDecision, ScalingTest, TestScaling, TestedSize,
+};
+
+pub use rscaler_model::{Kind, Name};
+
+/// In a response: the log index up to which it reflects the state. In a request: the highest such index that the client
+/// has received from any peer.
+pub const APPLIED: &str = "x-rscaler-applied";

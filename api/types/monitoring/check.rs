@@ -1,0 +1,211 @@
+use rscaler_model::{FailureKind, Name};
+use rscaler_state::State;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::Time;
+
+/// The result of the last reading of a counter on a node. It explains why the counter's series have data or have none.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Check {
+    /// The name of the node on which the counter is read.
+    #[schema(value_type = String)]
+    pub node: Name,
+    /// The name of the counter that is read.
+    #[schema(value_type = String)]
+    pub counter: Name,
+    /// Whether the last reading produced samples.
+    pub ok: bool,
+    /// When the last reading was due; absent if none has been reported yet. While the counter keeps failing, this is
+    /// updated only once a minute.
+    pub last: Option<Time>,
+    /// Why the last reading failed.
+    pub failure: Option<CheckFailure>,
+    /// If only a part of the output could be parsed: what was wrong with the rest.
+    #[serde(default)]
+    pub warning: Option<String>,
+    /// What a Nagios plugin reports, if its state is not OK. The reading has still produced samples, so `ok` is true.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plugin: Option<PluginAlert>,
+    /// How many readings have failed since the last one that succeeded.
+    pub failures_in_row: u32,
+    /// How many readings have failed since the counter was first collected on this node.
+    pub failures_total: u64,
+    /// The output of the script, from the last reading that reported it.
+    pub output: Option<CheckOutput>,
+    /// The peer that reads this node's counters.
+    pub collector: Option<u64>,
+}
+
+/// Why a reading produced no samples, or not all of them.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct CheckFailure {
+    /// The reason, for programs. `unreachable`: the node cannot be reached; `host-key`: its SSH host key is not
+    /// trusted, or differs from the recorded one; `authentication`: the node refuses the login; `timed-out`: the
+    /// reading took longer than the counter's `timeout`; `exit`: the script failed; `parse`: the output is not what
+    /// `parse` expects; `too-much-output`: the output is longer than what is read; `configuration`: a secret or file
+    /// that the counter refers to is missing. For JVMs also `jvm-unreachable`; `jvm-authentication`; `no-java`: no
+    /// suitable peer has a Java runtime; `missing`: the JVM has no such MBean, attribute or key; `threw`: the MBean
+    /// threw an exception. `too-many-series`: a quota is full, so some series of this counter were not created. Only in the
+    /// state of a node, `plugin`: a Nagios plugin reports a problem.
+    pub code: String,
+    /// The reason, for people.
+    pub detail: String,
+}
+
+/// A problem that a Nagios plugin reports.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct PluginAlert {
+    /// `warning`, `critical` or `unknown`, for the exit codes 1, 2 and 3.
+    pub state: String,
+    /// The first line that the plugin printed, without its performance data.
+    pub text: String,
+}
+
+/// The output of a script: the first 4 KiB of each stream. Bytes that are not valid UTF-8 are replaced.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct CheckOutput {
+    /// When the reading that printed this was due.
+    pub at: Time,
+    /// The first 4 KiB that the script wrote to standard output.
+    pub stdout: String,
+    /// The first 4 KiB that the script wrote to standard error.
+    pub stderr: String,
+    /// The exit code; absent if the script was killed by a signal or timed out.
+    pub exit_code: Option<i32>,
+    /// How long the script ran, in ms.
+    pub duration_ms: u32,
+}
+
+/// The SSH host keys that are recorded for a node, as in a `.pub` file: `ssh-ed25519 AAAA...`.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct HostKeys {
+    /// At most 8 keys.
+    pub keys: Vec<String>,
+}
+
+impl Check {
+    /// A counter for which no reading has been reported yet.
+    pub fn unknown(node: Name, counter: Name, collector: Option<u64>) -> Check {
+        Check {
+            node,
+            counter,
+            ok: false,
+            last: None,
+            failure: None,
+            warning: None,
+            plugin: None,
+            failures_in_row: 0,
+            failures_total: 0,
+            output: None,
+            collector,
+        }
+    }
+
+    /// The last reading of a counter on a node, which the peer `collector` reads.
+    pub fn new(
+        node: Name,
+        counter: Name,
+        status: &rscaler_model::CheckStatus,
+        state: &State,
+        collector: Option<u64>,
+    ) -> Check {
+        let failure = CheckFailure::of(status, state.clock().wall);
+        let plugin = PluginAlert::of(state, &counter, status);
+        let warning = match &status.failure {
+            Some((FailureKind::Partly, detail)) => Some(detail.clone()),
+            _ => None,
+        };
+        Check {
+            node,
+            counter,
+            ok: failure.is_none(),
+            last: Some(status.last.into()),
+            failure,
+            warning,
+            plugin,
+            failures_in_row: status.failures_in_row,
+            failures_total: status.failures_total,
+            output: status.output.as_ref().map(|output| CheckOutput {
+                at: output.at.into(),
+                stdout: String::from_utf8_lossy(&output.stdout).into_owned(),
+                stderr: String::from_utf8_lossy(&output.stderr).into_owned(),
+                exit_code: output.exit_code,
+                duration_ms: output.duration_ms,
+            }),
+            collector,
+        }
+    }
+}
+
+impl CheckFailure {
+    /// The failure as of `now`, or `None` if the last reading succeeded.
+    pub fn of(status: &rscaler_model::CheckStatus, now: rscaler_model::Timestamp) -> Option<CheckFailure> {
+        match &status.failure {
+            None => status
+                .full_at(now)
+                .map(|full| CheckFailure { code: "too-many-series".to_string(), detail: full.to_string() }),
+            Some((FailureKind::Partly, _)) => None,
+            Some((kind, detail)) => {
+                Some(CheckFailure { code: failure_code(*kind).to_string(), detail: detail.clone() })
+            }
+        }
+    }
+
+    /// Whether the cause is the host itself, so that no counter can be read on it.
+    pub fn is_of_host(&self) -> bool {
+        matches!(self.code.as_str(), "unreachable" | "host-key" | "authentication")
+    }
+}
+
+impl PluginAlert {
+    /// The alert of the last reading of a counter, if the counter is a plugin, could be read, and is not OK.
+    pub fn of(state: &State, counter: &Name, status: &rscaler_model::CheckStatus) -> Option<PluginAlert> {
+        let is_read = matches!(status.failure, None | Some((FailureKind::Partly, _)));
+        let output = status.output.as_ref().filter(|_| is_read)?;
+        let named = match output.exit_code? {
+            1 => "warning",
+            2 => "critical",
+            3 => "unknown",
+            _ => return None,
+        };
+        let source = &state.counter(counter)?.source;
+        if !matches!(source, rscaler_model::CounterSource::Ssh(script) if script.parse == rscaler_model::Parse::Nagios)
+        {
+            return None;
+        }
+        // A plugin that crashes says why only on standard error.
+        let printed = if output.stdout.trim_ascii().is_empty() { &output.stderr } else { &output.stdout };
+        let printed = String::from_utf8_lossy(printed);
+        let text = match printed.trim() {
+            "" => "it printed nothing",
+            text => text.split(['|', '\n']).next().unwrap_or_default().trim_end(),
+        };
+        Some(PluginAlert { state: named.to_string(), text: text.to_string() })
+    }
+
+    /// Sorts the worst alert first.
+    pub fn rank(&self) -> Option<usize> {
+        ["critical", "warning", "unknown"].iter().position(|state| *state == self.state)
+    }
+}
+
+fn failure_code(kind: FailureKind) -> &'static str {
+    match kind {
+        FailureKind::Unreachable => "unreachable",
+        FailureKind::HostKey => "host-key",
+        FailureKind::Authentication => "authentication",
+        FailureKind::TimedOut => "timed-out",
+        FailureKind::Exit => "exit",
+        FailureKind::Parse => "parse",
+        FailureKind::TooMuchOutput => "too-much-output",
+        FailureKind::Configuration => "configuration",
+        FailureKind::Partly => "partly",
+        FailureKind::JvmUnreachable => "jvm-unreachable",
+        FailureKind::JvmAuthentication => "jvm-authentication",
+        FailureKind::NoJava => "no-java",
+        FailureKind::Missing => "missing",
+        FailureKind::Threw => "threw",
+    }
+}

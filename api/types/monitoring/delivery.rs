@@ -1,0 +1,20 @@
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::Time;
+
+/// An action whose messages don't get through.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct DeliveryTrouble {
+    /// The name of the action.
+    pub action: String,
+    /// When the first attempt failed.
+    pub since: Time,
+    /// What went wrong the last time.
+    pub reason: String,
+    /// The run of that message. Absent if an alert was sent to an Alertmanager again, or if the run was deleted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub run: Option<u64>,
+    /// How many messages have failed and will be tried again.
+    pub waiting: u32,
+}

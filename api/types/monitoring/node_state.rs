@@ -1,0 +1,30 @@
+use rscaler_model::Name;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::{CheckFailure, Time};
+
+/// The health of a node, judged by the last reading of each of its counters.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct NodeState {
+    /// The name of the node whose health this is.
+    #[schema(value_type = String)]
+    pub node: Name,
+    /// `ok`: all counters can be read; `failing`: some cannot, or a Nagios plugin reports a problem; `unreachable`: none can,
+    /// because the host does not answer or refuses the login; `not-read`: there was no reading for three intervals, and for
+    /// at least 90 s. If no counter is read on the node, pushed samples count as readings.
+    pub state: String,
+    /// Why the node is `failing` or `unreachable`: a failure that concerns the whole host, otherwise the failure of the
+    /// first counter by name, otherwise the worst problem that a plugin reports.
+    pub failure: Option<CheckFailure>,
+    /// How many counters have been read on it.
+    pub counters: u32,
+    /// How many of these counters failed at their last reading.
+    pub failing: u32,
+    /// How many of these counters are Nagios plugins that report a problem. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plugin_alerts: Option<u32>,
+    /// When the host was last heard from: the time of the newest reading that it answered, or of the newest sample that
+    /// was pushed for it.
+    pub last_contact: Option<Time>,
+}

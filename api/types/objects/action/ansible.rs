@@ -1,0 +1,123 @@
+use std::collections::BTreeMap;
+
+use rscaler_model::Name;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::in_project::{Place, is_no_script, no_script};
+use crate::Text;
+
+/// Runs an Ansible playbook once for all nodes of a step. Each cluster is a group of the inventory, and so is each label, such as
+/// `role_web`. The playbook needs no keys, passwords or known hosts, because all its connections go through the peer that runs it.
+/// The action's `timeout` is 5m by default.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AnsibleAction {
+    /// The playbook: its text, or `{file: NAME}`. Not with `project`.
+    #[serde(default = "no_script", skip_serializing_if = "is_no_script")]
+    #[schema(example = json!({"file": "site.yml"}))]
+    pub playbook: Text,
+    /// The project that has the script. The tool works in a copy of its files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub project: Option<Name>,
+    /// With `project`: the path of the playbook, from the project's root.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "site.yml")]
+    pub path: Option<String>,
+    /// With `project`: the directory in which the tool starts. Empty: the project's root.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<String>,
+    /// With `project`: the paths of inventories, as with `-i`. Empty: what `ansible.cfg` says.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub inventory: Vec<String>,
+    /// With `project`: the path of the file with the Python packages to install, or `none`. Empty: the `requirements.txt` in
+    /// `directory` or in the root, if there is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requirements: Option<String>,
+    /// Names of file objects that are put next to the playbook. Archives (`.tar.gz`) with roles or collections are unpacked.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<String>)]
+    pub files: Vec<Name>,
+    /// Extra variables, as with `--extra-vars`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schema(example = json!({"version": "2.5"}))]
+    pub variables: BTreeMap<String, Text>,
+    /// Only run tasks with one of these tags.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tags: Vec<String>,
+    /// Run no tasks with one of these tags.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub skip_tags: Vec<String>,
+    /// Only show what would change.
+    #[serde(default)]
+    pub check: bool,
+    /// Show the differences of changed files.
+    #[serde(default)]
+    pub diff: bool,
+    /// The password of encrypted files and variables: `{secret: NAME}`. Without it, a person is asked.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub vault_password: Option<Text>,
+    /// Whether the playbook itself can open TCP connections from the peer, for example with `delegate_to: localhost`. It always
+    /// reaches the nodes.
+    #[serde(default)]
+    pub network: bool,
+}
+
+impl AnsibleAction {
+    pub(super) fn place(&self) -> Place {
+        Place {
+            project: self.project.clone(),
+            path: self.path.clone(),
+            directory: self.directory.clone(),
+            inventory: self.inventory.clone(),
+            requirements: self.requirements.clone(),
+        }
+    }
+}
+
+impl super::LongTexts for AnsibleAction {
+    fn texts(&mut self) -> Vec<&mut Text> {
+        vec![&mut self.playbook]
+    }
+}
+
+impl From<AnsibleAction> for rscaler_model::AnsibleAction {
+    fn from(action: AnsibleAction) -> Self {
+        let AnsibleAction { files, tags, skip_tags, check, diff, network, .. } = action;
+        rscaler_model::AnsibleAction {
+            playbook: action.playbook.into(),
+            files,
+            variables: action.variables.into_iter().map(|(name, value)| (name, value.into())).collect(),
+            tags,
+            skip_tags,
+            check,
+            diff,
+            vault_password: action.vault_password.map(Into::into),
+            network,
+        }
+    }
+}
+
+impl From<&rscaler_model::AnsibleAction> for AnsibleAction {
+    fn from(action: &rscaler_model::AnsibleAction) -> Self {
+        let rscaler_model::AnsibleAction { files, tags, skip_tags, check, diff, network, .. } =
+            action.clone();
+        AnsibleAction {
+            playbook: (&action.playbook).into(),
+            project: None,
+            path: None,
+            directory: None,
+            inventory: Vec::new(),
+            requirements: None,
+            files,
+            variables: action.variables.iter().map(|(name, value)| (name.clone(), value.into())).collect(),
+            tags,
+            skip_tags,
+            check,
+            diff,
+            vault_password: action.vault_password.as_ref().map(Into::into),
+            network,
+        }
+    }
+}

@@ -1,0 +1,62 @@
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::Text;
+
+/// Runs a script on a node.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CommandAction {
+    /// The script to run on the node. It is run by `sh`, unless its first line names another program, such as `#!/bin/bash`.
+    pub script: Text,
+    /// The arguments of the script, which it finds in `$1`, `$2` and so on. Other users of the node may see them, so give passwords in `env`
+    /// or `stdin`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub args: Vec<Text>,
+    /// Environment variables of the script. Everybody who may read the action sees them: write a password as `{secret: NAME}`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub env: BTreeMap<String, Text>,
+    /// What the script reads from its standard input. `$RSCALER_STDIN_BYTES` says how many bytes that are.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stdin: Option<Text>,
+    /// Run it as root, through sudo.
+    #[serde(default)]
+    pub sudo: bool,
+}
+
+impl super::LongTexts for CommandAction {
+    fn take_input(&mut self) -> Option<u64> {
+        let input = self.stdin.take_if(|input| matches!(input, Text::Inline(_)))?;
+        if let Text::Inline(text) = input { Some(text.len() as u64) } else { None }
+    }
+
+    fn texts(&mut self) -> Vec<&mut Text> {
+        std::iter::once(&mut self.script).chain(&mut self.args).chain(self.env.values_mut()).collect()
+    }
+}
+
+impl From<CommandAction> for rscaler_model::CommandAction {
+    fn from(action: CommandAction) -> Self {
+        rscaler_model::CommandAction {
+            script: action.script.into(),
+            args: action.args.into_iter().map(Into::into).collect(),
+            env: action.env.into_iter().map(|(name, value)| (name, value.into())).collect(),
+            stdin: action.stdin.map(Into::into),
+            sudo: action.sudo,
+        }
+    }
+}
+
+impl From<&rscaler_model::CommandAction> for CommandAction {
+    fn from(action: &rscaler_model::CommandAction) -> Self {
+        CommandAction {
+            script: (&action.script).into(),
+            args: action.args.iter().map(Into::into).collect(),
+            env: action.env.iter().map(|(name, value)| (name.clone(), value.into())).collect(),
+            stdin: action.stdin.as_ref().map(Into::into),
+            sudo: action.sudo,
+        }
+    }
+}

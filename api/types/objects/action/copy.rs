@@ -1,0 +1,46 @@
+use rscaler_model::Name;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// Copies a file to a node.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CopyAction {
+    /// The file to copy: the name of an object of kind `file`.
+    #[schema(value_type = String)]
+    pub file: Name,
+    /// The path of the file on the node, including its name.
+    #[schema(example = "/etc/app.conf")]
+    pub to: String,
+    /// The permissions of the file, as for `chmod`.
+    #[serde(default = "default_mode")]
+    #[schema(default = "0644", example = "0644")]
+    pub mode: String,
+    /// The owner and group of the file, as for `chown`. Empty: the user that writes the file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "app:app")]
+    pub owner: Option<String>,
+    /// Write the file as root, through sudo.
+    #[serde(default)]
+    pub sudo: bool,
+}
+
+fn default_mode() -> String {
+    "0644".to_string()
+}
+
+impl super::LongTexts for CopyAction {}
+
+impl From<CopyAction> for rscaler_model::CopyAction {
+    fn from(action: CopyAction) -> Self {
+        let CopyAction { file, to, mode, owner, sudo } = action;
+        rscaler_model::CopyAction { file, to, mode, owner, sudo }
+    }
+}
+
+impl From<&rscaler_model::CopyAction> for CopyAction {
+    fn from(action: &rscaler_model::CopyAction) -> Self {
+        let rscaler_model::CopyAction { file, to, mode, owner, sudo } = action.clone();
+        CopyAction { file, to, mode, owner, sudo }
+    }
+}

@@ -1,0 +1,114 @@
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::documents::variants::same_variants;
+use crate::{FieldError, Text};
+
+/// Sends a message by mail, as text and as HTML.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct EmailAction {
+    /// The SMTP server.
+    #[schema(example = "smtp.example.com")]
+    pub host: String,
+    /// Its port. Empty: 587 for `starttls`, 465 for `tls`, 25 for `none`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub port: Option<u16>,
+    /// How the connection is encrypted.
+    #[serde(default)]
+    pub security: SmtpSecurity,
+    /// The certificates to trust instead of those of the system, in PEM.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca: Option<Text>,
+    /// The user to log in as.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub username: Option<String>,
+    /// A secret with its password.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub password: Option<Text>,
+    /// The address of the sender.
+    #[schema(example = "rscaler@example.com")]
+    pub from: String,
+    /// The addresses of the receivers: 1 to 50.
+    pub to: Vec<String>,
+    /// A Jinja template that replaces the usual subject, such as `[prod] {{ title }}`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub subject: Option<String>,
+    /// A Jinja template that replaces the usual text.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub body: Option<String>,
+}
+
+/// The connection to a mail server is encrypted after a greeting (`starttls`), from the first byte (`tls`), or not at all (`none`).
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum SmtpSecurity {
+    /// After a greeting in plain text. Nothing is sent to a server that does not offer it.
+    #[default]
+    Starttls,
+    /// From the first byte.
+    Tls,
+    /// Not at all.
+    None,
+}
+
+same_variants! {
+    SmtpSecurity { Starttls, Tls, None }
+}
+
+impl EmailAction {
+    /// Finds the addresses to which no mail could be sent.
+    pub(super) fn check_addresses(&self) -> Result<(), Vec<FieldError>> {
+        let check = |pointer: &str, text: &str| {
+            let named = text.trim().strip_suffix('>').and_then(|text| text.rsplit_once('<'));
+            let error = named.map_or(text, |(_, address)| address).trim().parse::<lettre::Address>().err()?;
+            let text: String = text.chars().take(320).collect();
+            let detail =
+                format!("`{text}` is no address ({error}): write ops@example.com or Ops <ops@example.com>");
+            Some(FieldError::new(pointer, detail))
+        };
+        let to = self.to.iter().find_map(|to| check("/to", to));
+        let errors: Vec<FieldError> = check("/from", &self.from).into_iter().chain(to).collect();
+        if errors.is_empty() { Ok(()) } else { Err(errors) }
+    }
+}
+
+impl super::LongTexts for EmailAction {}
+
+impl From<EmailAction> for rscaler_model::EmailAction {
+    fn from(action: EmailAction) -> Self {
+        let EmailAction { host, port, security, ca, username, password, from, to, subject, body } = action;
+        let [ca, password] = [ca, password].map(|text| text.map(Into::into));
+        rscaler_model::EmailAction {
+            host,
+            port,
+            security: security.into(),
+            ca,
+            username,
+            password,
+            from,
+            to,
+            subject,
+            body,
+        }
+    }
+}
+
+impl From<&rscaler_model::EmailAction> for EmailAction {
+    fn from(action: &rscaler_model::EmailAction) -> Self {
+        let rscaler_model::EmailAction {
+            host,
+            port,
+            security,
+            ca,
+            username,
+            password,
+            from,
+            to,
+            subject,
+            body,
+        } = action.clone();
+        let [ca, password] = [ca, password].map(|value| value.as_ref().map(Into::into));
+        EmailAction { host, port, security: security.into(), ca, username, password, from, to, subject, body }
+    }
+}

@@ -1,0 +1,83 @@
+use rscaler_model::Name;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::in_project::{Place, is_no_script, no_script};
+use crate::Text;
+
+/// Runs tasks of a Fabric script for a node. Scripts for Fabric 1 and for Fabric 2 and 3 run unchanged. They need no keys,
+/// passwords or known hosts, because all their connections go through the peer that runs them.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct FabricAction {
+    /// The script: its text, or `{file: NAME}`. Not with `project`.
+    #[serde(default = "no_script", skip_serializing_if = "is_no_script")]
+    #[schema(example = json!({"file": "deploy.py"}))]
+    pub fabfile: Text,
+    /// The project that has the script. The tool works in a copy of its files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub project: Option<Name>,
+    /// With `project`: the path of the fabfile, or its directory if it is a package, from the project's root.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "fabfile.py")]
+    pub path: Option<String>,
+    /// With `project`: the directory in which the tool starts. Empty: the project's root.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<String>,
+    /// With `project`: the path of the file with the Python packages to install, or `none`. Empty: the `requirements.txt` in
+    /// `directory` or in the root, if there is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requirements: Option<String>,
+    /// The tasks to run with their arguments, as on the command line of `fab`.
+    #[schema(example = json!(["deploy:version=2.5"]))]
+    pub tasks: Vec<String>,
+    /// Names of file objects that are put next to the script, so that it can import or upload them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<String>)]
+    pub files: Vec<Name>,
+    /// Whether the script itself can open TCP connections, for example with `local("curl …")`. It always reaches the nodes.
+    #[serde(default)]
+    pub network: bool,
+}
+
+impl FabricAction {
+    pub(super) fn place(&self) -> Place {
+        Place {
+            project: self.project.clone(),
+            path: self.path.clone(),
+            directory: self.directory.clone(),
+            requirements: self.requirements.clone(),
+            ..Place::default()
+        }
+    }
+}
+
+impl super::LongTexts for FabricAction {
+    fn texts(&mut self) -> Vec<&mut Text> {
+        vec![&mut self.fabfile]
+    }
+}
+
+impl From<FabricAction> for rscaler_model::FabricAction {
+    fn from(action: FabricAction) -> Self {
+        let FabricAction { fabfile, tasks, files, network, .. } = action;
+        rscaler_model::FabricAction { fabfile: fabfile.into(), tasks, files, network }
+    }
+}
+
+impl From<&rscaler_model::FabricAction> for FabricAction {
+    fn from(action: &rscaler_model::FabricAction) -> Self {
+        let rscaler_model::FabricAction { fabfile, tasks, files, network } = action.clone();
+        FabricAction {
+            fabfile: (&fabfile).into(),
+            project: None,
+            path: None,
+            directory: None,
+            requirements: None,
+            tasks,
+            files,
+            network,
+        }
+    }
+}

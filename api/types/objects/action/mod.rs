@@ -1,0 +1,388 @@
+//! Actions: commands and other work that can be run by name. Each type of action has its own file here, as it has in
+//! the model.
+
+mod add_node;
+mod ansible;
+mod command;
+mod copy;
+mod deploy_node;
+mod email;
+mod fabric;
+mod in_project;
+mod jmx_invoke;
+mod pause;
+mod puppet;
+mod remove_node;
+mod retry;
+mod sync_project;
+mod terminal;
+mod webhook;
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rscaler_model::{Kind, Spec, Spread};
+use serde::de::{self, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::{Map, Value};
+use utoipa::openapi::RefOr;
+use utoipa::openapi::schema::{ObjectBuilder, Schema, Type};
+use utoipa::{PartialSchema, ToSchema};
+
+pub use self::add_node::AddNodeAction;
+pub use self::ansible::AnsibleAction;
+pub use self::command::CommandAction;
+pub use self::copy::CopyAction;
+pub use self::deploy_node::{DeployNodeAction, NodeStep, Provider};
+pub use self::email::{EmailAction, SmtpSecurity};
+pub use self::fabric::FabricAction;
+pub use self::jmx_invoke::JmxInvokeAction;
+pub use self::pause::PauseAction;
+pub use self::puppet::PuppetAction;
+pub use self::remove_node::{Choose, RemoveNodeAction};
+pub use self::retry::{Retry, RetryOn};
+pub use self::sync_project::SyncProjectAction;
+pub use self::terminal::TerminalAction;
+pub use self::webhook::{Preset, WebhookAction};
+use crate::documents::typed::Typed;
+use crate::{Document, FieldError, Fields, Filter, Parameter, Span, Text};
+
+/// An action: a command or other work that can be run by name.
+pub type Action = Typed<ActionKind, ActionOptions>;
+
+/// What an action does.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum ActionKind {
+    /// Runs a script on a node.
+    Command(CommandAction),
+    /// Waits. With a duration, it gives earlier steps time to take effect. Without one, it only marks in the history
+    /// that the run has reached this step. It runs on no node.
+    Pause(PauseAction),
+    /// Calls an operation of an MBean in a JVM. The result becomes the output of the task.
+    JmxInvoke(JmxInvokeAction),
+    /// Copies a file to a node. If the node already has the file with the same content and permissions, nothing is
+    /// written.
+    Copy(CopyAction),
+    /// Runs tasks of a Fabric script for a node.
+    Fabric(FabricAction),
+    /// Applies a Puppet manifest to a node.
+    Puppet(PuppetAction),
+    /// Runs an Ansible playbook for all nodes of a step.
+    Ansible(AnsibleAction),
+    /// Adds a node to the run's cluster.
+    AddNode(AddNodeAction),
+    /// What a person did in a terminal. It can't be stored as an action.
+    Terminal(TerminalAction),
+    /// Makes a machine, sets it up, and puts it into service as a node of the run's cluster.
+    DeployNode(DeployNodeAction),
+    /// Removes a node and its machine.
+    RemoveNode(RemoveNodeAction),
+    /// Posts a message as JSON, to a chat, a pager or a program of your own.
+    Webhook(WebhookAction),
+    /// Sends a message by mail.
+    Email(EmailAction),
+    /// Fetches the git repository of a project.
+    SyncProject(SyncProjectAction),
+}
+
+/// A request to send a test message.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct TestAction {
+    /// Values for the parameters of the action.
+    #[schema(value_type = std::collections::BTreeMap<String, crate::Argument>)]
+    pub with: crate::Arguments,
+}
+
+/// The parts of an action that may be too long to show in a run.
+pub(crate) trait LongTexts {
+    /// Removes the standard input if it is part of the action, and returns its length in bytes.
+    fn take_input(&mut self) -> Option<u64> {
+        None
+    }
+
+    /// The other texts that may be long.
+    fn texts(&mut self) -> Vec<&mut Text> {
+        Vec::new()
+    }
+}
+
+impl ActionKind {
+    pub(crate) fn long_texts(&mut self) -> &mut dyn LongTexts {
+        match self {
+            ActionKind::Command(action) => action,
+            ActionKind::Pause(action) => action,
+            ActionKind::JmxInvoke(action) => action,
+            ActionKind::Copy(action) => action,
+            ActionKind::Fabric(action) => action,
+            ActionKind::Puppet(action) => action,
+            ActionKind::Ansible(action) => action,
+            ActionKind::AddNode(action) => action,
+            ActionKind::Terminal(action) => action,
+            ActionKind::DeployNode(action) => action,
+            ActionKind::RemoveNode(action) => action,
+            ActionKind::Webhook(action) => action,
+            ActionKind::Email(action) => action,
+            ActionKind::SyncProject(action) => action,
+        }
+    }
+}
+
+impl From<ActionKind> for rscaler_model::ActionKind {
+    fn from(kind: ActionKind) -> Self {
+        match kind {
+            ActionKind::Command(action) => rscaler_model::ActionKind::Command(action.into()),
+            ActionKind::Pause(action) => rscaler_model::ActionKind::Pause(action.into()),
+            ActionKind::JmxInvoke(action) => rscaler_model::ActionKind::JmxInvoke(action.into()),
+            ActionKind::Copy(action) => rscaler_model::ActionKind::Copy(action.into()),
+            ActionKind::Fabric(action) => action.place().with(rscaler_model::Tool::Fabric(action.into())),
+            ActionKind::Puppet(action) => action.place().with(rscaler_model::Tool::Puppet(action.into())),
+            ActionKind::Ansible(action) => action.place().with(rscaler_model::Tool::Ansible(action.into())),
+            ActionKind::AddNode(action) => rscaler_model::ActionKind::AddNode(action.into()),
+            ActionKind::Terminal(action) => rscaler_model::ActionKind::Terminal(action.into()),
+            ActionKind::DeployNode(action) => rscaler_model::ActionKind::DeployNode(action.into()),
+            ActionKind::RemoveNode(action) => rscaler_model::ActionKind::RemoveNode(action.into()),
+            ActionKind::Webhook(action) => rscaler_model::ActionKind::Webhook(action.into()),
+            ActionKind::Email(action) => rscaler_model::ActionKind::Email(action.into()),
+            ActionKind::SyncProject(action) => rscaler_model::ActionKind::SyncProject(action.into()),
+        }
+    }
+}
+
+impl From<&rscaler_model::ActionKind> for ActionKind {
+    fn from(kind: &rscaler_model::ActionKind) -> Self {
+        match kind {
+            rscaler_model::ActionKind::Command(action) => ActionKind::Command(action.into()),
+            rscaler_model::ActionKind::Pause(action) => ActionKind::Pause(action.into()),
+            rscaler_model::ActionKind::JmxInvoke(action) => ActionKind::JmxInvoke(action.into()),
+            rscaler_model::ActionKind::Copy(action) => ActionKind::Copy(action.into()),
+            rscaler_model::ActionKind::Fabric(action) => ActionKind::Fabric(action.into()),
+            rscaler_model::ActionKind::Puppet(action) => ActionKind::Puppet(action.into()),
+            rscaler_model::ActionKind::Ansible(action) => ActionKind::Ansible(action.into()),
+            rscaler_model::ActionKind::AddNode(action) => ActionKind::AddNode(action.into()),
+            rscaler_model::ActionKind::Terminal(action) => ActionKind::Terminal(action.into()),
+            rscaler_model::ActionKind::DeployNode(action) => ActionKind::DeployNode(action.into()),
+            rscaler_model::ActionKind::RemoveNode(action) => ActionKind::RemoveNode(action.into()),
+            rscaler_model::ActionKind::Webhook(action) => ActionKind::Webhook(action.into()),
+            rscaler_model::ActionKind::Email(action) => ActionKind::Email(action.into()),
+            rscaler_model::ActionKind::InProject(action) => (&**action).into(),
+            rscaler_model::ActionKind::SyncProject(action) => ActionKind::SyncProject(action.into()),
+        }
+    }
+}
+
+/// An action: a command or other work that can be run by name.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Action)]
+pub struct ActionOptions {
+    /// The values that it asks for when it is run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub parameters: Vec<Parameter>,
+    /// How long it may take on one node before it is stopped: 1s to 24h. Empty: 60s, but 5m for Ansible, Puppet,
+    /// `add-node` and all that name a project, and 15m for `deploy-node` and `remove-node`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timeout: Option<Span>,
+    /// Whether, how often and after which pause it is tried again if it fails.
+    #[serde(default)]
+    pub retry: Retry,
+    /// What to do if the peer that runs it is lost, and its result can't be found out. `retry`: another peer runs it again, so
+    /// it must do no harm if it runs twice. `fail`: the task ends as `lost`. Commands, copies and Puppet go on at their node, and
+    /// another peer reports their results.
+    #[serde(default)]
+    pub on_executor_loss: ExecutorLoss,
+    /// On how many nodes it runs at the same time. 0: as many as the peers can handle.
+    #[serde(default)]
+    pub parallelism: u32,
+    /// Process the nodes in groups of this size, each after the one before has ended. 0: all in one group.
+    #[serde(default)]
+    pub batch: u32,
+    /// How many nodes go first, by themselves. If it fails on one of them, it is started on no other.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub canary: Option<u32>,
+    /// The time between two batches, and after the canaries.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub batch_pause: Option<Span>,
+    /// Which nodes come first: sorted by `name` (default) or by the label with this key. A `-` before it reverses the order.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "-name")]
+    pub order: Option<String>,
+    /// A script that is run on each node after the action, every two seconds until it succeeds. If it doesn't within `timeout`, the
+    /// task fails. Then no further batch begins, unless `max_failures` allows a share below 100%.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub health: Option<Text>,
+    /// Start it on no further nodes once more than this share has failed, such as `25%`.
+    #[serde(default)]
+    pub max_failures: Percent,
+    /// The name of an environment variable in which commands of later steps get what this action printed: at most 4 KiB of text,
+    /// without the last line end. If the action ran on several nodes, a command gets the result of its own node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "version")]
+    pub result: Option<String>,
+    /// Only peers that have all of these labels run it, such as `zone=eu-1`. Peers get their labels with `--labels`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    #[schema(example = json!(["zone=eu-1"]))]
+    pub peer_labels: BTreeSet<String>,
+}
+
+impl Document for Action {
+    const KIND: Kind = Kind::Action;
+    const FILTERS: &'static [Filter<rscaler_model::Action>] =
+        &[("type", "Only actions of this type.", |action, _, wanted| action.kind.as_str() == wanted)];
+    type Content = rscaler_model::Action;
+
+    fn read(fields: Map<String, Value>) -> Result<Self, Vec<FieldError>> {
+        Typed::read(fields)
+    }
+
+    fn convert(self) -> Result<Fields, Vec<FieldError>> {
+        if let ActionKind::DeployNode(deploy) = &self.of
+            && deploy.ec2_profile.is_some() == deploy.provider.is_some()
+        {
+            let detail = "name the `ec2_profile` of the machines (in `rscaler demo`: `provider: demo`)";
+            return Err(vec![FieldError::new("/ec2_profile", detail)]);
+        }
+        if let ActionKind::Email(email) = &self.of {
+            email.check_addresses()?;
+        }
+        in_project::check(&self.of).map_err(|error| vec![error])?;
+        Ok(Fields::Ready(Spec::Action(Arc::new(self.into()))))
+    }
+
+    fn show(action: &rscaler_model::Action) -> Self {
+        action.into()
+    }
+}
+
+/// What happens to a task if its peer is lost and its result can't be found out: `retry` runs it again on another peer, `fail`
+/// ends it as `lost`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum ExecutorLoss {
+    /// Another peer runs it again.
+    Retry,
+    /// The task ends as `lost`. The safe choice if running it twice could do harm.
+    #[default]
+    Fail,
+}
+
+/// A percentage, written as a string such as `"25%"`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Percent(pub u8);
+
+impl Default for Percent {
+    fn default() -> Self {
+        Percent(100)
+    }
+}
+
+impl Serialize for Percent {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(&format_args!("{}%", self.0))
+    }
+}
+
+impl<'de> Deserialize<'de> for Percent {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Percent, D::Error> {
+        struct PercentVisitor;
+        impl Visitor<'_> for PercentVisitor {
+            type Value = Percent;
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("a percentage from \"0%\" to \"100%\"")
+            }
+            fn visit_str<E: de::Error>(self, text: &str) -> Result<Percent, E> {
+                let number = text.strip_suffix('%').and_then(|number| number.trim().parse::<u8>().ok());
+                let number = number.filter(|number| *number <= 100).map(Percent);
+                number.ok_or_else(|| E::invalid_value(de::Unexpected::Str(text), &self))
+            }
+        }
+        deserializer.deserialize_any(PercentVisitor)
+    }
+}
+
+impl PartialSchema for Percent {
+    fn schema() -> RefOr<Schema> {
+        ObjectBuilder::new()
+            .schema_type(Type::String)
+            .pattern(Some("^[0-9]+ ?%$"))
+            .default(Some("100%".into()))
+            .description(Some("A percentage."))
+            .examples([serde_json::json!("25%")])
+            .into()
+    }
+}
+
+impl ToSchema for Percent {}
+
+impl From<Action> for rscaler_model::Action {
+    fn from(action: Action) -> Self {
+        let Typed { of, rest: options } = action;
+        let kind: rscaler_model::ActionKind = of.into();
+        let again_when_lost = options.on_executor_loss == ExecutorLoss::Retry
+            || options.retry.on.contains(&RetryOn::Lost)
+            || kind.content().is_harmless_twice();
+        let timeout = options.timeout.map_or(kind.content().timeout_default(), Duration::from);
+        rscaler_model::Action {
+            timeout: timeout.max(kind.content().timeout_min()),
+            kind,
+            retry: options.retry.into(),
+            on_executor_loss: if again_when_lost {
+                rscaler_model::OnExecutorLoss::Retry
+            } else {
+                rscaler_model::OnExecutorLoss::Fail
+            },
+            spread: Spread {
+                parallelism: options.parallelism,
+                batch: options.batch,
+                max_failures_percent: options.max_failures.0,
+                canary: options.canary.unwrap_or(0),
+                pause: options.batch_pause.map_or(Duration::ZERO, Into::into),
+                order: options.order.as_deref().map(read_order).unwrap_or_default(),
+                health: options.health.map(Into::into),
+            },
+            parameters: options.parameters.into_iter().map(Into::into).collect(),
+            result: options.result,
+            peer_labels: options.peer_labels,
+        }
+    }
+}
+
+impl From<&rscaler_model::Action> for Action {
+    fn from(action: &rscaler_model::Action) -> Self {
+        let Spread { canary, pause, order, health, .. } = &action.spread;
+        let options = ActionOptions {
+            timeout: Some(action.timeout.into()),
+            retry: (&action.retry).into(),
+            on_executor_loss: match action.on_executor_loss {
+                rscaler_model::OnExecutorLoss::Retry => ExecutorLoss::Retry,
+                rscaler_model::OnExecutorLoss::Fail => ExecutorLoss::Fail,
+            },
+            parallelism: action.spread.parallelism,
+            batch: action.spread.batch,
+            max_failures: Percent(action.spread.max_failures_percent),
+            canary: Some(*canary).filter(|nodes| *nodes > 0),
+            batch_pause: (!pause.is_zero()).then(|| (*pause).into()),
+            order: (*order != rscaler_model::Order::default()).then(|| {
+                format!(
+                    "{}{}",
+                    if order.is_reversed { "-" } else { "" },
+                    order.label.as_deref().unwrap_or("name")
+                )
+            }),
+            health: health.as_ref().map(Into::into),
+            parameters: action.parameters.iter().map(Into::into).collect(),
+            result: action.result.clone(),
+            peer_labels: action.peer_labels.clone(),
+        };
+        Typed { of: (&action.kind).into(), rest: options }
+    }
+}
+
+/// Reads the field `order`.
+pub fn read_order(text: &str) -> rscaler_model::Order {
+    let key = text.strip_prefix('-').unwrap_or(text);
+    rscaler_model::Order { label: (key != "name").then(|| key.to_string()), is_reversed: key != text }
+}

@@ -1,0 +1,33 @@
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::Span;
+
+/// Delays the next step of the run by a fixed time. It needs no node.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PauseAction {
+    /// How long to wait, up to 12h. Default: no time, which only marks in the history that the run has reached this
+    /// step.
+    #[serde(rename = "for", default = "no_time")]
+    #[schema(default = "0s")]
+    pub time: Span,
+}
+
+fn no_time() -> Span {
+    Span::secs(0)
+}
+
+impl super::LongTexts for PauseAction {}
+
+impl From<PauseAction> for rscaler_model::PauseAction {
+    fn from(action: PauseAction) -> Self {
+        rscaler_model::PauseAction { time: action.time.into() }
+    }
+}
+
+impl From<&rscaler_model::PauseAction> for PauseAction {
+    fn from(action: &rscaler_model::PauseAction) -> Self {
+        PauseAction { time: action.time.into() }
+    }
+}

@@ -1,0 +1,100 @@
+use std::collections::BTreeMap;
+
+use rscaler_model::Name;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::in_project::{Place, is_no_script, no_script};
+use crate::Text;
+
+/// Applies a Puppet manifest to a node. The output shows each resource that changed or failed, with its difference. The action's
+/// `timeout` is 5m by default.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PuppetAction {
+    /// The manifest: its text, or `{file: NAME}`. Not with `project`.
+    #[serde(default = "no_script", skip_serializing_if = "is_no_script")]
+    #[schema(example = json!({"file": "site.pp"}))]
+    pub manifest: Text,
+    /// The project that has the script. The tool works in a copy of its files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub project: Option<Name>,
+    /// With `project`: the path of a manifest, or a directory of them, from the project's root.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "manifests/site.pp")]
+    pub path: Option<String>,
+    /// With `project`: the directory in which the tool starts. Empty: the project's root.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<String>,
+    /// Names of file objects with modules: archives as `puppet module build` makes them, or of a module's directory.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<String>)]
+    pub modules: Vec<Name>,
+    /// The name of a file object with Hiera data in YAML, or with an archive that has a `hiera.yaml`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub hiera: Option<Name>,
+    /// Facts in addition to those of the node.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schema(example = json!({"role": "web"}))]
+    pub facts: BTreeMap<String, String>,
+    /// Only show what would change.
+    #[serde(default)]
+    pub noop: bool,
+    /// Install Puppet or OpenVox if the node has neither.
+    #[serde(default = "yes")]
+    #[schema(default = true)]
+    pub install: bool,
+    /// Run it as root, through sudo.
+    #[serde(default = "yes")]
+    #[schema(default = true)]
+    pub sudo: bool,
+}
+
+fn yes() -> bool {
+    true
+}
+
+impl PuppetAction {
+    pub(super) fn place(&self) -> Place {
+        Place {
+            project: self.project.clone(),
+            path: self.path.clone(),
+            directory: self.directory.clone(),
+            ..Place::default()
+        }
+    }
+}
+
+impl super::LongTexts for PuppetAction {
+    fn texts(&mut self) -> Vec<&mut Text> {
+        vec![&mut self.manifest]
+    }
+}
+
+impl From<PuppetAction> for rscaler_model::PuppetAction {
+    fn from(action: PuppetAction) -> Self {
+        let PuppetAction { manifest, modules, hiera, facts, noop, install, sudo, .. } = action;
+        rscaler_model::PuppetAction { manifest: manifest.into(), modules, hiera, facts, noop, install, sudo }
+    }
+}
+
+impl From<&rscaler_model::PuppetAction> for PuppetAction {
+    fn from(action: &rscaler_model::PuppetAction) -> Self {
+        let rscaler_model::PuppetAction { manifest, modules, hiera, facts, noop, install, sudo } =
+            action.clone();
+        PuppetAction {
+            manifest: (&manifest).into(),
+            project: None,
+            path: None,
+            directory: None,
+            modules,
+            hiera,
+            facts,
+            noop,
+            install,
+            sudo,
+        }
+    }
+}

@@ -1,0 +1,73 @@
+use rscaler_model::{Name, RemovePart};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::NodeStep;
+
+/// Removes a node that rscaler has deployed: takes it out of its load balancers, waits until they have ended its connections, runs
+/// `steps` on it, and deletes its machine. The target of the step says which node; with `cluster` or none, `choose` does. Nodes
+/// with the label `protected: "true"` are never removed.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RemoveNodeAction {
+    /// Which node of the cluster goes first.
+    #[serde(default)]
+    #[schema(default = "oldest")]
+    pub choose: Choose,
+    /// What runs on the node before it is deleted, such as a command that saves its logs. If a step fails, the node is deleted
+    /// nevertheless.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub steps: Vec<NodeStep>,
+}
+
+/// Which node of a cluster is removed first:
+///
+/// - `oldest`, `newest`: the one that was created first or last.
+/// - `billing-hour`: the one that is nearest to the end of an hour since its start.
+/// - `{lowest: COUNTER}`: the one with the lowest value of a counter, such as its load.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Choose {
+    /// The node that was created first.
+    #[default]
+    Oldest,
+    /// The node that was created last.
+    Newest,
+    /// The node that is nearest to the end of an hour since its start.
+    BillingHour,
+    /// The node with the lowest value of this counter.
+    #[schema(value_type = String)]
+    Lowest(Name),
+}
+
+impl super::LongTexts for RemoveNodeAction {}
+
+impl From<RemoveNodeAction> for rscaler_model::RemoveNodeAction {
+    fn from(action: RemoveNodeAction) -> Self {
+        rscaler_model::RemoveNodeAction {
+            choose: match action.choose {
+                Choose::Oldest => rscaler_model::Choose::Oldest,
+                Choose::Newest => rscaler_model::Choose::Newest,
+                Choose::BillingHour => rscaler_model::Choose::BillingHour,
+                Choose::Lowest(counter) => rscaler_model::Choose::Lowest(counter),
+            },
+            steps: NodeStep::names(action.steps),
+            part: RemovePart::LeaveService,
+            source: None,
+        }
+    }
+}
+
+impl From<&rscaler_model::RemoveNodeAction> for RemoveNodeAction {
+    fn from(action: &rscaler_model::RemoveNodeAction) -> Self {
+        RemoveNodeAction {
+            choose: match &action.choose {
+                rscaler_model::Choose::Oldest => Choose::Oldest,
+                rscaler_model::Choose::Newest => Choose::Newest,
+                rscaler_model::Choose::BillingHour => Choose::BillingHour,
+                rscaler_model::Choose::Lowest(counter) => Choose::Lowest(counter.clone()),
+            },
+            steps: NodeStep::all(&action.steps),
+        }
+    }
+}

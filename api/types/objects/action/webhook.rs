@@ -1,0 +1,93 @@
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::Text;
+use crate::documents::variants::same_variants;
+
+/// Posts a message as JSON, to a chat, a pager or a program of your own.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct WebhookAction {
+    /// The service whose format it uses. Empty: rscaler's own format.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub preset: Option<Preset>,
+    /// Where it posts. For Slack, Mattermost and Teams it must be a secret. For Alertmanager, the address of the server. PagerDuty, Opsgenie
+    /// and Telegram need it only for another region, such as `https://api.eu.opsgenie.com`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub url: Option<Text>,
+    /// A secret with PagerDuty's routing key, Opsgenie's API key or the token of a Telegram bot. For other receivers, a bearer token.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub token: Option<Text>,
+    /// The id of the chat, for Telegram.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub chat: Option<String>,
+    /// A Jinja template that replaces the usual body, such as `{"text": {{ title }}}`. Values are written as JSON, with their quotes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub body: Option<String>,
+    /// Further headers of the request.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub headers: BTreeMap<String, Text>,
+    /// A secret with which each request is signed, as the specification Standard Webhooks describes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signing_key: Option<Text>,
+    /// The certificates to trust instead of those of the system, in PEM.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca: Option<Text>,
+}
+
+/// A service that takes messages.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Preset {
+    /// An incoming webhook of Slack.
+    Slack,
+    /// An incoming webhook of Mattermost.
+    Mattermost,
+    /// A workflow of Microsoft Teams.
+    Teams,
+    /// PagerDuty's Events API v2.
+    Pagerduty,
+    /// Opsgenie's Alert API.
+    Opsgenie,
+    /// Telegram's Bot API.
+    Telegram,
+    /// The API v2 of Prometheus' Alertmanager.
+    Alertmanager,
+}
+
+same_variants! {
+    Preset { Slack, Mattermost, Teams, Pagerduty, Opsgenie, Telegram, Alertmanager }
+}
+
+impl super::LongTexts for WebhookAction {}
+
+impl From<WebhookAction> for rscaler_model::WebhookAction {
+    fn from(action: WebhookAction) -> Self {
+        let WebhookAction { preset, url, token, chat, body, headers, signing_key, ca } = action;
+        let [url, token, signing_key, ca] = [url, token, signing_key, ca].map(|text| text.map(Into::into));
+        let headers = headers.into_iter().map(|(name, text)| (name, text.into())).collect();
+        rscaler_model::WebhookAction {
+            preset: preset.map(Into::into),
+            url,
+            token,
+            chat,
+            body,
+            headers,
+            signing_key,
+            ca,
+        }
+    }
+}
+
+impl From<&rscaler_model::WebhookAction> for WebhookAction {
+    fn from(action: &rscaler_model::WebhookAction) -> Self {
+        let rscaler_model::WebhookAction { preset, url, token, chat, body, headers, signing_key, ca } =
+            action.clone();
+        let [url, token, signing_key, ca] =
+            [url, token, signing_key, ca].map(|value| value.as_ref().map(Into::into));
+        let headers = headers.into_iter().map(|(name, value)| (name, (&value).into())).collect();
+        WebhookAction { preset: preset.map(Into::into), url, token, chat, body, headers, signing_key, ca }
+    }
+}

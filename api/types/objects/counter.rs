@@ -1,0 +1,329 @@
+use std::fmt;
+use std::sync::Arc;
+
+use rscaler_model::{ClusterSelector, Kind, Name, Spec};
+use serde::de::{self, MapAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::{Map, Value};
+use utoipa::openapi::RefOr;
+use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
+use utoipa::{PartialSchema, ToSchema};
+
+use crate::documents::typed::Typed;
+use crate::{Document, FieldError, Fields, Filter, Span, Text};
+
+/// The definition of a counter: something that is measured.
+pub type Counter = Typed<CounterSource, CounterOptions>;
+
+/// Where a counter's samples come from.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum CounterSource {
+    /// Runs a script on each node and reads the values from its output.
+    Ssh(SshCounter),
+    /// Takes values that clients send with `POST /api/v1/samples`.
+    Push(PushCounter),
+    /// Reads an attribute of an MBean from each JVM of the node.
+    Jmx(JmxCounter),
+}
+
+/// A counter that is read by running a script.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SshCounter {
+    /// The script that runs on the node and prints the value. It is run by `sh`, unless its first line names another program, such as
+    /// `#!/bin/bash`.
+    pub script: Text,
+    /// How to read the script's output. `number`, the default, takes output that is one number.
+    #[serde(default)]
+    pub parse: Parse,
+}
+
+/// A counter whose values are sent by clients.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PushCounter {}
+
+/// A counter that is read from an MBean attribute.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct JmxCounter {
+    /// The object name of the MBean. With a pattern such as `java.lang:type=GarbageCollector,name=*` each MBean that matches is read.
+    #[schema(example = "java.lang:type=Memory")]
+    pub mbean: String,
+    /// The attribute to read, such as `HeapMemoryUsage`.
+    pub attribute: String,
+    /// If the attribute has several parts: the one to read, such as `used`. Use dots for nested parts:
+    /// `memoryUsageAfterGc.Metaspace.used`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    /// Turn this on if the value only grows, such as a count of requests. The growth per second is then recorded.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub rate: bool,
+}
+
+/// The definition of a counter: something that is measured.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = Counter)]
+pub struct CounterOptions {
+    /// How often the counter is read: 1s to 1d, by default 10s. For `push`: how often values are expected, by default
+    /// 1m. If no value arrives for three intervals, triggers treat it as missing data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub interval: Option<Span>,
+    /// How long one reading may take before it counts as failed: 100ms to 10m.
+    #[serde(default = "default_timeout")]
+    #[schema(default = "5s")]
+    pub timeout: Span,
+    /// The unit to show beside the value, such as `bytes`, `%` or `load`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub unit: String,
+    /// The clusters on whose nodes the counter is read. `*` means all clusters.
+    pub clusters: Vec<String>,
+}
+
+fn default_timeout() -> Span {
+    Span::secs(5)
+}
+
+/// How a script's output becomes samples: `number`, `pairs`, `json`, `nagios`, `prometheus` or `{regex: "..."}`.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub enum Parse {
+    /// The output is one number.
+    #[default]
+    Number,
+    /// Lines of the form `name=value` or `name value`. Each name becomes an instance.
+    Pairs,
+    /// A JSON object. Nested keys become instances, joined with dots.
+    Json,
+    /// Performance data of a Nagios plugin, after the `|`. The exit code becomes a series, too.
+    Nagios,
+    /// The Prometheus text format. Labels become the instance.
+    Prometheus,
+    /// The numbers that the named groups of this regular expression match. The name of the group becomes the instance;
+    /// the group `value` has none.
+    Regex(String),
+}
+
+const PLAIN: [(&str, Parse); 5] = [
+    ("number", Parse::Number),
+    ("pairs", Parse::Pairs),
+    ("json", Parse::Json),
+    ("nagios", Parse::Nagios),
+    ("prometheus", Parse::Prometheus),
+];
+
+impl Serialize for Parse {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Parse::Regex(pattern) => serializer.collect_map([("regex", pattern)]),
+            plain => {
+                let name = PLAIN.iter().find(|(_, parse)| parse == plain).map_or("number", |(name, _)| name);
+                serializer.serialize_str(name)
+            }
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Parse {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Parse, D::Error> {
+        struct ParseVisitor;
+        impl<'de> Visitor<'de> for ParseVisitor {
+            type Value = Parse;
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("one of number, pairs, json, nagios, prometheus, {regex: \"...\"}")
+            }
+            fn visit_str<E: de::Error>(self, text: &str) -> Result<Parse, E> {
+                let found = PLAIN.into_iter().find(|(name, _)| *name == text).map(|(_, parse)| parse);
+                found.ok_or_else(|| E::invalid_value(de::Unexpected::Str(text), &self))
+            }
+            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Parse, A::Error> {
+                let mut pattern = None;
+                while let Some(key) = map.next_key::<String>()? {
+                    if key != "regex" {
+                        return Err(de::Error::unknown_field(&key, &["regex"]));
+                    }
+                    pattern = Some(map.next_value::<String>()?);
+                }
+                pattern.map(Parse::Regex).ok_or_else(|| de::Error::missing_field("regex"))
+            }
+        }
+        deserializer.deserialize_any(ParseVisitor)
+    }
+}
+
+impl PartialSchema for Parse {
+    fn schema() -> RefOr<Schema> {
+        let text = || ObjectBuilder::new().schema_type(Type::String);
+        OneOfBuilder::new()
+            .item(text().enum_values(Some(PLAIN.map(|(name, _)| name))))
+            .item(
+                ObjectBuilder::new()
+                    .property(
+                        "regex",
+                        text().description(Some(
+                            "A regular expression. The numbers that its named groups match become samples.",
+                        )),
+                    )
+                    .required("regex"),
+            )
+            .default(Some(serde_json::json!("number")))
+            .description(Some("How the output of the script is parsed."))
+            .into()
+    }
+}
+
+impl ToSchema for Parse {}
+
+impl From<Parse> for rscaler_model::Parse {
+    fn from(parse: Parse) -> Self {
+        match parse {
+            Parse::Number => rscaler_model::Parse::Number,
+            Parse::Pairs => rscaler_model::Parse::Pairs,
+            Parse::Json => rscaler_model::Parse::Json,
+            Parse::Nagios => rscaler_model::Parse::Nagios,
+            Parse::Prometheus => rscaler_model::Parse::Prometheus,
+            Parse::Regex(pattern) => rscaler_model::Parse::Regex(pattern),
+        }
+    }
+}
+
+impl From<rscaler_model::Parse> for Parse {
+    fn from(parse: rscaler_model::Parse) -> Self {
+        match parse {
+            rscaler_model::Parse::Number => Parse::Number,
+            rscaler_model::Parse::Pairs => Parse::Pairs,
+            rscaler_model::Parse::Json => Parse::Json,
+            rscaler_model::Parse::Nagios => Parse::Nagios,
+            rscaler_model::Parse::Prometheus => Parse::Prometheus,
+            rscaler_model::Parse::Regex(pattern) => Parse::Regex(pattern),
+        }
+    }
+}
+
+impl From<CounterSource> for rscaler_model::CounterSource {
+    fn from(source: CounterSource) -> Self {
+        match source {
+            CounterSource::Ssh(SshCounter { script, parse }) => {
+                rscaler_model::CounterSource::Ssh(rscaler_model::SshCounter {
+                    script: script.into(),
+                    parse: parse.into(),
+                })
+            }
+            CounterSource::Push(PushCounter {}) => rscaler_model::CounterSource::Push,
+            CounterSource::Jmx(JmxCounter { mbean, attribute, key, rate }) => {
+                rscaler_model::CounterSource::Jmx(rscaler_model::JmxCounter { mbean, attribute, key, rate })
+            }
+        }
+    }
+}
+
+impl From<&rscaler_model::CounterSource> for CounterSource {
+    fn from(source: &rscaler_model::CounterSource) -> Self {
+        match source {
+            rscaler_model::CounterSource::Ssh(ssh) => CounterSource::Ssh(SshCounter {
+                script: (&ssh.script).into(),
+                parse: ssh.parse.clone().into(),
+            }),
+            rscaler_model::CounterSource::Push => CounterSource::Push(PushCounter {}),
+            rscaler_model::CounterSource::Jmx(jmx) => {
+                let rscaler_model::JmxCounter { mbean, attribute, key, rate } = jmx.clone();
+                CounterSource::Jmx(JmxCounter { mbean, attribute, key, rate })
+            }
+        }
+    }
+}
+
+impl Document for Counter {
+    const KIND: Kind = Kind::Counter;
+    const FILTERS: &'static [Filter<rscaler_model::Counter>] = &[
+        ("cluster", "Only counters collected on this cluster.", |counter, _, cluster| {
+            counter.clusters.iter().any(|selector| match selector {
+                ClusterSelector::All => true,
+                ClusterSelector::Named(name) => name.as_str() == cluster,
+            })
+        }),
+        ("type", "Only counters of this type.", |counter, _, wanted| match counter.source {
+            rscaler_model::CounterSource::Ssh(_) => wanted == "ssh",
+            rscaler_model::CounterSource::Push => wanted == "push",
+            rscaler_model::CounterSource::Jmx(_) => wanted == "jmx",
+        }),
+    ];
+    type Content = rscaler_model::Counter;
+
+    fn read(fields: Map<String, Value>) -> Result<Self, Vec<FieldError>> {
+        Typed::read(fields)
+    }
+
+    fn convert(self) -> Result<Fields, Vec<FieldError>> {
+        rscaler_model::Counter::try_from(self).map(|counter| Fields::Ready(Spec::Counter(Arc::new(counter))))
+    }
+
+    fn show(counter: &rscaler_model::Counter) -> Self {
+        let clusters = counter.clusters.iter().map(|selector| match selector {
+            ClusterSelector::All => "*".to_string(),
+            ClusterSelector::Named(name) => name.to_string(),
+        });
+        let options = CounterOptions {
+            interval: Some(counter.interval.into()),
+            timeout: counter.timeout.into(),
+            unit: counter.unit.clone(),
+            clusters: clusters.collect(),
+        };
+        Typed { of: (&counter.source).into(), rest: options }
+    }
+}
+
+impl TryFrom<Counter> for rscaler_model::Counter {
+    type Error = Vec<FieldError>;
+
+    fn try_from(counter: Counter) -> Result<Self, Self::Error> {
+        let Typed { of: source, rest: options } = counter;
+        let mut errors = Vec::new();
+        let mut clusters = Vec::new();
+        for (position, text) in options.clusters.iter().enumerate() {
+            match text.as_str() {
+                "*" => clusters.push(ClusterSelector::All),
+                name => match Name::new(name) {
+                    Ok(name) => clusters.push(ClusterSelector::Named(name)),
+                    Err(error) => {
+                        errors.push(FieldError::new(format!("/clusters/{position}"), error.to_string()))
+                    }
+                },
+            }
+        }
+        if !errors.is_empty() {
+            return Err(errors);
+        }
+        let usual_interval = Span::secs(if matches!(source, CounterSource::Push(_)) { 60 } else { 10 });
+        Ok(rscaler_model::Counter {
+            source: source.into(),
+            interval: options.interval.unwrap_or(usual_interval).into(),
+            timeout: options.timeout.into(),
+            unit: options.unit,
+            clusters,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn samples_that_are_pushed_are_expected_every_minute_unless_the_counter_says_otherwise() {
+        for (document, seconds) in [
+            (r#"{"type": "push", "clusters": []}"#, 60),
+            (r#"{"type": "push", "interval": "5s", "clusters": []}"#, 5),
+            (r#"{"type": "ssh", "script": "uptime", "clusters": []}"#, 10),
+        ] {
+            let counter: Counter = serde_json::from_str(document).unwrap();
+            assert_eq!(
+                rscaler_model::Counter::try_from(counter).unwrap().interval.as_secs(),
+                seconds,
+                "{document}"
+            );
+        }
+    }
+}

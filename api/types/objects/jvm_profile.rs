@@ -1,0 +1,112 @@
+use rscaler_model::{Kind, Spec};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::documents::variants::same_variants;
+use crate::{Credential, Document, FieldError, Fields, Text};
+
+/// How to connect to a JVM on a node.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct JvmProfile {
+    /// The port of the JMX agent, or of Jolokia, on the node. Give the port or the `url`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = 9010)]
+    pub port: Option<u16>,
+    /// The whole address, if the port alone does not say it: `service:jmx:rmi:///jndi/rmi://{host}:9010/jmxrmi`, or
+    /// `http://{host}:8778/jolokia/`. `{host}` stands for the host name of the node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub url: Option<String>,
+    /// The user to log in as, if the JVM asks for one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<String>,
+    /// The password of that user.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub password: Option<Credential>,
+    /// Use TLS: the connection is encrypted, and the JVM must show a certificate that is trusted.
+    #[serde(default)]
+    pub tls: bool,
+    /// With TLS: the certificates to trust, as PEM, PKCS #12 or a Java key store (JKS). Empty: those that Java or the system trusts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trust_store: Option<Text>,
+    /// The password of the trust store, if it is PKCS #12 or JKS.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trust_store_password: Option<Credential>,
+    /// The name in the JVM's certificate, if that is not the host name of the node. `{host}` stands for that host name, as in
+    /// `{host}.example.org`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "jmx.example.org")]
+    pub tls_server_name: Option<String>,
+    /// How to connect: `rmi` is what JMX does by default, `rmi-over-ssh` needs no open port but that of SSH, `jolokia` needs a Jolokia agent
+    /// in the JVM.
+    #[serde(default)]
+    pub transport: JvmTransport,
+}
+
+impl Document for JvmProfile {
+    const KIND: Kind = Kind::JvmProfile;
+    type Content = rscaler_model::JvmProfile;
+
+    fn convert(self) -> Result<Fields, Vec<FieldError>> {
+        Ok(Fields::Credentials(Box::new(move |seal| {
+            Ok(Spec::JvmProfile(Box::new(rscaler_model::JvmProfile {
+                port: self.port,
+                url: self.url,
+                user: self.user,
+                password: seal("password", self.password)?,
+                tls: self.tls,
+                trust_store: self.trust_store.map(Into::into),
+                trust_store_password: seal("trust_store_password", self.trust_store_password)?,
+                tls_server_name: self.tls_server_name,
+                transport: self.transport.into(),
+            })))
+        })))
+    }
+
+    fn show(profile: &rscaler_model::JvmProfile) -> Self {
+        let rscaler_model::JvmProfile {
+            port,
+            url,
+            user,
+            password,
+            tls,
+            trust_store,
+            trust_store_password,
+            tls_server_name,
+            transport,
+        } = profile.clone();
+        JvmProfile {
+            port,
+            url,
+            user,
+            password: password.as_ref().map(Into::into),
+            tls,
+            trust_store: trust_store.as_ref().map(Into::into),
+            trust_store_password: trust_store_password.as_ref().map(Into::into),
+            tls_server_name,
+            transport: transport.into(),
+        }
+    }
+}
+
+/// The protocol that is used to talk to a JVM:
+///
+/// - `rmi`: JMX over RMI. The peer that reads the JVM needs a Java runtime.
+/// - `rmi-over-ssh`: the same, through the SSH connection of the node. Only the SSH port must be open, and a wrong
+///   `java.rmi.server.hostname` in the JVM does not matter.
+/// - `jolokia`: JSON over HTTP to a Jolokia agent in the JVM. No peer needs Java.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum JvmTransport {
+    /// JMX over RMI. The peer that reads the JVM needs a Java runtime.
+    #[default]
+    Rmi,
+    /// JMX over RMI, through the SSH connection of the node.
+    RmiOverSsh,
+    /// JSON over HTTP to a Jolokia agent in the JVM. No peer needs Java.
+    Jolokia,
+}
+
+same_variants! {
+    JvmTransport { Rmi, RmiOverSsh, Jolokia }
+}

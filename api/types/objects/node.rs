@@ -1,0 +1,66 @@
+use std::collections::BTreeSet;
+
+use rscaler_model::{Kind, Name, Spec};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::{Document, FieldError, Fields, Filter};
+
+/// A host that rscaler monitors and runs actions on. It belongs to exactly one cluster.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Node {
+    /// The cluster it belongs to. The counters and triggers of that cluster apply to it.
+    #[schema(value_type = String, example = "web")]
+    pub cluster: Name,
+    /// Its host name or IP address, as the peers reach it.
+    #[schema(example = "10.0.0.11")]
+    pub hostname: String,
+    /// Its SSH port, if that differs from the one in the SSH profile.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub port: Option<u16>,
+    /// How peers log in to it. Without an SSH profile no script runs on it, but it can still have JVMs and samples that
+    /// clients push.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub ssh_profile: Option<Name>,
+    /// The JVMs that run on it, by the names of their JVM profiles.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<String>)]
+    pub jvms: Vec<Name>,
+    /// Only peers that have all of these labels connect to it, such as `zone=eu-1`. Peers get their labels with
+    /// `--labels`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    #[schema(example = json!(["zone=eu-1"]))]
+    pub peer_labels: BTreeSet<String>,
+}
+
+impl Document for Node {
+    const KIND: Kind = Kind::Node;
+    const FILTERS: &'static [Filter<rscaler_model::Node>] = &[
+        ("cluster", "Only nodes of this cluster.", |node, _, cluster| node.cluster.as_str() == cluster),
+        ("ssh_profile", "Only nodes that use this SSH profile.", |node, _, profile| {
+            node.ssh_profile.as_ref().is_some_and(|name| name.as_str() == profile)
+        }),
+        ("jvm", "Only nodes that have a JVM of this profile.", |node, _, profile| {
+            node.jvms.iter().any(|name| name.as_str() == profile)
+        }),
+    ];
+    type Content = rscaler_model::Node;
+
+    fn convert(self) -> Result<Fields, Vec<FieldError>> {
+        Ok(Fields::Ready(Spec::Node(self.into())))
+    }
+
+    fn show(node: &rscaler_model::Node) -> Self {
+        let rscaler_model::Node { cluster, hostname, port, ssh_profile, jvms, peer_labels } = node.clone();
+        Node { cluster, hostname, port, ssh_profile, jvms, peer_labels }
+    }
+}
+
+impl From<Node> for rscaler_model::Node {
+    fn from(node: Node) -> Self {
+        let Node { cluster, hostname, port, ssh_profile, jvms, peer_labels } = node;
+        rscaler_model::Node { cluster, hostname, port, ssh_profile, jvms, peer_labels }
+    }
+}

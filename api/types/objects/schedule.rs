@@ -1,0 +1,162 @@
+use rscaler_model::{Kind, Name, Spec, Times};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::cron::{Calendar, normalize};
+use crate::documents::variants::same_variants;
+use crate::{Document, FieldError, Fields, RunState, Span, Step, Time};
+
+/// Runs actions at certain times. Give `cron` or `every`.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Schedule {
+    /// The five fields of a crontab: minute, hour, day of the month, month, day of the week. Or a nickname, such as `@daily`.
+    /// If daylight saving skips a fixed time, it runs right after the change; if it repeats one, it runs once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "0 3 * * *")]
+    pub cron: Option<String>,
+    /// The time zone of `cron`. Default: `UTC`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "Europe/Madrid")]
+    pub time_zone: Option<String>,
+    /// An interval, counted from midnight UTC of 1 January 1970: `1h` runs on each full hour.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub every: Option<Span>,
+    /// The cluster that the targets `cluster` and `last-node` refer to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub cluster: Option<Name>,
+    /// The actions that run, one after the other: 1 to 64.
+    pub steps: Vec<Step>,
+    /// What becomes of times that passed while the control plane was down for more than a minute.
+    #[serde(default)]
+    pub missed: Missed,
+    /// What happens if a time comes before the last run has ended.
+    #[serde(default)]
+    pub overlap: Overlap,
+    /// Actions of type email or webhook that send a message when its runs fail. Absent: those of the settings. An empty list: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Vec<String>>)]
+    pub notify: Option<Vec<Name>>,
+    /// Turn this off to stop the schedule without deleting it.
+    #[serde(default = "yes")]
+    #[schema(default = true)]
+    pub enabled: bool,
+}
+
+fn yes() -> bool {
+    true
+}
+
+/// Missed times get one run together (`once`), none (`skip`), or one each, for the last 100 (`all`).
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Missed {
+    /// There is one run for all of them.
+    #[default]
+    Once,
+    /// They get no run.
+    Skip,
+    /// Each of the last 100 gets a run.
+    All,
+}
+
+/// If the last run has not ended, a time gets no run (`skip`), its run waits (`queue`), or it begins at once (`allow`).
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Overlap {
+    /// It gets no run.
+    #[default]
+    Skip,
+    /// Its run begins when the earlier ones have ended.
+    Queue,
+    /// Its run begins at once.
+    Allow,
+}
+
+same_variants! {
+    Missed { Once, Skip, All }
+    Overlap { Skip, Queue, Allow }
+}
+
+impl Document for Schedule {
+    const KIND: Kind = Kind::Schedule;
+    type Content = rscaler_model::Schedule;
+
+    fn convert(self) -> Result<Fields, Vec<FieldError>> {
+        let wrong = |field: &str, detail: &str| Err(vec![FieldError::new(format!("/{field}"), detail)]);
+        let times = match (self.cron, self.time_zone, self.every) {
+            (Some(cron), zone, None) => {
+                let cron = normalize(&cron).map_err(|why| vec![FieldError::new("/cron", why)])?;
+                Times::Cron { cron, time_zone: zone.unwrap_or_else(|| "UTC".to_string()) }
+            }
+            (None, None, Some(every)) => Times::Every(every.into()),
+            (None, Some(_), Some(_)) => {
+                return wrong("time_zone", "this goes with `cron`: an interval has no time zone");
+            }
+            (Some(_), _, Some(_)) => return wrong("every", "give `cron` or `every`, not both"),
+            (None, _, None) => {
+                return wrong("cron", "give `cron`, such as `0 3 * * *`, or `every`, such as `1h`");
+            }
+        };
+        match Calendar::new(&times) {
+            Err((field, why)) => return wrong(field, &why),
+            Ok(calendar) if calendar.never_comes() => return wrong("cron", "this time never comes"),
+            Ok(_) => {}
+        }
+        Ok(Fields::Ready(Spec::Schedule(Box::new(rscaler_model::Schedule {
+            times,
+            cluster: self.cluster,
+            steps: Step::convert_all(self.steps)?,
+            missed: self.missed.into(),
+            overlap: self.overlap.into(),
+            enabled: self.enabled,
+            notify: self.notify,
+        }))))
+    }
+
+    fn show(schedule: &rscaler_model::Schedule) -> Self {
+        let (cron, time_zone, every) = match &schedule.times {
+            Times::Cron { cron, time_zone } => (Some(cron.clone()), Some(time_zone.clone()), None),
+            Times::Every(interval) => (None, None, Some((*interval).into())),
+        };
+        Schedule {
+            cron,
+            time_zone,
+            every,
+            cluster: schedule.cluster.clone(),
+            steps: schedule.steps.iter().map(Into::into).collect(),
+            missed: schedule.missed.into(),
+            overlap: schedule.overlap.into(),
+            enabled: schedule.enabled,
+            notify: schedule.notify.clone(),
+        }
+    }
+}
+
+/// What a schedule will do, and what it did last.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct ScheduleState {
+    /// The name of the schedule.
+    #[schema(value_type = String)]
+    pub name: Name,
+    /// A schedule that is not enabled starts no runs at its `times`.
+    pub enabled: bool,
+    /// Its next five times.
+    pub times: Vec<Time>,
+    /// How many times wait for their runs, because an earlier run has not ended or there are too many runs.
+    pub waiting: u32,
+    /// Its newest run, if that is still kept.
+    pub last_run: Option<LastRun>,
+}
+
+/// The newest run of a schedule.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct LastRun {
+    /// The number of the run.
+    pub id: u64,
+    /// `running` until the run has ended; then its result.
+    pub state: RunState,
+    /// When it began.
+    pub created: Time,
+}

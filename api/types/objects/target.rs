@@ -1,0 +1,205 @@
+use std::collections::BTreeMap;
+use std::fmt;
+
+use rscaler_model::{LabelCondition, LabelSelector, Name};
+use serde::de::{self, MapAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use utoipa::openapi::RefOr;
+use utoipa::openapi::schema::{ArrayBuilder, ObjectBuilder, OneOfBuilder, Schema, Type};
+use utoipa::{PartialSchema, ToSchema};
+
+/// Where a step runs.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Target {
+    /// Every node of the run's cluster.
+    Cluster,
+    /// The node that the run was started for.
+    Node,
+    /// The node that was added to the cluster last.
+    LastNode,
+    /// The node whose values made the trigger fire.
+    FiringNode,
+    /// Every node of the cluster except the one that fired.
+    OtherNodes,
+    /// The node of this name.
+    Named(Name),
+    /// The nodes that a selector chooses.
+    Selected(Selector),
+}
+
+/// The nodes that fit all parts that are given.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
+pub struct Selector {
+    /// `None` looks at all clusters.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cluster: Option<Name>,
+    /// Names, which may contain `*` and `?`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub nodes: Vec<String>,
+    /// Conditions such as `role=db,zone!=b`.
+    #[serde(skip_serializing_if = "Labels::is_empty")]
+    pub labels: Labels,
+}
+
+/// Conditions on labels. They are written as a text, such as `role=db,zone!=b`, or as a map of labels that must be equal.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Labels(pub LabelSelector);
+
+impl Labels {
+    /// Whether there is no condition.
+    pub fn is_empty(&self) -> bool {
+        self.0.0.is_empty()
+    }
+}
+
+impl Serialize for Labels {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(&self.0)
+    }
+}
+
+impl<'de> Deserialize<'de> for Labels {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Labels, D::Error> {
+        #[derive(Deserialize)]
+        #[serde(untagged, expecting = "write labels like `role=db,zone!=b`, or like `{role: db}`")]
+        enum Written {
+            Text(String),
+            Map(BTreeMap<String, String>),
+        }
+        let labels = match Written::deserialize(deserializer)? {
+            Written::Text(text) => text.parse().map_err(de::Error::custom)?,
+            Written::Map(map) => {
+                LabelSelector(map.into_iter().map(|(key, value)| (key, LabelCondition::Is(value))).collect())
+            }
+        };
+        // They are shown as a text, and must mean the same if that is applied again.
+        if labels.to_string().parse().as_ref() != Ok(&labels) {
+            return Err(de::Error::custom(
+                "a selector can't name labels with commas, or with `=` or `!` in their keys",
+            ));
+        }
+        Ok(Labels(labels))
+    }
+}
+
+const WORDS: [(&str, Target); 5] = [
+    ("cluster", Target::Cluster),
+    ("node", Target::Node),
+    ("last-node", Target::LastNode),
+    ("firing-node", Target::FiringNode),
+    ("other-nodes", Target::OtherNodes),
+];
+
+impl Serialize for Target {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Target::Named(name) => serializer.collect_map([("node", name)]),
+            Target::Selected(selector) => selector.serialize(serializer),
+            plain => serializer.serialize_str(
+                WORDS.iter().find(|(_, target)| target == plain).map_or("node", |(word, _)| word),
+            ),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Target {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Target, D::Error> {
+        struct TargetVisitor;
+        impl<'de> Visitor<'de> for TargetVisitor {
+            type Value = Target;
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("one of cluster, node, last-node, firing-node, other-nodes, {node: NAME}, or a selector such as {labels: role=db}")
+            }
+            fn visit_str<E: de::Error>(self, text: &str) -> Result<Target, E> {
+                let found = WORDS.into_iter().find(|(word, _)| *word == text).map(|(_, target)| target);
+                found.ok_or_else(|| E::invalid_value(de::Unexpected::Str(text), &self))
+            }
+            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Target, A::Error> {
+                let (mut node, mut selector) = (None, Selector::default());
+                while let Some(key) = map.next_key::<String>()? {
+                    match key.as_str() {
+                        "node" => node = Some(map.next_value()?),
+                        "cluster" => selector.cluster = map.next_value()?,
+                        "nodes" => selector.nodes = map.next_value()?,
+                        "labels" => selector.labels = map.next_value()?,
+                        _ => {
+                            return Err(de::Error::unknown_field(
+                                &key,
+                                &["node", "nodes", "cluster", "labels"],
+                            ));
+                        }
+                    }
+                }
+                match node {
+                    None => Ok(Target::Selected(selector)),
+                    Some(node) if selector == Selector::default() => Ok(Target::Named(node)),
+                    Some(_) => {
+                        Err(de::Error::custom("`node` stands alone: in a selector, write `nodes: [NAME]`"))
+                    }
+                }
+            }
+        }
+        deserializer.deserialize_any(TargetVisitor)
+    }
+}
+
+impl PartialSchema for Target {
+    fn schema() -> RefOr<Schema> {
+        let text = || ObjectBuilder::new().schema_type(Type::String);
+        let selector = ObjectBuilder::new()
+            .title(Some("selector"))
+            .property("cluster", text())
+            .property("nodes", ArrayBuilder::new().items(text()))
+            .property("labels", text().examples(["role=db,zone!=b"]));
+        OneOfBuilder::new()
+            .item(text().enum_values(Some(WORDS.map(|(word, _)| word))))
+            .item(ObjectBuilder::new().property("node", text()).required("node"))
+            .item(selector)
+            .description(Some(
+                "Where a step runs: on each node of the cluster, on the node that the run was started for, on the newest node, on \
+                 the node that fired, on all but that node, on a node that you name, or on the nodes that fit all parts of a \
+                 selector. Its `nodes` may contain `*` and `?`; its `labels` may also be a map.",
+            ))
+            .into()
+    }
+}
+
+impl ToSchema for Target {}
+
+impl From<Selector> for rscaler_model::NodeSelector {
+    fn from(Selector { cluster, nodes, labels }: Selector) -> Self {
+        rscaler_model::NodeSelector { cluster, names: nodes, labels: labels.0 }
+    }
+}
+
+impl From<Target> for rscaler_model::Target {
+    fn from(target: Target) -> Self {
+        match target {
+            Target::Cluster => rscaler_model::Target::Cluster,
+            Target::Node => rscaler_model::Target::Node,
+            Target::LastNode => rscaler_model::Target::LastNode,
+            Target::FiringNode => rscaler_model::Target::FiringNode,
+            Target::OtherNodes => rscaler_model::Target::OtherNodes,
+            Target::Named(name) => rscaler_model::Target::Named(name),
+            Target::Selected(selector) => rscaler_model::Target::Selected(Box::new(selector.into())),
+        }
+    }
+}
+
+/// Converts a target, or returns `None` if the step runs on no node or on a list of nodes.
+pub(crate) fn target_of(target: &rscaler_model::Target) -> Option<Target> {
+    Some(match target {
+        // The list is in `RunStep::nodes`.
+        rscaler_model::Target::Nowhere | rscaler_model::Target::These(_) => return None,
+        rscaler_model::Target::Cluster => Target::Cluster,
+        rscaler_model::Target::Node => Target::Node,
+        rscaler_model::Target::LastNode => Target::LastNode,
+        rscaler_model::Target::FiringNode => Target::FiringNode,
+        rscaler_model::Target::OtherNodes => Target::OtherNodes,
+        rscaler_model::Target::Named(name) => Target::Named(name.clone()),
+        rscaler_model::Target::Selected(selector) => {
+            let rscaler_model::NodeSelector { cluster, names, labels } = (**selector).clone();
+            Target::Selected(Selector { cluster, nodes: names, labels: Labels(labels) })
+        }
+    })
+}

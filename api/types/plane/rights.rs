@@ -1,0 +1,179 @@
+//! Roles and rights, as users, tokens and groups have them.
+
+use std::fmt;
+
+use rscaler_model::Name;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::documents::variants::same_variants;
+use crate::{FieldError, Labels};
+
+/// What a user or token may do. Each role includes the ones before it:
+///
+/// - `viewer`: read everything except secrets.
+/// - `operator`: also run and cancel commands, actions and triggers, scale, mute triggers, browse JVMs, and push samples.
+/// - `admin`: everything.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Role {
+    /// Read everything except secrets.
+    Viewer,
+    /// Also run and cancel commands, actions and triggers, scale, mute triggers, browse JVMs, and push samples.
+    Operator,
+    /// Also change the configuration and manage the control plane.
+    Admin,
+}
+
+same_variants! { Role { Viewer, Operator, Admin } }
+
+impl Role {
+    /// The role as it is written in documents.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Role::Viewer => "viewer",
+            Role::Operator => "operator",
+            Role::Admin => "admin",
+        }
+    }
+}
+
+/// A role that holds only for some clusters or labels. If both are given, both must fit.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Grant {
+    /// The role there.
+    pub role: Role,
+    /// It holds for these clusters, with their nodes, triggers, schedules and runs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<String>)]
+    pub clusters: Vec<Name>,
+    /// It holds for clusters and nodes with these labels, such as `team=shop,zone=b`. Nodes also have the labels of their cluster.
+    #[serde(default, skip_serializing_if = "Labels::is_empty")]
+    #[schema(value_type = String, example = "team=shop")]
+    pub labels: Labels,
+    /// Whether terminals may be opened and replayed there. Default: yes for operators and admins.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub terminals: Option<bool>,
+    /// Whether the secrets of these clusters or with these labels may be set, and given to scripts. Default: yes for admins.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub secrets: Option<bool>,
+}
+
+impl From<Role> for Grant {
+    fn from(role: Role) -> Grant {
+        Grant { role, clusters: Vec::new(), labels: Labels::default(), terminals: None, secrets: None }
+    }
+}
+
+impl From<Grant> for rscaler_model::Grant {
+    fn from(grant: Grant) -> rscaler_model::Grant {
+        let usual = rscaler_model::Grant::from(rscaler_model::Role::from(grant.role));
+        rscaler_model::Grant {
+            role: usual.role,
+            terminals: grant.terminals.unwrap_or(usual.terminals),
+            secrets: grant.secrets.unwrap_or(usual.secrets),
+            clusters: grant.clusters,
+            labels: grant.labels.0,
+        }
+    }
+}
+
+/// Rights that are usual for the role are left out, so that they follow if the role is changed.
+impl From<&rscaler_model::Grant> for Grant {
+    fn from(grant: &rscaler_model::Grant) -> Grant {
+        let usual = rscaler_model::Grant::from(grant.role);
+        Grant {
+            role: grant.role.into(),
+            clusters: grant.clusters.clone(),
+            labels: Labels(grant.labels.clone()),
+            terminals: Some(grant.terminals).filter(|has| *has != usual.terminals),
+            secrets: Some(grant.secrets).filter(|has| *has != usual.secrets),
+        }
+    }
+}
+
+/// Such as `operator of web, without terminals`.
+impl fmt::Display for Grant {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.role.as_str())?;
+        if !self.clusters.is_empty() {
+            write!(f, " of {}", self.clusters.iter().map(Name::as_str).collect::<Vec<_>>().join(","))?;
+        }
+        if !self.labels.is_empty() {
+            write!(f, " where {}", self.labels.0)?;
+        }
+        for (right, has) in [("terminals", self.terminals), ("secrets", self.secrets)] {
+            if let Some(has) = has {
+                write!(f, ", {} {right}", if has { "with" } else { "without" })?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The fields about rights in the document of a user, token or group.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[allow(missing_docs, reason = "the documents describe them")]
+pub struct GivenRights {
+    pub role: Option<Role>,
+    pub terminals: Option<bool>,
+    pub secrets: Option<bool>,
+    pub grants: Vec<Grant>,
+    pub groups: Vec<Name>,
+}
+
+impl GivenRights {
+    /// The rights as they are stored, or the field that is wrong.
+    pub fn convert(self) -> Result<rscaler_model::Rights, FieldError> {
+        let GivenRights { role, terminals, secrets, grants, groups } = self;
+        if role.is_none() && grants.is_empty() && groups.is_empty() {
+            return Err(FieldError::new(
+                "/role",
+                "give a `role` for the whole control plane, or `grants` for parts of it",
+            ));
+        }
+        if let (None, Some(right)) = (role, terminals.map(|_| "/terminals").or(secrets.map(|_| "/secrets"))) {
+            return Err(FieldError::new(
+                right,
+                "this goes with `role`; for one of the `grants`, write it there",
+            ));
+        }
+        Ok(rscaler_model::Rights {
+            everywhere: role.map(|role| Grant { terminals, secrets, ..role.into() }.into()),
+            limited: grants.into_iter().map(Into::into).collect(),
+            groups,
+        })
+    }
+}
+
+impl From<&rscaler_model::Rights> for GivenRights {
+    fn from(rights: &rscaler_model::Rights) -> GivenRights {
+        let everywhere = rights.everywhere.as_ref().map(Grant::from);
+        GivenRights {
+            role: everywhere.as_ref().map(|grant| grant.role),
+            terminals: everywhere.as_ref().and_then(|grant| grant.terminals),
+            secrets: everywhere.and_then(|grant| grant.secrets),
+            grants: rights.limited.iter().map(Into::into).collect(),
+            groups: rights.groups.clone(),
+        }
+    }
+}
+
+/// Such as `viewer; operator of web; group ops`.
+impl fmt::Display for GivenRights {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let everywhere =
+            self.role.map(|role| Grant { terminals: self.terminals, secrets: self.secrets, ..role.into() });
+        let grants = everywhere.iter().chain(&self.grants).map(Grant::to_string);
+        let parts: Vec<String> =
+            grants.chain(self.groups.iter().map(|group| format!("group {group}"))).collect();
+        f.write_str(&parts.join("; "))
+    }
+}
+
+/// The filter `role` of lists.
+pub(crate) fn has_role(rights: &rscaler_model::Rights, role: &str) -> bool {
+    rights.role().is_some_and(|own| Role::from(own).as_str() == role)
+}

@@ -1,0 +1,37 @@
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// How much space one sort of data takes, and how much it may take.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Usage {
+    /// The sort of data. `configuration`: all configuration objects, with older versions of files; `runs`: runs with
+    /// their tasks; `output`: the output of tasks; `events`; `requests`: the answers to recent requests, which are
+    /// needed if a client repeats one.
+    pub what: String,
+    /// How many items there are.
+    pub count: u64,
+    /// How many bytes they take on each peer.
+    pub bytes: u64,
+    /// How many bytes they may take.
+    pub bytes_max: u64,
+}
+
+impl From<rscaler_state::Usage> for Usage {
+    fn from(usage: rscaler_state::Usage) -> Self {
+        Usage {
+            what: usage.what.to_string(),
+            count: usage.count as u64,
+            bytes: usage.bytes,
+            bytes_max: usage.bytes_max,
+        }
+    }
+}
+
+/// The size of the fleet.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Counts {
+    /// The number of clusters.
+    pub clusters: usize,
+    /// The number of nodes in them.
+    pub nodes: usize,
+}

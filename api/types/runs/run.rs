@@ -1,0 +1,459 @@
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rscaler_model::Name;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::documents::variants::same_variants;
+use crate::objects::parameter::show_arguments;
+use crate::objects::target::target_of;
+use crate::{
+    Action, Argument, Arguments, Evidence, Labels, OnFailure, Percent, Role, Span, Target, Text, Time, When,
+};
+
+/// What to run. Give exactly one of `command`, `action` and `invoke`. With `action`, only `with` and the choice of nodes
+/// may be given as well, because the action defines the rest. With `invoke`, `env`, `stdin` and `sudo` are not allowed. The other fields mean
+/// the same as in an action.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct RunRequest {
+    /// The names of the nodes to run it on: at most 1000, or 32 if any contains `*` or `?`. `nodes`, `labels` and `cluster` only go
+    /// with `POST /api/v1/nodes/run`, which chooses the nodes that fit all that are given.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub nodes: Vec<String>,
+    /// Conditions on the labels of the nodes, such as `role=db,zone!=b`.
+    #[serde(skip_serializing_if = "Labels::is_empty")]
+    #[schema(value_type = String)]
+    pub labels: Labels,
+    /// Only nodes of this cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub cluster: Option<Name>,
+    /// Values for the parameters of the action. `{secret: NAME}` needs the role admin.
+    #[serde(skip_serializing_if = "Arguments::is_empty")]
+    #[schema(value_type = BTreeMap<String, Argument>)]
+    pub with: Arguments,
+    /// A script. It is run by `sh`, unless its first line names another program, such as `#!/bin/bash`. The script,
+    /// `args` and `env` are stored with the run, and every viewer can read them: pass secrets as `{secret: NAME}`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub command: Option<Text>,
+    /// The name of an action to run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub action: Option<Name>,
+    /// An operation of an MBean to call. It takes its arguments from `args`; its result becomes the output of the task.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub invoke: Option<Invoke>,
+    /// The arguments of the script, which it finds in `$1`, `$2` and so on. The shell never interprets them. With
+    /// `invoke`: the arguments of the operation.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub args: Vec<Text>,
+    /// Environment variables of the script.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub env: BTreeMap<String, Text>,
+    /// What the script reads from its standard input.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stdin: Option<Text>,
+    /// Whether to run the script as root, through sudo.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sudo: Option<bool>,
+    /// How long it may take on one node. Default: 60s.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub timeout: Option<Span>,
+    /// On how many nodes it runs at the same time. Default: as many as the peers can handle.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub parallelism: Option<u32>,
+    /// Process the nodes in groups of this size, each after the one before has ended. Default: all in one group.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub batch: Option<u32>,
+    /// Start it on no further nodes once more than this share has failed, such as `25%`. Default: `100%`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_failures: Option<Percent>,
+    /// How many nodes go first, by themselves. If it fails on one of them, it is started on no other.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub canary: Option<u32>,
+    /// The time between two batches, and after the canaries.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub batch_pause: Option<Span>,
+    /// Which nodes come first: sorted by `name` (default) or by the label with this key. A `-` before it reverses the order.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub order: Option<String>,
+    /// A script that has to succeed on each node after the command. It is tried until `timeout`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub health: Option<Text>,
+}
+
+/// How to repeat a run.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct RetryRequest {
+    /// Leave out steps and nodes that have succeeded. Steps with a `result`, an approval or another `when` are repeated in any case.
+    pub failed_only: bool,
+    /// Values for the secret parameters that a person has typed. These are erased when a run ends.
+    #[serde(skip_serializing_if = "Arguments::is_empty")]
+    #[schema(value_type = BTreeMap<String, Argument>)]
+    pub with: Arguments,
+}
+
+/// The step that is approved or rejected.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct Decision {
+    /// Its index, counted from 0. Give it, so that a late decision can't count for the next step. Default: the one that waits.
+    pub step: Option<u32>,
+}
+
+/// The nodes that a selector chooses now.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Selected {
+    /// How many there are.
+    pub count: usize,
+    /// The first 100 names.
+    #[schema(value_type = Vec<String>)]
+    pub nodes: Vec<Name>,
+}
+
+/// The approval that a step needs.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Approval {
+    /// The least role that may approve or reject it.
+    pub role: Role,
+    /// When the step fails if nobody decides. Only while it waits.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until: Option<Time>,
+    /// Who has decided: `user/NAME` or `token/NAME`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub by: Option<String>,
+    /// What was decided; absent if nobody has.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub approved: Option<bool>,
+}
+
+/// An operation of an MBean in a JVM of a node.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Invoke {
+    /// The JVM, by the name of its JVM profile. Needed only if the node has several JVMs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub jvm: Option<Name>,
+    /// The object name of the MBean.
+    #[schema(example = "java.lang:type=Memory")]
+    pub mbean: String,
+    /// The operation to invoke, without arguments or parentheses, such as `gc`.
+    #[schema(example = "gc")]
+    pub operation: String,
+    /// The Java types of the arguments, such as `int`. Needed only if the MBean has several operations of this name
+    /// with the same number of arguments.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub signature: Vec<String>,
+}
+
+/// A run that was started.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct RunStarted {
+    /// The number of the run, for `GET /api/v1/runs/{id}`.
+    pub run: u64,
+}
+
+/// One execution of one or more steps, such as those of a trigger.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Run {
+    /// The number of the run. Later runs have greater numbers.
+    pub id: u64,
+    /// `running` until the run has ended; then its result.
+    pub state: RunState,
+    /// Why it was started.
+    pub cause: Cause,
+    /// The cluster it was started for.
+    #[schema(value_type = Option<String>)]
+    pub cluster: Option<Name>,
+    /// The node it was started for.
+    #[schema(value_type = Option<String>)]
+    pub node: Option<Name>,
+    /// The steps, in the order in which they run.
+    pub steps: Vec<RunStep>,
+    /// The index of the present step, or of the last one if the run has ended. Counted from 0.
+    pub current: u32,
+    /// How many of its tasks wait for a person to answer a question.
+    pub asking: u32,
+    /// Why the run failed; absent if it has not failed.
+    pub reason: Option<String>,
+    /// Whether somebody asked to cancel the run.
+    pub cancel_requested: bool,
+    /// Whether somebody has paused it. Then no further task begins.
+    pub paused: bool,
+    /// The number of the run that this one repeats.
+    pub retry_of: Option<u64>,
+    /// When it was created.
+    pub created: Time,
+    /// When the run ended; absent while it is running.
+    pub finished: Option<Time>,
+    /// The version of each project that its steps work in. One that has to be fetched is added when that has happened.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub projects: Vec<crate::UsedProject>,
+}
+
+/// The state of a run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum RunState {
+    /// Its steps are running.
+    Running,
+    /// All steps succeeded.
+    Succeeded,
+    /// A step failed.
+    Failed,
+    /// Somebody cancelled it.
+    Cancelled,
+}
+
+/// The state of a step:
+///
+/// - `waiting`: not started.
+/// - `running`: some of its tasks have not ended.
+/// - `succeeded`: all its tasks succeeded.
+/// - `failed`: at least one of its tasks did not succeed, or there was no node to run on.
+/// - `skipped`: not run, because of the results of earlier steps, or because the run was cancelled.
+/// - `cancelled`: somebody cancelled the run.
+/// - `needs-approval`: it waits until a person approves it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum StepState {
+    /// The run has not reached this step yet.
+    Waiting,
+    /// Some of its tasks have not ended.
+    Running,
+    /// All its tasks succeeded.
+    Succeeded,
+    /// At least one of its tasks did not succeed, or there was no node to run on.
+    Failed,
+    /// The step was not run, because of the results of earlier steps, or because the run was cancelled.
+    Skipped,
+    /// Somebody cancelled the run.
+    Cancelled,
+    /// It waits until a person approves it.
+    NeedsApproval,
+}
+
+same_variants! {
+    RunState { Running, Succeeded, Failed, Cancelled }
+    StepState { Waiting, Running, Succeeded, Failed, Skipped, Cancelled, NeedsApproval }
+}
+
+/// Why a run was started.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Cause {
+    /// `person`: a user or a client started it; `trigger`: a trigger fired; `execute`: somebody ran the steps of a
+    /// trigger by hand; `scaling`: a cluster grows, shrinks or replaces a node; `schedule`: the time of a schedule has come;
+    /// `notification`: a message is sent, with its title as `reason`.
+    #[serde(rename = "type")]
+    pub kind: String,
+    /// Who started it: `user/NAME` or `token/NAME`. Absent if a trigger fired.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub actor: Option<String>,
+    /// The client's IP address, as the peer that took the request saw it; it may be that of a proxy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub address: Option<String>,
+    /// The trigger that fired, or whose steps were run by hand.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub trigger: Option<Name>,
+    /// The samples that made the trigger fire.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub evidence: Vec<Evidence>,
+    /// Why the cluster changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+    /// The schedule that started it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub schedule: Option<Name>,
+    /// The time of the schedule that the run is for. It may have begun later.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at: Option<Time>,
+}
+
+/// One step of a run.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct RunStep {
+    /// The name of the action; absent if the command was part of the request.
+    #[schema(value_type = Option<String>)]
+    pub action: Option<Name>,
+    /// The type of the action, such as `command` or `copy`.
+    #[serde(rename = "type")]
+    pub kind: String,
+    /// What the step does, in one line of at most 100 characters, such as `uptime -p` or the first line of the script.
+    /// If there is more, it ends with `…`.
+    pub summary: String,
+    /// The complete action, as it was when the run was created. Not included in lists of runs. If its texts are longer
+    /// than 64 KiB together, they are cut, with a note of how much is missing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(inline)]
+    pub details: Option<Action>,
+    /// The length of the script's standard input in bytes, if it was part of the action. The input itself is not shown.
+    /// Only with `details`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stdin_bytes: Option<u64>,
+    /// Where the step runs.
+    pub target: Option<Target>,
+    /// The nodes to run on, if the request named several.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<String>)]
+    pub nodes: Vec<Name>,
+    /// Whether the following steps run if this one fails.
+    pub on_failure: OnFailure,
+    /// After which results of the earlier steps it runs.
+    pub when: When,
+    /// The values that were given for the parameters of its action. Only with `details`.
+    #[serde(default, skip_serializing_if = "Arguments::is_empty")]
+    #[schema(value_type = BTreeMap<String, Argument>)]
+    pub with: Arguments,
+    /// Absent if it needs no approval.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub approval: Option<Approval>,
+    /// `waiting` until the run reaches this step.
+    pub state: StepState,
+    /// The numbers of its tasks, one task per node. Empty until the step starts.
+    pub tasks: Vec<u64>,
+    /// How many of its tasks have ended.
+    pub ended: u32,
+    /// How many of its tasks started and did not succeed.
+    pub failed: u32,
+    /// How many of its tasks ended without having started, because they were cancelled or too many others had failed.
+    pub not_begun: u32,
+}
+
+impl From<&rscaler_model::Cause> for Cause {
+    fn from(cause: &rscaler_model::Cause) -> Self {
+        let rscaler_model::Origin { actor, address, .. } = cause.origin();
+        let mut shown = Cause {
+            kind: cause.as_str().to_string(),
+            actor: None,
+            address: address.map(|address| address.to_string()),
+            trigger: None,
+            evidence: Vec::new(),
+            reason: None,
+            schedule: None,
+            at: None,
+        };
+        match cause {
+            rscaler_model::Cause::Person(_) => shown.actor = Some(actor.to_string()),
+            rscaler_model::Cause::Trigger { trigger, evidence } => {
+                (shown.trigger, shown.evidence) =
+                    (Some(trigger.clone()), evidence.iter().map(Into::into).collect());
+            }
+            rscaler_model::Cause::Execute { trigger, .. } => {
+                (shown.trigger, shown.actor) = (Some(trigger.clone()), Some(actor.to_string()));
+            }
+            rscaler_model::Cause::Scaling { reason, .. } => shown.reason = Some(reason.clone()),
+            rscaler_model::Cause::Notification(message) => {
+                let named = |kind| (message.source.0 == kind).then(|| message.source.1.clone());
+                (shown.trigger, shown.schedule) =
+                    (named(rscaler_model::Kind::Trigger), named(rscaler_model::Kind::Schedule));
+                shown.reason = Some(message.title());
+            }
+            rscaler_model::Cause::Schedule { schedule, at } => {
+                (shown.schedule, shown.at) = (Some(schedule.clone()), Some((*at).into()))
+            }
+        }
+        shown
+    }
+}
+
+/// How many bytes of a step's texts [`Run::in_full`] shows.
+const DETAILS_BYTES_MAX: usize = 64 << 10;
+
+/// The action as a run shows it, and the length of its standard input.
+fn details(action: &rscaler_model::Action) -> (Action, Option<u64>) {
+    let mut shown = Action::from(action);
+    let stdin_bytes = shown.of.long_texts().take_input();
+    let mut left = DETAILS_BYTES_MAX;
+    for text in shown.of.long_texts().texts() {
+        let Text::Inline(text) = text else { continue };
+        let kept = text.floor_char_boundary(left);
+        let more = text.len() - kept;
+        left -= kept;
+        if more > 0 {
+            text.truncate(kept);
+            text.push_str(&format!("… ({more} bytes more)"));
+        }
+    }
+    (shown, stdin_bytes)
+}
+
+impl Run {
+    /// Converts a run from its replicated form, without the details of its steps. `actions` are those of its steps, in
+    /// the same order, and `asking` is how many of its tasks wait for a person to answer.
+    pub fn new(
+        run: &rscaler_model::Run,
+        actions: &[Option<Arc<rscaler_model::Action>>],
+        asking: u32,
+        clock: rscaler_model::Clock,
+    ) -> Self {
+        let step = |(step, action): (&rscaler_model::RunStep, &Option<Arc<rscaler_model::Action>>)| RunStep {
+            action: step.action.clone(),
+            kind: action.as_ref().map_or("", |action| action.kind.as_str()).to_string(),
+            summary: action.as_ref().map_or_else(String::new, |action| action.summary()),
+            details: None,
+            stdin_bytes: None,
+            target: target_of(&step.target),
+            nodes: match &step.target {
+                rscaler_model::Target::These(nodes) => nodes.clone(),
+                _ => Vec::new(),
+            },
+            on_failure: step.on_failure.into(),
+            when: step.when.into(),
+            with: Arguments::new(),
+            approval: step.approval.as_ref().map(|approval| {
+                let deadline =
+                    approval.deadline.filter(|_| step.state == rscaler_model::StepState::NeedsApproval);
+                Approval {
+                    role: approval.rule.role.into(),
+                    until: deadline.map(|deadline| (clock.wall + deadline.since(clock.elapsed)).into()),
+                    by: approval.decision.as_ref().map(|(actor, _)| actor.to_string()),
+                    approved: approval.decision.as_ref().map(|(_, approved)| *approved),
+                }
+            }),
+            state: step.state.into(),
+            tasks: step.tasks.iter().map(|task| task.0).collect(),
+            ended: step.ended,
+            failed: step.failed - step.unbegun,
+            not_begun: step.unbegun,
+        };
+        Run {
+            id: run.id.0,
+            state: run.state.into(),
+            cause: (&run.cause).into(),
+            cluster: run.scope.cluster.clone(),
+            node: run.scope.node.clone(),
+            steps: run.steps.iter().zip(actions).map(step).collect(),
+            current: run.current,
+            projects: Vec::new(),
+            asking,
+            reason: run.reason.clone(),
+            cancel_requested: run.cancel_requested,
+            paused: run.is_paused,
+            retry_of: run.retry_of.map(|run| run.0),
+            created: run.created.into(),
+            finished: run.finished.map(Into::into),
+        }
+    }
+
+    /// Like [`Run::new`], with the details of each step.
+    pub fn in_full(
+        run: &rscaler_model::Run,
+        actions: &[Option<Arc<rscaler_model::Action>>],
+        asking: u32,
+        clock: rscaler_model::Clock,
+    ) -> Self {
+        let mut shown = Run::new(run, actions, asking, clock);
+        for ((step, action), stored) in shown.steps.iter_mut().zip(actions).zip(&run.steps) {
+            step.with = show_arguments(&stored.with);
+            let (details, stdin_bytes) = action.as_deref().map(details).unzip();
+            (step.details, step.stdin_bytes) = (details, stdin_bytes.flatten());
+        }
+        shown
+    }
+}

@@ -1,0 +1,73 @@
+use std::collections::BTreeMap;
+
+use rscaler_model::Name;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The result of a check of an EC2 profile.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Ec2Check {
+    /// Whether everything is as it has to be.
+    pub ok: bool,
+    /// Everything that was checked.
+    pub findings: Vec<Ec2Finding>,
+}
+
+/// Something that was checked.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Ec2Finding {
+    /// A permission as IAM names it, or a field of the profile with its value.
+    pub what: String,
+    /// Whether it is as it has to be.
+    pub ok: bool,
+    /// What was found, or what is wrong.
+    pub detail: String,
+}
+
+/// The least permissions with which an EC2 profile works.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Ec2Policy {
+    /// The policy document, as IAM takes it.
+    #[schema(value_type = Object)]
+    pub policy: serde_json::Value,
+    /// What the profile does not tell, and may have to be added by hand.
+    pub notes: Vec<String>,
+}
+
+/// The running EC2 instances that have a given tag.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Ec2Running {
+    /// All that have the tag.
+    pub instances: Vec<Ec2Instance>,
+}
+
+/// A running EC2 instance, with the data that is needed to add it as a node.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Ec2Instance {
+    /// The instance id, such as `i-0123456789abcdef0`.
+    pub instance: String,
+    /// The host name or address at which peers reach it.
+    pub hostname: String,
+    /// The instance type and availability zone, such as `t3.small, eu-west-1a`.
+    pub details: String,
+    /// The EC2 tags of the instance, as values by key.
+    pub tags: BTreeMap<String, String>,
+}
+
+impl Ec2Instance {
+    /// The name for its node: its `Name` tag as far as nodes can have that, or its id if another node has the name.
+    pub fn node_name(&self, is_taken: impl Fn(&Name) -> bool) -> Name {
+        let tag = self.tags.get("Name").map(String::as_str).unwrap_or_default();
+        let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
+        let name = tag.replace(|c| !fits(c), "-").to_lowercase();
+        let name = Name::new(name.trim_matches(['-', '.', '_'])).ok().filter(|name| !is_taken(name));
+        let id = || Name::new(&self.instance).or_else(|_| Name::new("ec2"));
+        name.or_else(|| id().ok()).unwrap_or_else(Name::first)
+    }
+}
+
+/// The result of a check, or why nothing could be checked.
+pub type Ec2Checked = Result<Vec<Ec2Finding>, String>;
+
+/// The running instances, or why they can't be listed.
+pub type Ec2Instances = Result<Vec<Ec2Instance>, String>;

@@ -1,0 +1,396 @@
+pub(super) mod ec2_check;
+
+use rscaler_decide::scale::{Held, Verdict};
+use rscaler_model::{MachineSource, Name, Timestamp, Want};
+use rscaler_state::ClusterSize;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::documents::variants::same_variants;
+use super::{Span, Time};
+
+/// How many nodes a cluster has and should have, and why.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct ClusterScaling {
+    /// The name of the cluster that this status describes.
+    #[schema(value_type = String)]
+    pub cluster: Name,
+    /// The name of the cluster's scaling policy; absent if it has none.
+    #[schema(value_type = Option<String>)]
+    pub policy: Option<Name>,
+    /// How many nodes it should have. Absent without a policy.
+    pub desired: Option<u32>,
+    /// How many nodes are in service.
+    pub actual: u32,
+    /// The fewest that it may have now.
+    pub min: Option<u32>,
+    /// The most that it may have now.
+    pub max: Option<u32>,
+    /// How many nodes are being added.
+    pub coming: u32,
+    /// How many nodes are being removed.
+    pub leaving: u32,
+    /// How many nodes are being added or removed.
+    pub in_flight: u32,
+    /// What it does now and why, in a sentence.
+    pub explanation: String,
+    /// Until when it waits before it grows or shrinks.
+    pub cooldown_until: Option<Time>,
+    /// The run that should have made a missing node, if it failed.
+    pub failed_run: Option<u64>,
+    /// What each rule wants, in the order of the policy.
+    pub rules: Vec<RuleWant>,
+    /// How many nodes it will probably need in each of the next 24 hours, going by the last three weeks.
+    pub forecast: Vec<Forecast>,
+    /// Whether all machines are being replaced.
+    pub renewal: Option<Renewal>,
+    /// Whether the policy only records what it would do.
+    pub dry_run: bool,
+    /// The last decisions, newest first.
+    pub decisions: Vec<ScalingDecision>,
+    /// The machines that rscaler has made or makes for it, by the names of their nodes.
+    pub machines: Vec<Machine>,
+}
+
+/// What a rule of a scaling policy wants.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct RuleWant {
+    /// The rule in a few words, such as `avg of load1 near 2`.
+    pub rule: String,
+    /// How many nodes it wants. Absent if it has no opinion or no data.
+    pub nodes: Option<u32>,
+    /// How many nodes it recommends, if it only gives advice.
+    pub advice: Option<u32>,
+    /// The value that it has measured for the cluster.
+    pub value: Option<f64>,
+    /// Whether it has no data. The cluster does not shrink then.
+    pub no_data: bool,
+}
+
+/// The replacement of all machines of a cluster.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Renewal {
+    /// How many machines it has still to replace.
+    pub left: u32,
+    /// Whether it undoes another renewal.
+    pub undoing: bool,
+    /// A new node that is warming up or fails. No old machine is removed until it works.
+    #[schema(value_type = Option<String>)]
+    pub waits_for: Option<Name>,
+    /// How many at once.
+    pub batch: u32,
+    /// Whether it is paused.
+    pub paused: bool,
+}
+
+/// A decision about the number of a cluster's nodes.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct ScalingDecision {
+    /// When it was made.
+    pub at: Time,
+    /// The number of nodes before.
+    pub from: u32,
+    /// The number of nodes from then on.
+    pub to: u32,
+    /// Why the number of nodes was changed, as text for people.
+    pub reason: String,
+    /// What each rule measured and wanted at that time. Empty if a person or a schedule has decided.
+    pub inputs: Vec<RuleWant>,
+    /// Whether the policy only recorded it.
+    pub dry_run: bool,
+}
+
+/// A machine that rscaler has made for a node.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Machine {
+    /// The name of the machine's node. The name is reserved before the node exists.
+    #[schema(value_type = String)]
+    pub node: Name,
+    /// The stage that the machine has reached, from `reserved` to `leaving`.
+    pub stage: MachineStage,
+    /// When the machine entered this stage.
+    pub since: Time,
+    /// When its place in the cluster was reserved.
+    pub created: Time,
+    /// The EC2 profile with which it was launched. Absent for a simulated host.
+    #[schema(value_type = Option<String>)]
+    pub ec2_profile: Option<Name>,
+    /// The provider's id, such as `i-0123456789abcdef0`.
+    pub instance: Option<String>,
+    /// Its kind and place, such as `t3.small, eu-west-1a`.
+    pub details: String,
+    /// The run that makes or removes it.
+    pub run: Option<u64>,
+    /// Why another machine is to take its place: `unreachable`, `impaired`, `renewed`, `surplus`, `unhealthy` or
+    /// `interrupted`.
+    pub replaced_because: Option<ReplaceReason>,
+    /// What it waits for while it comes or leaves.
+    #[serde(default)]
+    pub waiting: Option<MachineWait>,
+}
+
+/// What a machine waits for.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct MachineWait {
+    /// The reason as text for people, such as `port 22 refuses connections`.
+    pub reason: String,
+    /// Since when it waits for this reason.
+    pub since: Time,
+}
+
+/// How far a machine has come: its place is `reserved`, the provider was asked (`requested`), it has `started`, a peer can log in
+/// (`reachable`), it is set up (`configured`), `in-service`, or `leaving`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum MachineStage {
+    /// Its name and its place in the cluster are reserved.
+    Reserved,
+    /// The provider was asked to make it.
+    Requested,
+    /// The machine runs and has an address, but no peer has logged in yet.
+    Started,
+    /// A peer has logged in.
+    Reachable,
+    /// It is set up.
+    Configured,
+    /// It takes part in the work of its cluster.
+    InService,
+    /// It is being removed.
+    Leaving,
+}
+
+/// Why a machine is replaced.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum ReplaceReason {
+    /// No peer has reached its node for a while.
+    Unreachable,
+    /// The provider reports that it does not work.
+    Impaired,
+    /// All machines of the cluster are renewed.
+    Renewed,
+    /// It was made to replace another machine, which stays after all.
+    Surplus,
+    /// A load balancer finds it unhealthy, or EC2 is going to retire it.
+    Unhealthy,
+    /// It is a spot instance that EC2 takes back.
+    Interrupted,
+}
+
+same_variants! {
+    MachineStage { Reserved, Requested, Started, Reachable, Configured, InService, Leaving }
+    ReplaceReason { Unreachable, Impaired, Renewed, Surplus, Unhealthy, Interrupted }
+}
+
+impl Machine {
+    /// Converts a machine from its replicated form.
+    pub fn new(node: &Name, machine: &rscaler_model::Machine) -> Machine {
+        Machine {
+            node: node.clone(),
+            stage: machine.stage.into(),
+            since: machine.since.into(),
+            created: machine.created.into(),
+            ec2_profile: match &machine.source {
+                MachineSource::Ec2(profile) => Some(profile.clone()),
+                MachineSource::Demo => None,
+            },
+            instance: machine.instance.clone(),
+            details: machine.details.clone(),
+            run: machine.run.map(|run| run.0),
+            replaced_because: machine.replace.map(Into::into),
+            waiting: None,
+        }
+    }
+}
+
+impl From<&rscaler_model::ScalingDecision> for ScalingDecision {
+    fn from(decision: &rscaler_model::ScalingDecision) -> Self {
+        let rscaler_model::ScalingDecision { at, from, to, reason, inputs, dry_run } = decision.clone();
+        ScalingDecision {
+            at: at.into(),
+            from,
+            to,
+            reason,
+            inputs: inputs.into_iter().map(Into::into).collect(),
+            dry_run,
+        }
+    }
+}
+
+impl From<rscaler_model::RuleInput> for RuleWant {
+    fn from(rscaler_model::RuleInput { rule, value, want }: rscaler_model::RuleInput) -> RuleWant {
+        let advice = if let Want::Advice(nodes) = want { Some(nodes) } else { None };
+        RuleWant { rule, nodes: want.nodes(), advice, value, no_data: want == Want::NoData }
+    }
+}
+
+/// Says what a cluster does now and why. `retry` is when it may add a node again after the last one failed.
+pub fn explain(
+    size: ClusterSize,
+    row: &rscaler_model::Scaling,
+    verdict: &Verdict,
+    retry: Timestamp,
+) -> (String, Option<Time>) {
+    let desired = row.desired;
+    if size.coming > 0 || size.leaving > 0 || size.staying() < desired {
+        let mut parts = Vec::new();
+        if size.coming > 0 {
+            parts.push(format!("{} being added", size.coming));
+        }
+        if size.leaving > 0 {
+            parts.push(format!("{} being removed", size.leaving));
+        }
+        let missing = desired.saturating_sub(size.staying());
+        if missing > 0 {
+            parts.push(format!("{missing} missing"));
+        }
+        let text = format!("It should have {}: {}.", nodes(desired), parts.join(", "));
+        let Some(failure) = row.failure.as_ref().filter(|_| missing > 0) else { return (text, None) };
+        let run = failure.run.map_or_else(String::new, |run| format!(" in run {run}"));
+        let why = failure.reason.trim_end_matches('.');
+        return (
+            format!("{text} The last new one failed{run} ({why}), so it waits before it tries again."),
+            Some(retry.into()),
+        );
+    }
+    let wanted = verdict.wants.iter().filter_map(|want| want.nodes());
+    let wanted = wanted.max().unwrap_or(desired);
+    match verdict.held {
+        None if size.serving > desired => {
+            let why = "rscaler removes only nodes whose machine it has made, and that are not protected";
+            (format!("It needs only {}, but has {}: {why}.", nodes(desired), size.serving), None)
+        }
+        None => ("It has as many nodes as it needs.".to_string(), None),
+        Some(Held::GrowsAt(at)) => (
+            format!("It needs {}. It grew a moment ago, and waits before it grows again.", nodes(wanted)),
+            Some(at.into()),
+        ),
+        Some(Held::ShrinksAt(at)) => {
+            let to = verdict.low.map_or(wanted, |(_, most)| most);
+            (
+                format!("It needs only {}, and shrinks to {to} if that stays so.", nodes(wanted)),
+                Some(at.into()),
+            )
+        }
+        Some(Held::Min(min)) => {
+            (format!("It needs only {}, but must have at least {min}.", nodes(wanted)), None)
+        }
+        Some(Held::Max(max)) => (format!("It needs {}, but may have at most {max}.", nodes(wanted)), None),
+        Some(Held::NoData(rule)) => {
+            (format!("It keeps its size, because rule {} has no data.", rule + 1), None)
+        }
+        Some(Held::Changing) => ("It does not shrink while nodes come, go or warm up.".to_string(), None),
+        Some(Held::Fixed) => {
+            let why = "none may be removed: people have made or protected them";
+            (format!("It needs only {}, but {why}.", nodes(wanted)), None)
+        }
+    }
+}
+
+fn nodes(count: u32) -> String {
+    if count == 1 { "1 node".to_string() } else { format!("{count} nodes") }
+}
+
+/// How many nodes a cluster should have.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Desired {
+    /// The number of nodes. Rules of the scaling policy may change it again.
+    pub desired: u32,
+}
+
+/// How all machines of a cluster are replaced.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RenewalRequest {
+    /// `start`, `pause`, `resume`, `cancel` or `undo`.
+    #[serde(default)]
+    pub change: RenewalStep,
+    /// How many machines are replaced at once.
+    #[serde(default = "one")]
+    #[schema(default = 1)]
+    pub batch: u32,
+}
+
+fn one() -> u32 {
+    1
+}
+
+/// What to do with the renewal of a cluster.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum RenewalStep {
+    /// Begin to replace all machines.
+    #[default]
+    Start,
+    /// Remove no further old machine.
+    Pause,
+    /// Continue a paused renewal.
+    Resume,
+    /// End it. Machines that are not replaced yet stay.
+    Cancel,
+    /// End it, and replace the machines that it has made. Restore what they are made from first, such as the image of the EC2 profile.
+    Undo,
+}
+
+/// A request to find out what a scaling policy would have done.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct TestScaling {
+    /// How far back to look, at most 366d. Default: 1d.
+    pub since: Option<Span>,
+}
+
+/// What a scaling policy would have done.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct ScalingTest {
+    /// The name of the scaling policy that was tested.
+    #[schema(value_type = String)]
+    pub policy: Name,
+    /// The time of the first sample that was used.
+    pub from: Time,
+    /// The end of the tested time range.
+    pub to: Time,
+    /// How many hours its nodes would have run, altogether.
+    pub node_hours: f64,
+    /// How many hours the nodes that there were have run, altogether.
+    pub real_node_hours: f64,
+    /// How many nodes there would have been and how many there were, oldest first; at most 360 times.
+    pub sizes: Vec<TestedSize>,
+    /// What it would have decided, oldest first; at most 1000.
+    pub decisions: Vec<ScalingDecision>,
+    /// For each of the next 24 hours, the nodes that were needed in the same hour of earlier weeks. Empty if less than six
+    /// days were tested.
+    pub forecast: Vec<Forecast>,
+}
+
+/// The most nodes from a time until the next one.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct TestedSize {
+    /// When this part of the tested time begins.
+    pub at: Time,
+    /// How many the policy would have had.
+    pub nodes: u32,
+    /// How many the cluster had.
+    pub real_nodes: u32,
+}
+
+/// How many nodes a cluster will probably need in an hour.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Forecast {
+    /// The start of the hour.
+    pub at: Time,
+    /// The number of nodes.
+    pub nodes: u32,
+}
+
+impl Forecast {
+    /// The forecast for the 24 hours after this one.
+    pub fn next_day(demand: &rscaler_model::Demand, now: Timestamp) -> Vec<Forecast> {
+        let hour = std::time::Duration::from_secs(3600);
+        demand
+            .forecast(now + hour, now + hour * 24)
+            .map(|(at, nodes)| Forecast { at: at.into(), nodes })
+            .collect()
+    }
+}

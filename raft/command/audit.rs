@@ -1,0 +1,69 @@
+//! The parts of commands that tell what clients did.
+
+use std::net::IpAddr;
+
+use serde::{Deserialize, Serialize};
+
+use rscaler_model::{Name, Origin, PeerId, TaskId};
+
+/// What a user did with a login.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum LoginEvent {
+    /// The user logged in.
+    LoggedIn,
+    /// The user's browser continued its session at another peer, or fetched a token for the command line.
+    Continued,
+    /// The user logged out.
+    LoggedOut,
+}
+
+/// Failed logins of up to a minute, all from one address.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct FailedLogins {
+    /// The client's address. `None` stands for all further addresses together, if there are more than
+    /// [`FailedLogins::PLACES_MAX`].
+    pub address: Option<IpAddr>,
+    /// The number of failed logins.
+    pub count: u32,
+    /// The first user names that were tried, at most [`FailedLogins::USERS_MAX`]. Empty if the clients sent tokens.
+    pub users: Vec<Name>,
+    /// Whether more user names were tried.
+    pub more_users: bool,
+}
+
+impl FailedLogins {
+    /// The most items in one command.
+    pub const PLACES_MAX: usize = 16;
+    /// The most user names in one item.
+    pub const USERS_MAX: usize = 3;
+}
+
+/// Requests of one sender that were refused for the same reason within a few seconds.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Refusals {
+    /// The sender of the first one.
+    pub origin: Origin,
+    /// How many there were.
+    pub count: u32,
+    /// The request and why it was refused; at most [`Refusals::TEXT_BYTES_MAX`] are kept. `None` stands for all further requests
+    /// of a sender that has tried many different ones.
+    pub text: Option<String>,
+}
+
+impl Refusals {
+    /// The most items in one command.
+    pub const ITEMS_MAX: usize = 256;
+    /// The longest text.
+    pub const TEXT_BYTES_MAX: usize = 512;
+}
+
+/// Something that a client does without changing the replicated state.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Activity {
+    /// It answers the question of a task. The answer is not stored.
+    Answer(TaskId),
+    /// It downloads a backup.
+    Backup,
+    /// It makes this peer the leader.
+    LeaderTransfer(PeerId),
+}

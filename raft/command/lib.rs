@@ -1,0 +1,671 @@
+//! All commands that change the replicated state. Each entry of the Raft log holds one [`Proposal`]; applying it yields an
+//! [`Outcome`]. New variants are only ever appended, because their order is the stored format (`raft/DESIGN.md`).
+//!
+//! Of our crates it uses `codec`, `model` and `series`.
+
+mod audit;
+mod level;
+mod packed;
+pub mod payload;
+mod projects;
+mod readings;
+mod runs;
+mod scaling;
+#[cfg(any(test, feature = "testing"))]
+#[doc(hidden)]
+pub mod testing;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+pub use self::audit::{Activity, FailedLogins, LoginEvent, Refusals};
+pub use self::packed::Packed;
+pub use self::packed::Readings;
+pub use self::projects::{NewVersion, ProjectChange};
+pub use self::readings::{CheckBatch, CheckReport, Collected, SampleBatch, SampleSource};
+pub use self::runs::{DueTimes, RetryRun, StartRun, StartStep, What};
+pub use self::scaling::{MachineSeen, MachineState, RenewalChange};
+use rscaler_model::{
+    Capabilities, File, Fingerprint, HostPath, Kind, LogPosition, MachineReport, Name, Origin, OutputChunk,
+    PeerId, PeerRole, Question, RequestId, RunId, Sealed, Settings, Spec, TaskFile, TaskId, Timestamp,
+};
+pub use rscaler_series::encoding::rows::{RowSeries, SampleRow};
+use rscaler_series::{QuotaExceeded, SeriesId};
+
+/// A command with its origin, as stored in the log.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct Proposal {
+    /// Deduplicates retries: a retry gets the outcome of the first try. `None` if applying the command twice does no harm.
+    pub request: Option<RequestId>,
+    /// Who sent the command, and from which address.
+    pub origin: Origin,
+    /// The change to make.
+    pub command: Command,
+}
+
+/// A change of the replicated state.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub enum Command {
+    /// Advances the replicated clock. The leader proposes it at least once a second. Sessions, tasks and other deadlines
+    /// expire only when a tick is applied.
+    Tick {
+        /// The term in which the proposer leads. A tick is refused if one of a later term was applied before it: the new
+        /// leader has already counted that time.
+        term: u64,
+        /// Whether this is the leader's first tick since its election. Every session then gets its full lifetime again,
+        /// because renewals may have been lost with the old leader.
+        first: bool,
+        /// Monotonic time since the leader's previous tick, in ms; 0 for its first tick. More than 2,000 counts as 2,000.
+        delta_ms: u32,
+        /// The leader's wall clock. It is used if it agrees with the clocks of the other peers; see
+        /// [`rscaler_model::wall_clock`].
+        wall: Timestamp,
+    },
+    /// Creates, changes and deletes configuration objects, all or nothing.
+    Configure(Vec<Change>),
+    /// Adds samples from one source.
+    Samples(SampleBatch),
+    /// Reports how readings of counters went; see [`CheckReport`].
+    Checks(CheckBatch),
+    /// Opens a session for a peer, which is then given work.
+    OpenSession {
+        /// The peer that asks for work.
+        peer: PeerId,
+        /// Identifies the session. The upper half is a random number that the peer's process chose when it started, the
+        /// lower half one that it chose for this session.
+        boot: u128,
+        /// What the peer can do.
+        capabilities: Capabilities,
+        /// URL of its API. It may change when the peer is restarted.
+        api_url: String,
+        /// The peer's wall clock; see [`rscaler_model::wall_clock`].
+        wall: Timestamp,
+    },
+    /// Renews a peer's session, so that it does not expire.
+    RenewSession {
+        /// The owner of the session.
+        peer: PeerId,
+        /// The epoch from [`Reply::Session`].
+        epoch: u64,
+        /// The peer's wall clock.
+        wall: Timestamp,
+    },
+    /// Ends a peer's session, or stops new work for it, because the peer is shutting down.
+    CloseSession {
+        /// The owner of the session.
+        peer: PeerId,
+        /// The epoch from [`Reply::Session`].
+        epoch: u64,
+        /// If true, the peer gets no new work but finishes what it has. If false, the session ends and its work goes to
+        /// other peers.
+        draining: bool,
+    },
+    /// Starts a run of the given steps. The reply is [`Reply::Run`].
+    StartRun(StartRun),
+    /// Starts a run of a trigger's steps, as if it had fired.
+    ExecuteTrigger {
+        /// The trigger whose steps are run.
+        trigger: Name,
+        /// The node for steps with targets such as [`rscaler_model::Target::FiringNode`].
+        node: Option<Name>,
+    },
+    /// Cancels a run and its tasks.
+    CancelRun(RunId),
+    /// Cancels a single task instead of its whole run.
+    CancelTask(TaskId),
+    /// Starts a new run with the steps of a finished one.
+    RetryRun(RetryRun),
+    /// Reports from executors. Each one is accepted or refused by itself; a refused one changes nothing.
+    TaskReports(Vec<TaskReport>),
+    /// Records a host's key when it is seen for the first time. If a key was recorded before, that one stays and is
+    /// returned.
+    RecordHostKey {
+        /// A node on this host.
+        node: Name,
+        /// The path on which the key was seen. The command is refused if the node is reached by another path by now.
+        path: HostPath,
+        /// The public key in OpenSSH's format, without a comment.
+        key: String,
+    },
+    /// Replaces the recorded keys of a node's host; an empty list deletes them.
+    SetHostKeys {
+        /// A node on the host whose keys are replaced.
+        node: Name,
+        /// Public keys in OpenSSH's format, without comments; at most 8.
+        keys: Vec<String>,
+    },
+    /// Creates a join token, with which one new peer may join.
+    CreateJoinToken {
+        /// The token's [`rscaler_model::secrets::join_token::JoinToken::hash`]. The token itself is not in the log.
+        hash: [u8; 32],
+        /// How long it is valid, in ms: at most an hour.
+        ttl_ms: u32,
+        /// The role of the peer that joins with it.
+        role: PeerRole,
+        /// Proves to the joining peer that this control plane made the token; see `rscaler_raft::engine::network::join`.
+        proof: Sealed,
+    },
+    /// Admits a new peer: uses up its join token and assigns its id. A repetition with the same token, key and name returns
+    /// the same id.
+    AdmitPeer {
+        /// The token's hash. `None` for the first peer, which bootstraps the control plane.
+        token: Option<[u8; 32]>,
+        /// The peer's name, chosen by its operator.
+        name: String,
+        /// `host:port` at which other peers reach it.
+        peer_addr: String,
+        /// URL at which clients reach its API.
+        api_url: String,
+        /// Fingerprint of the key with which the peer authenticates from now on.
+        key: Fingerprint,
+        /// The feature level that it supports ([`rscaler_model::level`]).
+        feature_level: u16,
+    },
+    /// Changes a peer's role. The leader then changes the Raft membership to match.
+    SetPeerRole {
+        /// The peer to promote or demote.
+        peer: PeerId,
+        /// The role that the peer should have from now on.
+        role: PeerRole,
+    },
+    /// Removes a peer for good. The leader then removes it from the Raft membership.
+    RemovePeer(PeerId),
+    /// Changes the settings of the whole control plane.
+    ChangeSettings {
+        /// The new settings, all of them.
+        settings: Settings,
+        /// The version that the present settings must have (`rscaler_state::State::settings_version`); `None` accepts any.
+        version: Option<u64>,
+    },
+    /// Lets every peer compare its state with the leader's.
+    VerifyDigest {
+        /// Index of the entry after which the leader computed the digest.
+        index: u64,
+        /// The leader's `rscaler_state::State::digest`.
+        digest: [u8; 32],
+    },
+    /// Updates a peer that was restarted with another address or feature level. The leader then updates its address in the
+    /// Raft membership.
+    AnnouncePeer {
+        /// The peer that was restarted.
+        peer: PeerId,
+        /// `host:port` at which other peers reach it now.
+        peer_addr: String,
+        /// The feature level that it supports now ([`rscaler_model::level`]).
+        feature_level: u16,
+    },
+    /// Replaces the contents of files; see [`FilePut`]. Each one is accepted or refused by itself.
+    PutFiles(Vec<FilePut>),
+    /// Stops giving new work to a peer, or resumes it.
+    DrainPeer {
+        /// The peer to drain or resume.
+        peer: PeerId,
+        /// True to stop new work, false to resume it.
+        drain: bool,
+    },
+    /// Replaces the key with which secrets are sealed. Does nothing if a replacement is in progress.
+    RotateKeys,
+    /// Reports that a peer has written a key of the keyring to its disk.
+    HoldKey {
+        /// The peer that has stored the key.
+        peer: PeerId,
+        /// The key's number in the keyring.
+        key: u32,
+        /// The key's [`rscaler_model::secrets::Keyring::digest`]. If several peers made a key for the same number, the first report
+        /// decides which key it is.
+        digest: [u8; 32],
+    },
+    /// Replaces sealed values by the same values, sealed with another key. Objects that have changed in the meantime are
+    /// skipped.
+    Reseal(Vec<Resealed>),
+    /// Lets the last surviving peer continue alone (`rscaler recover`). It is followed by the removal of all other
+    /// peers. A new key is requested, because they may know all existing ones, and the times that their clocks showed
+    /// are forgotten.
+    GoOnAlone {
+        /// The highest key number in the survivor's keyring ([`rscaler_model::secrets::Keyring::newest`]). The state may not know of it yet;
+        /// the new key gets a higher one.
+        newest_key: u32,
+        /// What the survivor's wall clock shows.
+        wall: Timestamp,
+    },
+    /// Changes the tokens of a user who logs in or out, as [`Command::Configure`] does, but records one event for the login
+    /// instead of one for each token.
+    ChangeLogins {
+        /// Selects the event that is recorded.
+        event: LoginEvent,
+        /// Changes of tokens; others are refused.
+        changes: Vec<Change>,
+    },
+    /// Records logins that failed at a peer; at most [`FailedLogins::PLACES_MAX`] items.
+    RecordFailedLogins(Vec<FailedLogins>),
+    /// Records the last committed entry that each of these peers has on its disk, as far as the leader knows.
+    RecordAcknowledged(Vec<(PeerId, LogPosition)>),
+    /// Starts a run for a person who opens a terminal or copies files. Its task belongs to the peer that the person is
+    /// connected to.
+    OpenTerminal {
+        /// The node that the person connects to.
+        node: Name,
+        /// What the person wants to run there. `None` is a shell.
+        command: Option<String>,
+        /// The peer that the person is connected to.
+        peer: PeerId,
+        /// The epoch of that peer's session.
+        session: u64,
+    },
+    /// Changes how many nodes a cluster should have. Its scaling policy may change that again.
+    SetDesired {
+        /// The cluster to resize. It must have a scaling policy.
+        cluster: Name,
+        /// The desired total, within the policy's current `min` and `max`.
+        nodes: u32,
+    },
+    /// Replaces all machines of a cluster, some at a time, or changes how that continues.
+    Renew {
+        /// The cluster whose machines are replaced.
+        cluster: Name,
+        /// Starts, pauses, resumes, cancels or undoes the renewal.
+        change: RenewalChange,
+    },
+    /// Applies a schedule of a scaling policy whose time has come. Only the leader proposes it.
+    ScheduleScaling {
+        /// The cluster that the policy scales.
+        cluster: Name,
+        /// The version of the policy for which the time was computed.
+        version: u64,
+        /// Index of the rule.
+        rule: u8,
+        /// The scheduled time that has come.
+        at: Timestamp,
+    },
+    /// Reports what providers say about machines in service; at most [`MachineSeen::MACHINES_MAX`].
+    SeeMachines(Vec<MachineSeen>),
+    /// Approves or rejects the step that a run waits at. The proposer has checked the role.
+    DecideStep {
+        /// The run that waits.
+        run: RunId,
+        /// The index of the step, so that a late decision does not count for the next one.
+        step: u32,
+        /// False rejects it.
+        approved: bool,
+    },
+    /// Stops giving the tasks of a run to peers, or continues with it.
+    PauseRun {
+        /// A run that has not ended.
+        run: RunId,
+        /// False resumes it.
+        paused: bool,
+    },
+    /// Starts the runs of schedules whose times have come. Only the leader proposes it. Times that were applied before are ignored.
+    RunSchedules(Vec<DueTimes>),
+    /// Says that somebody takes care of what a trigger has reported. It then sends no reminders until something else fires.
+    Acknowledge {
+        /// A trigger that has sent a message, and still fires.
+        trigger: Name,
+        /// What others should know.
+        note: String,
+    },
+    /// Records requests that a peer has refused; at most [`Refusals::ITEMS_MAX`] items.
+    RecordRefusals(Vec<Refusals>),
+    /// Records an event, and changes nothing else.
+    RecordActivity(Activity),
+    /// Like [`Command::Samples`] and [`Command::Checks`] for each of many nodes. The samples of a node that another peer collects by
+    /// now count as dropped.
+    Collected(Collected),
+    /// [`Command::Samples`] or [`Command::Collected`], compressed.
+    Packed(Packed),
+    /// Deletes series with all their samples. If there are more than about a thousand, the next ticks delete the rest.
+    DeleteSamples {
+        /// The series that the proposer has found, and for which it has checked the role. Unknown ones are ignored.
+        series: Vec<SeriesId>,
+        /// What was asked for, for the audit trail, such as ``of node `web01` ``.
+        what: String,
+    },
+    /// Like [`Command::ChangeSettings`], and also sets the limit on the disk space of samples.
+    ChangeSettingsAndLimit {
+        /// The new settings, all of them.
+        settings: Settings,
+        /// The new `rscaler_state::SampleRoom::keep_bytes`.
+        keep_bytes: Option<u64>,
+        /// As in [`Command::ChangeSettings`].
+        version: Option<u64>,
+    },
+    /// Deletes the oldest samples, so that the others fit into their limit. Only the leader proposes it.
+    CutSamples {
+        /// The samples before this time are deleted, but never those of the last hour.
+        before: Timestamp,
+        /// The limit for which the time was computed. The command is refused if there is another one by now.
+        keep_bytes: u64,
+    },
+    /// Turns on what this feature level changes about older commands. The leader proposes it once all peers know the level.
+    UseLevel(u16),
+    /// Changes the files of a project, or which of them a run uses.
+    Project(ProjectChange),
+    /// Sending alerts to an Alertmanager again has begun to fail, or works again. Other results are not in the log.
+    Resent {
+        /// The action that sends them.
+        action: Name,
+        /// Why it has failed; at most 1 KiB is kept.
+        failure: Option<String>,
+    },
+}
+
+/// An object's sealed values, sealed with another key.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct Resealed {
+    /// The kind of the object.
+    pub kind: Kind,
+    /// With `kind`, identifies the object.
+    pub name: Name,
+    /// The object's version that the values belong to. Resealing does not change it.
+    pub version: u64,
+    /// The values, in the order of [`Spec::sealed`].
+    pub values: Vec<Sealed>,
+}
+
+impl Resealed {
+    /// The most objects in one command.
+    pub const OBJECTS_MAX: usize = 64;
+}
+
+/// Replaces a file's content and keeps its labels and description. Creates the file if it does not exist. See
+/// [`FILE_CHURN`].
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct FilePut {
+    /// The name of the file object to create or replace.
+    pub name: Name,
+    /// The new content, which replaces the old one completely.
+    pub file: File,
+    /// Condition on the existing object.
+    pub expect: Expect,
+}
+
+impl FilePut {
+    /// The most files in one command.
+    pub const PUTS_MAX: usize = 1024;
+}
+
+/// If a [`FilePut`] replaces a content that is younger than this and that the same client has put, no old version is kept and no
+/// event is recorded. Otherwise files that programs write all the time would push out the versions and events of those that
+/// people edit.
+pub const FILE_CHURN: Duration = Duration::from_secs(60);
+
+/// One change of a configuration object.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub enum Change {
+    /// Creates or replaces an object.
+    Put {
+        /// Unique among the objects of the same kind.
+        name: Name,
+        /// Its content, which also determines the kind.
+        spec: Spec,
+        /// Replaces all labels; see [`rscaler_model::Meta::labels`] for the limits.
+        labels: BTreeMap<String, String>,
+        /// Free text, at most 4 KiB.
+        description: String,
+        /// Condition on the existing object.
+        expect: Expect,
+    },
+    /// Deletes an object.
+    Delete {
+        /// The kind of the object to delete.
+        kind: Kind,
+        /// The name of the object to delete.
+        name: Name,
+        /// Condition on the existing object.
+        expect: Expect,
+    },
+}
+
+/// The condition under which a change is made.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Expect {
+    /// The change is made whether or not the object exists.
+    Any,
+    /// There must be no object of that name.
+    Absent,
+    /// There must be an object of that name.
+    Present,
+    /// There must be an object, at this version.
+    Version(u64),
+}
+
+/// An executor's report on a task. Refused unless it belongs to the task's current attempt and session.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct TaskReport {
+    /// The task that the executor is working on.
+    pub task: TaskId,
+    /// Must equal the task's current [`rscaler_model::Task::attempt`].
+    pub attempt: u32,
+    /// The executor's session epoch.
+    pub session: u64,
+    /// The news about the attempt, such as output or its end.
+    pub progress: Progress,
+}
+
+/// What happened to a task.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub enum Progress {
+    /// The executor is about to run it. It must not act before this report is committed and accepted.
+    Started,
+    /// The task printed something.
+    Output {
+        /// The output, in order.
+        chunks: Vec<OutputChunk>,
+        /// Number of bytes that the executor had to drop before these chunks.
+        missed_bytes: u64,
+    },
+    /// The task asks a person something, or no longer waits for an answer.
+    Asks(Option<Question>),
+    /// The task has come this far. The next attempt continues there.
+    Reached(String),
+    /// The task leaves a file behind. It replaces one with the same name.
+    Leaves(TaskFile),
+    /// The attempt has ended.
+    Finished(Ending),
+    /// The machine of the task's node has come further.
+    Machine(MachineReport),
+}
+
+/// How an attempt ended.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Ending {
+    /// Decides whether the task ends or may be tried again.
+    pub result: EndingResult,
+    /// Exit code, if there is one.
+    pub exit_code: Option<i32>,
+    /// The reason as text, if there is one; at most 1 KiB is kept.
+    pub reason: Option<String>,
+    /// The node that the attempt has added to the fleet.
+    pub added_node: Option<Name>,
+}
+
+/// The result of an attempt.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum EndingResult {
+    /// The action ran to its end without an error.
+    Succeeded,
+    /// The action reported an error, such as an exit code that is not 0.
+    Failed,
+    /// The executor stopped it because the task was cancelled.
+    Cancelled,
+    /// It was stopped because it exceeded its timeout.
+    TimedOut,
+    /// The connection broke while it ran, so its result is not known.
+    Unknown,
+    /// The executor did not start it, and another peer may take it. Does not count as a try for [`rscaler_model::Retry`].
+    HandedBack,
+    /// The receiver of a message will never take it. It has failed, and is not tried again.
+    Refused,
+    /// The receiver of a message asks for a pause. For some hours, this does not count as a try for [`rscaler_model::Retry`].
+    Postponed {
+        /// The pause. 0 if the receiver names none.
+        seconds: u32,
+    },
+    /// The first task of its step runs the Fabric script for this node, too. The task waits for that one, and gets its result.
+    Follows,
+}
+
+/// The result of applying a proposal, the same on every peer.
+pub type Outcome = Result<Reply, Rejection>;
+
+/// The result of a command that was accepted.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub enum Reply {
+    /// The command succeeded and has no data to return.
+    Done,
+    /// The result of each change of [`Command::Configure`], in the same order.
+    Configured(Vec<Changed>),
+    /// How many samples were stored.
+    Samples {
+        /// How many samples of the batch were stored.
+        accepted: u32,
+        /// Samples that were refused, for example as duplicates, too late, in the future, not finite, or of an unknown
+        /// series.
+        dropped: u32,
+        /// The quota that kept new series from being created, if one did. Their samples count as dropped.
+        full: Option<QuotaExceeded>,
+    },
+    /// The opened or renewed session.
+    Session {
+        /// The session's epoch. Later commands of the session name it, and are refused once it has ended.
+        epoch: u64,
+        /// After how long it expires unless it is renewed, in ms.
+        ttl_ms: u32,
+    },
+    /// The id of the run that the command started.
+    Run(RunId),
+    /// The keys now recorded for a host.
+    HostKeys(Vec<String>),
+    /// The id that was assigned to the joining peer.
+    Peer(PeerId),
+    /// For each report, whether it was accepted.
+    Reports(Vec<bool>),
+    /// The result of each item of [`Command::PutFiles`], in the same order.
+    Files(Vec<Result<Stored, Rejection>>),
+    /// The settings were changed, or were already as requested.
+    Settings {
+        /// The version of the settings after the command.
+        version: u64,
+    },
+}
+
+/// The result of a [`FilePut`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Stored {
+    /// Created, updated, or unchanged.
+    pub effect: Effect,
+    /// The file's present version.
+    pub version: u64,
+}
+
+/// The result of a [`Change`].
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Changed {
+    /// The kind of the object that the change named.
+    pub kind: Kind,
+    /// The name of the object that the change named.
+    pub name: Name,
+    /// What the change did.
+    pub effect: Effect,
+    /// The object's present version, or its last one if it was deleted.
+    pub version: u64,
+}
+
+/// What a change did to an object.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Effect {
+    /// The object was created.
+    Created,
+    /// The object was changed.
+    Updated,
+    /// The object was already as requested.
+    Unchanged,
+    /// The object was deleted.
+    Deleted,
+}
+
+/// Why a command was refused. It is a result of applying the command, so it is the same on every peer.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, thiserror::Error)]
+#[error("{message}")]
+pub struct Rejection {
+    /// The kind of refusal.
+    pub kind: RejectionKind,
+    /// The reason as text, with the names of the objects.
+    pub message: String,
+    /// The fields that are wrong, if the refusal is about fields.
+    pub fields: Vec<FieldError>,
+}
+
+/// Kinds of refusal, distinguished by what the client can do about them.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum RejectionKind {
+    /// Something that the command names does not exist.
+    NotFound,
+    /// The command conflicts with the present state: a name is taken, an object is in use, a run has ended.
+    Conflict,
+    /// The object does not have the expected version.
+    VersionMoved,
+    /// A field has an invalid value.
+    Invalid,
+    /// The proposer's assignment, session or attempt has ended.
+    Stale,
+    /// A limit is reached.
+    TooMany,
+    /// The client has sent too many requests and has to wait. Nothing was done.
+    Later {
+        /// How long, in seconds.
+        secs: u32,
+    },
+    /// The command is too large.
+    TooLarge,
+}
+
+/// A field with an invalid value.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct FieldError {
+    /// Index of the change in a [`Command::Configure`]; 0 for other commands.
+    pub document: u32,
+    /// JSON pointer into the document, such as `/when/0/counter`.
+    pub pointer: String,
+    /// Describes the mistake and how to correct it.
+    pub detail: String,
+}
+
+impl Rejection {
+    /// The most fields in a refusal.
+    const FIELDS_MAX: usize = 100;
+    /// The longest text in a refusal, in bytes.
+    const TEXT_BYTES_MAX: usize = 2 << 10;
+
+    /// Cuts the refusal to the limits above, since it is sent and remembered. Its texts may quote large values.
+    pub fn bounded(mut self) -> Rejection {
+        self.fields.truncate(Self::FIELDS_MAX);
+        let texts = self.fields.iter_mut().flat_map(|field| [&mut field.pointer, &mut field.detail]);
+        for text in texts.chain([&mut self.message]) {
+            text.truncate(text.floor_char_boundary(Self::TEXT_BYTES_MAX));
+        }
+        self
+    }
+
+    /// A refusal without fields.
+    pub fn new(kind: RejectionKind, message: impl Into<String>) -> Rejection {
+        Rejection { kind, message: message.into(), fields: Vec::new() }
+    }
+
+    /// There is no `what` called `name`.
+    pub fn not_found(what: impl std::fmt::Display, name: impl std::fmt::Display) -> Rejection {
+        Rejection::new(RejectionKind::NotFound, format!("there is no {what} `{name}`"))
+    }
+
+    /// Shorthand for [`Rejection::new`] with [`RejectionKind::Conflict`].
+    pub fn conflict(message: impl Into<String>) -> Rejection {
+        Rejection::new(RejectionKind::Conflict, message)
+    }
+
+    /// Shorthand for [`Rejection::new`] with [`RejectionKind::Stale`].
+    pub fn stale(message: impl Into<String>) -> Rejection {
+        Rejection::new(RejectionKind::Stale, message)
+    }
+}

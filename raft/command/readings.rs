@@ -1,0 +1,78 @@
+//! The parts of commands that carry samples, and the results of readings.
+
+use serde::{Deserialize, Serialize};
+
+use super::SampleRow;
+use rscaler_model::{CheckOutput, FailureKind, Name, SeriesKey, Timestamp};
+
+/// Samples from one source, at most [`SampleBatch::ROWS_MAX`].
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct SampleBatch {
+    /// Where they come from.
+    pub source: SampleSource,
+    /// Keys of series that may not exist yet; rows refer to them by [`super::RowSeries::New`].
+    pub keys: Vec<SeriesKey>,
+    /// One row for each sample. A batch may mix rows of different series.
+    #[serde(with = "rscaler_series::encoding::rows")]
+    pub rows: Vec<SampleRow>,
+}
+
+impl SampleBatch {
+    /// The most rows in one command.
+    pub const ROWS_MAX: usize = 2048;
+}
+
+/// Where samples come from.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub enum SampleSource {
+    /// The peer that collects a node. Its samples are refused if the node has been assigned again since then.
+    Collector {
+        /// The node on which the samples were measured.
+        node: Name,
+        /// The [`rscaler_model::Assignment::epoch`] under which the peer collected them.
+        epoch: u64,
+    },
+    /// A client that pushes samples.
+    Push,
+}
+
+/// Results of one node's readings since the last batch.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct CheckBatch {
+    /// The node on which the counters were read.
+    pub node: Name,
+    /// The [`rscaler_model::Assignment::epoch`] under which the peer read them.
+    pub epoch: u64,
+    /// At most one per counter.
+    pub reports: Vec<CheckReport>,
+}
+
+/// The result of reading a counter. It is sent at once if readings begin to fail, succeed again or fail in another way.
+/// Other changes, such as the script's output, are reported every few seconds at most.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct CheckReport {
+    /// The counter that was read on the batch's node.
+    pub counter: Name,
+    /// When the reading was due.
+    pub at: Timestamp,
+    /// Why it failed, or what was wrong with a part of the output. At most 512 bytes of the text are kept.
+    pub failure: Option<(FailureKind, String)>,
+    /// Failed readings since the last report, including this one.
+    pub failures: u32,
+    /// The script's output. `None` keeps the output that was reported last.
+    pub output: Option<CheckOutput>,
+}
+
+/// What a peer has read on many nodes. An entry for each node would cost far more than its samples do.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
+pub struct Collected {
+    /// One batch for each node, with at most [`SampleBatch::ROWS_MAX`] rows in all.
+    pub samples: Vec<SampleBatch>,
+    /// One batch for each node, with at most [`Collected::REPORTS_MAX`] reports in all.
+    pub checks: Vec<CheckBatch>,
+}
+
+impl Collected {
+    /// The most reports in one command.
+    pub const REPORTS_MAX: usize = 256;
+}

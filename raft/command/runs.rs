@@ -1,0 +1,65 @@
+//! The parts of commands that start runs.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use rscaler_model::{Action, Arguments, Name, OnFailure, RunId, Scope, Target, Timestamp};
+
+/// Starts a run of ordered steps.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct StartRun {
+    /// The cluster or node that the steps' targets refer to.
+    pub scope: Scope,
+    /// The steps, 1 to 64, in order.
+    pub steps: Vec<StartStep>,
+}
+
+/// One step of a [`StartRun`].
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct StartStep {
+    /// The action to run: stored, or given with the request.
+    pub what: What,
+    /// Selects the nodes on which the action runs.
+    pub target: Target,
+    /// Whether the next steps run if this one fails.
+    pub on_failure: OnFailure,
+    /// Values for the parameters of the action.
+    pub with: Arguments,
+}
+
+/// The action of a step.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub enum What {
+    /// A stored action, as it is when the command is applied.
+    Named(Name),
+    /// An action that the request defines itself.
+    Inline(Arc<Action>),
+}
+
+/// Repeats a run that has ended.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
+pub struct RetryRun {
+    /// The run that is repeated.
+    pub run: RunId,
+    /// Whether steps and nodes that have succeeded are left out.
+    pub failed_only: bool,
+    /// Values for secret parameters, which the old run has not kept.
+    pub with: Arguments,
+}
+
+/// Times of a schedule that have come.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct DueTimes {
+    /// The name of the schedule.
+    pub schedule: Name,
+    /// The id and version of the object for which the times were computed.
+    pub version: (u64, u64),
+    /// Oldest first; the newest [`rscaler_model::Schedule::WAITING_MAX`] if there are more.
+    pub times: Vec<Timestamp>,
+}
+
+impl DueTimes {
+    /// The most schedules in one command.
+    pub const SCHEDULES_MAX: usize = 100;
+}

@@ -1,0 +1,366 @@
+//! Commands as stored in the log, and their outcomes.
+#![allow(clippy::unwrap_used, missing_docs)]
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use crate::payload::Payload;
+use crate::*;
+use rscaler_codec::golden::{Entry, entries, entry, raw, variants};
+use rscaler_codec::{FormatKind, encode};
+use rscaler_model::testing::projects::commit;
+use rscaler_model::testing::{
+    action, check_output, file, name, question, sealed, series_key, settings, specs, task_file,
+};
+use rscaler_model::*;
+use rscaler_series::QuotaExceeded;
+
+variants!(project_changes: ProjectChange {
+    ProjectChange::AddPiece(_) => ProjectChange::AddPiece(Arc::from(&b"piece"[..])),
+    ProjectChange::AddVersion(_) => ProjectChange::AddVersion(NewVersion {
+        project: name("shop"),
+        pieces: vec![[5; 32]],
+        files: 2,
+        bytes: 300,
+        commit: Some(commit()),
+    }),
+    ProjectChange::Synced { .. } => ProjectChange::Synced {
+        project: name("shop"),
+        failure: Some("why".to_string()),
+        known_hosts: "git ssh-ed25519 AAAA".to_string(),
+    },
+    ProjectChange::Use { .. } => ProjectChange::Use { run: RunId(7), project: name("shop"), stale: Some("why".to_string()) },
+});
+
+variants!(expects: Expect {
+    Expect::Any => Expect::Any,
+    Expect::Absent => Expect::Absent,
+    Expect::Present => Expect::Present,
+    Expect::Version(_) => Expect::Version(300),
+});
+variants!(changes: Change {
+    Change::Put { .. } => Change::Put {
+        name: name("web01"),
+        spec: specs().remove(1),
+        labels: BTreeMap::from([("app".to_string(), "web".to_string())]),
+        description: "a node".to_string(),
+        expect: Expect::Version(3),
+    },
+    Change::Delete { .. } => Change::Delete { kind: Kind::Node, name: name("web01"), expect: Expect::Any },
+});
+variants!(sample_sources: SampleSource {
+    SampleSource::Collector { .. } => SampleSource::Collector { node: name("web01"), epoch: 4 },
+    SampleSource::Push => SampleSource::Push,
+});
+variants!(row_series: RowSeries {
+    RowSeries::Known(_) => RowSeries::Known(SeriesId(300)),
+    RowSeries::New(_) => RowSeries::New(0),
+});
+variants!(login_events: LoginEvent {
+    LoginEvent::LoggedIn => LoginEvent::LoggedIn,
+    LoginEvent::Continued => LoginEvent::Continued,
+    LoginEvent::LoggedOut => LoginEvent::LoggedOut,
+});
+variants!(whats: What {
+    What::Named(_) => What::Named(name("tidy")),
+    What::Inline(_) => What::Inline(Arc::new(action())),
+});
+variants!(ending_results: EndingResult {
+    EndingResult::Succeeded => EndingResult::Succeeded,
+    EndingResult::Failed => EndingResult::Failed,
+    EndingResult::Cancelled => EndingResult::Cancelled,
+    EndingResult::TimedOut => EndingResult::TimedOut,
+    EndingResult::Unknown => EndingResult::Unknown,
+    EndingResult::HandedBack => EndingResult::HandedBack,
+    EndingResult::Refused => EndingResult::Refused,
+    EndingResult::Postponed { .. } => EndingResult::Postponed { seconds: 300 },
+    EndingResult::Follows => EndingResult::Follows,
+});
+variants!(progresses: Progress {
+    Progress::Started => Progress::Started,
+    Progress::Output { .. } => Progress::Output {
+        chunks: vec![OutputChunk { attempt: 1, stream: Stream::Stderr, bytes: (*b"hello\n").into() }],
+        missed_bytes: 9,
+    },
+    Progress::Asks(_) => Progress::Asks(Some(question())),
+    Progress::Finished(_) => Progress::Finished(Ending {
+        result: EndingResult::Failed,
+        exit_code: Some(-2),
+        reason: Some("why".to_string()),
+        added_node: Some(name("web02")),
+    }),
+    Progress::Reached(_) => Progress::Reached("web02".to_string()),
+    Progress::Leaves(_) => Progress::Leaves(task_file()),
+    Progress::Machine(_) => Progress::Machine(MachineReport::Requested { token: "token".to_string() }),
+});
+variants!(machine_reports: MachineReport {
+    MachineReport::Requested { .. } => MachineReport::Requested { token: "token".to_string() },
+    MachineReport::Made { .. } => MachineReport::Made { instance: "i-1".to_string(), details: "t3.small".to_string() },
+    MachineReport::Started { .. } => MachineReport::Started { hostname: "10.0.0.5".to_string(), port: Some(2222) },
+    MachineReport::Reached(_) => MachineReport::Reached(MachineStage::Reachable),
+    MachineReport::Gone => MachineReport::Gone,
+    MachineReport::Ordering { .. } => MachineReport::Ordering {
+        token: "token".to_string(),
+        zones: [("subnet-1".to_string(), "eu-west-1a".to_string())].into(),
+        missed: Some(OrderMiss::Zone),
+    },
+    MachineReport::Registering(_) => MachineReport::Registering(rscaler_model::testing::registrations()),
+    MachineReport::Waits(_) => MachineReport::Waits(Some("why".to_string())),
+    MachineReport::Protected => MachineReport::Protected,
+});
+variants!(order_misses: OrderMiss {
+    OrderMiss::Capacity => OrderMiss::Capacity,
+    OrderMiss::Zone => OrderMiss::Zone,
+});
+variants!(renewal_changes: RenewalChange {
+    RenewalChange::Start { .. } => RenewalChange::Start { batch: 2 },
+    RenewalChange::Pause => RenewalChange::Pause,
+    RenewalChange::Resume => RenewalChange::Resume,
+    RenewalChange::Cancel => RenewalChange::Cancel,
+    RenewalChange::Undo => RenewalChange::Undo,
+});
+variants!(machine_states: MachineState {
+    MachineState::Gone => MachineState::Gone,
+    MachineState::Impaired => MachineState::Impaired,
+    MachineState::Orphaned => MachineState::Orphaned,
+    MachineState::Recovered => MachineState::Recovered,
+    MachineState::Interrupted => MachineState::Interrupted,
+    MachineState::Unhealthy => MachineState::Unhealthy,
+    MachineState::Healthy => MachineState::Healthy,
+    MachineState::Moved => MachineState::Moved,
+});
+
+fn report(progress: Progress) -> TaskReport {
+    TaskReport { task: TaskId(8), attempt: 2, session: 5, progress }
+}
+
+variants!(pub commands: Command {
+    Command::Tick { .. } => Command::Tick { term: 3, first: true, delta_ms: 1000, wall: Timestamp(1_700_000_000_000) },
+    Command::Configure(_) => Command::Configure(changes()),
+    Command::Samples(_) => Command::Samples(SampleBatch {
+        source: SampleSource::Push,
+        keys: vec![series_key()],
+        rows: row_series().into_iter().map(|series| SampleRow { series, at: 1_700_000_000_123, value: 1.5 }).collect(),
+    }),
+    Command::Checks(_) => Command::Checks(CheckBatch {
+        node: name("web01"),
+        epoch: 4,
+        reports: vec![CheckReport {
+            counter: name("load1"),
+            at: Timestamp(7),
+            failure: Some((FailureKind::Parse, "no number".to_string())),
+            failures: 2,
+            output: Some(check_output()),
+        }],
+    }),
+    Command::OpenSession { .. } => Command::OpenSession {
+        peer: PeerId(3),
+        boot: 1 << 100,
+        capabilities: capabilities(),
+        api_url: "https://p3:7700".to_string(),
+        wall: Timestamp(1_700_000_000_000),
+    },
+    Command::RenewSession { .. } => Command::RenewSession { peer: PeerId(3), epoch: 5, wall: Timestamp(1_700_000_000_000) },
+    Command::CloseSession { .. } => Command::CloseSession { peer: PeerId(3), epoch: 5, draining: true },
+    Command::StartRun(_) => Command::StartRun(StartRun {
+        scope: Scope { cluster: Some(name("web")), node: None },
+        steps: whats()
+            .into_iter()
+            .map(|what| StartStep { what, target: Target::Cluster, on_failure: OnFailure::Stop, with: rscaler_model::testing::with() })
+            .collect(),
+    }),
+    Command::ExecuteTrigger { .. } => Command::ExecuteTrigger { trigger: name("hot"), node: Some(name("web01")) },
+    Command::CancelRun(_) => Command::CancelRun(RunId(7)),
+    Command::CancelTask(_) => Command::CancelTask(TaskId(8)),
+    Command::RetryRun(_) => Command::RetryRun(RetryRun { run: RunId(7), failed_only: true, with: rscaler_model::testing::with() }),
+    Command::TaskReports(_) => Command::TaskReports(progresses().into_iter().map(report).collect()),
+    Command::RecordHostKey { .. } => Command::RecordHostKey {
+        node: name("web01"),
+        path: HostPath(vec![("bastion".to_string(), 22), ("10.0.0.5".to_string(), 2222)]),
+        key: "ssh-ed25519 AAAA".to_string(),
+    },
+    Command::SetHostKeys { .. } => Command::SetHostKeys { node: name("web01"), keys: vec!["ssh-ed25519 AAAA".to_string()] },
+    Command::CreateJoinToken { .. } => Command::CreateJoinToken { hash: [9; 32], ttl_ms: 600_000, role: PeerRole::Learner, proof: sealed() },
+    Command::AdmitPeer { .. } => Command::AdmitPeer {
+        token: Some([9; 32]),
+        name: "p3".to_string(),
+        peer_addr: "p3:7701".to_string(),
+        api_url: "https://p3:7700".to_string(),
+        key: Fingerprint([5; 32]),
+        feature_level: 1,
+    },
+    Command::SetPeerRole { .. } => Command::SetPeerRole { peer: PeerId(3), role: PeerRole::Voter },
+    Command::RemovePeer(_) => Command::RemovePeer(PeerId(3)),
+    Command::ChangeSettings { .. } => Command::ChangeSettings { settings: settings(), version: Some(3) },
+    Command::VerifyDigest { .. } => Command::VerifyDigest { index: 10_000, digest: [2; 32] },
+    Command::AnnouncePeer { .. } => Command::AnnouncePeer { peer: PeerId(3), peer_addr: "p3:7801".to_string(), feature_level: 1 },
+    Command::PutFiles(_) => Command::PutFiles(vec![FilePut { name: name("f"), file: file(), expect: Expect::Present }]),
+    Command::DrainPeer { .. } => Command::DrainPeer { peer: PeerId(3), drain: true },
+    Command::RotateKeys => Command::RotateKeys,
+    Command::HoldKey { .. } => Command::HoldKey { peer: PeerId(3), key: 2, digest: [4; 32] },
+    Command::Reseal(_) => Command::Reseal(vec![Resealed { kind: Kind::Secret, name: name("s"), version: 3, values: vec![sealed()] }]),
+    Command::GoOnAlone { .. } => Command::GoOnAlone { newest_key: 3, wall: Timestamp(1_700_000_000_000) },
+    Command::ChangeLogins { .. } => Command::ChangeLogins {
+        event: LoginEvent::LoggedIn,
+        changes: vec![Change::Delete { kind: Kind::Token, name: name("login-1"), expect: Expect::Version(1) }],
+    },
+    Command::RecordFailedLogins(_) => Command::RecordFailedLogins(vec![FailedLogins {
+        address: Some([10, 0, 0, 9].into()),
+        count: 12,
+        users: vec![name("ada")],
+        more_users: true,
+    }]),
+    Command::OpenTerminal { .. } => Command::OpenTerminal {
+        node: name("web01"),
+        command: Some("uptime".to_string()),
+        peer: PeerId(3),
+        session: 5,
+    },
+    Command::RecordAcknowledged(_) => Command::RecordAcknowledged(vec![(PeerId(3), LogPosition { term: 4, index: 300 })]),
+    Command::SetDesired { .. } => Command::SetDesired { cluster: name("web"), nodes: 6 },
+    Command::Renew { .. } => Command::Renew { cluster: name("web"), change: RenewalChange::Start { batch: 2 } },
+    Command::ScheduleScaling { .. } => Command::ScheduleScaling { cluster: name("web"), version: 3, rule: 1, at: Timestamp(7) },
+    Command::SeeMachines(_) => Command::SeeMachines(vec![MachineSeen {
+        node: name("web01"),
+        instance: "i-1".to_string(),
+        state: MachineState::Impaired,
+        reason: "why".to_string(),
+    }]),
+    Command::DecideStep { .. } => Command::DecideStep { run: RunId(7), step: 1, approved: true },
+    Command::PauseRun { .. } => Command::PauseRun { run: RunId(7), paused: true },
+    Command::RunSchedules(_) => Command::RunSchedules(vec![DueTimes { schedule: name("nightly"), version: (9, 3), times: vec![Timestamp(7)] }]),
+    Command::Acknowledge { .. } => Command::Acknowledge { trigger: name("hot"), note: "mine".to_string() },
+    Command::RecordRefusals(_) => Command::RecordRefusals(vec![Refusals { origin: rscaler_model::testing::origin(Actor::User(name("ada"))), count: 2, text: Some("why".to_string()) }]),
+    Command::RecordActivity(_) => Command::RecordActivity(Activity::Backup),
+    Command::Collected(_) => Command::Collected(Collected {
+        samples: vec![SampleBatch { source: SampleSource::Collector { node: name("web01"), epoch: 2 }, keys: vec![series_key()], rows: Vec::new() }],
+        checks: vec![CheckBatch { node: name("web01"), epoch: 2, reports: Vec::new() }],
+    }),
+    Command::Packed(_) => Command::Samples(SampleBatch {
+        source: SampleSource::Push,
+        keys: vec![series_key()],
+        rows: vec![SampleRow { series: RowSeries::New(0), at: 1000, value: 12.34 }, SampleRow { series: RowSeries::New(0), at: 2000, value: 0.1 + 0.2 }],
+    }).packed(),
+    Command::Packed(_) => Command::Collected(Collected::default()).packed(),
+    Command::DeleteSamples { .. } => Command::DeleteSamples { series: vec![SeriesId(3), SeriesId(300)], what: "of it".to_string() },
+    Command::ChangeSettingsAndLimit { .. } => Command::ChangeSettingsAndLimit { settings: settings(), keep_bytes: Some(1 << 33), version: Some(3) },
+    Command::CutSamples { .. } => Command::CutSamples { before: Timestamp(7), keep_bytes: 1 << 33 },
+    Command::UseLevel(_) => Command::UseLevel(4),
+    Command::Project(_) => Command::Project(project_changes().remove(0)),
+    Command::Resent { .. } => Command::Resent { action: name("tell"), failure: Some("why".to_string()) },
+});
+variants!(activities: Activity {
+    Activity::Answer(_) => Activity::Answer(TaskId(8)),
+    Activity::Backup => Activity::Backup,
+    Activity::LeaderTransfer(_) => Activity::LeaderTransfer(PeerId(3)),
+});
+
+pub fn capabilities() -> Capabilities {
+    Capabilities { work: ["ssh".to_string()].into(), tasks_max: 64, version: "0.1.0".to_string() }
+}
+
+/// Proposals in their envelope, as stored in the log, and enums that they contain.
+pub fn family() -> Vec<Entry> {
+    let requests = [None, Some(RequestId::named(1 << 58, 0)), Some(RequestId::passing(7))];
+    let mut all = Vec::new();
+    for (at, command) in commands().into_iter().enumerate() {
+        let request = requests[at % requests.len()];
+        let proposal = Proposal {
+            request,
+            origin: rscaler_model::testing::origin(rscaler_model::testing::actors().remove(at % 4)),
+            command,
+        };
+        let read = |bytes: &[u8]| {
+            let proposal = Payload(bytes.into()).decode().map_err(|error| error.to_string())?;
+            Ok(Payload::encode(&proposal).unwrap().0.to_vec())
+        };
+        all.push(raw(format!("command-{at}"), Payload::encode(&proposal).unwrap().0.to_vec(), read));
+    }
+    all.extend(entries("expect", expects()));
+    all.extend(entries("sample-source", sample_sources()));
+    all.extend(entries("ending-result", ending_results()));
+    all.extend(entries("activity", activities()));
+    all.extend(entries("project-change", project_changes()));
+    all.extend(entries("login-event", login_events()));
+    all.extend(entries("machine-report", machine_reports()));
+    all.extend(entries("renewal-change", renewal_changes()));
+    all.extend(entries("machine-state", machine_states()));
+    all.extend(entries("order-miss", order_misses()));
+    all
+}
+
+variants!(full: QuotaExceeded {
+    QuotaExceeded::All => QuotaExceeded::All,
+    QuotaExceeded::Memory => QuotaExceeded::Memory,
+    QuotaExceeded::Node => QuotaExceeded::Node,
+    QuotaExceeded::Counter => QuotaExceeded::Counter,
+    QuotaExceeded::Pushed => QuotaExceeded::Pushed,
+    QuotaExceeded::Client => QuotaExceeded::Client,
+});
+variants!(effects: Effect {
+    Effect::Created => Effect::Created,
+    Effect::Updated => Effect::Updated,
+    Effect::Unchanged => Effect::Unchanged,
+    Effect::Deleted => Effect::Deleted,
+});
+variants!(rejection_kinds: RejectionKind {
+    RejectionKind::NotFound => RejectionKind::NotFound,
+    RejectionKind::Conflict => RejectionKind::Conflict,
+    RejectionKind::VersionMoved => RejectionKind::VersionMoved,
+    RejectionKind::Invalid => RejectionKind::Invalid,
+    RejectionKind::Stale => RejectionKind::Stale,
+    RejectionKind::TooMany => RejectionKind::TooMany,
+    RejectionKind::Later { .. } => RejectionKind::Later { secs: 60 },
+    RejectionKind::TooLarge => RejectionKind::TooLarge,
+});
+variants!(all_replies: Reply {
+    Reply::Done => Reply::Done,
+    Reply::Configured(_) => Reply::Configured(
+        effects()
+            .into_iter()
+            .map(|effect| Changed { kind: Kind::Node, name: name("web01"), effect, version: 3 })
+            .collect(),
+    ),
+    Reply::Samples { .. } => Reply::Samples { accepted: 300, dropped: 1, full: Some(QuotaExceeded::Client) },
+    Reply::Session { .. } => Reply::Session { epoch: 5, ttl_ms: 2000 },
+    Reply::Run(_) => Reply::Run(RunId(7)),
+    Reply::HostKeys(_) => Reply::HostKeys(vec!["ssh-ed25519 AAAA".to_string()]),
+    Reply::Peer(_) => Reply::Peer(PeerId(3)),
+    Reply::Reports(_) => Reply::Reports(vec![true, false]),
+    Reply::Files(_) => Reply::Files(vec![Ok(Stored { effect: Effect::Updated, version: 4 }), Err(rejection())]),
+    Reply::Settings { .. } => Reply::Settings { version: 3 },
+});
+
+pub fn rejection() -> Rejection {
+    Rejection {
+        kind: RejectionKind::Invalid,
+        message: "no".to_string(),
+        fields: vec![FieldError { document: 1, pointer: "/a".to_string(), detail: "why".to_string() }],
+    }
+}
+
+/// Outcomes, as peers send them and the state remembers them.
+pub fn replies() -> Vec<Entry> {
+    let mut all = entries("reply", all_replies());
+    all.extend(entries("rejection-kind", rejection_kinds()));
+    all.extend(entries("full", full()));
+    let outcome: Outcome = Err(rejection());
+    all.push(entry("rejected", &outcome));
+    let bytes = encode(FormatKind::Outcome, 1, &outcome).unwrap();
+    all.push(raw("sealed", bytes, |bytes| {
+        let read: Outcome =
+            rscaler_codec::decode(FormatKind::Outcome, 1, bytes).map_err(|error| error.to_string())?;
+        Ok(encode(FormatKind::Outcome, 1, &read).unwrap())
+    }));
+    all
+}
+
+#[test]
+fn commands_are_what_they_were() {
+    rscaler_codec::golden::check("commands", family());
+}
+
+#[test]
+fn replies_are_what_they_were() {
+    rscaler_codec::golden::check("replies", replies());
+}

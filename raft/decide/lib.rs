@@ -1,0 +1,17 @@
+//! Pure functions with which `apply` decides. They use no clock and no I/O, so the same input gives the same result on every
+//! peer.
+//!
+//! Of our crates it uses `model`.
+
+pub mod hold;
+pub mod place;
+pub mod replay;
+pub mod rolled;
+pub mod scale;
+pub mod scale_replay;
+pub mod spread;
+pub mod threshold;
+pub mod watch;
+
+// A path for other programs.
+pub use rscaler_model::wall_clock as clock;

@@ -1,0 +1,326 @@
+//! Finds out when a trigger would have fired, from samples that are stored.
+//!
+//! Uses the same [`Watch`] as apply. It gets the samples in the order of their time, and a tick at every full second. The
+//! result can differ from what really happened, because some things are not stored: maintenance windows, pauses of the
+//! control plane, which samples came late, and the cooldowns of that time. The steps of the trigger are not
+//! carried out.
+
+use std::cell::RefCell;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::watch::{Environment, Plan, Sample, TriggerEvent, Watch};
+use rscaler_model::{Evidence, Name, SeriesId, SeriesKey, Timestamp, Trigger, Watched};
+
+/// How many samples of a series are kept for evidence.
+const HISTORY_MAX: usize = 512;
+/// The most firings in one result.
+pub const FIRINGS_MAX: usize = 1000;
+
+/// A firing that would have happened.
+#[derive(Clone, PartialEq, Debug)]
+pub struct WouldHaveFired {
+    /// When, by the time of the samples.
+    pub at: Timestamp,
+    /// The node whose series fired; `None` if the cluster did.
+    pub node: Option<Name>,
+    /// The samples that made it fire, at most 16.
+    pub evidence: Vec<Evidence>,
+    /// When it would have recovered; `None` if that is not before the end.
+    pub recovered_at: Option<Timestamp>,
+}
+
+/// A stored series: its key, its counter's interval, its samples in the order of their time.
+pub type Stored<S> = (SeriesKey, Duration, S);
+
+/// The time for which a node was in the cluster.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Stay {
+    /// Nodes of the same name have one stay each.
+    pub node: Name,
+    /// The node in the keys of its series: its name, or its [`rscaler_model::FormerNode::place`].
+    pub place: String,
+    /// When it came.
+    pub joined: Timestamp,
+    /// When it left, unless it is still there.
+    pub left: Option<Timestamp>,
+    /// The counters that were not measured on it. No data is missing there.
+    pub unmeasured: BTreeSet<Name>,
+}
+
+/// The stays of nodes that are still there, for the arguments of [`replay`].
+pub(super) fn present_stays<'a>(
+    nodes: &[(Name, Timestamp)],
+    keys: impl Iterator<Item = &'a SeriesKey>,
+    unmeasured: &BTreeSet<(Name, Name)>,
+    from: Timestamp,
+) -> Vec<Stay> {
+    let mut all: BTreeMap<Name, Timestamp> =
+        keys.filter_map(|key| Some((Name::new(&key.node).ok()?, from))).collect();
+    all.extend(nodes.iter().cloned());
+    let stay = |(node, joined): (Name, Timestamp)| Stay {
+        place: node.to_string(),
+        joined,
+        left: None,
+        unmeasured: unmeasured
+            .iter()
+            .filter(|(_, on)| *on == node)
+            .map(|(counter, _)| counter.clone())
+            .collect(),
+        node,
+    };
+    all.into_iter().map(stay).collect()
+}
+
+/// Evaluates `trigger` with the samples of `series`, which must be series of the cluster's nodes. Samples outside
+/// `from..=to` are left out. Samples that are out of order are not evaluated, as in apply. `nodes` are the nodes of the
+/// cluster, each with when it was created, because data can also be missing on a node that never had a sample. Returns the
+/// first firings, at most [`FIRINGS_MAX`].
+///
+/// `unmeasured` has pairs of a counter and a node on which it is not measured. No data is missing there.
+///
+/// Memory: the next sample of each series, and its last `HISTORY_MAX` ones.
+pub fn replay<S>(
+    trigger: &Trigger,
+    series: impl IntoIterator<Item = Stored<S>>,
+    nodes: &[(Name, Timestamp)],
+    unmeasured: &BTreeSet<(Name, Name)>,
+    from: Timestamp,
+    to: Timestamp,
+) -> Vec<WouldHaveFired>
+where
+    S: IntoIterator<Item = Sample>,
+{
+    let series: Vec<_> = series.into_iter().collect();
+    let stays = present_stays(nodes, series.iter().map(|(key, ..)| key), unmeasured, from);
+    replay_stays(trigger, series, &stays, from, to)
+}
+
+/// Like [`replay`], for nodes that come and go. The stays of one name must be in the order of their time.
+pub fn replay_stays<S>(
+    trigger: &Trigger,
+    series: impl IntoIterator<Item = Stored<S>>,
+    stays: &[Stay],
+    from: Timestamp,
+    to: Timestamp,
+) -> Vec<WouldHaveFired>
+where
+    S: IntoIterator<Item = Sample>,
+{
+    let mut sources = Vec::new();
+    let mut intervals: BTreeMap<Arc<str>, Duration> = BTreeMap::new();
+    for (key, interval, samples) in series {
+        intervals.insert(Arc::clone(&key.counter), interval);
+        sources.push((key, samples.into_iter().filter(move |s| s.at >= from && s.at <= to)));
+    }
+    // Series get their ids in a fixed order.
+    sources.sort_by(|(left, _), (right, _)| left.cmp(right));
+    let interval =
+        |counter: &Name| intervals.get(counter.as_str()).copied().unwrap_or(Duration::from_secs(10));
+    let row = Watched { from, ..Watched::default() };
+    let mut watch = Watch::new(Plan::new(trigger, interval), row, []);
+    let mut past = Past { from, wall: from, history: RefCell::default(), unmeasured: BTreeMap::new() };
+    let mut heap = BinaryHeap::new();
+    let mut fleet = Fleet::new(stays);
+    for (position, (key, samples)) in sources.iter_mut().enumerate() {
+        let id = SeriesId(u32::try_from(position).unwrap_or(u32::MAX));
+        if let Some(first) = samples.next() {
+            fleet.add_series(id, key, first.at);
+            heap.push(Reverse((first.at, id, Bits(first.value))));
+        }
+    }
+    let mut verdict = Verdicts::default();
+    let mut out = Vec::new();
+    for node in fleet.coming.keys().copied().collect::<Vec<_>>() {
+        fleet.expect(node);
+    }
+    while let Some(Reverse((at, id, Bits(value)))) = heap.pop() {
+        fleet.change_until(at, &mut watch, &mut past, &mut verdict);
+        past.tick_until(&mut watch, at, &mut out);
+        past.remember(id, Sample { at, value });
+        watch.sample(id, Sample { at, value }, &past, &mut out);
+        verdict.take(&mut out);
+        if let Some((_, samples)) = sources.get_mut(id.0 as usize)
+            && let Some(next) = samples.next()
+        {
+            heap.push(Reverse((next.at, id, Bits(next.value))));
+        }
+        // A replay stores no rows.
+        watch.drain_changes();
+        if verdict.firings.len() >= FIRINGS_MAX && verdict.open.is_empty() {
+            break;
+        }
+    }
+    fleet.change_until(to, &mut watch, &mut past, &mut verdict);
+    past.tick_until(&mut watch, to, &mut out);
+    verdict.take(&mut out);
+    verdict.firings
+}
+
+/// The clock that records when nodes come and go moves only with ticks, so a node's last samples can be this much later.
+const LAST_SAMPLES: Duration = Duration::from_secs(1);
+
+/// Puts nodes into the watch and takes them out, as it happened.
+struct Fleet<'a> {
+    /// The stays of each name that the watch has not had yet.
+    coming: BTreeMap<&'a Name, VecDeque<&'a Stay>>,
+    /// When the next change of each name is due, and the stay that begins then; `None` if the node leaves.
+    due: BTreeMap<(Timestamp, &'a Name), Option<&'a Stay>>,
+    /// The series by [`Stay::place`].
+    series: BTreeMap<Arc<str>, Vec<(SeriesId, SeriesKey)>>,
+    /// The time of the first sample of each place.
+    first: BTreeMap<Arc<str>, Timestamp>,
+}
+
+impl<'a> Fleet<'a> {
+    fn new(stays: &'a [Stay]) -> Fleet<'a> {
+        let mut coming: BTreeMap<_, VecDeque<_>> = BTreeMap::new();
+        stays.iter().for_each(|stay| coming.entry(&stay.node).or_default().push_back(stay));
+        Fleet { coming, due: BTreeMap::new(), series: BTreeMap::new(), first: BTreeMap::new() }
+    }
+
+    fn add_series(&mut self, id: SeriesId, key: &SeriesKey, first: Timestamp) {
+        self.series.entry(Arc::clone(&key.node)).or_default().push((id, key.clone()));
+        let earliest = self.first.entry(Arc::clone(&key.node)).or_insert(first);
+        *earliest = first.min(*earliest);
+    }
+
+    /// Lets the next node of this name come when it has joined. Pushed samples may be older than their node; then it comes
+    /// with the first of them.
+    fn expect(&mut self, node: &'a Name) {
+        let Some(stay) = self.coming.get_mut(node).and_then(VecDeque::pop_front) else { return };
+        let first = self.first.get(stay.place.as_str());
+        self.due.insert((first.map_or(stay.joined, |first| stay.joined.min(*first)), node), Some(stay));
+    }
+
+    fn change_until(&mut self, until: Timestamp, watch: &mut Watch, past: &mut Past, verdict: &mut Verdicts) {
+        while let Some(next) = self.due.first_entry().filter(|next| next.key().0 <= until) {
+            let ((at, node), stay) = next.remove_entry();
+            let mut out = Vec::new();
+            past.tick_until(watch, at, &mut out);
+            if let Some(stay) = stay {
+                watch.put_node(node, stay.joined);
+                past.unmeasured.insert(node.clone(), stay.unmeasured.clone());
+                for (id, key) in self.series.remove(stay.place.as_str()).unwrap_or_default() {
+                    watch.add_series(
+                        id,
+                        &Arc::new(SeriesKey { node: Arc::clone(node.as_arc()), ..key }),
+                        None,
+                    );
+                }
+                self.due.extend(stay.left.map(|left| ((left + LAST_SAMPLES, node), None)));
+            } else {
+                watch.remove_node(node, past.wall, &mut out);
+                // The watch drops the alarm of a node that is gone, and reports no recovery.
+                out.push(TriggerEvent::Recovered { unit: Some(node.clone()), at: past.wall });
+                self.expect(node);
+            }
+            verdict.take(&mut out);
+        }
+    }
+}
+
+/// A value with an order, as a heap needs it. The order has no meaning.
+#[derive(Clone, Copy)]
+struct Bits(f64);
+
+impl PartialEq for Bits {
+    fn eq(&self, other: &Self) -> bool {
+        self.cmp(other).is_eq()
+    }
+}
+impl Eq for Bits {}
+impl PartialOrd for Bits {
+    fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
+        Some(self.cmp(other))
+    }
+}
+impl Ord for Bits {
+    fn cmp(&self, other: &Self) -> std::cmp::Ordering {
+        self.0.total_cmp(&other.0)
+    }
+}
+
+/// The firings so far, and which of them have not recovered.
+#[derive(Default)]
+struct Verdicts {
+    firings: Vec<WouldHaveFired>,
+    open: BTreeMap<Option<Name>, usize>,
+}
+
+impl Verdicts {
+    fn take(&mut self, out: &mut Vec<TriggerEvent>) {
+        for event in out.drain(..) {
+            match event {
+                TriggerEvent::Fired { unit, node, at, evidence } if self.firings.len() < FIRINGS_MAX => {
+                    self.open.insert(unit, self.firings.len());
+                    self.firings.push(WouldHaveFired { at, node, evidence, recovered_at: None });
+                }
+                TriggerEvent::Recovered { unit, at } => {
+                    if let Some(position) = self.open.remove(&unit) {
+                        self.firings[position].recovered_at = Some(at);
+                    }
+                }
+                TriggerEvent::Fired { .. }
+                | TriggerEvent::Silenced { .. }
+                | TriggerEvent::StepsDue { .. } => {}
+            }
+        }
+    }
+}
+
+/// The [`Environment`] of a replay: what stored samples say about the past.
+struct Past {
+    from: Timestamp,
+    wall: Timestamp,
+    history: RefCell<BTreeMap<SeriesId, VecDeque<Sample>>>,
+    /// The counters that are not measured on each node in the watch.
+    unmeasured: BTreeMap<Name, BTreeSet<Name>>,
+}
+
+impl Past {
+    fn remember(&self, id: SeriesId, sample: Sample) {
+        let mut history = self.history.borrow_mut();
+        let samples = history.entry(id).or_default();
+        if samples.len() >= HISTORY_MAX {
+            samples.pop_front();
+        }
+        samples.push_back(sample);
+    }
+
+    /// Ticks at the full seconds up to `until` at which something may happen.
+    fn tick_until(&mut self, watch: &mut Watch, until: Timestamp, out: &mut Vec<TriggerEvent>) {
+        loop {
+            let due = watch.next_tick().0.max(self.wall.0.saturating_add(1));
+            let Some(tick) = due.checked_add(999).map(|due| due.div_euclid(1000) * 1000) else { break };
+            if tick > until.0 {
+                break;
+            }
+            self.wall = Timestamp(tick);
+            watch.tick(self, out);
+        }
+        self.wall = self.wall.max(until);
+    }
+}
+
+impl Environment for Past {
+    fn wall(&self) -> Timestamp {
+        self.wall
+    }
+    fn resumed(&self) -> Timestamp {
+        self.from
+    }
+    fn silenced(&self, _: Option<&Name>, _: &Name, _: Option<&Name>) -> Option<Name> {
+        None
+    }
+    fn is_measured(&self, counter: &Name, node: &Name) -> bool {
+        self.unmeasured.get(node).is_none_or(|counters| !counters.contains(counter))
+    }
+    fn window(&self, series: SeriesId, from: Timestamp, to: Timestamp) -> Vec<Sample> {
+        let history = self.history.borrow();
+        let samples = history.get(&series).into_iter().flatten();
+        samples.filter(|sample| sample.at >= from && sample.at <= to).copied().collect()
+    }
+}

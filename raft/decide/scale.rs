@@ -1,0 +1,369 @@
+//! How many nodes should a cluster have? Each rule of its policy says how many it wants:
+//!
+//! - A *target* wants as many as bring the value for each node to the target. A value near the target changes nothing:
+//!   see `GROW_ABOVE` and `SHRINK_UP_TO`. Nodes that are on their way count already, so it never asks for the same node twice.
+//! - A *step* wants more or fewer nodes than now, once its condition has held for its `for`. After each change the condition
+//!   has to hold anew, and while a change is in progress the step wants nothing.
+//! - A *schedule* wants nothing by itself. It sets bounds or the number of nodes when its time comes.
+//! - A *forecast* wants as many as the targets wanted at this time of earlier weeks, or only recommends that.
+//!
+//! The cluster grows if any rule wants more, as soon as `cooldown_out` has passed since it grew last. It shrinks only if no
+//! rule objects: all rules that want a number want fewer, no condition for more nodes holds, and all have data. This must have
+//! been so for `cooldown_in` without a break. Then it shrinks to the most that was wanted in that time, so that a short calm
+//! does not remove what the next peak needs. The bounds always hold, without any cooldown.
+//!
+//! The arithmetic is plain IEEE 754 in a fixed order, which gives the same result on every peer.
+
+use std::time::Duration;
+
+use rscaler_model::{
+    Aggregate, RuleInput, Scaling, ScalingChange, ScalingDecision, ScalingMeasure, ScalingPolicy,
+    ScalingRule, Timestamp, Want,
+};
+
+/// A target wants more nodes if its value is above this multiple of the target.
+const GROW_ABOVE: f64 = 1.12;
+/// A target is content with fewer nodes if its value would be at most this multiple then. It is above 1, because all samples of
+/// `cooldown_in` have to agree, and the highest of them is above the average. `raft/tests/scaling` shows what both numbers cost.
+const SHRINK_UP_TO: f64 = 1.05;
+
+/// What a decision is based on.
+#[derive(Clone, Debug)]
+pub struct Situation<'a> {
+    /// The policy.
+    pub policy: &'a ScalingPolicy,
+    /// What was decided before.
+    pub row: &'a Scaling,
+    /// The replicated wall clock.
+    pub now: Timestamp,
+    /// How many nodes the readings stand for: those in service, without new ones that are still warming up.
+    pub serving: u32,
+    /// Whether nodes are being added or removed, or still warm up.
+    pub is_changing: bool,
+    /// How many nodes may be removed.
+    pub removable: u32,
+    /// What each rule measures; `None` for a schedule, and if too few nodes have data.
+    pub readings: Vec<Option<f64>>,
+}
+
+/// Why the cluster does not change as its rules want.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Held {
+    /// It may grow again at this time.
+    GrowsAt(Timestamp),
+    /// It shrinks at this time, if the rules want the same until then.
+    ShrinksAt(Timestamp),
+    /// It has the fewest nodes that it may have.
+    Min(u32),
+    /// It has the most nodes that it may have.
+    Max(u32),
+    /// This rule has no data.
+    NoData(usize),
+    /// Nodes are being added or removed, or still warm up.
+    Changing,
+    /// No node may be removed: people have made or protected them.
+    Fixed,
+}
+
+/// Why the number changes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Reason {
+    /// This rule wants it.
+    Rule(usize),
+    /// All rules want fewer nodes.
+    Calm,
+    /// The bounds have changed.
+    Bounds,
+}
+
+/// A decision.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Verdict {
+    /// How many nodes the cluster should have.
+    pub desired: u32,
+    /// Why, if that is another number than before.
+    pub reason: Option<Reason>,
+    /// What holds a change back.
+    pub held: Option<Held>,
+    /// How many nodes each rule wants.
+    pub wants: Vec<Want>,
+    /// The next [`Scaling::holding`].
+    pub holding: Vec<Option<Timestamp>>,
+    /// The next [`Scaling::low`].
+    pub low: Option<(Timestamp, u32)>,
+    /// The most nodes that a target wants, for [`Scaling::demand`].
+    pub needed: Option<u32>,
+}
+
+/// The fewest and the most nodes, as the policy and its schedules say.
+pub fn bounds(policy: &ScalingPolicy, row: &Scaling) -> (u32, u32) {
+    let max = row.max.unwrap_or(policy.max);
+    (row.min.unwrap_or(policy.min).min(max), max)
+}
+
+/// Decides how many nodes a cluster should have.
+pub fn decide(situation: &Situation<'_>) -> Verdict {
+    let Situation { policy, row, now, .. } = situation;
+    let holding = holding(situation);
+    let rules = policy.rules.iter().enumerate();
+    let wants: Vec<Want> = rules.map(|(at, rule)| want(situation, at, rule, holding[at])).collect();
+    let targets =
+        policy.rules.iter().zip(&wants).filter(|(rule, _)| matches!(rule, ScalingRule::Target { .. }));
+    let needed = targets.filter_map(|(_, want)| want.nodes()).max();
+    let blind = wants.iter().position(|want| *want == Want::NoData);
+    let mut verdict =
+        Verdict { desired: row.desired, reason: None, held: None, wants, holding, low: None, needed };
+    let (min, max) = bounds(policy, row);
+    if row.desired != row.desired.clamp(min, max) {
+        verdict.change(row.desired.clamp(min, max), Reason::Bounds);
+        return verdict;
+    }
+    let wanted = verdict.wants.iter().enumerate().filter_map(|(at, want)| Some((want.nodes()?, at)));
+    // Of rules that want the same, the first is named.
+    let Some((most, rule)) = wanted.max_by_key(|(nodes, at)| (*nodes, usize::MAX - at)) else {
+        verdict.held = blind.map(Held::NoData);
+        return verdict;
+    };
+    if most > row.desired {
+        verdict.grow(most.min(max), rule, max, situation);
+    } else if most < row.desired {
+        if let Some(blind) = blind {
+            verdict.held = Some(Held::NoData(blind));
+        } else if row.desired == min {
+            verdict.held = Some(Held::Min(min));
+        } else if situation.removable == 0 {
+            verdict.held = Some(Held::Fixed);
+        } else {
+            let fewest = row.desired.saturating_sub(situation.removable).max(min);
+            verdict.shrink(most.max(fewest), *now, situation);
+        }
+    }
+    verdict
+}
+
+impl Verdict {
+    /// Whether [`Verdict::remember`] would change this row.
+    pub fn has_news(&self, row: &Scaling, now: Timestamp) -> bool {
+        self.holding != row.holding
+            || self.low != row.low
+            || self.needed.is_some_and(|nodes| row.demand.is_peak(now, nodes))
+    }
+
+    /// Stores what later decisions need to know of this one.
+    pub fn remember(&self, row: &mut Scaling, now: Timestamp) {
+        row.holding.clone_from(&self.holding);
+        row.low = self.low;
+        if let Some(nodes) = self.needed {
+            row.demand.record(now, nodes);
+        }
+    }
+
+    /// What each rule has measured and wants.
+    pub fn inputs(&self, situation: &Situation<'_>) -> Vec<RuleInput> {
+        let rules = situation.policy.rules.iter().zip(&situation.readings).zip(&self.wants);
+        rules
+            .map(|((rule, value), want)| RuleInput { rule: title(rule), value: *value, want: *want })
+            .collect()
+    }
+
+    /// The record for people, if the number of nodes changes.
+    pub fn decision(&self, situation: &Situation<'_>) -> Option<ScalingDecision> {
+        let mut reason = explain(situation, self.reason?);
+        let wanted = self.wants.iter().filter_map(|want| want.nodes()).max();
+        if self.reason == Some(Reason::Calm) && wanted.is_some_and(|wanted| wanted < self.desired) {
+            reason += &format!("; it needed up to {} in that time", self.desired);
+        }
+        Some(ScalingDecision {
+            at: situation.now,
+            from: situation.row.desired,
+            to: self.desired,
+            reason,
+            inputs: self.inputs(situation),
+            dry_run: situation.policy.dry_run,
+        })
+    }
+
+    fn change(&mut self, desired: u32, reason: Reason) {
+        self.desired = desired;
+        self.reason = Some(reason);
+        self.holding.fill(None);
+        self.low = None;
+    }
+
+    fn grow(&mut self, to: u32, rule: usize, max: u32, situation: &Situation<'_>) {
+        let Situation { policy, row, now, .. } = situation;
+        let next = row.grown.map(|grown| grown.min(*now) + policy.cooldown_out);
+        if to == row.desired {
+            self.held = Some(Held::Max(max));
+        } else if let Some(next) = next.filter(|next| next > now) {
+            self.held = Some(Held::GrowsAt(next));
+        } else {
+            self.change(to, Reason::Rule(rule));
+        }
+    }
+
+    fn shrink(&mut self, to: u32, now: Timestamp, situation: &Situation<'_>) {
+        let Situation { policy, row, .. } = situation;
+        // If there is only one rule, its condition has held for a while already. Others may have objected until now.
+        let steps = self.holding.iter().zip(&policy.rules).filter(|(_, rule)| removes(rule));
+        let is_alone = policy.rules.iter().filter(|rule| rule.measure().is_some()).count() == 1;
+        let since = steps.filter_map(|(since, _)| *since).min().filter(|_| is_alone).unwrap_or(now);
+        let changed = row.grown.max(row.shrunk).unwrap_or(Timestamp(i64::MIN));
+        let (since, most) = match row.low {
+            Some((since, most)) => (since.min(now), most.max(to)),
+            None => (since.max(changed).min(now), to),
+        };
+        if now.since(since) >= policy.cooldown_in && !situation.is_changing {
+            self.change(most, Reason::Calm);
+        } else {
+            self.low = Some((since, most));
+            let at = since + policy.cooldown_in;
+            self.held = Some(if at > now { Held::ShrinksAt(at) } else { Held::Changing });
+        }
+    }
+}
+
+fn removes(rule: &ScalingRule) -> bool {
+    matches!(
+        rule,
+        ScalingRule::Step { change: ScalingChange::Remove(_) | ScalingChange::RemovePercent(_), .. }
+    )
+}
+
+/// Since when the condition of each step holds.
+fn holding(situation: &Situation<'_>) -> Vec<Option<Timestamp>> {
+    let Situation { policy, row, now, readings, .. } = situation;
+    let since = |(at, rule): (usize, &ScalingRule)| {
+        let ScalingRule::Step { op, threshold, .. } = rule else { return None };
+        let value = readings.get(at).copied().flatten()?;
+        let before = row.holding.get(at).copied().flatten();
+        op.holds(value, *threshold).then(|| before.map_or(*now, |before| before.min(*now)))
+    };
+    policy.rules.iter().enumerate().map(since).collect()
+}
+
+fn want(situation: &Situation<'_>, at: usize, rule: &ScalingRule, holding: Option<Timestamp>) -> Want {
+    let Situation { row, now, serving, is_changing, readings, .. } = situation;
+    let reading = readings.get(at).copied().flatten();
+    let desired = row.desired;
+    match (rule, reading) {
+        (ScalingRule::Schedule { .. }, _) => Want::Nothing,
+        (ScalingRule::Forecast { ahead, act }, _) => {
+            let most = row.demand.forecast(*now, *now + *ahead).map(|(_, nodes)| nodes).max();
+            most.map_or(Want::Nothing, if *act { Want::Nodes } else { Want::Advice })
+        }
+        (ScalingRule::Target { .. } | ScalingRule::Step { .. }, None) => Want::NoData,
+        (ScalingRule::Target { measure, value: target }, Some(value)) => {
+            let nodes = if measure.aggregate == Aggregate::Sum { 1.0 } else { f64::from(*serving) };
+            Want::Nodes(needed(nodes * value / target, desired))
+        }
+        (ScalingRule::Step { hold, change, .. }, Some(_)) => {
+            let Some(since) = holding else { return Want::Nothing };
+            let is_due = now.since(since) >= *hold && !is_changing;
+            match change {
+                // As long as it asks for more, or is about to, the cluster must not shrink.
+                ScalingChange::Add(more) => {
+                    Want::Nodes(desired.saturating_add(if is_due { *more } else { 0 }))
+                }
+                ScalingChange::AddPercent(share) => {
+                    Want::Nodes(desired.saturating_add(if is_due { part(desired, *share) } else { 0 }))
+                }
+                _ if !is_due => Want::Nothing,
+                ScalingChange::Remove(fewer) => Want::Nodes(desired.saturating_sub(*fewer)),
+                ScalingChange::RemovePercent(share) => {
+                    Want::Nodes(desired.saturating_sub(part(desired, *share)))
+                }
+            }
+        }
+    }
+}
+
+/// A share of some nodes, at least one.
+fn part(nodes: u32, percent: u32) -> u32 {
+    let part = (u64::from(nodes) * u64::from(percent)).div_ceil(100);
+    u32::try_from(part).unwrap_or(u32::MAX).max(1)
+}
+
+/// How many nodes are needed for `load`, in units of what one node should have. If it is near what `desired` nodes can take, that
+/// is `desired`.
+fn needed(load: f64, desired: u32) -> u32 {
+    // The conversion stops at the largest and the smallest number.
+    let nodes = |load: f64| load.ceil() as u32;
+    if load > f64::from(desired) * GROW_ABOVE {
+        return nodes(load);
+    }
+    nodes(load / SHRINK_UP_TO).min(desired)
+}
+
+/// A rule in a few words.
+fn title(rule: &ScalingRule) -> String {
+    let of = |measure: &ScalingMeasure| format!("{} of {}", measure.aggregate.as_str(), measure.counter);
+    match rule {
+        ScalingRule::Target { measure, value } => format!("{} near {value}", of(measure)),
+        ScalingRule::Step { measure, op, threshold, .. } => {
+            format!("{} {} {threshold}", of(measure), op.as_str())
+        }
+        ScalingRule::Schedule { .. } => "schedule".to_string(),
+        ScalingRule::Forecast { .. } => "forecast".to_string(),
+    }
+}
+
+/// Why the number changes, in words.
+fn explain(situation: &Situation<'_>, reason: Reason) -> String {
+    let Situation { policy, row, readings, .. } = situation;
+    let rule = |at: usize| match (policy.rules.get(at), readings.get(at).copied().flatten()) {
+        (Some(ScalingRule::Target { measure, value }), Some(reading)) => {
+            let of = measure.aggregate.as_str();
+            format!(
+                "{of} of `{}` is {}, and the target for each node is {value}",
+                measure.counter,
+                short(reading)
+            )
+        }
+        (Some(ScalingRule::Step { measure, op, threshold, .. }), Some(reading))
+            if !op.holds(reading, *threshold) =>
+        {
+            let (of, op) = (measure.aggregate.as_str(), op.as_str());
+            format!("{of} of `{}` is {}, which is not {op} {threshold}", measure.counter, short(reading))
+        }
+        (Some(ScalingRule::Step { measure, op, threshold, hold, .. }), Some(reading)) => {
+            let (of, op) = (measure.aggregate.as_str(), op.as_str());
+            let long = if hold.is_zero() { String::new() } else { format!(" for {}", seconds(*hold)) };
+            format!("{of} of `{}` is {}, which is {op} {threshold}{long}", measure.counter, short(reading))
+        }
+        (Some(ScalingRule::Forecast { .. }), _) => {
+            "more were needed at this time of earlier weeks".to_string()
+        }
+        _ => "a rule wants it".to_string(),
+    };
+    match reason {
+        Reason::Rule(at) => rule(at),
+        Reason::Calm => {
+            let told = (0..policy.rules.len()).filter(|at| readings.get(*at).copied().flatten().is_some());
+            let told: Vec<String> = told.map(rule).collect();
+            format!("fewer were enough for {}: {}", seconds(policy.cooldown_in), told.join("; "))
+        }
+        Reason::Bounds => {
+            let (min, max) = bounds(policy, row);
+            format!("the limits are {min} to {max} nodes")
+        }
+    }
+}
+
+fn short(value: f64) -> String {
+    let text = format!("{value:.2}");
+    text.trim_end_matches('0').trim_end_matches('.').to_string()
+}
+
+fn seconds(duration: Duration) -> String {
+    let seconds = duration.as_secs();
+    if seconds > 0 && seconds.is_multiple_of(60) {
+        format!("{} min", seconds / 60)
+    } else {
+        format!("{seconds} s")
+    }
+}
+
+#[cfg(test)]
+#[path = "scale_test.rs"]
+mod tests;

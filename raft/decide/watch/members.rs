@@ -1,0 +1,158 @@
+//! Adds nodes and series to a watch that exists, and removes them. The result is the same as that of building the watch
+//! again.
+
+use std::collections::BTreeSet;
+use std::ops::Bound;
+
+use super::{Member, Mode, Place, Subject, Timestamp, Touched, TriggerEvent, Watch, bits, short};
+use rscaler_model::{Name, NoData, SeriesId};
+
+impl Watch {
+    /// Whether it reads a series.
+    pub fn reads(&self, id: SeriesId) -> bool {
+        self.members.contains_key(&id)
+    }
+
+    /// Adds a node of the cluster, or notes that it was changed at `since`. Returns whether it is new. The caller then adds
+    /// its series.
+    pub fn put_node(&mut self, node: &Name, since: Timestamp) -> bool {
+        if let Touched::Some(touched) = &mut self.touched {
+            touched.insert(node.clone());
+        }
+        if let NoData::FireAfter(after) = self.plan.trigger.no_data {
+            let conditions = 0..self.plan.trigger.conditions.len();
+            let mut silences =
+                conditions.map(|p| Subject::Silence { condition: short(p), node: Some(node.clone()) });
+            // The change may mean that the counter is no longer measured on the node. Then its data is no longer missing.
+            let is_silent = silences.any(|silence| self.tracked.contains_key(&silence));
+            self.silence_due =
+                if is_silent { Timestamp(i64::MIN) } else { self.silence_due.min(since + after) };
+        }
+        match self.nodes.get_mut(node) {
+            Some(place) => {
+                place.since = since;
+                false
+            }
+            None => {
+                self.nodes.insert(node.clone(), Place { since, series: BTreeSet::new() });
+                true
+            }
+        }
+    }
+
+    /// Removes a node that is no longer in the cluster.
+    pub fn remove_node(&mut self, node: &Name, at: Timestamp, out: &mut Vec<TriggerEvent>) {
+        let Some(series) = self.nodes.get(node).map(|place| place.series.clone()) else { return };
+        self.check_soon();
+        if self.is_per_node() {
+            // This is not reported as a recovery, because the node is gone.
+            let unit = Some(node.clone());
+            self.active.remove(&unit);
+            if self.alarms.remove(&unit).is_some() {
+                self.changed.alarms.insert(unit);
+            }
+        }
+        for id in series {
+            self.remove_series(id, at, out);
+        }
+        let first = Subject::Place { node: node.clone(), jvm: None, instance: None };
+        let places = self
+            .tracked
+            .range::<Subject, _>((Bound::Included(&first), Bound::Unbounded))
+            .map(|(subject, _)| subject);
+        let mut gone: Vec<Subject> = places
+            .take_while(|s| matches!(s, Subject::Place { node: of, .. } if of == node))
+            .cloned()
+            .collect();
+        let conditions = 0..self.plan.trigger.conditions.len();
+        gone.extend(conditions.map(|p| Subject::Silence { condition: short(p), node: Some(node.clone()) }));
+        for subject in gone {
+            self.drop_subject(&subject, at, out);
+        }
+        self.nodes.remove(node);
+        if let Touched::Some(touched) = &mut self.touched {
+            touched.remove(node);
+        }
+    }
+
+    /// Stops watching a series and drops its subjects. Does nothing if the series is not watched.
+    pub fn remove_series(&mut self, id: SeriesId, at: Timestamp, out: &mut Vec<TriggerEvent>) {
+        let Some(member) = self.members.get(&id) else { return };
+        let (conditions, node) = (member.conditions, member.node.clone());
+        self.newest_is_known &= member.latest.is_none_or(|latest| latest.at < self.newest);
+        self.check_soon();
+        for position in bits(conditions) {
+            self.drop_subject(&Subject::Series { condition: short(position), series: id }, at, out);
+        }
+        self.members.remove(&id);
+        if let Some(place) = self.nodes.get_mut(&node) {
+            place.series.remove(&id);
+        }
+    }
+
+    /// Replaces a series by another one, which has no samples yet. The new series takes over the state of the old one.
+    pub fn replace_series(&mut self, old: SeriesId, new: SeriesId) {
+        let Some(member) = self.members.remove(&old) else { return };
+        if let Some(place) = self.nodes.get_mut(&member.node) {
+            place.series.remove(&old);
+            place.series.insert(new);
+        }
+        for position in bits(member.conditions) {
+            let subject = |series| Subject::Series { condition: short(position), series };
+            if self.changed.subjects.remove(&subject(old)) {
+                self.changed.subjects.insert(subject(new));
+            }
+            let Some(tracked) = self.tracked.remove(&subject(old)) else { continue };
+            if let Some(active) = self.active.get_mut(&self.unit_of(&subject(old)))
+                && active.remove(&subject(old))
+            {
+                active.insert(subject(new));
+            }
+            self.tracked.insert(subject(new), tracked);
+        }
+        self.members.insert(new, Member { latest: None, ..member });
+        self.newest_is_known = false;
+        self.check_soon();
+        // The new series has no samples, so its subjects may be due earlier than those of the old one.
+        self.forget_due = Timestamp(i64::MIN);
+    }
+
+    /// Lets the next tick check everything. Without the removed series, data may be missing earlier than `silence_due` says.
+    /// A watch that is built again checks everything at once, too.
+    fn check_soon(&mut self) {
+        self.silence_due = Timestamp(i64::MIN);
+        self.held_due = Timestamp(i64::MIN);
+        // A subject that is a single series does not depend on others, so none is due earlier than before. Looking at all of
+        // them would take long.
+        if self.plan.mode != Mode::Single {
+            self.forget_due = Timestamp(i64::MIN);
+        }
+    }
+
+    /// Deletes a subject whose node or series is gone.
+    fn drop_subject(&mut self, subject: &Subject, at: Timestamp, out: &mut Vec<TriggerEvent>) {
+        let Some(tracked) = self.tracked.remove(subject) else { return };
+        self.changed.subjects.insert(subject.clone());
+        if !tracked.phase.is_active() {
+            return;
+        }
+        let unit = self.unit_of(subject);
+        if let Some(active) = self.active.get_mut(&unit) {
+            active.remove(subject);
+            if active.is_empty() {
+                self.active.remove(&unit);
+            }
+        }
+        self.recover(&unit, at, out);
+    }
+
+    /// The time of the newest sample of any member.
+    pub(super) fn newest(&mut self) -> Timestamp {
+        if !self.newest_is_known {
+            let latest = self.members.values().filter_map(|member| Some(member.latest?.at));
+            self.newest = latest.max().unwrap_or(Timestamp(i64::MIN));
+            self.newest_is_known = true;
+        }
+        self.newest
+    }
+}

@@ -1,0 +1,576 @@
+//! A *watch* evaluates one trigger on its cluster: it gets samples and ticks, and finds out when the trigger fires. It is a
+//! pure state machine, which both apply (`state/triggers.rs`) and replays ([`super::replay`]) use.
+//!
+//! # What is evaluated
+//! A *subject* is something that is evaluated by itself and has its own [`Phase`] (`model/trigger_state.rs` has the diagram,
+//! [`super::hold`] the transitions). What the subjects are depends on the trigger:
+//! - `aggregate: each` with `match: any`, or with a single condition: every condition on every series. It is evaluated as
+//!   soon as a sample is applied, at that sample's time.
+//! - `aggregate: each` with `match: all`: all conditions at one *place*. The series of a place are of the same node, JVM and
+//!   instance. A series without a JVM or instance counts for each of them on its node, and so does a condition that names
+//!   its `instance`. If a condition has no series at a place, nothing is evaluated there.
+//! - `aggregate: avg|min|max|sum|count`: one value for each condition, computed from its series in the whole cluster, in
+//!   series order. With `match: any` each condition is a subject, with `all` they are one subject together. Only fresh
+//!   samples count. `count` is their number, so it may be zero; the other values have no data then. No single node fires
+//!   here, so `per: node` is refused.
+//!
+//! Subjects that depend on several series are evaluated once for each *second of sample time*, when that second is over:
+//! when a sample of a later second comes, or at a tick. So it does not matter in which order, or in how many entries, the
+//! nodes report within a second. For each second and trigger, the cost is one walk over the subjects with new samples (if
+//! `aggregate` is over the cluster: over its series), however many nodes report. A sample by itself costs one lookup.
+//!
+//! # Time
+//! Triggers go by the time at which samples were measured. A sample is not evaluated if it is not newer than the last one of
+//! its series, or if it is from before the trigger was created, enabled or changed. Three intervals after its last sample, a
+//! series has no data. This does not end a pending phase, and the time without data does not count for `for`. If a subject
+//! is not ok and has had no sample for a day ([`FORGET_AFTER`]), it is deleted as if it had recovered: instances come and
+//! go, and one that no longer exists must not prevent a trigger from firing again.
+//!
+//! If `aggregate` is over the cluster, the cluster has a clock: the time of the newest sample, but at most [`SKEW_MAX`]
+//! ahead of the replicated clock. It never goes back. If a whole cluster had no samples for three intervals and reports
+//! again, nothing is evaluated for one interval, because the first node that reports does not stand for all. `count` is also
+//! evaluated at ticks if no samples come. Otherwise it would never show that all nodes are silent.
+//!
+//! # What fires
+//! An [`Alarm`]. A trigger has one or, with `per: node`, one for each node. The alarm is raised when one of its subjects
+//! fires, unless it is already raised or its cooldown is not over. The cooldown is counted from the sample that raised the
+//! alarm last to the sample that would raise it again. An alarm stays raised until *all* of its subjects have recovered. If a
+//! subject fires after that, but within the cooldown, the alarm is held back. It is raised once the cooldown is over, if the
+//! subject still fires then.
+//!
+//! Maintenance windows are checked when an alarm would be raised, by the replicated wall clock. They don't stop the tracking
+//! of subjects. The alarm is held back, which is reported once, and raised when the window ends, if a subject still fires. A
+//! window on a node holds back only the subjects of that node. The node's values still count for the cluster.
+//!
+//! A window that holds back only steps lets the alarm be raised. The steps are due as soon as a subject fires that no window
+//! covers.
+//!
+//! # Missing data
+//! With `no_data: {fire_after}`, ticks look for missing data. If a condition has had no sample for that long on a node, it
+//! fires by itself, whatever `for` says. If `aggregate` is over the cluster, this happens only if all nodes have had no
+//! sample. The time is counted from the newest sample of any of the condition's series there, but not from before the
+//! trigger was created or changed, before the node was last changed, or before the control plane continued after a pause.
+//! The next sample ends it. If the counter is not measured on a node, no data is missing there.
+
+mod alarms;
+mod cluster;
+mod members;
+mod places;
+mod report;
+mod silence;
+mod subjects;
+
+#[cfg(test)]
+mod test;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::hold;
+use super::threshold::{self, Measure};
+use rscaler_model::{
+    Aggregate, Alarm, Evidence, Matching, Name, Phase, SeriesId, SeriesKey, Subject, SubjectReport,
+    SubjectState, Timestamp, Trigger, Watched,
+};
+
+/// How long a subject without samples is remembered.
+pub const FORGET_AFTER: Duration = Duration::from_secs(24 * 3600);
+/// The most subjects for which one tick finds missing data, and the most that it deletes. The next tick continues.
+const SUBJECTS_AT_ONCE_MAX: usize = 1_000;
+/// How far a cluster's clock may be ahead of the replicated clock, if a sample is.
+pub const SKEW_MAX: Duration = Duration::from_secs(5);
+
+/// A time and a value, without the series that they belong to.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct Sample {
+    /// When it was measured.
+    pub at: Timestamp,
+    /// The measured value; always finite.
+    pub value: f64,
+}
+
+/// What a watch has to know of the rest of the control plane.
+pub trait Environment {
+    /// The replicated wall clock.
+    fn wall(&self) -> Timestamp;
+    /// Since when the control plane has run without a pause.
+    fn resumed(&self) -> Timestamp;
+    /// The open maintenance window, if any, of `cluster`, or of `trigger` or `node` if they are given.
+    fn silenced(&self, trigger: Option<&Name>, cluster: &Name, node: Option<&Name>) -> Option<Name>;
+    /// Like [`Environment::silenced`], but also a window that holds back only steps.
+    fn steps_silenced(&self, trigger: Option<&Name>, cluster: &Name, node: Option<&Name>) -> Option<Name> {
+        self.silenced(trigger, cluster, node)
+    }
+    /// When the next maintenance window begins or ends. If that is not known, any earlier time will do.
+    fn windows_change(&self) -> Timestamp {
+        Timestamp(i64::MIN)
+    }
+    /// Whether there can be samples of a counter on a node.
+    fn is_measured(&self, _counter: &Name, _node: &Name) -> bool {
+        true
+    }
+    /// Whether the control plane itself reads a counter on a node: then there should be samples.
+    fn is_read(&self, _counter: &Name, _node: &Name) -> bool {
+        false
+    }
+    /// The recent samples of a series with `from <= at <= to`, oldest first, as far as they are still in memory.
+    fn window(&self, series: SeriesId, from: Timestamp, to: Timestamp) -> Vec<Sample>;
+}
+
+/// Something that a watch has found.
+#[derive(Clone, PartialEq, Debug)]
+pub enum TriggerEvent {
+    /// The conditions have held for long enough, and nothing holds the alarm back.
+    Fired {
+        /// The alarm that is raised.
+        unit: Unit,
+        /// The node whose subject fired; `None` if the cluster did.
+        node: Option<Name>,
+        /// The time of the sample, or of the tick if missing data is the cause.
+        at: Timestamp,
+        /// The samples that made it fire, 1 to 16. If missing data is the cause, one without a value.
+        evidence: Vec<Evidence>,
+    },
+    /// The trigger would fire, but a maintenance window holds it back.
+    Silenced {
+        /// The alarm that is held back.
+        unit: Unit,
+        /// The node whose subject would fire.
+        node: Option<Name>,
+        /// The name of the maintenance window that is in effect.
+        window: Name,
+    },
+    /// The trigger had fired, and now all subjects of the alarm have recovered.
+    Recovered {
+        /// The alarm that has recovered.
+        unit: Unit,
+        /// When the last of them recovered.
+        at: Timestamp,
+    },
+    /// The trigger still fires, and no maintenance window holds back its steps any more.
+    StepsDue {
+        /// The alarm that is raised.
+        unit: Unit,
+        /// The node whose subject fires.
+        node: Option<Name>,
+        /// The samples by which it fires.
+        evidence: Vec<Evidence>,
+    },
+}
+
+/// The key of an [`Alarm`]: with `per: node` the node, otherwise `None`.
+pub type Unit = Option<Name>;
+
+/// What the subjects are: see "What is evaluated" above.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Mode {
+    Single,
+    Places,
+    Cluster,
+}
+
+/// A trigger, with the intervals of its counters.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Plan {
+    /// `None` if the trigger is only tried out.
+    name: Option<Name>,
+    trigger: Trigger,
+    /// The interval of each condition's counter.
+    intervals: Vec<Duration>,
+    mode: Mode,
+}
+
+impl Plan {
+    /// A plan for `trigger`; `interval` gives the interval of a counter.
+    pub fn new(trigger: &Trigger, interval: impl Fn(&Name) -> Duration) -> Plan {
+        let mode = match (trigger.aggregate, trigger.matching) {
+            (Aggregate::Each, Matching::All) if trigger.conditions.len() > 1 => Mode::Places,
+            (Aggregate::Each, _) => Mode::Single,
+            _ => Mode::Cluster,
+        };
+        let intervals = trigger.conditions.iter().map(|c| interval(&c.counter)).collect();
+        Plan { name: None, trigger: trigger.clone(), intervals, mode }
+    }
+
+    /// The same plan for the stored trigger of this name.
+    #[must_use]
+    pub fn named(self, name: &Name) -> Plan {
+        Plan { name: Some(name.clone()), ..self }
+    }
+
+    fn interval_max(&self) -> Duration {
+        self.intervals.iter().copied().max().unwrap_or_default()
+    }
+
+    /// The conditions that read a series, as bits.
+    fn conditions_on(&self, key: &SeriesKey) -> u16 {
+        let reads = |(position, condition): (usize, &rscaler_model::Condition)| {
+            let hit = condition.counter.as_str() == &*key.counter
+                && condition.instance.as_ref().is_none_or(|i| key.instance.as_deref() == Some(i));
+            if hit { 1 << position } else { 0 }
+        };
+        self.trigger.conditions.iter().enumerate().map(reads).fold(0, |mask, bit| mask | bit)
+    }
+}
+
+/// A series that is watched.
+struct Member {
+    key: Arc<SeriesKey>,
+    node: Name,
+    /// The conditions that read it, as bits.
+    conditions: u16,
+    latest: Option<Sample>,
+}
+
+/// A node of the cluster.
+#[derive(Default)]
+struct Place {
+    /// When it was last changed.
+    since: Timestamp,
+    /// Its watched series, in series order.
+    series: BTreeSet<SeriesId>,
+}
+
+/// The nodes that have new samples since the last second was evaluated.
+enum Touched {
+    All,
+    Some(BTreeSet<Name>),
+}
+
+/// The state machine that evaluates one trigger. It is built again from the trigger's rows when a peer starts, and when the
+/// trigger or one of its counters changes.
+pub struct Watch {
+    plan: Plan,
+    row: Watched,
+    members: BTreeMap<SeriesId, Member>,
+    nodes: BTreeMap<Name, Place>,
+    tracked: BTreeMap<Subject, SubjectState>,
+    /// Subjects that have fired and not recovered, by the alarm they belong to.
+    active: BTreeMap<Unit, BTreeSet<Subject>>,
+    alarms: BTreeMap<Unit, Alarm>,
+    /// All alarms that are held back, and perhaps some that no longer are.
+    held: BTreeSet<Unit>,
+    touched: Touched,
+    /// The time of the newest sample of any member.
+    newest: Timestamp,
+    /// Whether `newest` is right. It is not if the member with that sample was removed.
+    newest_is_known: bool,
+    /// No data can be found missing before this moment. It may be too early, but never too late; so may `forget_due`.
+    silence_due: Timestamp,
+    /// No subject is deleted before this moment because it has no samples.
+    forget_due: Timestamp,
+    /// No alarm that is held back can be raised before this moment, unless a subject or alarm changes.
+    held_due: Timestamp,
+    changed: Changed,
+}
+
+#[derive(Default)]
+struct Changed {
+    row: bool,
+    subjects: BTreeSet<Subject>,
+    alarms: BTreeSet<Unit>,
+}
+
+/// The rows of a watch that have changed. `None` for a subject or alarm means that its row is deleted.
+#[derive(Default)]
+pub struct Changes {
+    /// The trigger's own row, if it has changed.
+    pub row: Option<Watched>,
+    /// The rows of subjects.
+    pub subjects: Vec<(Subject, Option<SubjectState>)>,
+    /// The rows of alarms.
+    pub alarms: Vec<(Unit, Option<Alarm>)>,
+}
+
+impl Watch {
+    /// A watch of `nodes`, each with when it was last changed. Series, subjects and alarms have to be added to it.
+    pub fn new(plan: Plan, row: Watched, nodes: impl IntoIterator<Item = (Name, Timestamp)>) -> Watch {
+        let nodes =
+            nodes.into_iter().map(|(n, since)| (n, Place { since, series: BTreeSet::new() })).collect();
+        Watch {
+            plan,
+            row,
+            members: BTreeMap::new(),
+            nodes,
+            tracked: BTreeMap::new(),
+            active: BTreeMap::new(),
+            alarms: BTreeMap::new(),
+            held: BTreeSet::new(),
+            touched: Touched::All,
+            newest: Timestamp(i64::MIN),
+            newest_is_known: true,
+            silence_due: Timestamp(i64::MIN),
+            forget_due: Timestamp(i64::MIN),
+            held_due: Timestamp(i64::MIN),
+            changed: Changed::default(),
+        }
+    }
+
+    /// Adds a series with its newest sample. Returns false if the trigger does not read it.
+    pub fn add_series(&mut self, id: SeriesId, key: &Arc<SeriesKey>, latest: Option<Sample>) -> bool {
+        if key.is_set_aside() {
+            return false;
+        }
+        let conditions = self.plan.conditions_on(key);
+        let Some((node, place)) = self
+            .nodes
+            .get_key_value(&*key.node)
+            .map(|(name, _)| name.clone())
+            .and_then(|name| self.nodes.get_mut(&name).map(|place| (name, place)))
+        else {
+            return false;
+        };
+        if conditions == 0 {
+            return false;
+        }
+        place.series.insert(id);
+        if let Some(sample) = latest {
+            self.newest = self.newest.max(sample.at);
+        }
+        self.members.insert(id, Member { key: Arc::clone(key), node, conditions, latest });
+        true
+    }
+
+    /// Lets the watch begin to evaluate. Until now it was being built, and got its nodes and series in parts.
+    pub fn begin(&mut self, row: Watched) {
+        self.row = row;
+        (self.silence_due, self.forget_due) = (Timestamp(i64::MIN), Timestamp(i64::MIN));
+        self.held_due = Timestamp(i64::MIN);
+    }
+
+    /// The series that it reads, in ascending order.
+    pub fn series(&self) -> impl Iterator<Item = SeriesId> {
+        self.members.keys().copied()
+    }
+
+    /// Adds a stored subject, or deletes it if its series or node is gone. Must be called after all series were added.
+    pub fn restore(&mut self, subject: Subject, tracked: SubjectState) {
+        if !self.belongs(&subject) {
+            self.changed.subjects.insert(subject);
+            return;
+        }
+        if tracked.phase.is_active() {
+            self.active.entry(self.unit_of(&subject)).or_default().insert(subject.clone());
+        }
+        self.tracked.insert(subject, tracked);
+    }
+
+    /// Adds a stored alarm, or deletes it if its node is gone. Must be called after all subjects were restored.
+    pub fn restore_alarm(&mut self, unit: Unit, alarm: Alarm) {
+        let fits = match (&unit, self.is_per_node()) {
+            (None, false) => true,
+            (Some(node), true) => self.nodes.contains_key(node),
+            _ => false,
+        };
+        if fits {
+            if alarm.held.is_some() {
+                self.held.insert(unit.clone());
+            }
+            self.alarms.insert(unit, alarm);
+        } else {
+            self.changed.alarms.insert(unit);
+        }
+    }
+
+    fn belongs(&self, subject: &Subject) -> bool {
+        let reads = |condition: u8| usize::from(condition) < self.plan.trigger.conditions.len();
+        match (subject, self.plan.mode) {
+            (Subject::Series { condition, series }, Mode::Single) => {
+                self.members.get(series).is_some_and(|m| m.conditions & (1 << condition) != 0)
+            }
+            (Subject::Place { node, .. }, Mode::Places) => self.nodes.contains_key(node),
+            (Subject::Cluster { condition }, Mode::Cluster) => condition.is_none_or(reads),
+            (Subject::Silence { condition, node }, mode) => {
+                reads(*condition)
+                    && match node {
+                        Some(node) => mode != Mode::Cluster && self.nodes.contains_key(node),
+                        None => mode == Mode::Cluster,
+                    }
+            }
+            _ => false,
+        }
+    }
+
+    /// Evaluates a sample that the series store has accepted.
+    pub fn sample(
+        &mut self,
+        id: SeriesId,
+        sample: Sample,
+        env: &impl Environment,
+        out: &mut Vec<TriggerEvent>,
+    ) {
+        let Some(member) = self.members.get(&id) else { return };
+        let last = member.latest.map(|sample| sample.at);
+        if last.is_some_and(|last| sample.at <= last) {
+            return;
+        }
+        let counts = !self.row.waits && sample.at >= self.row.from;
+        if counts && self.plan.mode != Mode::Single {
+            self.open_second(sample.at, env, out);
+        }
+        self.newest = self.newest.max(sample.at);
+        let Some(member) = self.members.get_mut(&id) else { return };
+        member.latest = Some(sample);
+        let (conditions, node) = (member.conditions, member.node.clone());
+        if !counts {
+            return;
+        }
+        self.end_silence(conditions, &node, sample.at, env, out);
+        match self.plan.mode {
+            Mode::Single => {
+                for position in bits(conditions) {
+                    let verdict = threshold::judge(
+                        &self.plan.trigger.conditions[position],
+                        Some(Measure::Value(sample.value)),
+                    );
+                    let gap = hold::gap(last, sample.at, self.plan.intervals[position]);
+                    let subject = Subject::Series { condition: short(position), series: id };
+                    self.step(subject, verdict, sample.at, gap, env, out);
+                }
+            }
+            Mode::Places | Mode::Cluster => {
+                if let Touched::Some(nodes) = &mut self.touched {
+                    nodes.insert(node);
+                }
+            }
+        }
+    }
+
+    /// Does what has become due with time alone.
+    pub fn tick(&mut self, env: &impl Environment, out: &mut Vec<TriggerEvent>) {
+        let wall = env.wall();
+        if self.plan.mode == Mode::Cluster {
+            self.count_silent_cluster(env);
+        }
+        if self.row.open && wall >= self.second_ends() && wall >= self.row.not_before {
+            self.close_second(env, out);
+        }
+        self.begin_silences(env, out);
+        if wall >= self.held_due || self.has_changes() {
+            self.raise_held(env, out);
+        }
+        self.forget_stale(env, out);
+    }
+
+    /// The earliest moment at which a tick may do something.
+    pub fn next_tick(&self) -> Timestamp {
+        if self.row.waits {
+            return Timestamp(i64::MAX);
+        }
+        let mut next = self.forget_due.min(self.silence_due).min(self.held_due);
+        if self.row.open {
+            next = next.min(self.second_ends().max(self.row.not_before));
+        }
+        if let Some(due) = self.count_due() {
+            next = next.min(due);
+        }
+        next
+    }
+
+    fn second_ends(&self) -> Timestamp {
+        Timestamp(second(self.row.clock).saturating_add(1).saturating_mul(1000))
+    }
+
+    /// Moves the clock on to the time of a sample. If this begins a new second, evaluates the one before.
+    fn open_second(&mut self, at: Timestamp, env: &impl Environment, out: &mut Vec<TriggerEvent>) {
+        let clock = at.min(env.wall() + SKEW_MAX);
+        let later = second(clock) > second(self.row.clock);
+        if self.row.open && later && clock >= self.row.not_before {
+            self.close_second(env, out);
+        }
+        let silent = Duration::from_millis(clock.0.saturating_sub(self.newest().0).max(0).cast_unsigned());
+        if self.plan.mode == Mode::Cluster
+            && silent > self.plan.interval_max() * hold::FRESH_INTERVALS
+            && clock >= self.row.not_before
+        {
+            self.row.not_before = clock + self.plan.interval_max();
+            self.changed.row = true;
+        }
+        if !self.row.open || clock > self.row.clock {
+            self.row.open = true;
+            self.row.clock = self.row.clock.max(clock);
+            self.changed.row = true;
+        }
+    }
+
+    /// Evaluates the subjects that have new samples.
+    fn close_second(&mut self, env: &impl Environment, out: &mut Vec<TriggerEvent>) {
+        // After a restart, all places are evaluated again. Alarms that nothing holds back any more must be raised before that, so
+        // that the result is the same as without a restart.
+        if env.wall() >= self.held_due {
+            self.raise_held(env, out);
+        }
+        self.row.open = false;
+        self.changed.row = true;
+        let touched = std::mem::replace(&mut self.touched, Touched::Some(BTreeSet::new()));
+        match self.plan.mode {
+            Mode::Single => {}
+            Mode::Places => {
+                let nodes = match touched {
+                    Touched::All => self.nodes.keys().cloned().collect(),
+                    Touched::Some(nodes) => nodes,
+                };
+                for node in nodes {
+                    self.judge_places(&node, env, out);
+                }
+            }
+            Mode::Cluster => self.judge_cluster(env, out),
+        }
+    }
+
+    fn is_per_node(&self) -> bool {
+        self.plan.trigger.per == rscaler_model::Per::Node && self.plan.mode != Mode::Cluster
+    }
+
+    fn unit_of(&self, subject: &Subject) -> Unit {
+        if self.is_per_node() { self.node_of(subject).cloned() } else { None }
+    }
+
+    fn node_of<'a>(&'a self, subject: &'a Subject) -> Option<&'a Name> {
+        match subject {
+            Subject::Series { series, .. } => self.members.get(series).map(|member| &member.node),
+            Subject::Place { node, .. } => Some(node),
+            Subject::Silence { node, .. } => node.as_ref(),
+            Subject::Cluster { .. } => None,
+        }
+    }
+
+    /// The rows that changed since the last call.
+    pub fn drain_changes(&mut self) -> Changes {
+        let Changed { row, subjects, alarms } = std::mem::take(&mut self.changed);
+        if !subjects.is_empty() || !alarms.is_empty() {
+            self.held_due = Timestamp(i64::MIN);
+        }
+        Changes {
+            row: row.then_some(self.row),
+            subjects: subjects.into_iter().map(|s| (s.clone(), self.tracked.get(&s).copied())).collect(),
+            alarms: alarms.into_iter().map(|unit| (unit.clone(), self.alarms.get(&unit).cloned())).collect(),
+        }
+    }
+
+    /// Whether [`Watch::drain_changes`] has something to return.
+    pub fn has_changes(&self) -> bool {
+        self.changed.row || !self.changed.subjects.is_empty() || !self.changed.alarms.is_empty()
+    }
+}
+
+fn second(at: Timestamp) -> i64 {
+    at.0.div_euclid(1000)
+}
+
+/// Positions of the bits that are set.
+fn bits(mask: u16) -> impl Iterator<Item = usize> {
+    (0..16).filter(move |position| mask & (1 << position) != 0)
+}
+
+fn short(position: usize) -> u8 {
+    u8::try_from(position).unwrap_or(u8::MAX)
+}
+
+/// The most samples in evidence.
+const EVIDENCE_MAX: usize = SubjectReport::SAMPLES_MAX;
+
+fn evidence(key: &SeriesKey, sample: Sample) -> Evidence {
+    Evidence { series: key.clone(), at: sample.at, value: Some(sample.value) }
+}

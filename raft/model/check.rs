@@ -1,0 +1,95 @@
+//! The result of a counter's last reading on a node.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::Timestamp;
+use rscaler_series::QuotaExceeded;
+
+/// How the last reading of a counter on a node went. It tells users why a series has no data.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct CheckStatus {
+    /// When the last reading was due.
+    pub last: Timestamp,
+    /// Why it failed, or what was wrong with a part of the output. `None` if all went well.
+    pub failure: Option<(FailureKind, String)>,
+    /// How many readings have failed since the last one that succeeded.
+    pub failures_in_row: u32,
+    /// Failures since collection of the counter on this node began.
+    pub failures_total: u64,
+    /// The script's output, as last reported.
+    pub output: Option<CheckOutput>,
+    /// The quota that last kept some of its series from being created, and when.
+    pub full: Option<(QuotaExceeded, Timestamp)>,
+}
+
+impl CheckStatus {
+    /// For how long a quota is reported as full after a series was refused.
+    const FULL_FOR: Duration = Duration::from_secs(600);
+
+    /// The status of a counter without reports.
+    pub fn new(last: Timestamp) -> CheckStatus {
+        CheckStatus { last, failure: None, failures_in_row: 0, failures_total: 0, output: None, full: None }
+    }
+
+    /// The quota that keeps some of its series from being created at `now`, if one does.
+    pub fn full_at(&self, now: Timestamp) -> Option<QuotaExceeded> {
+        self.full.filter(|(_, at)| now.since(*at) < Self::FULL_FOR).map(|(full, _)| full)
+    }
+}
+
+/// Why a reading yielded no samples, or fewer than it could.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum FailureKind {
+    /// The node could not be reached or logged in to.
+    Unreachable,
+    /// The host key differs from the recorded one, or is not trusted.
+    HostKey,
+    /// The node refused the SSH credentials.
+    Authentication,
+    /// It took longer than the counter's timeout.
+    TimedOut,
+    /// The script failed: exit code or signal.
+    Exit,
+    /// The output was not what `parse` expects.
+    Parse,
+    /// The output was too long.
+    TooMuchOutput,
+    /// A secret or file that the counter refers to is missing.
+    Configuration,
+    /// Not a failure: a part of the output was not what `parse` expects, but the rest yielded samples.
+    Partly,
+    /// A JVM of the node could not be reached.
+    JvmUnreachable,
+    /// A JVM refused the credentials.
+    JvmAuthentication,
+    /// No peer that could connect to the JVM has a Java runtime.
+    NoJava,
+    /// The JVM has no such MBean, attribute or key.
+    Missing,
+    /// The attribute could not be read: its MBean threw an exception.
+    Threw,
+}
+
+/// The output of a script: the first [`CheckOutput::BYTES_MAX`] of each stream.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct CheckOutput {
+    /// When the reading was due.
+    pub at: Timestamp,
+    /// The first [`CheckOutput::BYTES_MAX`] of standard output; may not be UTF-8.
+    #[serde(with = "rscaler_codec::bytes")]
+    pub stdout: Vec<u8>,
+    /// The first [`CheckOutput::BYTES_MAX`] of standard error; may not be UTF-8.
+    #[serde(with = "rscaler_codec::bytes")]
+    pub stderr: Vec<u8>,
+    /// Exit code; `None` after a signal or a timeout.
+    pub exit_code: Option<i32>,
+    /// How long the script ran, in ms.
+    pub duration_ms: u32,
+}
+
+impl CheckOutput {
+    /// The most bytes that are kept of each stream.
+    pub const BYTES_MAX: usize = 4096;
+}

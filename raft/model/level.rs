@@ -1,0 +1,38 @@
+//! Feature levels: numbers that say which commands a version of rscaler can apply.
+//!
+//! A control plane is upgraded one peer after the other, and a peer that can't read an entry of the log has to stop. So a
+//! new kind of entry gets the next level, and is refused until every peer supports that level
+//! (`rscaler_state::State::check_level`).
+
+/// The highest level that this version supports. Increase it by one in each release that puts something new into the log.
+pub const FEATURE_LEVEL: u16 = DELIVERIES;
+/// The level that every version supports.
+pub const FIRST: u16 = 1;
+/// Samples may be compressed, and proposals may wait at the leader for its next write.
+pub const COMPACT: u16 = 2;
+/// The host name of a node may end with a dot. Older peers can read such an entry, but refuse it.
+pub const FINAL_DOT: u16 = 3;
+/// An SSH profile may have a certificate, host authorities and old algorithms.
+pub(crate) const SSH_OPTIONS: u16 = 3;
+/// The samples of a node stay when it is removed. Samples can be deleted, and their disk space can be limited.
+pub const PAST: u16 = 4;
+/// A peer answers what has disturbed it. This is not in the log, but tells whom to ask.
+pub const STEADINESS: u16 = 4;
+/// A session outlasts a stall of its peer, and a command whose peer is lost is resumed by another one.
+pub const STALLS: u16 = 4;
+/// A person can test the script of an action, in a run that has no nodes.
+pub const SCRIPT_TESTS: u16 = 4;
+/// Projects, and actions that work in them.
+pub const PROJECTS: u16 = 4;
+/// An EC2 profile may have a role, a share of on-demand machines, and further settings for addresses, disks and health.
+pub(crate) const EC2_OPTIONS: u16 = 5;
+/// A maintenance window may hold back only messages, or only steps.
+pub const WINDOW_PARTS: u16 = 5;
+/// The zone, the market and the load balancers of a machine are stored, and what it waits for.
+pub const MACHINE_FACTS: u16 = 5;
+/// A receiver can refuse a message for good or postpone it, its trouble is recorded, and Alertmanagers get their alerts again.
+pub const DELIVERIES: u16 = 5;
+/// A task can wait for the result of the first task of its step.
+pub const FOLLOWERS: u16 = 5;
+/// Projects leave some room for other objects, and the pieces of a refused upload go sooner.
+pub const PROJECT_ROOM: u16 = 5;

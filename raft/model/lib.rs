@@ -1,0 +1,82 @@
+//! The data model of the replicated state.
+//!
+//! Of our crates it uses `codec` and `series`.
+//!
+//! Users write configuration objects ([`Spec`]); `rscaler_state::State` creates runs, tasks, sessions, assignments and
+//! events. Nothing here does I/O or reads a clock. Nearly all types are stored and sent, so their variants and fields are
+//! the format: `raft/DESIGN.md` says how to change it.
+
+mod audit;
+mod check;
+mod event;
+mod former_node;
+mod host_keys;
+mod ids;
+pub mod level;
+mod name;
+mod notification;
+mod object;
+mod peer;
+mod project_version;
+mod references;
+mod rights;
+mod runs;
+mod scaling;
+mod sealed;
+pub mod secrets;
+mod selector;
+mod service_url;
+mod settings;
+#[cfg(any(test, feature = "testing"))]
+#[doc(hidden)]
+pub mod testing;
+mod time;
+mod trigger_state;
+mod validation_errors;
+mod value;
+pub mod wall_clock;
+
+pub use audit::{ChainHash, ChainedFields, Link, Revision, StartedStep};
+pub use check::{CheckOutput, CheckStatus, FailureKind};
+pub use event::{Actor, Event, EventKind, EventSource, Evidence, Origin};
+pub use former_node::FormerNode;
+pub use host_keys::{HostPath, RecordedKeys};
+pub use ids::{EventId, LogPosition, PeerId, RequestId, RunId, TaskId};
+pub use name::{InvalidName, Name};
+pub use notification::{Acknowledgement, Detail, Escalation, Named, Notification, Notify, Occasion, Status};
+pub use object::*;
+pub use peer::{
+    Assignment, Capabilities, Fingerprint, JoinToken, KeyInUse, Neighbour, Peer, PeerRole, Session,
+};
+pub use project_version::{Commit, Digest, Piece, ProjectHistory, ProjectVersion, UsedVersion};
+pub use references::References;
+pub use rights::{Grant, Place, Right, Rights, Role};
+pub use rscaler_series::{SeriesId, SeriesKey};
+pub use runs::needs::{Need, Needs};
+pub use runs::parameter::{Argument, Arguments, Parameter};
+pub use runs::run::{
+    Cause, PlanId, Run, RunOwner, RunState, RunStep, Scope, StepApproval, StepState, StepTasks,
+};
+pub use runs::step::{Approval, OnFailure, STEPS_MAX, Step, StepOptions, Target, When};
+pub use runs::summary::{Summary, misleads};
+pub use runs::task::{
+    Attempt, Executor, OutputChunk, OutputTotals, Question, Stream, Task, TaskFile, TaskState,
+};
+pub use scaling::demand::Demand;
+pub use scaling::machine::{Machine, MachineReport, MachineSource, MachineStage, ReplaceReason};
+pub use scaling::machine_facts::{
+    Balancer, FailedSubnet, MachineChoice, MachineFacts, MachineWait, OrderMiss, Registration,
+};
+pub use scaling::{Renewal, RuleInput, Scaling, ScalingDecision, ScalingFailure, Want};
+pub use sealed::Sealed;
+pub use selector::{LabelCondition, LabelSelector, NodeSelector};
+pub use service_url::ServiceUrl;
+pub use settings::Settings;
+pub use time::DAY;
+pub use time::{Clock, Elapsed, PeerClock, PeerClocks, Timestamp};
+pub use trigger_state::{
+    Alarm, AlarmReport, Data, Held, Phase, Standing, Subject, SubjectReport, SubjectState, TriggerReport,
+    Watched,
+};
+pub use validation_errors::ValidationErrors;
+pub use value::{Credential, Value};

@@ -1,0 +1,231 @@
+//! Notifications: messages that tell people what fires, recovers or has failed.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Actor, DAY, Kind, Name, References, RunId, SeriesKey, Timestamp, ValidationErrors};
+
+/// The most entries of a list of receivers, or of other triggers.
+const NAMES_MAX: usize = 16;
+
+/// Whom a trigger tells, and when.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Notify {
+    /// The actions that send its messages. `None` for those of the settings.
+    pub to: Option<Vec<Name>>,
+    /// How long news are gathered for one message.
+    pub group_wait: Duration,
+    /// After this time, a message is sent again if nobody has acknowledged it.
+    pub repeat: Option<Duration>,
+    /// Who else is told if nobody acknowledges.
+    pub escalate: Option<Escalation>,
+    /// It sends nothing about a node for which one of these triggers fires.
+    pub depends_on: Vec<Name>,
+    /// With this many changes in an hour, an alarm counts as flapping. 0 for never.
+    pub flapping: u8,
+}
+
+/// Further receivers.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Escalation {
+    /// The time since the first message.
+    pub after: Duration,
+    /// The actions that then send all messages, too.
+    pub to: Vec<Name>,
+}
+
+impl Notify {
+    /// The lists of actions that it names, each with its field.
+    pub fn receivers(&self) -> [(&'static str, &[Name]); 2] {
+        let further = self.escalate.as_ref().map_or(&[][..], |escalation| &escalation.to);
+        [("/notify", self.to.as_deref().unwrap_or_default()), ("/escalate/to", further)]
+    }
+
+    pub(super) fn refer(&self, references: &mut References) {
+        for (pointer, actions) in self.receivers() {
+            references.add_all(pointer, Kind::Action, actions);
+        }
+        references.add_all("/depends_on", Kind::Trigger, &self.depends_on);
+    }
+
+    pub(super) fn check(&self, errors: &mut ValidationErrors) {
+        let minute = Duration::from_secs(60);
+        errors.duration("/group_wait", self.group_wait, Duration::ZERO, minute * 60);
+        if let Some(repeat) = self.repeat {
+            errors.duration("/repeat", repeat, minute, DAY * 30);
+        }
+        if let Some(Escalation { after, to }) = &self.escalate {
+            errors.duration("/escalate/after", *after, minute, DAY * 30);
+            errors.need(!to.is_empty(), "/escalate/to", "name at least one action");
+        }
+        errors.need(self.depends_on.len() <= NAMES_MAX, "/depends_on", "at most 16 triggers");
+        errors.need(
+            self.flapping == 0 || (3..=30).contains(&self.flapping),
+            "/flapping",
+            "3 to 30, or 0 for never",
+        );
+    }
+}
+
+/// What a message says. Each receiver gets it by a run of its own.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Notification {
+    /// The trigger or schedule that it is about, or the cluster whose scaling has failed.
+    pub source: (Kind, Name),
+    /// The cluster that it is about.
+    pub cluster: Option<Name>,
+    /// How things stand now.
+    pub status: Status,
+    /// Why it is sent.
+    pub occasion: Occasion,
+    /// The same for all messages from the first firing to the recovery.
+    pub incident: Timestamp,
+    /// All that fires, including what earlier messages have named.
+    pub firing: Named,
+    /// What has recovered since the last message.
+    pub recovered: Named,
+    /// What has begun to flap since then.
+    pub flapping: Named,
+    /// The first few of the firings or failures.
+    pub details: Vec<Detail>,
+    /// How many runs have failed.
+    pub failures: u32,
+}
+
+/// What a [`Notification`] is about.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Status {
+    /// The trigger fires.
+    Firing,
+    /// It fires nowhere any more.
+    Recovered,
+    /// Runs that nobody started have failed.
+    Failed,
+}
+
+/// Why a [`Notification`] is sent.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Occasion {
+    /// Something has changed.
+    Change,
+    /// It has fired, and was over before the first message.
+    Brief,
+    /// It still lasts.
+    Repeat,
+    /// Nobody has acknowledged it in time.
+    Escalation,
+    /// It has not recovered, but the trigger has stopped watching it.
+    Unwatched,
+    /// A step of the trigger sends it. No recovery follows.
+    Step,
+}
+
+/// Some alarms of a trigger.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Named {
+    /// How many there are.
+    pub count: u32,
+    /// The first of their nodes. An alarm about the whole cluster has none.
+    pub nodes: Vec<Name>,
+}
+
+/// One firing, or one failed run.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Detail {
+    /// The node that it is about.
+    pub node: Option<Name>,
+    /// What was measured, or what has failed.
+    pub text: String,
+    /// When that was.
+    pub at: Timestamp,
+    /// The series that made the trigger fire.
+    pub series: Option<SeriesKey>,
+    /// The run that the firing started, or that has failed.
+    pub run: Option<RunId>,
+}
+
+/// Somebody takes care of what a trigger has reported.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Acknowledgement {
+    /// Who that is.
+    pub by: Actor,
+    /// When they said so.
+    pub at: Timestamp,
+    /// What they want others to know.
+    pub note: String,
+}
+
+impl Named {
+    const NODES_MAX: usize = 200;
+
+    /// Counts one more, and keeps the name of its node if there is room.
+    pub fn add(&mut self, node: Option<&Name>) {
+        self.count += 1;
+        self.nodes.extend(node.filter(|_| self.nodes.len() < Named::NODES_MAX).cloned());
+    }
+
+    /// ` on web01`, ` on 7 hosts`, or nothing for a whole cluster.
+    fn place(&self) -> String {
+        match (self.count, &self.nodes[..]) {
+            (_, []) => String::new(),
+            (1, [node]) => format!(" on {node}"),
+            (count, _) => format!(" on {count} hosts"),
+        }
+    }
+}
+
+impl Notification {
+    /// The most entries of `details`.
+    pub const DETAILS_MAX: usize = 10;
+    /// The most actions that one list names as receivers.
+    pub const RECEIVERS_MAX: usize = NAMES_MAX;
+
+    /// A message that says nothing yet.
+    pub fn new(
+        source: (Kind, Name),
+        cluster: Option<Name>,
+        status: Status,
+        incident: Timestamp,
+    ) -> Notification {
+        let (firing, recovered, flapping) = Default::default();
+        let occasion = Occasion::Change;
+        Notification {
+            source,
+            cluster,
+            status,
+            occasion,
+            incident,
+            firing,
+            recovered,
+            flapping,
+            details: Vec::new(),
+            failures: 0,
+        }
+    }
+
+    /// One line that says the most important.
+    pub fn title(&self) -> String {
+        let ((kind, name), place) = (&self.source, self.firing.place());
+        match (self.status, self.occasion) {
+            (Status::Failed, _) if self.failures == 1 => format!("A run of {kind} {name} has failed"),
+            (Status::Failed, _) => format!("{} runs of {kind} {name} have failed", self.failures),
+            (Status::Recovered, Occasion::Brief) => {
+                format!("{name} has fired briefly{}", self.recovered.place())
+            }
+            (Status::Recovered, Occasion::Unwatched) => {
+                format!("{name} no longer fires, because it or its hosts were changed or deleted")
+            }
+            (Status::Recovered, _) => format!("{name} has recovered{}", self.recovered.place()),
+            (Status::Firing, Occasion::Repeat) => format!("{name} still fires{place}"),
+            (Status::Firing, Occasion::Escalation) => {
+                format!("{name} fires{place}, and nobody has acknowledged it")
+            }
+            (Status::Firing, _) if self.flapping.count == self.firing.count => format!("{name} flaps{place}"),
+            (Status::Firing, _) if self.recovered.count > 0 => {
+                format!("{name} has recovered{}, and fires{place}", self.recovered.place())
+            }
+            (Status::Firing, _) => format!("{name} fires{place}"),
+        }
+    }
+}

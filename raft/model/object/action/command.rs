@@ -1,0 +1,88 @@
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::{ActionContent, is_variable};
+use crate::{References, Summary, ValidationErrors, Value};
+
+const VALUES_MAX: usize = 256;
+const VALUE_BYTES_MAX: usize = 64 << 10;
+
+/// Runs a script on a node. Arguments and environment variables are passed as data, never inserted into a shell command.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct CommandAction {
+    /// The script. Runs in the node's `sh` unless its first line names another interpreter.
+    pub script: Value,
+    /// The script's arguments: `$1`, `$2`, ...
+    pub args: Vec<Value>,
+    /// Environment variables for the script.
+    pub env: BTreeMap<String, Value>,
+    /// The script's standard input; `None` for an empty one.
+    pub stdin: Option<Value>,
+    /// Whether it runs as root, through sudo. If sudo asks for a password, it gets the SSH profile's `sudo_password`.
+    pub sudo: bool,
+}
+
+impl ActionContent for CommandAction {
+    fn type_name(&self) -> &'static str {
+        "command"
+    }
+
+    fn is_resumable(&self) -> bool {
+        true
+    }
+
+    fn level(&self) -> u16 {
+        crate::level::FIRST
+    }
+
+    fn summarize(&self, summary: &mut Summary) {
+        if self.sudo {
+            summary.push("sudo ");
+        }
+        match &self.script {
+            // This script runs a program with arguments, so the arguments are the whole command.
+            Value::Inline(script) if script.trim() == r#"exec "$@""# && !self.args.is_empty() => {
+                return summary.push_words(&self.args, " ");
+            }
+            Value::Inline(script) => summary.push_script(script),
+            elsewhere => summary.push_words(std::slice::from_ref(elsewhere), ""),
+        }
+        if !self.args.is_empty() {
+            summary.push(" (args: ");
+            summary.push_words(&self.args, " ");
+            summary.push(")");
+        }
+    }
+
+    fn refer(&self, references: &mut References) {
+        references.value("/script", &self.script);
+        for (position, value) in self.args.iter().enumerate() {
+            references.value(format!("/args/{position}"), value);
+        }
+        for (name, value) in &self.env {
+            references.value(format!("/env/{name}"), value);
+        }
+        if let Some(stdin) = &self.stdin {
+            references.value("/stdin", stdin);
+        }
+    }
+
+    fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
+        errors.script("/script", &self.script);
+        errors.need(self.args.len() <= VALUES_MAX, "/args", "at most 256 arguments");
+        errors.need(self.env.len() <= VALUES_MAX, "/env", "at most 256 variables");
+        for name in self.env.keys().filter(|name| !is_variable(name)) {
+            let name = name.escape_debug();
+            errors.fail("/env", format!("`{name}` can't be a variable's name: use letters, digits and `_`"));
+        }
+        for value in self.args.iter().chain(self.env.values()) {
+            if let Value::Inline(text) = value {
+                let fits = text.len() <= VALUE_BYTES_MAX;
+                errors.need(fits, "/args", "a value takes at most 64 KiB; use `stdin` or a file");
+                errors.need(!text.contains('\0'), "/args", "a value holds no NUL byte");
+            }
+        }
+    }
+}

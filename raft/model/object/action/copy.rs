@@ -1,0 +1,69 @@
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::ActionContent;
+use crate::{Kind, Name, References, Summary, ValidationErrors};
+
+const PATH_BYTES_MAX: usize = 4096;
+const OWNER_BYTES_MAX: usize = 128;
+
+/// Copies a file to nodes. A node that has the same file with the same owner and mode is not changed.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct CopyAction {
+    /// The file object with the content.
+    pub file: Name,
+    /// The path on the node, including the file name.
+    pub to: String,
+    /// The file mode, as for `chmod`: three or four octal digits.
+    pub mode: String,
+    /// The owner, as for `chown`. `None` for the user who writes the file.
+    pub owner: Option<String>,
+    /// Whether the file is written as root, through sudo.
+    pub sudo: bool,
+}
+
+impl ActionContent for CopyAction {
+    fn type_name(&self) -> &'static str {
+        "copy"
+    }
+
+    fn is_harmless_twice(&self) -> bool {
+        true
+    }
+
+    fn is_resumable(&self) -> bool {
+        true
+    }
+
+    fn level(&self) -> u16 {
+        crate::level::FIRST
+    }
+
+    fn summarize(&self, summary: &mut Summary) {
+        summary.push(&format!("copy of {} to {}", self.file, self.to));
+    }
+
+    fn refer(&self, references: &mut References) {
+        references.add("/file", Kind::File, &self.file);
+    }
+
+    fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
+        let is_path = self.to.starts_with('/')
+            && !self.to.ends_with('/')
+            && !self.to.contains(['\0', '\n'])
+            && self.to.len() <= PATH_BYTES_MAX;
+        errors.need(is_path, "/to", "a whole path with the file's name, such as `/etc/app.conf`");
+        let is_mode =
+            matches!(self.mode.len(), 3 | 4) && self.mode.bytes().all(|b| (b'0'..=b'7').contains(&b));
+        errors.need(is_mode, "/mode", "octal digits in quotes, such as `\"0644\"`");
+        let is_owner = |owner: &String| {
+            let is_known = |c: char| c.is_ascii_alphanumeric() || "._-$:".contains(c);
+            !owner.is_empty()
+                && owner.len() <= OWNER_BYTES_MAX
+                && !owner.starts_with('-')
+                && owner.chars().all(is_known)
+        };
+        errors.need(self.owner.iter().all(is_owner), "/owner", "a user, and a group if wanted: `app:app`");
+    }
+}

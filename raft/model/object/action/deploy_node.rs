@@ -1,0 +1,98 @@
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::ActionContent;
+use crate::{Kind, MachineSource, Name, Need, References, Summary, ValidationErrors};
+
+/// The most steps that set up a node.
+pub(super) const INNER_STEPS_MAX: usize = 16;
+
+/// Makes a machine, adds it to the run's cluster as a node, sets it up, and puts it into service.
+///
+/// A run has several steps for it: one for each [`DeployPart`], and between them those in `steps`. So the steps that set up
+/// the node are like any others, and another peer continues with the present one.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct DeployNodeAction {
+    /// Where the machine comes from.
+    pub source: MachineSource,
+    /// The SSH profile of the node.
+    pub ssh_profile: Name,
+    /// The JVM profiles that the new node gets.
+    pub jvms: Vec<Name>,
+    /// The labels that the new node gets.
+    pub labels: BTreeMap<String, String>,
+    /// The actions that set it up, in order.
+    pub steps: Vec<Name>,
+    /// Which part of the work this step of a run does. Always the first in a stored action.
+    pub part: DeployPart,
+}
+
+/// A part of a [`DeployNodeAction`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum DeployPart {
+    /// Makes the machine and waits until a peer can log in.
+    Launch,
+    /// Registers the node with its load balancers and waits until they find it healthy.
+    EnterService,
+}
+
+impl ActionContent for DeployNodeAction {
+    fn type_name(&self) -> &'static str {
+        "deploy-node"
+    }
+
+    fn needs(&self) -> BTreeSet<Need> {
+        BTreeSet::from([Need::Label(self.source.label().to_string())])
+    }
+
+    fn makes_node(&self) -> bool {
+        self.part == DeployPart::Launch
+    }
+
+    fn is_harmless_twice(&self) -> bool {
+        // The next attempt continues with the machine that the last one has ordered.
+        true
+    }
+
+    fn timeout_default(&self) -> Duration {
+        // A new machine has to start, and load balancers look at it several times.
+        Duration::from_secs(900)
+    }
+
+    fn inner_steps(&self) -> &[Name] {
+        &self.steps
+    }
+
+    fn level(&self) -> u16 {
+        crate::level::FIRST
+    }
+
+    fn summarize(&self, summary: &mut Summary) {
+        match (self.part, &self.source) {
+            (DeployPart::Launch, MachineSource::Ec2(profile)) => {
+                summary.push(&format!("launch an instance ({profile})"));
+            }
+            (DeployPart::Launch, MachineSource::Demo) => summary.push("start a simulated host"),
+            (DeployPart::EnterService, _) => summary.push("put the node into service"),
+        }
+    }
+
+    fn refer(&self, references: &mut References) {
+        if let MachineSource::Ec2(profile) = &self.source {
+            references.add("/ec2_profile", Kind::Ec2Profile, profile);
+        }
+        references.add("/ssh_profile", Kind::SshProfile, &self.ssh_profile);
+        for (position, jvm) in self.jvms.iter().enumerate() {
+            references.add(format!("/jvms/{position}"), Kind::JvmProfile, jvm);
+        }
+        for (position, step) in self.steps.iter().enumerate() {
+            references.add(format!("/steps/{position}/action"), Kind::Action, step);
+        }
+    }
+
+    fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
+        errors.need(self.steps.len() <= INNER_STEPS_MAX, "/steps", "at most 16 steps");
+    }
+}

@@ -1,0 +1,89 @@
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::ActionContent;
+use crate::{References, Summary, ValidationErrors, Value};
+
+/// Sends a message by SMTP.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct EmailAction {
+    /// The name or address of the server.
+    pub host: String,
+    /// `None` for the usual one of `security`.
+    pub port: Option<u16>,
+    /// How the connection is encrypted.
+    pub security: SmtpSecurity,
+    /// The certificates to trust instead of the system's, in PEM.
+    pub ca: Option<Value>,
+    /// The user to log in as.
+    pub username: Option<String>,
+    /// Its password.
+    pub password: Option<Value>,
+    /// The sender.
+    pub from: String,
+    /// The receivers.
+    pub to: Vec<String>,
+    /// A template that replaces the usual subject.
+    pub subject: Option<String>,
+    /// A template that replaces the usual text.
+    pub body: Option<String>,
+}
+
+/// How the connection to a mail server is encrypted.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum SmtpSecurity {
+    /// After a greeting in plain text. Nothing is sent to a server that does not offer it.
+    Starttls,
+    /// From the first byte.
+    Tls,
+    /// Not at all.
+    None,
+}
+
+impl ActionContent for EmailAction {
+    fn type_name(&self) -> &'static str {
+        "email"
+    }
+
+    fn needs_node(&self) -> bool {
+        false
+    }
+
+    fn is_message(&self) -> bool {
+        true
+    }
+
+    fn level(&self) -> u16 {
+        crate::level::FIRST
+    }
+
+    fn summarize(&self, summary: &mut Summary) {
+        summary.push(&format!("mail to {}", self.to.join(", ")));
+    }
+
+    fn refer(&self, references: &mut References) {
+        for (pointer, value) in [("/password", &self.password), ("/ca", &self.ca)] {
+            value.iter().for_each(|value| references.value(pointer, value));
+        }
+    }
+
+    fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
+        errors.word("/host", &self.host);
+        errors.need((1..=50).contains(&self.to.len()), "/to", "give 1 to 50 addresses");
+        let is_address = |text: &String| {
+            text.len() <= 320 && text.matches('@').count() == 1 && !text.contains(char::is_control)
+        };
+        let detail = "an address such as ops@example.com or Ops <ops@example.com>";
+        errors.need(is_address(&self.from), "/from", detail);
+        errors.need(self.to.iter().all(is_address), "/to", detail);
+        errors.need(
+            self.username.is_some() == self.password.is_some(),
+            "/password",
+            "give `username` and `password`, or neither",
+        );
+        errors.secret("/password", self.password.as_ref());
+        let is_exposed = self.password.is_some() && self.security == SmtpSecurity::None;
+        errors.need(!is_exposed, "/security", "a password is only sent with `starttls` or `tls`");
+    }
+}

@@ -1,0 +1,130 @@
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::{ActionContent, AnsibleAction, FabricAction, PuppetAction};
+use crate::{Kind, Name, Need, References, Summary, ValidationErrors, Value};
+
+const PATH_BYTES_MAX: usize = 1024;
+const INVENTORIES_MAX: usize = 16;
+
+/// Runs a fabfile, a playbook or a manifest that is part of a project. All paths are relative to the project's root.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ProjectAction {
+    /// The project. A run uses one version of it in all steps.
+    pub project: Name,
+    /// The script: a file, or a directory if the tool accepts one.
+    pub path: String,
+    /// Where the tool starts. Empty for the root.
+    pub directory: String,
+    /// For Ansible: the inventories, as with `-i`.
+    pub inventory: Vec<String>,
+    /// The file with the Python packages that the script needs. Empty for none. `None` is the `requirements.txt` in `directory` or
+    /// else in the root, if there is one.
+    pub requirements: Option<String>,
+    /// The other settings. Their own script is an empty text.
+    pub tool: Tool,
+}
+
+/// The program that runs the script of a [`ProjectAction`].
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[allow(missing_docs, reason = "the names say it all")]
+pub enum Tool {
+    Fabric(FabricAction),
+    Ansible(AnsibleAction),
+    Puppet(PuppetAction),
+}
+
+impl Tool {
+    fn content(&self) -> &dyn ActionContent {
+        match self {
+            Tool::Fabric(fabric) => fabric,
+            Tool::Ansible(ansible) => ansible,
+            Tool::Puppet(puppet) => puppet,
+        }
+    }
+
+    /// The field that has the script if there is no project.
+    fn script(&self) -> (&'static str, &Value) {
+        match self {
+            Tool::Fabric(fabric) => ("/fabfile", &fabric.fabfile),
+            Tool::Ansible(ansible) => ("/playbook", &ansible.playbook),
+            Tool::Puppet(puppet) => ("/manifest", &puppet.manifest),
+        }
+    }
+}
+
+impl ActionContent for ProjectAction {
+    fn type_name(&self) -> &'static str {
+        self.tool.content().type_name()
+    }
+
+    fn is_joint(&self) -> bool {
+        self.tool.content().is_joint()
+    }
+
+    fn needs(&self) -> BTreeSet<Need> {
+        self.tool.content().needs()
+    }
+
+    fn is_harmless_twice(&self) -> bool {
+        self.tool.content().is_harmless_twice()
+    }
+
+    fn is_resumable(&self) -> bool {
+        self.tool.content().is_resumable()
+    }
+
+    fn timeout_default(&self) -> Duration {
+        // The project may have to be fetched, and its requirements to be installed.
+        Duration::from_secs(300)
+    }
+
+    fn level(&self) -> u16 {
+        crate::level::PROJECTS
+    }
+
+    fn summarize(&self, summary: &mut Summary) {
+        self.tool.content().summarize(summary);
+        if !matches!(self.tool, Tool::Fabric(_)) {
+            summary.push(&self.path);
+        }
+        summary.push(&format!(" in {}", self.project));
+    }
+
+    fn refer(&self, references: &mut References) {
+        references.add("/project", Kind::Project, &self.project);
+        self.tool.content().refer(references);
+    }
+
+    fn check(&self, timeout: Duration, errors: &mut ValidationErrors) {
+        let (field, script) = self.tool.script();
+        let mut of_tool = ValidationErrors::default();
+        self.tool.content().check(timeout, &mut of_tool);
+        errors.found.extend(of_tool.found.into_iter().filter(|(pointer, _)| pointer != field));
+        errors.need(
+            matches!(script, Value::Inline(text) if text.is_empty()),
+            field,
+            "with `project`, the script is named by `path`: remove this field",
+        );
+        let inside = "a path from the project's root, without `..`";
+        errors.need(!self.path.is_empty(), "/path", "name the script in the project, such as `site.yml`");
+        errors.need(is_inside(&self.path), "/path", inside);
+        errors.need(is_inside(&self.directory), "/directory", inside);
+        errors.need(
+            self.inventory.iter().all(|path| !path.is_empty() && is_inside(path)),
+            "/inventory",
+            inside,
+        );
+        errors.need(self.requirements.as_deref().is_none_or(is_inside), "/requirements", inside);
+        errors.need(self.inventory.len() <= INVENTORIES_MAX, "/inventory", "at most 16 paths");
+    }
+}
+
+fn is_inside(path: &str) -> bool {
+    path.len() <= PATH_BYTES_MAX
+        && !path.starts_with('/')
+        && !path.contains(char::is_control)
+        && !path.split('/').any(|part| part == "..")
+}

@@ -1,0 +1,356 @@
+//! Actions: named, reusable work for runs and triggers.
+//!
+//! Each kind of action has its own file here, which implements [`ActionContent`]. To add a kind, add such a file, a
+//! variant of [`ActionKind`] and a line in [`ActionKind::content`]. Its [`ActionContent::level`] must be the newest
+//! feature level, or peers that are not upgraded yet would have to stop.
+
+mod add_node;
+mod ansible;
+mod command;
+mod copy;
+mod deploy_node;
+mod email;
+mod fabric;
+mod in_project;
+mod jmx_invoke;
+mod pause;
+mod puppet;
+mod remove_node;
+mod spread;
+mod sync_project;
+mod terminal;
+mod webhook;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+pub use self::add_node::AddNodeAction;
+pub use self::ansible::AnsibleAction;
+pub use self::command::CommandAction;
+pub use self::copy::CopyAction;
+pub use self::deploy_node::{DeployNodeAction, DeployPart};
+pub use self::email::{EmailAction, SmtpSecurity};
+pub use self::fabric::FabricAction;
+pub use self::in_project::{ProjectAction, Tool};
+pub use self::jmx_invoke::JmxInvokeAction;
+pub use self::pause::PauseAction;
+pub use self::puppet::PuppetAction;
+pub use self::remove_node::{Choose, RemoveNodeAction, RemovePart};
+pub use self::spread::{Order, Spread};
+pub use self::sync_project::SyncProjectAction;
+pub use self::terminal::TerminalAction;
+pub use self::webhook::{Preset, WebhookAction};
+use super::{KindInfo, ObjectContent};
+use crate::level;
+use crate::{DAY, MIB, Name, Need, Parameter, References, Summary, TaskState, ValidationErrors};
+
+/// The largest encoded action. Larger scripts and input belong in a file, which the action can name.
+pub const ACTION_BYTES_MAX: usize = MIB;
+const VARIABLE_BYTES_MAX: usize = 128;
+/// Variables that decide what a script runs. What a host printed must not replace them.
+const SHELL_VARIABLES: [&str; 6] = ["PATH", "IFS", "ENV", "BASH_ENV", "HOME", "SHELL"];
+
+/// An action. It has a name if it is stored as an object, and none if it was given with a request.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct Action {
+    /// The type of the action, with the settings of that type.
+    pub kind: ActionKind,
+    /// How long one attempt may take: 1 s to 24 h.
+    pub timeout: Duration,
+    /// When a failed task is retried.
+    pub retry: Retry,
+    /// What happens to a task whose executor died.
+    pub on_executor_loss: OnExecutorLoss,
+    /// How many nodes run the action at the same time.
+    pub spread: Spread,
+    /// The environment variable in which commands of later steps get what it printed; see
+    /// `rscaler_state::State::results_for`.
+    pub result: Option<String>,
+    /// Labels that a peer must have to run it, in addition to those that the node asks for.
+    pub peer_labels: BTreeSet<String>,
+    /// The values that it asks for when it is run.
+    pub parameters: Vec<Parameter>,
+}
+
+impl Action {
+    /// Its own parameters, and those of its inner steps, which `find` looks up.
+    pub fn all_parameters<'a>(&'a self, find: impl Fn(&Name) -> Option<&'a Action>) -> Vec<&'a Parameter> {
+        let inner = self.kind.content().inner_steps().iter().filter_map(find);
+        [self].into_iter().chain(inner).flat_map(|action| &action.parameters).collect()
+    }
+
+    /// Whether one `fab` runs for all nodes of a step, as in a checkout. Several nodes then have a single task.
+    pub fn is_one_fab(&self) -> bool {
+        let spread = &self.spread;
+        self.kind.in_project().is_some_and(|action| matches!(action.tool, Tool::Fabric(_)))
+            && (spread.parallelism, spread.canary, spread.batch) == (0, 0, 0)
+            && spread.health.is_none()
+    }
+
+    /// What a peer needs to run it.
+    pub fn needs(&self) -> BTreeSet<Need> {
+        let labels = self.peer_labels.iter().cloned().map(Need::Label);
+        self.kind.content().needs().into_iter().chain(labels).collect()
+    }
+}
+
+impl ObjectContent for Action {
+    fn info() -> KindInfo {
+        KindInfo {
+            names: &["action", "actions"],
+            level: level::FIRST,
+            bytes_max: ACTION_BYTES_MAX,
+            refers: true,
+        }
+    }
+
+    fn refer(&self, references: &mut References) {
+        self.kind.content().refer(references);
+        if let Some(health) = &self.spread.health {
+            references.value("/health", health);
+        }
+    }
+
+    fn check(&self, errors: &mut ValidationErrors) {
+        errors.duration("/timeout", self.timeout, Duration::from_secs(1), DAY);
+        self.retry.check("/retry", errors);
+        self.spread.check(&self.kind, errors);
+        Parameter::check_all(&self.parameters, |name| is_variable(name) && !is_reserved(name), errors);
+        errors.peer_labels(&self.peer_labels);
+        if let Some(variable) = &self.result {
+            errors.need(
+                !is_reserved(variable),
+                "/result",
+                "the shell needs this variable itself: choose another name",
+            );
+            errors.need(
+                is_variable(variable),
+                "/result",
+                "a variable's name has letters, digits and `_`, such as `version`",
+            );
+        }
+        self.kind.content().check(self.timeout, errors);
+    }
+}
+
+/// What an [`Action`] does.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub enum ActionKind {
+    /// Runs a script on a node.
+    Command(CommandAction),
+    /// Waits, on no node.
+    Pause(PauseAction),
+    /// Invokes an operation of an MBean of a JVM.
+    JmxInvoke(JmxInvokeAction),
+    /// Puts a file on a node.
+    Copy(CopyAction),
+    /// Runs tasks of a Fabric script for a node.
+    Fabric(FabricAction),
+    /// Applies a Puppet manifest to a node.
+    Puppet(PuppetAction),
+    /// Runs an Ansible playbook for all nodes of a step.
+    Ansible(AnsibleAction),
+    /// Adds a node to the fleet.
+    AddNode(AddNodeAction),
+    /// A person's terminal on a node.
+    Terminal(TerminalAction),
+    /// Makes a machine for a new node.
+    DeployNode(DeployNodeAction),
+    /// Deletes a node with its machine.
+    RemoveNode(RemoveNodeAction),
+    /// Posts a message as JSON.
+    Webhook(WebhookAction),
+    /// Sends a message by mail.
+    Email(EmailAction),
+    /// Runs Fabric, Ansible or Puppet with a script of a project.
+    InProject(Box<ProjectAction>),
+    /// Fetches the repository of a project.
+    SyncProject(SyncProjectAction),
+}
+
+/// What a kind of action has to define. Other code uses this trait, so that it does not depend on the kinds.
+pub trait ActionContent {
+    /// The type's name in documents.
+    fn type_name(&self) -> &'static str;
+
+    /// Whether it runs on nodes. An action that does not has a single task, whatever the target of its step is.
+    fn needs_node(&self) -> bool {
+        true
+    }
+
+    /// Whether it can work for a node that does not exist yet.
+    fn makes_node(&self) -> bool {
+        false
+    }
+
+    /// Whether a single task acts on all nodes of a step; see `rscaler_state::State::nodes_of_task`.
+    fn is_joint(&self) -> bool {
+        false
+    }
+
+    /// Whether a person does the work over a connection to one peer. Such a task does not wait in the queue, and takes no place
+    /// of other tasks at its peer and node.
+    fn is_interactive(&self) -> bool {
+        false
+    }
+
+    /// The actions that run as a part of it. They take the values for their parameters from its step.
+    fn inner_steps(&self) -> &[Name] {
+        &[]
+    }
+
+    /// What a peer needs to run it.
+    fn needs(&self) -> BTreeSet<Need> {
+        BTreeSet::new()
+    }
+
+    /// Whether running it twice does no harm. If its executor dies, another peer then runs it again, even if its options say
+    /// otherwise.
+    fn is_harmless_twice(&self) -> bool {
+        self.is_message()
+    }
+
+    /// Whether it runs on its node without its peer, and leaves its result there. If its executor dies, another peer then follows
+    /// it to its end.
+    fn is_resumable(&self) -> bool {
+        false
+    }
+
+    /// Whether it sends a message, and so can be named in `notify`.
+    fn is_message(&self) -> bool {
+        false
+    }
+
+    /// The timeout of an attempt if its options give none.
+    fn timeout_default(&self) -> Duration {
+        Duration::from_secs(60)
+    }
+
+    /// The minimum timeout of an attempt. Replaces a shorter timeout in its options.
+    fn timeout_min(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    /// The feature level that a peer must support for it. A new kind of action gets the newest level.
+    fn level(&self) -> u16;
+
+    /// Adds a short description of what it does.
+    fn summarize(&self, summary: &mut Summary);
+
+    /// Adds the objects that its fields refer to.
+    fn refer(&self, _references: &mut References) {}
+
+    /// Validates its fields and adds the errors. `timeout` is the action's timeout.
+    fn check(&self, timeout: Duration, errors: &mut ValidationErrors);
+}
+
+impl ActionKind {
+    /// The project and the path of its script, if that is part of a project.
+    pub fn in_project(&self) -> Option<&ProjectAction> {
+        if let ActionKind::InProject(action) = self { Some(action) } else { None }
+    }
+
+    /// Whether it adds or removes a node.
+    pub fn changes_nodes(&self) -> bool {
+        matches!(self, ActionKind::DeployNode(_) | ActionKind::RemoveNode(_) | ActionKind::AddNode(_))
+    }
+
+    /// The type's name in documents.
+    pub fn as_str(&self) -> &'static str {
+        self.content().type_name()
+    }
+
+    /// The definition of its kind.
+    pub fn content(&self) -> &dyn ActionContent {
+        match self {
+            ActionKind::Command(command) => command,
+            ActionKind::Pause(pause) => pause,
+            ActionKind::JmxInvoke(invoke) => invoke,
+            ActionKind::Copy(copy) => copy,
+            ActionKind::Fabric(fabric) => fabric,
+            ActionKind::Puppet(puppet) => puppet,
+            ActionKind::Ansible(ansible) => ansible,
+            ActionKind::AddNode(add) => add,
+            ActionKind::Terminal(terminal) => terminal,
+            ActionKind::DeployNode(deploy) => deploy,
+            ActionKind::RemoveNode(remove) => remove,
+            ActionKind::Webhook(webhook) => webhook,
+            ActionKind::Email(email) => email,
+            ActionKind::InProject(action) => &**action,
+            ActionKind::SyncProject(sync) => sync,
+        }
+    }
+}
+
+/// Variables that start a script on its node, and that the script can't have for itself.
+const OWN_VARIABLES: [&str; 3] = ["_s", "_i", "_f"];
+
+fn is_reserved(variable: &str) -> bool {
+    SHELL_VARIABLES.contains(&variable) || variable.starts_with("LD_") || variable.starts_with("RSCALER_")
+}
+
+/// Whether a text can be the name of an environment variable.
+fn is_variable(name: &str) -> bool {
+    let mut bytes = name.bytes();
+    !OWN_VARIABLES.contains(&name)
+        && bytes.next().is_some_and(|b| b.is_ascii_alphabetic() || b == b'_')
+        && bytes.all(|b| b.is_ascii_alphanumeric() || b == b'_')
+        && name.len() <= VARIABLE_BYTES_MAX
+}
+
+/// When a failed task is retried.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Retry {
+    /// The most attempts, including the first: 1 to 100.
+    pub attempts: u32,
+    /// Pause before the second attempt. It doubles with each further attempt, up to an hour.
+    pub backoff: Duration,
+    /// The results after which a task is retried.
+    pub on: Vec<RetryOn>,
+}
+
+impl Retry {
+    pub(crate) fn check(&self, pointer: &str, errors: &mut ValidationErrors) {
+        errors.need((1..=100).contains(&self.attempts), &format!("{pointer}/attempts"), "give 1 to 100");
+        errors.duration(
+            &format!("{pointer}/backoff"),
+            self.backoff,
+            Duration::ZERO,
+            Duration::from_secs(3600),
+        );
+    }
+}
+
+/// A result after which a task may be retried.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub enum RetryOn {
+    /// The attempt ended in [`TaskState::Failed`].
+    Failed,
+    /// The attempt exceeded its timeout.
+    TimedOut,
+    /// The executor died. Has the same effect as [`OnExecutorLoss::Retry`].
+    Lost,
+}
+
+impl RetryOn {
+    /// Whether `state` is this result.
+    pub fn matches(self, state: TaskState) -> bool {
+        matches!(
+            (self, state),
+            (RetryOn::Failed, TaskState::Failed)
+                | (RetryOn::TimedOut, TaskState::TimedOut)
+                | (RetryOn::Lost, TaskState::Lost)
+        )
+    }
+}
+
+/// What happens to a task whose executor died while it was running.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum OnExecutorLoss {
+    /// Another peer runs it again.
+    Retry,
+    /// It never runs again. If its result can't be found out, the task is lost, and a person has to check the host.
+    Fail,
+}

@@ -1,0 +1,102 @@
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::ActionContent;
+use super::deploy_node::INNER_STEPS_MAX;
+use crate::{Kind, MachineSource, Name, Need, References, Summary, ValidationErrors};
+
+/// Takes a node out of service, and deletes it with its machine. Only for nodes whose machine the control plane has made.
+///
+/// Like [`super::DeployNodeAction`], it becomes several steps of a run.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct RemoveNodeAction {
+    /// Which node is removed if the step's target does not name one.
+    pub choose: Choose,
+    /// The actions that run on the node before it is deleted, in order.
+    pub steps: Vec<Name>,
+    /// Which part of the work this step of a run does. Always the first in a stored action.
+    pub part: RemovePart,
+    /// Where the machine comes from. Only known in a run.
+    pub source: Option<MachineSource>,
+}
+
+/// Which node of a cluster is removed first. Nodes with the label `protected: "true"` never are.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Choose {
+    /// The node that was created first.
+    Oldest,
+    /// The node that was created last.
+    Newest,
+    /// The node with the lowest value of this counter.
+    Lowest(Name),
+    /// The node whose machine is nearest to the end of an hour since its start, for providers that bill by the hour.
+    BillingHour,
+}
+
+/// A part of a [`RemoveNodeAction`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum RemovePart {
+    /// Takes the node out of its load balancers and waits until they have ended its connections.
+    LeaveService,
+    /// Deletes the machine, and then the node.
+    Terminate,
+}
+
+impl RemoveNodeAction {
+    /// The protecting label of a node.
+    pub const PROTECTED: &str = "protected";
+}
+
+impl ActionContent for RemoveNodeAction {
+    fn type_name(&self) -> &'static str {
+        "remove-node"
+    }
+
+    fn needs(&self) -> BTreeSet<Need> {
+        self.source.iter().map(|source| Need::Label(source.label().to_string())).collect()
+    }
+
+    fn makes_node(&self) -> bool {
+        // If the machine never started, there is no node.
+        true
+    }
+
+    fn is_harmless_twice(&self) -> bool {
+        true
+    }
+
+    fn timeout_default(&self) -> Duration {
+        // Load balancers wait up to some minutes until connections have ended.
+        Duration::from_secs(900)
+    }
+
+    fn inner_steps(&self) -> &[Name] {
+        &self.steps
+    }
+
+    fn level(&self) -> u16 {
+        crate::level::FIRST
+    }
+
+    fn summarize(&self, summary: &mut Summary) {
+        summary.push(match self.part {
+            RemovePart::LeaveService => "take the node out of service",
+            RemovePart::Terminate => "delete the node and its machine",
+        });
+    }
+
+    fn refer(&self, references: &mut References) {
+        if let Choose::Lowest(counter) = &self.choose {
+            references.add("/choose/lowest", Kind::Counter, counter);
+        }
+        for (position, step) in self.steps.iter().enumerate() {
+            references.add(format!("/steps/{position}/action"), Kind::Action, step);
+        }
+    }
+
+    fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
+        errors.need(self.steps.len() <= INNER_STEPS_MAX, "/steps", "at most 16 steps");
+    }
+}

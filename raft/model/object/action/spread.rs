@@ -1,0 +1,108 @@
+//! How a step goes from node to node.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::ActionKind;
+use crate::{ValidationErrors, Value};
+
+/// How the tasks of a step are spread over time. They form groups: first the canaries, then the batches. A group starts when
+/// the one before it has ended.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Spread {
+    /// The most tasks of the step that run at once; 0 for no limit other than those of peers and nodes.
+    pub parallelism: u32,
+    /// The size of a batch. With 0, all tasks after the canaries are one batch.
+    pub batch: u32,
+    /// The step starts no more tasks once more than this percentage of them has failed. With 0 it stops at the first
+    /// failure.
+    pub max_failures_percent: u8,
+    /// The size of the first group. If one of its tasks fails, no other begins.
+    pub canary: u32,
+    /// The time between two groups.
+    pub pause: Duration,
+    /// Which nodes come first.
+    pub order: Order,
+    /// A script that is run on a node after the action, until it succeeds. If it doesn't in time, the task fails.
+    pub health: Option<Value>,
+}
+
+/// The order of the nodes of a step.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Order {
+    /// The label by which they are sorted before their names count. Nodes without it come last.
+    pub label: Option<String>,
+    /// Whether the greatest comes first.
+    pub is_reversed: bool,
+}
+
+impl Default for Spread {
+    fn default() -> Self {
+        Spread {
+            parallelism: 0,
+            batch: 0,
+            max_failures_percent: 100,
+            canary: 0,
+            pause: Duration::ZERO,
+            order: Order::default(),
+            health: None,
+        }
+    }
+}
+
+impl Spread {
+    /// The position after the last task of the group that has the task at `position`.
+    pub fn end_of_group(&self, position: u32) -> u32 {
+        match (position.checked_sub(self.canary), self.batch) {
+            (None, _) => self.canary,
+            (Some(_), 0) => u32::MAX,
+            (Some(after), batch) => (position - after % batch).saturating_add(batch),
+        }
+    }
+
+    /// Whether a step of `total` tasks gives up, after it has `released` some of them. `unbegun` are the failed ones that
+    /// were cancelled before they began.
+    pub fn gives_up(&self, failed: u32, unbegun: u32, released: u32, total: u32) -> bool {
+        // There is no point in checking the health of a node if the rollout goes on in any case.
+        let stops_at_unhealthy = self.health.is_some() && self.max_failures_percent == 100;
+        released <= self.canary && failed > 0
+            || stops_at_unhealthy && failed > unbegun
+            || u64::from(failed) * 100 > u64::from(self.max_failures_percent) * u64::from(total)
+    }
+
+    pub(super) fn check(&self, kind: &ActionKind, errors: &mut ValidationErrors) {
+        errors.need(self.max_failures_percent <= 100, "/max_failures", "a share from 0 to 100 percent");
+        errors.duration("/batch_pause", self.pause, Duration::ZERO, Duration::from_secs(12 * 3600));
+        let has_groups = self.batch > 0 || self.canary > 0;
+        errors.need(self.pause.is_zero() || has_groups, "/batch_pause", "this needs `batch` or `canary`");
+        let is_key = |label: &String| (1..=63).contains(&label.len());
+        errors.need(
+            self.order.label.iter().all(is_key),
+            "/order",
+            "`name` or the key of a label, after `-` to reverse it",
+        );
+        let is_by_node = kind.content().needs_node() && !kind.content().is_joint() && !kind.changes_nodes();
+        let detail = "this type of action does not go from node to node; in a playbook, use `serial`";
+        errors.need(is_by_node || self.canary == 0, "/canary", detail);
+        if let Some(health) = &self.health {
+            errors.need(is_by_node, "/health", detail);
+            errors.script("/health", health);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn canaries_come_first_and_batches_after_them() {
+        let ends = |canary, batch| {
+            [0, 1, 2, 3, 4].map(|at| Spread { canary, batch, ..Spread::default() }.end_of_group(at))
+        };
+        assert_eq!(ends(0, 2), [2, 2, 4, 4, 6]);
+        assert_eq!(ends(1, 3), [1, 4, 4, 4, 7]);
+        assert_eq!(ends(2, 0), [2, 2, u32::MAX, u32::MAX, u32::MAX]);
+    }
+}

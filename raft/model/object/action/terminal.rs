@@ -1,0 +1,55 @@
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Action, ActionContent, ActionKind, OnExecutorLoss, Retry, Spread};
+use crate::{DAY, Summary, ValidationErrors};
+
+/// A terminal that a person has opened on a node, or a command that a person runs there. Only
+/// `rscaler_command::Command::OpenTerminal` makes one.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct TerminalAction {
+    /// The command; `None` for a shell.
+    pub command: Option<String>,
+}
+
+impl TerminalAction {
+    /// The action of a run that has this as its only step.
+    pub fn into_action(self) -> Action {
+        Action {
+            kind: ActionKind::Terminal(self),
+            timeout: DAY,
+            retry: Retry { attempts: 1, backoff: Duration::ZERO, on: Vec::new() },
+            on_executor_loss: OnExecutorLoss::Fail,
+            spread: Spread::default(),
+            result: None,
+            peer_labels: Default::default(),
+            parameters: Vec::new(),
+        }
+    }
+}
+
+impl ActionContent for TerminalAction {
+    fn type_name(&self) -> &'static str {
+        "terminal"
+    }
+
+    fn is_interactive(&self) -> bool {
+        true
+    }
+
+    fn level(&self) -> u16 {
+        crate::level::FIRST
+    }
+
+    fn summarize(&self, summary: &mut Summary) {
+        match &self.command {
+            Some(command) => summary.push(command),
+            None => summary.push("terminal"),
+        }
+    }
+
+    fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
+        errors.need(false, "/type", "a terminal can't be stored or run: open one with `rscaler ssh NODE`");
+    }
+}

@@ -1,0 +1,144 @@
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::ActionContent;
+use crate::{References, Summary, ValidationErrors, Value};
+
+/// Posts a message as JSON.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct WebhookAction {
+    /// The service whose format it uses.
+    pub preset: Option<Preset>,
+    /// `None` for the public address of the preset's service.
+    pub url: Option<Value>,
+    /// The key of the preset's service. Without a preset, a bearer token.
+    pub token: Option<Value>,
+    /// The chat of Telegram.
+    pub chat: Option<String>,
+    /// A template that replaces the usual body.
+    pub body: Option<String>,
+    /// Further headers.
+    pub headers: BTreeMap<String, Value>,
+    /// The key with which requests are signed.
+    pub signing_key: Option<Value>,
+    /// The certificates to trust instead of the system's, in PEM.
+    pub ca: Option<Value>,
+}
+
+/// A service that takes messages.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Preset {
+    /// An incoming webhook of Slack.
+    Slack,
+    /// An incoming webhook of Mattermost.
+    Mattermost,
+    /// A workflow of Microsoft Teams.
+    Teams,
+    /// PagerDuty's Events API v2.
+    Pagerduty,
+    /// Opsgenie's Alert API.
+    Opsgenie,
+    /// Telegram's Bot API.
+    Telegram,
+    /// The API v2 of Prometheus' Alertmanager.
+    Alertmanager,
+}
+
+impl Preset {
+    /// The address that is used if the action has none. These services need a token.
+    pub fn url(self) -> Option<&'static str> {
+        match self {
+            Preset::Pagerduty => Some("https://events.pagerduty.com"),
+            Preset::Opsgenie => Some("https://api.opsgenie.com"),
+            Preset::Telegram => Some("https://api.telegram.org"),
+            Preset::Slack | Preset::Mattermost | Preset::Teams | Preset::Alertmanager => None,
+        }
+    }
+}
+
+impl ActionContent for WebhookAction {
+    fn type_name(&self) -> &'static str {
+        "webhook"
+    }
+
+    fn needs_node(&self) -> bool {
+        false
+    }
+
+    fn is_message(&self) -> bool {
+        true
+    }
+
+    fn level(&self) -> u16 {
+        crate::level::FIRST
+    }
+
+    fn summarize(&self, summary: &mut Summary) {
+        summary.push(
+            &self.preset.map_or("post a message".to_string(), |preset| format!("message to {preset:?}")),
+        );
+    }
+
+    fn refer(&self, references: &mut References) {
+        let fields = [
+            ("/url", &self.url),
+            ("/token", &self.token),
+            ("/signing_key", &self.signing_key),
+            ("/ca", &self.ca),
+        ];
+        for (pointer, value) in fields {
+            value.iter().for_each(|value| references.value(pointer, value));
+        }
+        for (name, value) in &self.headers {
+            references.value(format!("/headers/{name}"), value);
+        }
+    }
+
+    fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
+        let needs_token = self.preset.and_then(Preset::url).is_some();
+        errors.need(self.url.is_some() || needs_token, "/url", "give the address to post to");
+        errors.need(
+            self.token.is_some() || !needs_token,
+            "/token",
+            "this service needs its key: write `{secret: NAME}`",
+        );
+        let is_telegram = self.preset == Some(Preset::Telegram);
+        errors.need(
+            self.chat.is_some() == is_telegram,
+            "/chat",
+            "the preset `telegram` needs this, and no other takes it",
+        );
+        let is_key_in_body = is_telegram || self.preset == Some(Preset::Pagerduty);
+        errors.need(
+            self.body.is_none() || !is_key_in_body,
+            "/body",
+            "this service needs the body of its preset",
+        );
+        // Whoever knows the address of a chat's webhook can post there.
+        let is_chat = matches!(self.preset, Some(Preset::Slack | Preset::Mattermost | Preset::Teams));
+        match &self.url {
+            Some(Value::Inline(url)) if !is_chat && !url.contains('@') => {
+                let is_http = url.starts_with("https://") || url.starts_with("http://");
+                errors.need(
+                    is_http && url.len() <= 2048,
+                    "/url",
+                    "an address such as https://example.com/hook",
+                );
+            }
+            url => errors.secret("/url", url.as_ref()),
+        }
+        errors.secret("/token", self.token.as_ref());
+        errors.secret("/signing_key", self.signing_key.as_ref());
+        errors.need(self.headers.len() <= 32, "/headers", "at most 32 headers");
+        for (name, value) in &self.headers {
+            let is_name = !name.is_empty()
+                && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
+            errors.need(is_name, "/headers", "the name of a header has letters, digits, `-` and `_`");
+            if name.eq_ignore_ascii_case("authorization") {
+                errors.secret(&format!("/headers/{name}"), Some(value));
+            }
+        }
+    }
+}

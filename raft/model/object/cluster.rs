@@ -1,0 +1,50 @@
+use serde::{Deserialize, Serialize};
+
+use super::{Kind, KindInfo, ObjectContent};
+use crate::level::FIRST;
+use crate::{KIB, Name, References, ValidationErrors};
+
+/// A named group of nodes that do the same work.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Cluster {
+    /// The instances of EC2 that become its nodes by themselves.
+    pub follow: Option<FollowedTag>,
+}
+
+/// Running instances of EC2 that have a tag.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct FollowedTag {
+    /// The EC2 profile with the region, the credentials and the kind of address.
+    pub ec2_profile: Name,
+    /// The key of the tag.
+    pub key: String,
+    /// The value of the tag.
+    pub value: String,
+    /// The SSH profile of the nodes.
+    pub ssh_profile: Option<Name>,
+}
+
+impl FollowedTag {
+    /// The label of a node with the id of its instance.
+    pub const INSTANCE: &str = "ec2-instance";
+}
+
+impl ObjectContent for Cluster {
+    fn info() -> KindInfo {
+        KindInfo { names: &["cluster", "clusters"], level: FIRST, bytes_max: KIB, refers: true }
+    }
+
+    fn refer(&self, references: &mut References) {
+        let Some(follow) = &self.follow else { return };
+        references.add("/follow/ec2_profile", Kind::Ec2Profile, &follow.ec2_profile);
+        if let Some(profile) = &follow.ssh_profile {
+            references.add("/follow/ssh_profile", Kind::SshProfile, profile);
+        }
+    }
+
+    fn check(&self, errors: &mut ValidationErrors) {
+        let Some(FollowedTag { key, value, .. }) = &self.follow else { return };
+        let fits = (1..=128).contains(&key.chars().count()) && value.chars().count() <= 256;
+        errors.need(fits, "/follow/tag", "a key of 1 to 128 characters, and a value of up to 256");
+    }
+}

@@ -1,0 +1,173 @@
+//! Counters: what is measured on nodes.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Kind, KindInfo, Node, ObjectContent};
+use crate::level::FIRST;
+use crate::{DAY, KIB, MIB, Name, References, ValidationErrors, Value};
+
+/// Defines a value that is measured on nodes.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct Counter {
+    /// Where samples come from.
+    pub source: CounterSource,
+    /// How often it is read: 1 s to 1 day.
+    pub interval: Duration,
+    /// How long one reading may take: 100 ms to 10 min.
+    pub timeout: Duration,
+    /// The unit, for display: `load`, `bytes`, `%`.
+    pub unit: String,
+    /// The clusters on whose nodes it is collected.
+    pub clusters: Vec<ClusterSelector>,
+}
+
+impl Counter {
+    /// Whether the node can have samples of it: the counter covers the node's cluster, and is either read on the node or
+    /// pushed.
+    pub fn is_measured_on(&self, node: &Node) -> bool {
+        let is_covered = self.clusters.iter().any(|selector| selector.covers(&node.cluster));
+        is_covered && (self.source == CounterSource::Push || self.is_read_on(node))
+    }
+
+    /// Whether peers read it on this node.
+    pub fn is_read_on(&self, node: &Node) -> bool {
+        match self.source {
+            CounterSource::Ssh(_) => node.runs_scripts(),
+            CounterSource::Jmx(_) => !node.jvms.is_empty(),
+            CounterSource::Push => false,
+        }
+    }
+}
+
+impl ObjectContent for Counter {
+    fn info() -> KindInfo {
+        KindInfo {
+            names: &["counter", "counters"],
+            level: FIRST,
+            // A script of 1 MiB and the names of 1000 clusters.
+            bytes_max: MIB + 128 * KIB,
+            refers: true,
+        }
+    }
+
+    fn refer(&self, references: &mut References) {
+        for (position, selector) in self.clusters.iter().enumerate() {
+            if let ClusterSelector::Named(cluster) = selector {
+                references.add(format!("/clusters/{position}"), Kind::Cluster, cluster);
+            }
+        }
+        if let CounterSource::Ssh(ssh) = &self.source {
+            references.value("/script", &ssh.script);
+        }
+    }
+
+    fn check(&self, errors: &mut ValidationErrors) {
+        errors.duration("/interval", self.interval, Duration::from_secs(1), DAY);
+        errors.duration("/timeout", self.timeout, Duration::from_millis(100), Duration::from_secs(600));
+        errors.need(self.unit.len() <= 32, "/unit", "at most 32 bytes");
+        errors.need(self.clusters.len() <= 1000, "/clusters", "at most 1000; `[\"*\"]` means all");
+        match &self.source {
+            CounterSource::Ssh(ssh) => ssh.check(errors),
+            CounterSource::Jmx(jmx) => jmx.check(errors),
+            CounterSource::Push => {}
+        }
+    }
+}
+
+/// Which clusters a counter is collected on.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub enum ClusterSelector {
+    /// `"*"`: all of them.
+    All,
+    /// Only the cluster of this name.
+    Named(Name),
+}
+
+impl ClusterSelector {
+    /// Whether the selector covers `cluster`.
+    pub fn covers(&self, cluster: &Name) -> bool {
+        match self {
+            ClusterSelector::All => true,
+            ClusterSelector::Named(name) => name == cluster,
+        }
+    }
+}
+
+/// Where a counter's samples come from.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub enum CounterSource {
+    /// A script that runs on the node.
+    Ssh(SshCounter),
+    /// Clients push the samples; peers collect nothing.
+    Push,
+    /// An attribute of an MBean of each JVM of the node.
+    Jmx(JmxCounter),
+}
+
+/// A script whose output becomes samples.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct SshCounter {
+    /// The script. Runs in the node's `sh` unless its first line names another interpreter.
+    pub script: Value,
+    /// How its output is parsed.
+    pub parse: Parse,
+}
+
+impl SshCounter {
+    fn check(&self, errors: &mut ValidationErrors) {
+        errors.script("/script", &self.script);
+        if let Parse::Regex(pattern) = &self.parse {
+            match regex::RegexBuilder::new(pattern).size_limit(1 << 20).build() {
+                Ok(regex) => errors.need(
+                    regex.capture_names().flatten().next().is_some(),
+                    "/parse/regex",
+                    "it needs a named group, such as `(?P<value>[0-9.]+)`",
+                ),
+                Err(error) => errors.fail("/parse/regex", format!("not a regular expression: {error}")),
+            }
+        }
+    }
+}
+
+/// An attribute of an MBean. Its value must be a number, a boolean or text that is a number.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct JmxCounter {
+    /// The MBean's object name. A pattern such as `java.lang:type=GarbageCollector,name=*` yields an instance for each
+    /// matching MBean.
+    pub mbean: String,
+    /// The attribute to read, such as `HeapMemoryUsage`.
+    pub attribute: String,
+    /// Selects a value in composite or tabular data: the keys from the outside in, separated by dots.
+    pub key: Option<String>,
+    /// Whether the value only grows. The sample is then its growth per second.
+    pub rate: bool,
+}
+
+impl JmxCounter {
+    fn check(&self, errors: &mut ValidationErrors) {
+        errors.object_name("/mbean", &self.mbean);
+        errors.word("/attribute", &self.attribute);
+        if let Some(key) = &self.key {
+            errors.word("/key", key);
+        }
+    }
+}
+
+/// How a script's output is parsed into samples.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Parse {
+    /// The output is one number.
+    Number,
+    /// Lines `name=value` or `name value`. Each one is an instance.
+    Pairs,
+    /// A JSON object. Each value is an instance; nested keys are joined with dots.
+    Json,
+    /// The output of a Nagios plugin: the performance data after `|`, and the exit code.
+    Nagios,
+    /// Prometheus text format. The labels are the instance.
+    Prometheus,
+    /// The named groups of this regular expression, in the syntax of the `regex` crate.
+    Regex(String),
+}

@@ -1,0 +1,164 @@
+use serde::{Deserialize, Serialize};
+
+use super::{KindInfo, ObjectContent};
+use crate::level::FIRST;
+use crate::{Capabilities, Credential, KIB, References, ServiceUrl, ValidationErrors, Value};
+
+const URL_BYTES_MAX: usize = 1024;
+
+/// How to connect to a JVM of a node.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct JvmProfile {
+    /// The port of the JMX agent, or of Jolokia, on the node.
+    pub port: Option<u16>,
+    /// The whole URL, in place of `port`: `service:jmx:rmi:///jndi/rmi://HOST:PORT/NAME`, or `http://HOST:PORT/PATH` for
+    /// Jolokia. `{host}` is replaced by the node's host name.
+    pub url: Option<String>,
+    /// The user name for JMX or Jolokia.
+    pub user: Option<String>,
+    /// The password of `user`.
+    pub password: Option<Credential>,
+    /// Whether to use TLS. The JVM must then have a trusted certificate.
+    pub tls: bool,
+    /// The trusted certificates, as PEM, PKCS #12 or Java key store (JKS). `None` for those that Java or the operating
+    /// system trusts.
+    pub trust_store: Option<Value>,
+    /// The password of the trust store, for PKCS #12 and JKS.
+    pub trust_store_password: Option<Credential>,
+    /// The DNS name that the certificate must have, if it differs from the host of the connection. `{host}` is replaced by
+    /// the node's host name.
+    pub tls_server_name: Option<String>,
+    /// Selects RMI, RMI over SSH, or Jolokia.
+    pub transport: JvmTransport,
+}
+
+/// The protocol for talking to a JVM.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum JvmTransport {
+    /// JMX over RMI. The peer needs a Java runtime.
+    Rmi,
+    /// JMX over RMI, through the node's SSH connection. The peer needs a Java runtime.
+    RmiOverSsh,
+    /// Jolokia: JSON over HTTP.
+    Jolokia,
+}
+
+impl JvmTransport {
+    /// The capabilities that a peer needs for this protocol.
+    pub fn needs(self) -> &'static [&'static str] {
+        match self {
+            JvmTransport::Rmi | JvmTransport::RmiOverSsh => &[Capabilities::JMX],
+            JvmTransport::Jolokia => &[],
+        }
+    }
+}
+
+impl JvmProfile {
+    /// The credentials, in the order of [`ObjectContent::credentials`].
+    pub(crate) fn credentials_mut(&mut self) -> Vec<&mut Option<Credential>> {
+        vec![&mut self.password, &mut self.trust_store_password]
+    }
+}
+
+impl ObjectContent for JvmProfile {
+    fn info() -> KindInfo {
+        KindInfo {
+            names: &["jvm-profile", "jvm-profiles", "jvm"],
+            level: FIRST,
+            bytes_max: 256 * KIB,
+            refers: true,
+        }
+    }
+
+    fn credentials(&self) -> Vec<(&'static str, Option<&Credential>)> {
+        // Names all fields, so that a new one does not compile until somebody decides whether it belongs here.
+        let JvmProfile {
+            port: _,
+            url: _,
+            user: _,
+            password,
+            tls: _,
+            trust_store: _,
+            trust_store_password,
+            tls_server_name: _,
+            transport: _,
+        } = self;
+        vec![("password", password.as_ref()), ("trust_store_password", trust_store_password.as_ref())]
+    }
+
+    fn refer(&self, references: &mut References) {
+        if let Some(trust_store) = &self.trust_store {
+            references.value("/trust_store", trust_store);
+        }
+    }
+
+    fn check(&self, errors: &mut ValidationErrors) {
+        match (&self.url, self.port) {
+            (Some(_), Some(_)) => errors.fail("/url", "give `port` or `url`, not both"),
+            (None, None) => errors.fail("/port", "give `port`, or `url` if a port is not enough"),
+            (None, Some(port)) => errors.need(port != 0, "/port", "give a port, 1 to 65535"),
+            (Some(url), None) => {
+                let fits = url.len() <= URL_BYTES_MAX
+                    && match self.transport {
+                        JvmTransport::Jolokia => is_http(url, self.tls),
+                        JvmTransport::Rmi | JvmTransport::RmiOverSsh => {
+                            ServiceUrl::parse(url, "host").is_some()
+                        }
+                    };
+                if !fits {
+                    let form = match (self.transport, self.tls) {
+                        (JvmTransport::Jolokia, false) => "http://HOST:PORT/jolokia",
+                        (JvmTransport::Jolokia, true) => "https://HOST:PORT/jolokia",
+                        _ => ServiceUrl::FORM,
+                    };
+                    errors.fail(
+                        "/url",
+                        format!("write it as `{form}`; `{{host}}` stands for the node's host name"),
+                    );
+                }
+            }
+        }
+        errors.need(
+            self.user.is_some() == self.password.is_some(),
+            if self.user.is_some() { "/password" } else { "/user" },
+            "user and password go together",
+        );
+        let fits = |user: &String| !user.is_empty() && user.len() <= 255 && !user.contains(char::is_control);
+        errors.need(self.user.as_ref().is_none_or(fits), "/user", "a name of 1 to 255 bytes");
+        errors.need(
+            self.tls || self.trust_store.is_none(),
+            "/trust_store",
+            "certificates are checked only with `tls: true`",
+        );
+        errors.need(
+            self.trust_store.is_some() || self.trust_store_password.is_none(),
+            "/trust_store_password",
+            "a password needs the `trust_store` that it opens",
+        );
+        if let Some(name) = &self.tls_server_name {
+            errors.need(self.tls, "/tls_server_name", "certificates are checked only with `tls: true`");
+            errors.need(
+                is_dns_name(&name.replace("{host}", "host")),
+                "/tls_server_name",
+                "a DNS name such as `jmx.example.org`; `{host}` stands for the node's host name",
+            );
+        }
+    }
+}
+
+/// Whether a certificate can have this as a DNS name. An IP address is not one.
+fn is_dns_name(name: &str) -> bool {
+    let is_label = |label: &str| {
+        (1..=63).contains(&label.len())
+            && label.bytes().all(|b| b.is_ascii_alphanumeric() || b"-_".contains(&b))
+    };
+    name.len() <= 253 && name.split('.').all(is_label) && name.parse::<std::net::IpAddr>().is_err()
+}
+
+fn is_http(url: &str, tls: bool) -> bool {
+    let scheme = if tls { "https://" } else { "http://" };
+    url.strip_prefix(scheme).is_some_and(|rest| {
+        let host = rest.split(['/', '?']).next().unwrap_or_default();
+        !host.is_empty() && rest.bytes().all(|b| b.is_ascii_graphic()) && !host.contains('@')
+    })
+}

@@ -1,0 +1,331 @@
+//! Configuration objects: what users write.
+//!
+//! Each kind of object has its own file or folder here, which implements [`ObjectContent`]. To add a kind, add such a file,
+//! a variant of [`Kind`] and [`Spec`], and a line in [`Kind::ALL`], [`Kind::info`] and [`Spec::definition`].
+
+mod action;
+mod cluster;
+mod counter;
+mod ec2_options;
+mod ec2_profile;
+mod file;
+mod group;
+mod identity_provider;
+mod jvm_profile;
+mod maintenance_window;
+mod node;
+mod project;
+mod scaling_policy;
+mod schedule;
+mod secret;
+mod ssh_profile;
+mod token;
+mod trigger;
+mod user;
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+pub use self::action::*;
+pub use self::cluster::{Cluster, FollowedTag};
+pub use self::counter::{ClusterSelector, Counter, CounterSource, JmxCounter, Parse, SshCounter};
+pub use self::ec2_options::{Ec2DiskOptions, Ec2Options};
+pub use self::ec2_profile::{Ec2Address, Ec2Disk, Ec2Profile};
+pub use self::file::File;
+pub use self::group::Group;
+pub use self::identity_provider::IdentityProvider;
+pub use self::jvm_profile::{JvmProfile, JvmTransport};
+pub use self::maintenance_window::{MaintenanceWindow, WindowPart, WindowScope};
+pub use self::node::Node;
+pub use self::project::{GitSource, Project, SyncPolicy};
+pub use self::scaling_policy::{ScalingChange, ScalingMeasure, ScalingPolicy, ScalingRule};
+pub use self::schedule::{Missed, Overlap, Schedule, Times};
+pub use self::secret::Secret;
+pub use self::ssh_profile::{HostKeyPolicy, SshOptions, SshProfile};
+pub use self::token::{FederatedLogin, Token, TokenHash};
+pub use self::trigger::{Aggregate, Condition, Matching, NoData, Operator, Per, Trigger};
+pub use self::user::{PasswordHash, PasswordMark, User};
+use super::{Actor, Credential, Name, References, Timestamp, ValidationErrors};
+
+/// 1,024 bytes.
+pub const KIB: usize = 1 << 10;
+/// 1,024 KiB.
+pub const MIB: usize = 1 << 20;
+
+/// A kind of configuration object. The order of the variants is part of the stored format: only append new ones.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[allow(missing_docs, reason = "the names say it all")]
+pub enum Kind {
+    Cluster,
+    Node,
+    SshProfile,
+    Counter,
+    Trigger,
+    Action,
+    File,
+    Secret,
+    User,
+    Token,
+    MaintenanceWindow,
+    JvmProfile,
+    Ec2Profile,
+    ScalingPolicy,
+    Schedule,
+    Group,
+    IdentityProvider,
+    Project,
+}
+
+impl Kind {
+    /// All kinds, in the order of the variants.
+    pub const ALL: [Kind; 18] = [
+        Kind::Cluster,
+        Kind::Node,
+        Kind::SshProfile,
+        Kind::Counter,
+        Kind::Trigger,
+        Kind::Action,
+        Kind::File,
+        Kind::Secret,
+        Kind::User,
+        Kind::Token,
+        Kind::MaintenanceWindow,
+        Kind::JvmProfile,
+        Kind::Ec2Profile,
+        Kind::ScalingPolicy,
+        Kind::Schedule,
+        Kind::Group,
+        Kind::IdentityProvider,
+        Kind::Project,
+    ];
+
+    /// What all objects of this kind have in common.
+    pub fn info(self) -> KindInfo {
+        match self {
+            Kind::Cluster => Cluster::info(),
+            Kind::Node => Node::info(),
+            Kind::SshProfile => SshProfile::info(),
+            Kind::Counter => Counter::info(),
+            Kind::Trigger => Trigger::info(),
+            Kind::Action => Action::info(),
+            Kind::File => File::info(),
+            Kind::Secret => Secret::info(),
+            Kind::User => User::info(),
+            Kind::Token => Token::info(),
+            Kind::MaintenanceWindow => MaintenanceWindow::info(),
+            Kind::JvmProfile => JvmProfile::info(),
+            Kind::Ec2Profile => Ec2Profile::info(),
+            Kind::ScalingPolicy => ScalingPolicy::info(),
+            Kind::Schedule => Schedule::info(),
+            Kind::Group => Group::info(),
+            Kind::IdentityProvider => IdentityProvider::info(),
+            Kind::Project => Project::info(),
+        }
+    }
+
+    /// Whether objects of this kind decide who may do what.
+    pub fn is_of_access(self) -> bool {
+        matches!(self, Kind::User | Kind::Token | Kind::Group | Kind::IdentityProvider)
+    }
+
+    /// The name in documents, such as `ssh-profile`.
+    pub fn as_str(self) -> &'static str {
+        self.info().names[0]
+    }
+
+    /// The name in URLs, such as `ssh-profiles`.
+    pub fn plural(self) -> &'static str {
+        self.info().names[1]
+    }
+
+    /// Finds a kind by any of its names. Case, plural and separators don't matter: `Node`, `nodes`, `SSHProfile`.
+    pub fn meant_by(word: &str) -> Option<Kind> {
+        let plain = |name: &str| name.replace(['-', '_', ' '], "").to_lowercase();
+        let meant = plain(word);
+        Kind::ALL.into_iter().find(|kind| kind.info().names.iter().any(|name| plain(name) == meant))
+    }
+}
+
+impl fmt::Display for Kind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.as_str())
+    }
+}
+
+/// What all objects of a kind have in common.
+pub struct KindInfo {
+    /// The name in documents, such as `ssh-profile`, the name in URLs, such as `ssh-profiles`, and if there is one, a short
+    /// name for the command line, such as `ssh`.
+    pub names: &'static [&'static str],
+    /// The feature level that a peer must support for it. A new kind gets the newest level.
+    pub level: u16,
+    /// The largest encoded content. Labels and description take up to 25 KiB more.
+    pub bytes_max: usize,
+    /// Whether such objects can refer to others. If not, they are skipped in the search for objects that refer to a deleted one.
+    pub refers: bool,
+}
+
+/// What the content of a kind of object has to define. Other code uses this trait, so that it does not depend on the kinds.
+pub trait ObjectContent: Any {
+    /// What all objects of this kind have in common.
+    fn info() -> KindInfo
+    where
+        Self: Sized;
+
+    /// The passwords and keys, each with the name of its field in documents. They are sealed, hidden from readers, and sealed
+    /// again when the keyring gets a new key.
+    fn credentials(&self) -> Vec<(&'static str, Option<&Credential>)> {
+        Vec::new()
+    }
+
+    /// Adds the objects that its fields refer to, except for the secrets of credentials.
+    fn refer(&self, _references: &mut References) {}
+
+    /// Validates its fields and adds the errors. `state/validate` validates what depends on other objects.
+    fn check(&self, _mistakes: &mut ValidationErrors) {}
+}
+
+/// The content of an object, by kind. Large variants are boxed.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[allow(missing_docs, reason = "the names say it all")]
+pub enum Spec {
+    Cluster(Cluster),
+    Node(Node),
+    SshProfile(Box<SshProfile>),
+    /// A counter. Shared, so that a write does not copy its script.
+    Counter(Arc<Counter>),
+    Trigger(Box<Trigger>),
+    /// An action. Shared with the runs that execute it.
+    Action(Arc<Action>),
+    File(File),
+    Secret(Secret),
+    User(Box<User>),
+    Token(Box<Token>),
+    MaintenanceWindow(MaintenanceWindow),
+    JvmProfile(Box<JvmProfile>),
+    Ec2Profile(Box<Ec2Profile>),
+    ScalingPolicy(Box<ScalingPolicy>),
+    Schedule(Box<Schedule>),
+    Group(Box<Group>),
+    IdentityProvider(Box<IdentityProvider>),
+    Project(Box<Project>),
+}
+
+impl Spec {
+    /// The kind of object that has this content.
+    pub fn kind(&self) -> Kind {
+        self.definition().0
+    }
+
+    /// The content, for code that does not depend on the kind.
+    pub fn content(&self) -> &dyn ObjectContent {
+        self.definition().1
+    }
+
+    /// The content as its own type. `None` if it is of another kind.
+    pub fn get<T: ObjectContent>(&self) -> Option<&T> {
+        let content: &dyn Any = self.content();
+        content.downcast_ref()
+    }
+
+    /// The objects that it refers to, each with the pointer of the field.
+    pub fn references(&self) -> Vec<((Kind, Name), String)> {
+        let mut references = References::default();
+        for (field, credential) in self.credentials() {
+            if let Credential::Secret(name) = credential {
+                references.add(format!("/{field}"), Kind::Secret, name);
+            }
+        }
+        self.content().refer(&mut references);
+        references.found
+    }
+
+    fn definition(&self) -> (Kind, &dyn ObjectContent) {
+        match self {
+            Spec::Cluster(cluster) => (Kind::Cluster, cluster),
+            Spec::Node(node) => (Kind::Node, node),
+            Spec::SshProfile(profile) => (Kind::SshProfile, &**profile),
+            Spec::Counter(counter) => (Kind::Counter, &**counter),
+            Spec::Trigger(trigger) => (Kind::Trigger, &**trigger),
+            Spec::Action(action) => (Kind::Action, &**action),
+            Spec::File(file) => (Kind::File, file),
+            Spec::Secret(secret) => (Kind::Secret, secret),
+            Spec::User(user) => (Kind::User, &**user),
+            Spec::Token(token) => (Kind::Token, &**token),
+            Spec::MaintenanceWindow(window) => (Kind::MaintenanceWindow, window),
+            Spec::JvmProfile(profile) => (Kind::JvmProfile, &**profile),
+            Spec::Ec2Profile(profile) => (Kind::Ec2Profile, &**profile),
+            Spec::ScalingPolicy(policy) => (Kind::ScalingPolicy, &**policy),
+            Spec::Schedule(schedule) => (Kind::Schedule, &**schedule),
+            Spec::Group(group) => (Kind::Group, &**group),
+            Spec::IdentityProvider(provider) => (Kind::IdentityProvider, &**provider),
+            Spec::Project(project) => (Kind::Project, &**project),
+        }
+    }
+}
+
+/// Metadata that every object has in addition to its content.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Meta {
+    /// Starts at 1 and increases with each change. Also the object's ETag.
+    pub version: u64,
+    /// Index of the log entry that created it. Distinguishes the object from a later one with the same name.
+    pub uid: u64,
+    /// When it was created, on the replicated wall clock.
+    pub created: Timestamp,
+    /// When it was last changed, on the replicated wall clock.
+    pub updated: Timestamp,
+    /// At most 64 labels. Keys have 1 to 63 bytes, values up to 255.
+    pub labels: BTreeMap<String, String>,
+    /// Free text, at most 4 KiB.
+    pub description: String,
+    /// For a file: who has put its present content, if that was done with `rscaler_command::FilePut`.
+    pub put_by: Option<Box<Actor>>,
+}
+
+/// A stored configuration object. Its name is not part of it, but of the key under which it is stored.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct Object {
+    /// The fields that objects of all kinds have.
+    pub meta: Meta,
+    /// The fields of its kind. The variant determines the kind.
+    pub spec: Spec,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn all_kinds_are_listed_in_the_order_of_their_variants() {
+        let kinds: Vec<Kind> = crate::testing::specs().iter().map(Spec::kind).collect();
+        assert_eq!(kinds, Kind::ALL);
+        assert!(Kind::ALL.is_sorted());
+    }
+
+    /// Otherwise an object could be deleted although others refer to it.
+    #[test]
+    fn kinds_with_references_say_so() {
+        for spec in crate::testing::specs() {
+            assert_eq!(spec.kind().info().refers, !spec.references().is_empty(), "{}", spec.kind());
+        }
+    }
+
+    #[test]
+    fn a_kind_is_known_however_people_write_it() {
+        for (word, kind) in [
+            ("Node", Some(Kind::Node)),
+            ("clusters", Some(Kind::Cluster)),
+            ("SSHProfile", Some(Kind::SshProfile)),
+            ("ssh_profile", Some(Kind::SshProfile)),
+            ("mw", Some(Kind::MaintenanceWindow)),
+            ("pod", None),
+        ] {
+            assert_eq!(Kind::meant_by(word), kind, "{word}");
+        }
+    }
+}

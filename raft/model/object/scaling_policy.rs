@@ -1,0 +1,223 @@
+//! Scaling policies: how many nodes a cluster should have.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Aggregate, Kind, KindInfo, ObjectContent, Operator};
+use crate::level::FIRST;
+use crate::{DAY, KIB, Name, References, ValidationErrors};
+
+/// The most nodes of a cluster that is scaled.
+const NODES_MAX: u32 = 10_000;
+const RULES_MAX: usize = 16;
+
+/// Keeps the number of a cluster's nodes between two bounds, as its rules ask for. `rscaler_decide::scale` explains how it
+/// decides.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct ScalingPolicy {
+    /// The cluster. No other policy may have the same.
+    pub cluster: Name,
+    /// The lower bound for the number of nodes; at most `max`.
+    pub min: u32,
+    /// The upper bound for the number of nodes, 1 to 10000.
+    pub max: u32,
+    /// The action of type `deploy-node` that adds a node.
+    pub deploy: Name,
+    /// The action of type `remove-node` that removes one. `None` removes the oldest, without further steps.
+    pub remove: Option<Name>,
+    /// The rules, at most 16.
+    pub rules: Vec<ScalingRule>,
+    /// The pause after the cluster has grown until it may grow again.
+    pub cooldown_out: Duration,
+    /// The cluster shrinks if its rules have wanted fewer nodes for this long.
+    pub cooldown_in: Duration,
+    /// The samples of a new node do not count for this long.
+    pub warm_up: Duration,
+    /// After this time, a node that no peer reaches is replaced.
+    pub replace_unreachable: Option<Duration>,
+    /// Whether it only records what it would do.
+    pub dry_run: bool,
+}
+
+/// A rule of a [`ScalingPolicy`].
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub enum ScalingRule {
+    /// Keeps the value of a counter for each node near a target.
+    Target {
+        /// The measurement to keep near `value`.
+        measure: ScalingMeasure,
+        /// The target for each node. Finite and positive.
+        value: f64,
+    },
+    /// Adds or removes nodes while a condition holds.
+    Step {
+        /// The measurement to compare with `threshold`.
+        measure: ScalingMeasure,
+        /// The comparison `value op threshold`.
+        op: Operator,
+        /// The value to compare with. Finite.
+        threshold: f64,
+        /// How long the condition must hold.
+        hold: Duration,
+        /// How many nodes are added or removed once the condition has held for `hold`.
+        change: ScalingChange,
+    },
+    /// Sets bounds or the number of nodes at certain times. The leader computes the times, because peers may know different
+    /// rules for time zones.
+    Schedule {
+        /// The times, as for cron.
+        cron: String,
+        /// The time zone, such as `Europe/Madrid`.
+        time_zone: String,
+        /// Replaces the policy's `min` until another schedule replaces it.
+        min: Option<u32>,
+        /// Replaces the policy's `max` until another schedule replaces it.
+        max: Option<u32>,
+        /// The number of nodes from then on. The other rules may change it.
+        desired: Option<u32>,
+    },
+    /// Wants as many nodes as the targets wanted at the same time of earlier weeks: see [`crate::Demand`].
+    Forecast {
+        /// How long before they are needed it wants them.
+        ahead: Duration,
+        /// Whether the cluster gets them. Otherwise it is only advice.
+        act: bool,
+    },
+}
+
+/// What a rule measures: one value for the cluster.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ScalingMeasure {
+    /// The counter that is read on the nodes of the policy's cluster.
+    pub counter: Name,
+    /// The instance; `None` for all.
+    pub instance: Option<String>,
+    /// How the values of the nodes are combined.
+    pub aggregate: Aggregate,
+}
+
+/// How many nodes a [`ScalingRule::Step`] adds or removes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum ScalingChange {
+    /// Adds a fixed number of nodes.
+    Add(u32),
+    /// Adds this share of the present nodes, rounded up.
+    AddPercent(u32),
+    /// Removes a fixed number of nodes.
+    Remove(u32),
+    /// Removes this share of the present nodes, rounded up.
+    RemovePercent(u32),
+}
+
+impl ScalingRule {
+    /// What it measures; `None` for schedules and forecasts.
+    pub fn measure(&self) -> Option<&ScalingMeasure> {
+        match self {
+            ScalingRule::Target { measure, .. } | ScalingRule::Step { measure, .. } => Some(measure),
+            ScalingRule::Schedule { .. } | ScalingRule::Forecast { .. } => None,
+        }
+    }
+}
+
+impl ObjectContent for ScalingPolicy {
+    fn info() -> KindInfo {
+        KindInfo {
+            names: &["scaling-policy", "scaling-policies", "scaling"],
+            level: FIRST,
+            bytes_max: 32 * KIB,
+            refers: true,
+        }
+    }
+
+    fn refer(&self, references: &mut References) {
+        references.add("/cluster", Kind::Cluster, &self.cluster);
+        references.add("/deploy", Kind::Action, &self.deploy);
+        if let Some(remove) = &self.remove {
+            references.add("/remove", Kind::Action, remove);
+        }
+        for (position, rule) in self.rules.iter().enumerate() {
+            if let Some(measure) = rule.measure() {
+                references.add(format!("/rules/{position}/counter"), Kind::Counter, &measure.counter);
+            }
+        }
+    }
+
+    /// `state/validate/scaling_policy.rs` validates the rules together with their counters and actions.
+    fn check(&self, errors: &mut ValidationErrors) {
+        errors.need(self.min <= self.max, "/min", "it must not be greater than `max`");
+        errors.need((1..=NODES_MAX).contains(&self.max), "/max", "give 1 to 10000");
+        errors.need(self.rules.len() <= RULES_MAX, "/rules", "at most 16 rules");
+        errors.duration("/cooldown_out", self.cooldown_out, Duration::ZERO, DAY);
+        errors.duration("/cooldown_in", self.cooldown_in, Duration::ZERO, DAY);
+        errors.duration("/warm_up", self.warm_up, Duration::ZERO, DAY);
+        if let Some(after) = self.replace_unreachable {
+            errors.duration("/replace_unreachable", after, Duration::from_secs(30), DAY);
+        }
+        for (position, rule) in self.rules.iter().enumerate() {
+            if let ScalingRule::Schedule { min: Some(min), max, .. } = rule {
+                let most = max.unwrap_or(self.max);
+                let at = format!("/rules/{position}/min");
+                errors.need(*min <= most, &at, "it is more than `max`: give the rule a greater `max`, too");
+            }
+            if matches!(rule, ScalingRule::Forecast { .. }) {
+                let has_target = self.rules.iter().any(|rule| matches!(rule, ScalingRule::Target { .. }));
+                let detail = "a forecast learns from a rule of type target: add one";
+                errors.need(has_target, &format!("/rules/{position}/type"), detail);
+            }
+            check_rule(&format!("/rules/{position}"), rule, errors);
+        }
+    }
+}
+
+fn check_rule(at: &str, rule: &ScalingRule, errors: &mut ValidationErrors) {
+    if let Some(instance) = rule.measure().and_then(|measure| measure.instance.as_ref()) {
+        errors.need(instance.len() <= 200, &format!("{at}/instance"), "at most 200 bytes");
+    }
+    if let Some(measure) = rule.measure() {
+        errors.need(
+            measure.aggregate != Aggregate::Each,
+            &format!("{at}/aggregate"),
+            "a rule needs one value for the cluster: avg, min, max, sum or count",
+        );
+    }
+    match rule {
+        ScalingRule::Target { measure, value } => {
+            let fits = value.is_finite() && *value > 0.0;
+            errors.need(fits, &format!("{at}/value"), "a number above 0");
+            errors.need(
+                measure.aggregate != Aggregate::Count,
+                &format!("{at}/aggregate"),
+                "with a target: avg, min, max or sum",
+            );
+        }
+        ScalingRule::Step { threshold, hold, change, .. } => {
+            errors.need(threshold.is_finite(), &format!("{at}/threshold"), "a finite number");
+            errors.duration(&format!("{at}/for"), *hold, Duration::ZERO, DAY);
+            let (field, number, most) = match change {
+                ScalingChange::Add(number) => ("add", number, 1000),
+                ScalingChange::Remove(number) => ("remove", number, 1000),
+                ScalingChange::AddPercent(share) => ("add", share, 1000),
+                ScalingChange::RemovePercent(share) => ("remove", share, 100),
+            };
+            let fits = (1..=most).contains(number);
+            errors.need(fits, &format!("{at}/{field}"), "1 to 1000 nodes, or a share such as `50%`");
+        }
+        ScalingRule::Forecast { ahead, .. } => {
+            errors.duration(&format!("{at}/ahead"), *ahead, Duration::ZERO, DAY)
+        }
+        ScalingRule::Schedule { cron, time_zone, min, max, desired } => {
+            errors.word(&format!("{at}/cron"), cron);
+            errors.word(&format!("{at}/time_zone"), time_zone);
+            let gives = min.is_some() || max.is_some() || desired.is_some();
+            errors.need(gives, at, "a schedule sets `min`, `max` or `desired`");
+            for (field, number) in [("min", min), ("max", max), ("desired", desired)] {
+                errors.need(
+                    number.is_none_or(|number| number <= NODES_MAX),
+                    &format!("{at}/{field}"),
+                    "at most 10000",
+                );
+            }
+        }
+    }
+}

@@ -1,0 +1,186 @@
+//! Parameters: values that an action asks for when it is run. Arguments are the values that a step gives for them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use regex_lite::{Regex, RegexBuilder};
+use serde::{Deserialize, Serialize};
+
+use crate::{Credential, ValidationErrors};
+
+const PARAMETERS_MAX: usize = 32;
+const CHOICES_MAX: usize = 100;
+const PATTERN_BYTES_MAX: usize = 256;
+/// Limits the time that it takes to compile a pattern, and to match it.
+const COMPILED_BYTES_MAX: usize = 32 << 10;
+const VALUE_BYTES_MAX: usize = 4 << 10;
+/// The most that all arguments of a step take together, because each run stores them.
+const ARGUMENTS_BYTES_MAX: usize = 16 << 10;
+
+/// A value that an action asks for.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Parameter {
+    /// Also the name of its environment variable.
+    pub name: String,
+    /// What people are shown when they are asked for it.
+    pub description: String,
+    /// The value if a step gives none.
+    pub default: Option<String>,
+    /// The allowed values. If it is empty, all are allowed.
+    pub choices: Vec<String>,
+    /// A regular expression that the whole value must match.
+    pub pattern: Option<String>,
+    /// Whether it needs a value that is not empty.
+    pub required: bool,
+    /// Whether its value is sealed, and masked in output.
+    pub secret: bool,
+}
+
+/// The value that a step gives for a parameter.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Argument {
+    /// Every viewer can read it.
+    Text(String),
+    /// For a secret parameter. Only runs have sealed values, which are sealed for [`Parameter::sealed_path`].
+    Hidden(Credential),
+    /// It was sealed, and its run has ended.
+    Erased,
+}
+
+/// Arguments by the names of their parameters.
+pub type Arguments = BTreeMap<String, Argument>;
+
+impl Parameter {
+    /// The path that a value for this parameter is sealed for.
+    pub fn sealed_path(name: &str) -> String {
+        format!("run/{name}")
+    }
+
+    /// Checks a value. The error does not quote it, because it may be secret.
+    ///
+    /// # Errors
+    /// What would be right.
+    pub fn accept(&self, value: &str) -> Result<(), String> {
+        let name = &self.name;
+        if value.len() > VALUE_BYTES_MAX || value.contains('\0') {
+            return Err(format!("`{name}` takes a text of at most 4 KiB, without NUL"));
+        }
+        if self.required && value.is_empty() {
+            return Err(format!("`{name}` must not be empty"));
+        }
+        if !self.choices.is_empty() && !self.choices.iter().any(|choice| choice == value) {
+            return Err(format!("`{name}` is one of: {}", self.choices.join(", ")));
+        }
+        match &self.pattern {
+            Some(pattern) if !compile(pattern)?.is_match(value) => {
+                Err(format!("`{name}` must match `{pattern}`"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Adds what is wrong with the parameters of an action. `is_free` tells whether a name can be that of a variable.
+    pub(crate) fn check_all(all: &[Parameter], is_free: fn(&str) -> bool, errors: &mut ValidationErrors) {
+        errors.need(all.len() <= PARAMETERS_MAX, "/parameters", "at most 32 parameters");
+        let mut names = BTreeSet::new();
+        for (position, parameter) in all.iter().take(PARAMETERS_MAX).enumerate() {
+            let at = |field: &str| format!("/parameters/{position}/{field}");
+            let Parameter { name, description, default, choices, pattern, secret, .. } = parameter;
+            let detail = "a variable's name such as `version`; those that the shell or rscaler sets, such as `PATH`, are reserved";
+            errors.need(is_free(name), &at("name"), detail);
+            errors.need(names.insert(name), &at("name"), "another parameter has this name");
+            errors.need(description.len() <= 1024, &at("description"), "at most 1024 bytes");
+            let fits = choices.len() <= CHOICES_MAX && choices.iter().all(|choice| choice.len() <= 255);
+            errors.need(fits, &at("choices"), "at most 100 choices of 255 bytes");
+            let detail = "every viewer could read it: a secret parameter has no default and no choices";
+            errors.need(!secret || default.is_none(), &at("default"), detail);
+            errors.need(!secret || choices.is_empty(), &at("choices"), detail);
+            if let Some(Err(why)) = pattern.as_deref().map(compile) {
+                errors.fail(&at("pattern"), why);
+            } else if let Some(Err(why)) = default.as_deref().map(|default| parameter.accept(default)) {
+                errors.fail(&at("default"), why);
+            }
+        }
+    }
+
+    /// Adds what is wrong with the arguments at `pointer`, which are for `parameters`.
+    pub fn check_arguments(
+        parameters: &[&Parameter],
+        with: &Arguments,
+        pointer: &str,
+        errors: &mut ValidationErrors,
+    ) {
+        if rscaler_codec::size_plain(with) > ARGUMENTS_BYTES_MAX {
+            return errors.fail(pointer, "at most 16 KiB in all");
+        }
+        for name in with.keys().filter(|name| !parameters.iter().any(|parameter| parameter.name == **name)) {
+            errors.fail(&format!("{pointer}/{name}"), Parameter::unknown(parameters, name));
+        }
+        for parameter in parameters {
+            let name = &parameter.name;
+            let checked = match (with.get(name), parameter.secret) {
+                (None, _) if parameter.is_needed() => Err(format!("give a value for the parameter `{name}`")),
+                (None, _) | (Some(Argument::Hidden(_)), true) => Ok(()),
+                (Some(Argument::Erased), _) => {
+                    Err(format!("the secret `{name}` was not kept: give it again"))
+                }
+                (Some(Argument::Text(text)), false) => parameter.accept(text),
+                (Some(Argument::Text(_)), true) => Err(format!(
+                    "`{name}` is secret, and every viewer could read it here: write `{{secret: NAME}}`"
+                )),
+                (Some(Argument::Hidden(_)), false) => {
+                    Err(format!("the parameter `{name}` needs `secret: true` for this"))
+                }
+            };
+            if let Err(why) = checked {
+                errors.fail(&format!("{pointer}/{name}"), why);
+            }
+        }
+    }
+
+    /// The message for an argument that none of `parameters` asks for.
+    pub fn unknown(parameters: &[&Parameter], name: &str) -> String {
+        let known: Vec<&str> = parameters.iter().map(|parameter| parameter.name.as_str()).collect();
+        let known = if known.is_empty() { "none".to_string() } else { known.join(", ") };
+        format!("the action has no parameter `{name}`; it has: {known}")
+    }
+
+    /// Whether a step must give a value.
+    pub fn is_needed(&self) -> bool {
+        self.required && self.default.is_none()
+    }
+}
+
+fn compile(pattern: &str) -> Result<Regex, String> {
+    if pattern.len() > PATTERN_BYTES_MAX {
+        return Err("a pattern takes at most 256 bytes".to_string());
+    }
+    // Every peer does this while it applies an entry. `regex` takes milliseconds for a class of Unicode.
+    let build = |text: &str| RegexBuilder::new(text).size_limit(COMPILED_BYTES_MAX).build();
+    // It is compiled alone first, because `a)|(b` would break out of the anchors.
+    build(pattern).and_then(|_| build(&format!(r"\A(?:{pattern})\z"))).map_err(|error| {
+        format!("this is no regular expression: {}", error.to_string().lines().last().unwrap_or_default())
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pattern_matches_the_whole_value() {
+        let with = |pattern: &str| Parameter { pattern: Some(pattern.to_string()), ..Parameter::default() };
+        for (pattern, value, fits) in [
+            (r"\d+\.\d+", "1.4", true),
+            (r"\d+\.\d+", "1.4; reboot", false),
+            (r"\d+\.\d+", "1.4\n", false),
+            ("a|b", "ab", false),
+            ("a)|(b", "a; reboot", false),
+            (r"\w{1,40}", "release_7", true),
+            (".+", "grüß", true),
+            ("[a-z0-9.-]{1,255}", "example.com", true),
+            ("(a{100}){100}|b", "b", false),
+        ] {
+            assert_eq!(with(pattern).accept(value).is_ok(), fits, "{pattern} {value:?}");
+        }
+    }
+}

@@ -1,0 +1,256 @@
+//! Runs: executions of ordered steps.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    Action, Actor, Approval, Arguments, Elapsed, Evidence, Kind, Name, Notification, OnFailure, Origin,
+    RunId, Target, TaskId, Timestamp, When,
+};
+
+/// One execution of ordered steps.
+///
+/// ```text
+/// running -> succeeded | failed | cancelled
+/// ```
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct Run {
+    /// Later runs have greater ids.
+    pub id: RunId,
+    /// Why it was started.
+    pub cause: Cause,
+    /// The cluster or node that the steps' targets refer to.
+    pub scope: Scope,
+    /// Its steps, in order.
+    pub steps: Vec<RunStep>,
+    /// Index of the step that is running or, if the run is finished, was the last to run.
+    pub current: u32,
+    /// [`RunState::Running`] until the run has ended.
+    pub state: RunState,
+    /// Why it failed, as text for users. `None` if it has not failed.
+    pub reason: Option<String>,
+    /// Whether a user has cancelled it.
+    pub cancel_requested: bool,
+    /// Whether a user has paused it. Then none of its tasks is given to a peer.
+    pub is_paused: bool,
+    /// The run that this one repeats, if it is a retry.
+    pub retry_of: Option<RunId>,
+    /// When it was created, by the replicated wall clock.
+    pub created: Timestamp,
+    /// When it ended. `None` while it is running.
+    pub finished: Option<Timestamp>,
+}
+
+/// Why a run was started.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub enum Cause {
+    /// A user started it.
+    Person(Origin),
+    /// A trigger fired and started its steps.
+    Trigger {
+        /// The name of the trigger that fired.
+        trigger: Name,
+        /// The samples that made it fire.
+        evidence: Vec<Evidence>,
+    },
+    /// A user executed a trigger's steps by hand.
+    Execute {
+        /// The trigger whose steps are run.
+        trigger: Name,
+        /// The user, and the address of the request.
+        origin: Origin,
+    },
+    /// The control plane adds or removes a node by itself.
+    Scaling {
+        /// The cluster that grows or shrinks.
+        cluster: Name,
+        /// The reason, in words.
+        reason: String,
+    },
+    /// The time of a schedule has come.
+    Schedule {
+        /// The name of the schedule.
+        schedule: Name,
+        /// The time that the run is for. It may begin later.
+        at: Timestamp,
+    },
+    /// The control plane tells one receiver what has happened.
+    Notification(Arc<Notification>),
+}
+
+impl Cause {
+    /// Who started it, and from which address. For a trigger that fired, that is the control plane itself.
+    pub fn origin(&self) -> Origin {
+        match self {
+            Cause::Person(origin) | Cause::Execute { origin, .. } => origin.clone(),
+            Cause::Trigger { .. }
+            | Cause::Scaling { .. }
+            | Cause::Schedule { .. }
+            | Cause::Notification(_) => Actor::System.into(),
+        }
+    }
+
+    /// Who the run counts for in quotas.
+    pub fn owner(&self) -> RunOwner {
+        match self {
+            Cause::Person(origin) | Cause::Execute { origin, .. } => RunOwner::Actor(origin.actor.clone()),
+            Cause::Trigger { trigger, .. } => RunOwner::Trigger(trigger.clone()),
+            Cause::Scaling { cluster, .. } => RunOwner::Cluster(cluster.clone()),
+            Cause::Schedule { schedule, .. } => RunOwner::Schedule(schedule.clone()),
+            Cause::Notification(message) => RunOwner::Messages(message.source.clone()),
+        }
+    }
+
+    /// Its type, in the word of the API and of `RSCALER_CAUSE`.
+    pub fn as_str(&self) -> &'static str {
+        match self {
+            Cause::Person(_) => "person",
+            Cause::Trigger { .. } => "trigger",
+            Cause::Execute { .. } => "execute",
+            Cause::Scaling { .. } => "scaling",
+            Cause::Schedule { .. } => "schedule",
+            Cause::Notification(_) => "notification",
+        }
+    }
+}
+
+/// Who a run counts for. Callers and triggers share the budgets for runs, tasks and output, and each caller and each trigger
+/// has its own share.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum RunOwner {
+    /// The caller who started it.
+    Actor(Actor),
+    /// The trigger that fired.
+    Trigger(Name),
+    /// The cluster that is scaled.
+    Cluster(Name),
+    /// The schedule whose time has come.
+    Schedule(Name),
+    /// The object that messages are about. They get out even if its own runs have used up its share.
+    Messages((Kind, Name)),
+}
+
+/// The cluster and node that the targets of a run's steps refer to.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Scope {
+    /// For [`Target::Cluster`] and [`Target::LastNode`].
+    pub cluster: Option<Name>,
+    /// For [`Target::Node`] and [`Target::FiringNode`].
+    pub node: Option<Name>,
+}
+
+/// The state of a run.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub enum RunState {
+    /// It is not finished.
+    Running,
+    /// All steps succeeded.
+    Succeeded,
+    /// A step failed.
+    Failed,
+    /// A user cancelled it.
+    Cancelled,
+}
+
+/// One step of a run.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct RunStep {
+    /// The action's name; `None` if the request contained the action itself.
+    pub action: Option<Name>,
+    /// The action, as it was when the run was created.
+    pub plan: PlanId,
+    /// Selects the nodes on which the action runs, relative to the run's [`Scope`].
+    pub target: Target,
+    /// Whether the next steps run if this one fails.
+    pub on_failure: OnFailure,
+    /// [`StepState::Waiting`] until the run reaches this step.
+    pub state: StepState,
+    /// Its tasks, one for each target. Empty until the step starts.
+    pub tasks: StepTasks,
+    /// How many of its tasks, counted from the first, may have been started so far, as [`crate::Spread`] allows.
+    pub released: u32,
+    /// How many of the released tasks have ended.
+    pub ended: u32,
+    /// How many of the released tasks have ended without success.
+    pub failed: u32,
+    /// How many of the `failed` tasks never began, because a user cancelled them or too many others had failed.
+    pub unbegun: u32,
+    /// Whether the step belongs to the `deploy-node` or `remove-node` action of an earlier step.
+    pub is_inner: bool,
+    /// The values that were given for the parameters of its action.
+    pub with: Arguments,
+    /// After which results of the earlier steps it runs.
+    pub when: When,
+    /// `None` if it needs no approval.
+    pub approval: Option<StepApproval>,
+}
+
+/// How far the approval of a step has come.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct StepApproval {
+    /// Who may approve it, and how long it waits.
+    pub rule: Approval,
+    /// When it stops waiting. `None` until the run reaches the step.
+    pub deadline: Option<Elapsed>,
+    /// Who has decided, and whether the step was approved.
+    pub decision: Option<(Actor, bool)>,
+}
+
+/// Identifies an action by its content: SHA-256 of its encoded form. Runs refer to the actions that they were created with
+/// in this way, and the state keeps each of them only once, even if many steps use it; see `rscaler_state::State::plan`.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub struct PlanId(pub [u8; 32]);
+
+impl PlanId {
+    /// The id of `action`.
+    pub fn of(action: &Action) -> PlanId {
+        PlanId(rscaler_codec::fingerprint(action))
+    }
+}
+
+/// The tasks of a step, which have consecutive ids.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct StepTasks {
+    /// The lowest id. Has no meaning if `count` is 0.
+    pub first: TaskId,
+    /// The number of tasks.
+    pub count: u32,
+}
+
+impl StepTasks {
+    /// The tasks, in order.
+    pub fn iter(self) -> impl DoubleEndedIterator<Item = TaskId> + ExactSizeIterator {
+        (0..self.count).map(move |at| TaskId(self.first.0 + u64::from(at)))
+    }
+
+    /// The task at index `at`.
+    pub fn get(self, at: u32) -> Option<TaskId> {
+        (at < self.count).then(|| TaskId(self.first.0 + u64::from(at)))
+    }
+
+    /// The index of a task, if it is one of these.
+    pub fn place(self, task: TaskId) -> Option<u32> {
+        let at = u32::try_from(task.0.checked_sub(self.first.0)?).ok()?;
+        (at < self.count).then_some(at)
+    }
+}
+
+/// The state of a step.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum StepState {
+    /// It has not started.
+    Waiting,
+    /// Its tasks are not finished.
+    Running,
+    /// All its tasks succeeded.
+    Succeeded,
+    /// A task failed, or the step had no target.
+    Failed,
+    /// It was not run, because of its `when`, or because the run ended before it.
+    Skipped,
+    /// The run was cancelled.
+    Cancelled,
+    /// It waits until a person approves it.
+    NeedsApproval,
+}

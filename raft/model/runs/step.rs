@@ -1,0 +1,166 @@
+//! Steps of triggers and schedules: an action, where it runs, and under which conditions.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    Argument, Arguments, Credential, DAY, Kind, Name, NodeSelector, References, Retry, Role, ValidationErrors,
+};
+
+/// The most steps of a run.
+pub const STEPS_MAX: usize = 64;
+
+/// An action and where it runs.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Step {
+    /// The name of a stored action.
+    pub action: Name,
+    /// The nodes on which it acts.
+    pub target: Target,
+    /// Whether the next steps run if this one fails.
+    pub on_failure: OnFailure,
+    /// What most steps leave at its default.
+    pub options: StepOptions,
+}
+
+/// Further settings of a [`Step`].
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct StepOptions {
+    /// Values for the parameters of the action.
+    pub with: Arguments,
+    /// After which results of the earlier steps it runs.
+    pub when: When,
+    /// Who has to agree before it begins.
+    pub approval: Option<Approval>,
+    /// Replaces the timeout of the action.
+    pub timeout: Option<Duration>,
+    /// Replaces the retries of the action.
+    pub retry: Option<Retry>,
+}
+
+/// After which results of the earlier steps a step runs. No step runs after its run was cancelled.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub enum When {
+    /// If no earlier step has stopped the run.
+    #[default]
+    Succeeded,
+    /// If an earlier step has failed, even one with [`OnFailure::Continue`].
+    Failed,
+    /// In both cases.
+    Always,
+}
+
+/// The rule for the approval of a step.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Approval {
+    /// The least role that may approve or reject it.
+    pub role: Role,
+    /// How long the step waits. Then it fails.
+    pub within: Duration,
+}
+
+impl Approval {
+    /// Of two approvals, the one that needs the higher role.
+    pub fn stricter(one: Option<Approval>, other: Option<Approval>) -> Option<Approval> {
+        one.into_iter().chain(other).max_by_key(|approval| approval.role)
+    }
+}
+
+impl Step {
+    /// Adds the objects that the field `steps` of an object refers to.
+    pub(crate) fn refer_all(steps: &[Step], references: &mut References) {
+        for (position, step) in steps.iter().enumerate() {
+            references.add(format!("/steps/{position}/action"), Kind::Action, &step.action);
+            let target = format!("/steps/{position}/target");
+            match &step.target {
+                Target::Named(node) => references.add(target, Kind::Node, node),
+                Target::Selected(selector) => {
+                    selector
+                        .cluster
+                        .iter()
+                        .for_each(|cluster| references.add(&target, Kind::Cluster, cluster));
+                }
+                _ => {}
+            }
+            for (name, argument) in &step.options.with {
+                if let Argument::Hidden(Credential::Secret(secret)) = argument {
+                    references.add(format!("/steps/{position}/with/{name}"), Kind::Secret, secret);
+                }
+            }
+        }
+    }
+
+    /// Adds what is wrong with the field `steps` of an object. `state/validate/steps.rs` checks them with their actions.
+    pub(crate) fn check_all(steps: &[Step], errors: &mut ValidationErrors) {
+        errors.need(steps.len() <= STEPS_MAX, "/steps", "give at most 64 steps");
+        for (position, Step { target, options, .. }) in steps.iter().enumerate() {
+            let at = |field: &str| format!("/steps/{position}/{field}");
+            if let Target::Selected(selector) = target {
+                selector.check(&at("target"), errors);
+            }
+            errors.need(
+                position > 0 || options.when != When::Failed,
+                &at("when"),
+                "no step comes before this one",
+            );
+            if let Some(approval) = options.approval {
+                errors.duration(&at("approve_within"), approval.within, Duration::from_secs(1), DAY * 30);
+                errors.need(approval.role != Role::Viewer, &at("approve_role"), "`operator` or `admin`");
+            }
+            if let Some(timeout) = options.timeout {
+                errors.duration(&at("timeout"), timeout, Duration::from_secs(1), DAY);
+            }
+            if let Some(retry) = &options.retry {
+                retry.check(&at("retry"), errors);
+            }
+        }
+    }
+}
+
+/// Where a step acts.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Target {
+    /// Every node of the run's cluster.
+    Cluster,
+    /// The node of the run's scope.
+    Node,
+    /// A node by name.
+    Named(Name),
+    /// The newest node of the run's cluster.
+    LastNode,
+    /// The node that made the trigger fire.
+    FiringNode,
+    /// No node. For actions that need none.
+    Nowhere,
+    /// Several nodes by name, 1 to [`Target::NODES_MAX`]. For runs that users start, not for triggers.
+    These(Vec<Name>),
+    /// The nodes in service that a selector chooses when the step begins.
+    Selected(Box<NodeSelector>),
+    /// Every node of the run's cluster except the node of its scope.
+    OtherNodes,
+}
+
+impl Target {
+    /// The most nodes in [`Target::These`].
+    pub const NODES_MAX: usize = 1000;
+
+    /// Whether it may stand for several nodes.
+    pub fn is_many(&self) -> bool {
+        matches!(self, Target::Cluster | Target::These(_) | Target::Selected(_) | Target::OtherNodes)
+    }
+
+    /// Whether the run must have a node in its scope.
+    pub fn needs_run_node(&self) -> bool {
+        matches!(self, Target::Node | Target::FiringNode | Target::OtherNodes)
+    }
+}
+
+/// What happens to the next steps after one has failed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum OnFailure {
+    /// The next steps are skipped.
+    Stop,
+    /// The next steps still run.
+    Continue,
+}

@@ -1,0 +1,180 @@
+//! Machines: what stands behind the nodes that the control plane makes itself.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::level::{FIRST, MACHINE_FACTS};
+use crate::{Capabilities, Elapsed, Name, OrderMiss, PeerId, Registration, RunId, Timestamp};
+
+/// A machine that the control plane has made for a node, or is making. Stored under the node's name, which is reserved with
+/// it before the machine exists.
+///
+/// ```text
+/// reserved -> requested -> started -> reachable -> configured -> in service -> leaving -> (deleted)
+///     |___________|___________|___________|____________|____ the run failed ____^
+/// ```
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Machine {
+    /// The cluster in which it has a place.
+    pub cluster: Name,
+    /// The provider that creates and deletes the machine.
+    pub source: MachineSource,
+    /// How far it has come.
+    pub stage: MachineStage,
+    /// When it entered this stage.
+    pub since: Timestamp,
+    /// When its place was reserved.
+    pub created: Timestamp,
+    /// The run that reserved its place. Unlike times, the ids of runs never go back, so they tell which machine is newer.
+    pub made_by: RunId,
+    /// The run that makes or removes it; `None` if it is in service, or if a removal waits to be tried again.
+    pub run: Option<RunId>,
+    /// Identifies the order at the provider, so that a repeated order makes no second machine. It is stored before the
+    /// provider is asked.
+    pub token: Option<String>,
+    /// The provider's id of the machine, such as `i-0123456789abcdef0`.
+    pub instance: Option<String>,
+    /// What kind of machine it is and where it runs, such as `t3.small, eu-west-1a`; at most [`Machine::TEXT_BYTES_MAX`].
+    pub details: String,
+    /// How often its removal has failed.
+    pub failures: u32,
+    /// Its removal is not tried again before this time.
+    pub not_before: Elapsed,
+    /// Since when no peer has reached its node.
+    pub unreachable: Option<Timestamp>,
+    /// The peers that got no answer at all since then; at most [`Machine::WITNESSES`].
+    pub unreached_by: BTreeSet<PeerId>,
+    /// Whether its provider reports that it does not work.
+    pub impaired: bool,
+    /// Why another machine is to take its place. It is removed once there are enough others.
+    pub replace: Option<ReplaceReason>,
+}
+
+impl Machine {
+    /// The longest token, id and description, in bytes.
+    pub const TEXT_BYTES_MAX: usize = 256;
+    /// How many peers must get no answer from a machine before it is replaced, if there are that many.
+    pub const WITNESSES: usize = 2;
+
+    /// Whether its provider or a peer finds that it does not work.
+    pub fn is_failing(&self) -> bool {
+        self.impaired || self.unreachable.is_some()
+    }
+
+    /// Its availability zone, which every release has named second in [`Machine::details`].
+    pub fn zone(&self) -> Option<&str> {
+        self.details.split(", ").nth(1)
+    }
+}
+
+/// Where a machine comes from.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub enum MachineSource {
+    /// EC2, with this profile.
+    Ec2(Name),
+    /// The simulated hosts of `rscaler demo`.
+    Demo,
+}
+
+impl MachineSource {
+    /// The label that a peer must have to work with such machines. Peers give it themselves.
+    pub fn label(&self) -> &'static str {
+        match self {
+            MachineSource::Ec2(_) => Capabilities::EC2,
+            MachineSource::Demo => Capabilities::DEMO,
+        }
+    }
+}
+
+/// How far a machine has come.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub enum MachineStage {
+    /// Its name and its place in the cluster are reserved.
+    Reserved,
+    /// The provider was asked to make it, or is about to be asked.
+    Requested,
+    /// The provider says that it runs. Its node exists, but is not monitored yet.
+    Started,
+    /// A peer has logged in to it.
+    Reachable,
+    /// The steps that set it up have succeeded.
+    Configured,
+    /// It takes part in the work of its cluster.
+    InService,
+    /// It is being removed.
+    Leaving,
+}
+
+/// Why a machine is replaced.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum ReplaceReason {
+    /// No peer has reached its node for a while.
+    Unreachable,
+    /// The provider reports that it does not work.
+    Impaired,
+    /// A person renews all machines of the cluster.
+    Renewed,
+    /// It was made to replace another machine, which stays after all.
+    Surplus,
+    /// A load balancer finds it unhealthy, or its provider is going to retire it.
+    Unhealthy,
+    /// It is a spot instance that the provider takes back.
+    Interrupted,
+}
+
+/// What a task reports about the machine of its node.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum MachineReport {
+    /// The provider is about to be asked for it, with this token.
+    Requested {
+        /// Stored as [`Machine::token`].
+        token: String,
+    },
+    /// The provider makes it.
+    Made {
+        /// Stored as [`Machine::instance`].
+        instance: String,
+        /// Stored as [`Machine::details`].
+        details: String,
+    },
+    /// It runs at this address. Its node is created.
+    Started {
+        /// The host name or address for the node.
+        hostname: String,
+        /// The SSH port; `None` for that of the profile.
+        port: Option<u16>,
+    },
+    /// It has come this far.
+    Reached(MachineStage),
+    /// It no longer exists.
+    Gone,
+    /// As `Requested`, but the state also chooses what the order asks for ([`crate::MachineFacts::choice`]).
+    Ordering {
+        /// Stored as [`Machine::token`].
+        token: String,
+        /// The zones of the profile's subnets, as far as the provider tells them.
+        zones: BTreeMap<String, String>,
+        /// Why the order with the last token is given up.
+        missed: Option<OrderMiss>,
+    },
+    /// It is about to be registered there.
+    Registering(Vec<Registration>),
+    /// It waits for this, or no longer waits.
+    Waits(Option<String>),
+    /// The provider would refuse to delete it, so it stays in service.
+    Protected,
+}
+
+impl MachineReport {
+    /// The feature level that a peer must support to read it.
+    pub fn level(&self) -> u16 {
+        use MachineReport::{
+            Gone, Made, Ordering, Protected, Reached, Registering, Requested, Started, Waits,
+        };
+        match self {
+            Requested { .. } | Made { .. } | Started { .. } | Reached(_) | Gone => FIRST,
+            Ordering { .. } | Registering(_) | Waits(_) | Protected => MACHINE_FACTS,
+        }
+    }
+}

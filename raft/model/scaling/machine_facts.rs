@@ -1,0 +1,109 @@
+//! What is stored about a machine from feature level 5 on: where it was ordered, where it is registered, and what it waits for.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Arguments, Elapsed, Name, Timestamp};
+
+/// The second row of a [`crate::Machine`], under the same name. Machines of earlier releases may have none.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct MachineFacts {
+    /// What the order with the machine's token asks for. `None` if an earlier release has ordered it.
+    pub choice: Option<MachineChoice>,
+    /// How many instance types had no capacity in this round, by subnet and by whether they were spot instances.
+    pub tried: BTreeMap<(Option<String>, bool), u32>,
+    /// How often all choices were tried in vain.
+    pub rounds: u32,
+    /// The load balancers that may send it requests. Each is stored before it is told of the machine. `None` if an earlier
+    /// release has registered it: then they are those of its profile.
+    pub registered: Option<Vec<Registration>>,
+    /// Whether it is known that it was never in service.
+    pub never_served: bool,
+    /// Whether a load balancer has found it unhealthy for too long.
+    pub unhealthy: bool,
+    /// What keeps it from its next stage.
+    pub waiting: Option<MachineWait>,
+    /// The `remove-node` action, with its arguments, whose run has ended before its steps. It is repeated as a whole.
+    pub unfinished: Option<(Name, Arguments)>,
+}
+
+impl MachineFacts {
+    /// The longest time for which a load balancer of AWS lets connections end, and some more until it says so.
+    pub const DRAIN_MAX: Duration = Duration::from_secs(3600 + 120);
+    /// The most registrations of a machine, and the most subnets in a report.
+    pub const LIST_MAX: usize = 256;
+}
+
+/// One of the kinds and places of machines that a profile allows.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct MachineChoice {
+    /// `None` if the launch template has one.
+    pub instance_type: Option<String>,
+    /// `None` for the one of the launch template or of the account.
+    pub subnet: Option<String>,
+    /// The availability zone of the subnet, if it is known.
+    pub zone: Option<String>,
+    /// Whether it is a spot instance.
+    pub spot: bool,
+}
+
+impl fmt::Display for MachineChoice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.instance_type.as_deref().unwrap_or("an instance"))?;
+        if self.spot {
+            f.write_str(" (spot)")?;
+        }
+        match &self.subnet {
+            Some(subnet) => write!(f, " in {subnet}"),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Why an order has not led to a machine.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum OrderMiss {
+    /// There is no capacity for its choice.
+    Capacity,
+    /// The provider keeps failing in its zone.
+    Zone,
+}
+
+/// A machine as a load balancer knows it.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub struct Registration {
+    /// What sends the requests.
+    pub balancer: Balancer,
+    /// The id of the instance, or its IP address in a target group of type `ip`.
+    pub target: String,
+}
+
+/// Something that sends requests to machines.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub enum Balancer {
+    /// A classic load balancer, by its name.
+    Classic(String),
+    /// A target group, by its ARN.
+    TargetGroup(String),
+}
+
+/// What a machine waits for.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct MachineWait {
+    /// The reason, such as `port 22 refuses connections`.
+    pub reason: String,
+    /// Since when the reason is the same.
+    pub since: Timestamp,
+}
+
+/// A subnet in which new machines of a cluster have failed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct FailedSubnet {
+    /// How often in a row. Machines that fail together count as one.
+    pub failures: u32,
+    /// Until then, other subnets are preferred.
+    pub avoided_until: Elapsed,
+}

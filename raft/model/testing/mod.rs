@@ -1,0 +1,945 @@
+//! Values of the data model.
+#![allow(clippy::unwrap_used, missing_docs)]
+
+pub mod access;
+pub mod projects;
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::testing::access::{identity_provider, revisions, rights, token, user};
+use crate::*;
+use rscaler_codec::golden::{Entry, entries, entry, variants};
+
+pub fn name(text: &str) -> Name {
+    Name::new(text).unwrap()
+}
+
+pub fn series_key() -> SeriesKey {
+    SeriesKey {
+        counter: "load1".into(),
+        node: "web01".into(),
+        jvm: Some("app".into()),
+        instance: Some("0".into()),
+    }
+}
+
+pub fn evidence() -> Evidence {
+    Evidence { series: series_key(), at: Timestamp(1_700_000_000_123), value: Some(1.5) }
+}
+
+variants!(pub values: Value {
+    Value::Inline(_) => Value::Inline("text".to_string()),
+    Value::Secret(_) => Value::Secret(name("key")),
+    Value::File(_) => Value::File(name("file")),
+});
+pub fn sealed() -> Sealed {
+    Sealed { key_id: 1, wrapped_key: vec![1, 2], ciphertext: vec![3, 4, 5] }
+}
+
+variants!(pub credentials: Credential {
+    Credential::Secret(_) => Credential::Secret(name("key")),
+    Credential::Sealed(_) => Credential::Sealed(sealed()),
+});
+variants!(pub retry_ons: RetryOn {
+    RetryOn::Failed => RetryOn::Failed,
+    RetryOn::TimedOut => RetryOn::TimedOut,
+    RetryOn::Lost => RetryOn::Lost,
+});
+variants!(pub losses: OnExecutorLoss {
+    OnExecutorLoss::Retry => OnExecutorLoss::Retry,
+    OnExecutorLoss::Fail => OnExecutorLoss::Fail,
+});
+variants!(pub action_kinds: ActionKind {
+    ActionKind::Command(_) => ActionKind::Command(CommandAction {
+        script: Value::File(name("tidy.sh")),
+        args: values(),
+        env: BTreeMap::from([("A".to_string(), Value::Secret(name("key")))]),
+        stdin: Some(Value::Inline("in".to_string())),
+        sudo: true,
+    }),
+    ActionKind::Pause(_) => ActionKind::Pause(PauseAction { time: Duration::from_millis(1500) }),
+    ActionKind::JmxInvoke(_) => ActionKind::JmxInvoke(JmxInvokeAction {
+        jvm: Some(name("app")),
+        mbean: "java.lang:type=Memory".to_string(),
+        operation: "gc".to_string(),
+        args: values(),
+        signature: vec!["int".to_string()],
+    }),
+    ActionKind::Copy(_) => ActionKind::Copy(CopyAction {
+        file: name("app.conf"),
+        to: "/etc/app.conf".to_string(),
+        mode: "0640".to_string(),
+        owner: Some("root:app".to_string()),
+        sudo: true,
+    }),
+    ActionKind::Fabric(_) => ActionKind::Fabric(FabricAction {
+        fabfile: Value::File(name("deploy.py")),
+        tasks: vec!["deploy:version=2.5".to_string()],
+        files: vec![name("app.conf")],
+        network: true,
+    }),
+    ActionKind::Puppet(_) => ActionKind::Puppet(PuppetAction {
+        manifest: Value::File(name("site.pp")),
+        modules: vec![name("tomcat.tar.gz")],
+        hiera: Some(name("common.yaml")),
+        facts: [("role".to_string(), "web".to_string())].into(),
+        noop: true,
+        install: true,
+        sudo: true,
+    }),
+    ActionKind::Ansible(_) => ActionKind::Ansible(AnsibleAction {
+        playbook: Value::File(name("site.yml")),
+        files: vec![name("roles.tar.gz")],
+        variables: [("version".to_string(), Value::Inline("2.5".to_string()))].into(),
+        tags: vec!["config".to_string()],
+        skip_tags: vec!["slow".to_string()],
+        check: true,
+        diff: true,
+        vault_password: Some(Value::Secret(name("vault"))),
+        network: true,
+    }),
+    ActionKind::AddNode(_) => ActionKind::AddNode(AddNodeAction {
+        hostname_from: "address".to_string(),
+        ssh_profile: name("ops"),
+        jvms: vec![name("app")],
+        labels: [("role".to_string(), "web".to_string())].into(),
+    }),
+    ActionKind::Terminal(_) => ActionKind::Terminal(TerminalAction { command: Some("uptime".to_string()) }),
+    ActionKind::DeployNode(_) => ActionKind::DeployNode(DeployNodeAction {
+        source: MachineSource::Ec2(name("web-ec2")),
+        ssh_profile: name("ops"),
+        jvms: vec![name("app")],
+        labels: [("role".to_string(), "web".to_string())].into(),
+        steps: vec![name("tidy")],
+        part: DeployPart::EnterService,
+    }),
+    ActionKind::RemoveNode(_) => ActionKind::RemoveNode(RemoveNodeAction {
+        choose: Choose::Lowest(name("load1")),
+        steps: vec![name("tidy")],
+        part: RemovePart::Terminate,
+        source: Some(MachineSource::Demo),
+    }),
+    ActionKind::Webhook(_) => ActionKind::Webhook(WebhookAction {
+        preset: Some(Preset::Telegram),
+        url: Some(Value::Inline("https://example.com".to_string())),
+        token: Some(Value::Secret(name("key"))),
+        chat: Some("7".to_string()),
+        body: Some("{}".to_string()),
+        headers: [("A".to_string(), Value::Inline("b".to_string()))].into(),
+        signing_key: Some(Value::Secret(name("sign"))),
+        ca: Some(Value::File(name("ca.pem"))),
+    }),
+    ActionKind::Email(_) => ActionKind::Email(EmailAction {
+        host: "mail".to_string(),
+        port: Some(2525),
+        security: SmtpSecurity::Tls,
+        ca: Some(Value::File(name("ca.pem"))),
+        username: Some("ops".to_string()),
+        password: Some(Value::Secret(name("key"))),
+        from: "a@example.com".to_string(),
+        to: vec!["b@example.com".to_string()],
+        subject: Some("hot".to_string()),
+        body: Some("very".to_string()),
+    }),
+    ActionKind::InProject(_) => ActionKind::InProject(Box::new(crate::testing::projects::action())),
+    ActionKind::SyncProject(_) => ActionKind::SyncProject(SyncProjectAction { project: name("shop") }),
+});
+variants!(presets: Preset {
+    Preset::Slack => Preset::Slack,
+    Preset::Mattermost => Preset::Mattermost,
+    Preset::Teams => Preset::Teams,
+    Preset::Pagerduty => Preset::Pagerduty,
+    Preset::Opsgenie => Preset::Opsgenie,
+    Preset::Telegram => Preset::Telegram,
+    Preset::Alertmanager => Preset::Alertmanager,
+});
+variants!(smtp_securities: SmtpSecurity {
+    SmtpSecurity::Starttls => SmtpSecurity::Starttls,
+    SmtpSecurity::Tls => SmtpSecurity::Tls,
+    SmtpSecurity::None => SmtpSecurity::None,
+});
+variants!(statuses: Status {
+    Status::Firing => Status::Firing,
+    Status::Recovered => Status::Recovered,
+    Status::Failed => Status::Failed,
+});
+variants!(occasions: Occasion {
+    Occasion::Change => Occasion::Change,
+    Occasion::Brief => Occasion::Brief,
+    Occasion::Repeat => Occasion::Repeat,
+    Occasion::Escalation => Occasion::Escalation,
+    Occasion::Unwatched => Occasion::Unwatched,
+    Occasion::Step => Occasion::Step,
+});
+
+pub fn notification() -> Notification {
+    let named = |count| Named { count, nodes: vec![name("web01")] };
+    let (node, series) = (Some(name("web01")), Some(evidence().series));
+    Notification {
+        source: (Kind::Trigger, name("hot")),
+        cluster: Some(name("web")),
+        status: Status::Recovered,
+        occasion: Occasion::Repeat,
+        incident: Timestamp(7),
+        firing: named(1),
+        recovered: named(2),
+        flapping: named(3),
+        details: vec![Detail {
+            node,
+            text: "why".to_string(),
+            at: Timestamp(8),
+            series,
+            run: Some(RunId(7)),
+        }],
+        failures: 4,
+    }
+}
+
+pub fn task_file() -> TaskFile {
+    TaskFile { name: "app.log".to_string(), content: (*b"hello").into() }
+}
+
+pub fn question() -> Question {
+    Question {
+        number: 2,
+        text: "Version?".to_string(),
+        default: Some("1.0".to_string()),
+        is_secret: true,
+        until: Timestamp(7),
+    }
+}
+
+pub fn action() -> Action {
+    Action {
+        kind: action_kinds().remove(0),
+        timeout: Duration::from_millis(60_500),
+        retry: Retry { attempts: 3, backoff: Duration::from_secs(5), on: retry_ons() },
+        on_executor_loss: OnExecutorLoss::Fail,
+        spread: Spread {
+            parallelism: 4,
+            batch: 2,
+            max_failures_percent: 50,
+            canary: 1,
+            pause: Duration::from_secs(3),
+            order: Order { label: Some("rank".to_string()), is_reversed: true },
+            health: Some(Value::Inline("true".to_string())),
+        },
+        result: Some("printed".to_string()),
+        peer_labels: ["zone=eu-1".to_string()].into(),
+        parameters: vec![Parameter {
+            name: "version".to_string(),
+            description: "which".to_string(),
+            default: Some("1".to_string()),
+            choices: vec!["1".to_string()],
+            pattern: Some(".".to_string()),
+            required: true,
+            secret: false,
+        }],
+    }
+}
+
+variants!(pub host_keys: HostKeyPolicy {
+    HostKeyPolicy::Strict => HostKeyPolicy::Strict,
+    HostKeyPolicy::AcceptNew => HostKeyPolicy::AcceptNew,
+    HostKeyPolicy::Pinned(_) => HostKeyPolicy::Pinned(vec!["ssh-ed25519 AAAA".to_string()]),
+});
+
+/// A profile of feature level 5.
+pub fn ec2_profile_with_options() -> Ec2Profile {
+    let plain = specs().iter().find_map(|spec| spec.get::<Ec2Profile>().cloned()).unwrap();
+    let disk =
+        Ec2DiskOptions { iops: Some(4000), throughput: Some(250), kms_key: Some("alias/k".to_string()) };
+    let options = Ec2Options {
+        role_arn: Some("arn:aws:iam::123456789012:role/r".to_string()),
+        external_id: Some("shop".to_string()),
+        on_demand_base: 2,
+        on_demand_fallback: true,
+        replace_unhealthy: Some(Duration::from_secs(300)),
+        public_ip: Some(true),
+        disks: [("/dev/xvda".to_string(), disk)].into(),
+    };
+    Ec2Profile { address: Ec2Address::PublicDns, load_balancers: Vec::new(), options, ..plain }
+}
+
+/// A profile of feature level 3.
+pub fn ssh_profile_with_options() -> SshProfile {
+    SshProfile {
+        user: "ops".to_string(),
+        port: 22,
+        key: Some(Credential::Secret(name("k"))),
+        passphrase: None,
+        password: None,
+        host_key: HostKeyPolicy::AcceptNew,
+        jump: None,
+        sudo_password: None,
+        options: SshOptions {
+            certificate: Some(Value::Secret(name("c"))),
+            host_authorities: vec!["a".to_string()],
+            legacy_algorithms: vec!["ssh-rsa".to_string()],
+        },
+    }
+}
+
+variants!(pub scopes: WindowScope {
+    WindowScope::Cluster(_) => WindowScope::Cluster(name("web")),
+    WindowScope::Node(_) => WindowScope::Node(name("web01")),
+    WindowScope::Trigger(_) => WindowScope::Trigger(name("hot")),
+    WindowScope::Labels(_) => WindowScope::Labels(LabelSelector(vec![("zone".to_string(), LabelCondition::Present)])),
+});
+variants!(pub window_parts: WindowPart {
+    WindowPart::Messages => WindowPart::Messages,
+    WindowPart::Steps => WindowPart::Steps,
+});
+
+/// A window of feature level 5.
+fn window_for_steps() -> MaintenanceWindow {
+    let (scope, only) = (WindowScope::Node(name("web01")), Some(WindowPart::Steps));
+    MaintenanceWindow { scope, from: Timestamp(1), to: Timestamp(2), reason: String::new(), only }
+}
+
+variants!(pub parses: Parse {
+    Parse::Number => Parse::Number,
+    Parse::Pairs => Parse::Pairs,
+    Parse::Json => Parse::Json,
+    Parse::Nagios => Parse::Nagios,
+    Parse::Prometheus => Parse::Prometheus,
+    Parse::Regex(_) => Parse::Regex("(?P<value>x)".to_string()),
+});
+variants!(pub sources: CounterSource {
+    CounterSource::Ssh(_) => CounterSource::Ssh(SshCounter { script: Value::Inline("uptime".to_string()), parse: Parse::Number }),
+    CounterSource::Push => CounterSource::Push,
+    CounterSource::Jmx(_) => CounterSource::Jmx(JmxCounter {
+        mbean: "java.lang:type=Memory".to_string(),
+        attribute: "HeapMemoryUsage".to_string(),
+        key: Some("used".to_string()),
+        rate: true,
+    }),
+});
+variants!(pub transports: JvmTransport {
+    JvmTransport::Rmi => JvmTransport::Rmi,
+    JvmTransport::RmiOverSsh => JvmTransport::RmiOverSsh,
+    JvmTransport::Jolokia => JvmTransport::Jolokia,
+});
+variants!(pub selectors: ClusterSelector {
+    ClusterSelector::All => ClusterSelector::All,
+    ClusterSelector::Named(_) => ClusterSelector::Named(name("web")),
+});
+variants!(pub roles: Role {
+    Role::Viewer => Role::Viewer,
+    Role::Operator => Role::Operator,
+    Role::Admin => Role::Admin,
+});
+variants!(pub operators: Operator {
+    Operator::Greater => Operator::Greater,
+    Operator::GreaterOrEqual => Operator::GreaterOrEqual,
+    Operator::Less => Operator::Less,
+    Operator::LessOrEqual => Operator::LessOrEqual,
+    Operator::Equal => Operator::Equal,
+    Operator::NotEqual => Operator::NotEqual,
+});
+variants!(pub matchings: Matching {
+    Matching::Any => Matching::Any,
+    Matching::All => Matching::All,
+});
+variants!(pub aggregates: Aggregate {
+    Aggregate::Each => Aggregate::Each,
+    Aggregate::Avg => Aggregate::Avg,
+    Aggregate::Min => Aggregate::Min,
+    Aggregate::Max => Aggregate::Max,
+    Aggregate::Sum => Aggregate::Sum,
+    Aggregate::Count => Aggregate::Count,
+});
+variants!(pub pers: Per {
+    Per::Trigger => Per::Trigger,
+    Per::Node => Per::Node,
+});
+variants!(pub no_data: NoData {
+    NoData::Ignore => NoData::Ignore,
+    NoData::FireAfter(_) => NoData::FireAfter(Duration::from_secs(90)),
+});
+variants!(pub targets: Target {
+    Target::Cluster => Target::Cluster,
+    Target::Node => Target::Node,
+    Target::Named(_) => Target::Named(name("web01")),
+    Target::LastNode => Target::LastNode,
+    Target::FiringNode => Target::FiringNode,
+    Target::Nowhere => Target::Nowhere,
+    Target::These(_) => Target::These(vec![name("web01"), name("web02")]),
+    Target::Selected(_) => Target::Selected(Box::new(NodeSelector {
+        cluster: Some(name("web")),
+        names: vec!["web*".to_string()],
+        labels: LabelSelector(label_conditions().into_iter().map(|condition| ("role".to_string(), condition)).collect()),
+    })),
+    Target::OtherNodes => Target::OtherNodes,
+});
+variants!(label_conditions: LabelCondition {
+    LabelCondition::Is(_) => LabelCondition::Is("db".to_string()),
+    LabelCondition::IsNot(_) => LabelCondition::IsNot("db".to_string()),
+    LabelCondition::Present => LabelCondition::Present,
+    LabelCondition::Absent => LabelCondition::Absent,
+});
+variants!(arguments: Argument {
+    Argument::Text(_) => Argument::Text("1.4".to_string()),
+    Argument::Hidden(_) => Argument::Hidden(Credential::Sealed(sealed())),
+    Argument::Erased => Argument::Erased,
+});
+variants!(whens: When {
+    When::Succeeded => When::Succeeded,
+    When::Failed => When::Failed,
+    When::Always => When::Always,
+});
+variants!(times: Times {
+    Times::Cron { .. } => Times::Cron { cron: "0 3 * * *".to_string(), time_zone: "UTC".to_string() },
+    Times::Every(_) => Times::Every(Duration::from_secs(60)),
+});
+variants!(misses: Missed {
+    Missed::Once => Missed::Once,
+    Missed::Skip => Missed::Skip,
+    Missed::All => Missed::All,
+});
+variants!(overlaps: Overlap {
+    Overlap::Skip => Overlap::Skip,
+    Overlap::Queue => Overlap::Queue,
+    Overlap::Allow => Overlap::Allow,
+});
+
+pub fn with() -> Arguments {
+    arguments().into_iter().enumerate().map(|(at, argument)| (format!("p{at}"), argument)).collect()
+}
+
+pub fn approval() -> Approval {
+    Approval { role: Role::Admin, within: Duration::from_secs(60) }
+}
+
+variants!(pub on_failures: OnFailure {
+    OnFailure::Stop => OnFailure::Stop,
+    OnFailure::Continue => OnFailure::Continue,
+});
+
+pub fn trigger() -> Trigger {
+    Trigger {
+        cluster: name("web"),
+        conditions: vec![Condition {
+            counter: name("load1"),
+            instance: Some("0".to_string()),
+            op: Operator::Greater,
+            threshold: 4.25,
+            recover: Some(2.0),
+        }],
+        matching: Matching::All,
+        hold: Duration::from_secs(60),
+        aggregate: Aggregate::Avg,
+        per: Per::Node,
+        cooldown: Duration::from_secs(300),
+        no_data: NoData::FireAfter(Duration::from_secs(90)),
+        enabled: true,
+        steps: vec![Step {
+            action: name("tidy"),
+            target: Target::FiringNode,
+            on_failure: OnFailure::Continue,
+            options: StepOptions {
+                with: [("version".to_string(), Argument::Text("1".to_string()))].into(),
+                when: When::Always,
+                approval: Some(approval()),
+                timeout: Some(Duration::from_secs(9)),
+                retry: Some(action().retry),
+            },
+        }],
+        notify: Notify {
+            to: Some(vec![name("tell")]),
+            group_wait: Duration::from_secs(30),
+            repeat: Some(Duration::from_secs(600)),
+            escalate: Some(Escalation { after: Duration::from_secs(900), to: vec![name("page")] }),
+            depends_on: vec![name("down")],
+            flapping: 6,
+        },
+    }
+}
+
+pub fn file() -> File {
+    File { content: Arc::from(&b"true\n"[..]) }
+}
+
+variants!(pub specs: Spec {
+    Spec::Cluster(_) => Spec::Cluster(Cluster {
+        follow: Some(FollowedTag {
+            ec2_profile: name("web"),
+            key: "role".to_string(),
+            value: "web".to_string(),
+            ssh_profile: Some(name("ops")),
+        }),
+    }),
+    Spec::Node(_) => Spec::Node(Node {
+        cluster: name("web"),
+        hostname: "10.0.0.1".to_string(),
+        port: Some(2222),
+        ssh_profile: Some(name("ops")),
+        jvms: vec![name("app")], peer_labels: ["zone=eu-1".to_string()].into(), }),
+    Spec::SshProfile(_) => Spec::SshProfile(Box::new(SshProfile {
+        user: "ops".to_string(),
+        port: 22,
+        key: Some(Credential::Sealed(sealed())),
+        passphrase: Some(Credential::Sealed(sealed())),
+        password: Some(Credential::Sealed(sealed())),
+        host_key: HostKeyPolicy::AcceptNew,
+        jump: Some(name("bastion")),
+        sudo_password: Some(Credential::Sealed(sealed())),
+        options: Default::default(),
+    })),
+    Spec::Counter(_) => Spec::Counter(Arc::new(Counter {
+        source: sources().remove(0),
+        interval: Duration::from_secs(10),
+        timeout: Duration::from_millis(2500),
+        unit: "load".to_string(),
+        clusters: selectors(),
+    })),
+    Spec::Trigger(_) => Spec::Trigger(Box::new(trigger())),
+    Spec::Action(_) => Spec::Action(Arc::new(action())),
+    Spec::File(_) => Spec::File(file()),
+    Spec::Secret(_) => Spec::Secret(Secret { sealed: sealed() }),
+    Spec::User(_) => Spec::User(Box::new(user(Role::Operator))),
+    Spec::Token(_) => Spec::Token(Box::new(token(Role::Admin))),
+    Spec::MaintenanceWindow(_) => Spec::MaintenanceWindow(MaintenanceWindow {
+        scope: WindowScope::Node(name("web01")),
+        from: Timestamp(1),
+        to: Timestamp(2),
+        reason: "work".to_string(),
+        only: None,
+    }),
+    Spec::JvmProfile(_) => Spec::JvmProfile(Box::new(JvmProfile {
+        port: Some(9010),
+        url: Some("service:jmx:rmi:///jndi/rmi://h:1/jmxrmi".to_string()),
+        user: Some("monitor".to_string()),
+        password: Some(Credential::Sealed(sealed())),
+        tls: true,
+        trust_store: Some(Value::File(name("ca"))),
+        trust_store_password: Some(Credential::Sealed(sealed())),
+        tls_server_name: Some("jmx.example.org".to_string()),
+        transport: JvmTransport::RmiOverSsh,
+    })),
+    Spec::Ec2Profile(_) => Spec::Ec2Profile(Box::new(Ec2Profile {
+        region: "eu-west-1".to_string(),
+        image_id: Some("ami-1".to_string()),
+        launch_template: Some("lt-1".to_string()),
+        launch_template_version: Some("2".to_string()),
+        instance_types: vec!["t3.small".to_string()],
+        key_name: Some("ops".to_string()),
+        security_groups: vec!["sg-1".to_string()],
+        subnets: vec!["subnet-1".to_string()],
+        user_data: Some(Value::File(name("cloud-init"))),
+        instance_profile: Some("web".to_string()),
+        metadata_tokens: true,
+        disks: vec![Ec2Disk {
+            device: "/dev/xvda".to_string(),
+            size_gib: 20,
+            volume_type: Some("gp3".to_string()),
+            encrypted: true,
+        }],
+        spot: true,
+        tags: [("team".to_string(), "shop".to_string())].into(),
+        load_balancers: vec!["web".to_string()],
+        target_groups: vec!["arn:aws:elasticloadbalancing:web".to_string()],
+        address: Ec2Address::PrivateIp,
+        endpoint_url: Some("http://127.0.0.1:5000".to_string()),
+        credentials: Some(Credential::Sealed(sealed())),
+        options: Default::default(),
+    })),
+    Spec::ScalingPolicy(_) => Spec::ScalingPolicy(Box::new(ScalingPolicy {
+        cluster: name("web"),
+        min: 1,
+        max: 8,
+        deploy: name("add-web"),
+        remove: Some(name("drop-web")),
+        rules: scaling_rules(),
+        cooldown_out: Duration::from_secs(180),
+        cooldown_in: Duration::from_secs(600),
+        warm_up: Duration::from_secs(120),
+        replace_unreachable: Some(Duration::from_secs(300)),
+        dry_run: true,
+    })),
+    Spec::Schedule(_) => Spec::Schedule(Box::new(Schedule {
+        times: times().remove(0),
+        cluster: Some(name("web")),
+        steps: trigger().steps,
+        missed: Missed::All,
+        overlap: Overlap::Queue,
+        notify: Some(vec![name("tell")]),
+        enabled: true,
+    })),
+    Spec::Group(_) => Spec::Group(Box::new(Group { rights: rights(Role::Viewer) })),
+    Spec::IdentityProvider(_) => Spec::IdentityProvider(Box::new(identity_provider())),
+    Spec::Project(_) => Spec::Project(Box::new(crate::testing::projects::project())),
+});
+fn measure() -> ScalingMeasure {
+    ScalingMeasure { counter: name("load1"), instance: Some("0".to_string()), aggregate: Aggregate::Avg }
+}
+
+variants!(pub scaling_changes: ScalingChange {
+    ScalingChange::Add(_) => ScalingChange::Add(2),
+    ScalingChange::AddPercent(_) => ScalingChange::AddPercent(50),
+    ScalingChange::Remove(_) => ScalingChange::Remove(1),
+    ScalingChange::RemovePercent(_) => ScalingChange::RemovePercent(20),
+});
+variants!(pub scaling_rules: ScalingRule {
+    ScalingRule::Target { .. } => ScalingRule::Target { measure: measure(), value: 2.5 },
+    ScalingRule::Step { .. } => ScalingRule::Step {
+        measure: measure(),
+        op: Operator::Greater,
+        threshold: 100.0,
+        hold: Duration::from_secs(120),
+        change: ScalingChange::Add(2),
+    },
+    ScalingRule::Schedule { .. } => ScalingRule::Schedule {
+        cron: "0 7 * * 1-5".to_string(),
+        time_zone: "Europe/Madrid".to_string(),
+        min: Some(4),
+        max: Some(9),
+        desired: Some(5),
+    },
+    ScalingRule::Forecast { .. } => ScalingRule::Forecast { ahead: Duration::from_secs(900), act: true },
+});
+variants!(pub wants: Want {
+    Want::Nodes(_) => Want::Nodes(3),
+    Want::Nothing => Want::Nothing,
+    Want::NoData => Want::NoData,
+    Want::Advice(_) => Want::Advice(4),
+});
+variants!(pub addresses: Ec2Address {
+    Ec2Address::PrivateIp => Ec2Address::PrivateIp,
+    Ec2Address::PublicIp => Ec2Address::PublicIp,
+    Ec2Address::PrivateDns => Ec2Address::PrivateDns,
+    Ec2Address::PublicDns => Ec2Address::PublicDns,
+});
+variants!(pub choices: Choose {
+    Choose::Oldest => Choose::Oldest,
+    Choose::Newest => Choose::Newest,
+    Choose::Lowest(_) => Choose::Lowest(name("load1")),
+    Choose::BillingHour => Choose::BillingHour,
+});
+variants!(pub stages: MachineStage {
+    MachineStage::Reserved => MachineStage::Reserved,
+    MachineStage::Requested => MachineStage::Requested,
+    MachineStage::Started => MachineStage::Started,
+    MachineStage::Reachable => MachineStage::Reachable,
+    MachineStage::Configured => MachineStage::Configured,
+    MachineStage::InService => MachineStage::InService,
+    MachineStage::Leaving => MachineStage::Leaving,
+});
+variants!(pub replace_reasons: ReplaceReason {
+    ReplaceReason::Unreachable => ReplaceReason::Unreachable,
+    ReplaceReason::Impaired => ReplaceReason::Impaired,
+    ReplaceReason::Renewed => ReplaceReason::Renewed,
+    ReplaceReason::Surplus => ReplaceReason::Surplus,
+    ReplaceReason::Unhealthy => ReplaceReason::Unhealthy,
+    ReplaceReason::Interrupted => ReplaceReason::Interrupted,
+});
+variants!(balancers: Balancer {
+    Balancer::Classic(_) => Balancer::Classic("old".to_string()),
+    Balancer::TargetGroup(_) => Balancer::TargetGroup("arn:new".to_string()),
+});
+
+pub fn registrations() -> Vec<Registration> {
+    balancers().into_iter().map(|balancer| Registration { balancer, target: "i-1".to_string() }).collect()
+}
+
+pub fn machine_facts() -> MachineFacts {
+    let subnet = Some("subnet-1".to_string());
+    MachineFacts {
+        choice: Some(MachineChoice {
+            instance_type: Some("t3.small".to_string()),
+            subnet: subnet.clone(),
+            zone: Some("eu-west-1a".to_string()),
+            spot: true,
+        }),
+        tried: [((subnet, false), 2)].into(),
+        rounds: 3,
+        registered: Some(registrations()),
+        never_served: true,
+        unhealthy: false,
+        waiting: Some(MachineWait { reason: "why".to_string(), since: Timestamp(4) }),
+        unfinished: Some((name("remove"), [("to".to_string(), Argument::Text("logs".to_string()))].into())),
+    }
+}
+
+pub fn machine() -> Machine {
+    Machine {
+        cluster: name("web"),
+        source: MachineSource::Ec2(name("web-ec2")),
+        stage: MachineStage::Started,
+        since: Timestamp(2),
+        created: Timestamp(1),
+        made_by: RunId(6),
+        run: Some(RunId(7)),
+        token: Some("token".to_string()),
+        instance: Some("i-1".to_string()),
+        details: "t3.small, eu-west-1a".to_string(),
+        failures: 1,
+        not_before: Elapsed(300),
+        unreachable: Some(Timestamp(3)),
+        unreached_by: [PeerId(2)].into(),
+        impaired: true,
+        replace: Some(ReplaceReason::Renewed),
+    }
+}
+
+pub fn scaling() -> Scaling {
+    let mut demand = Demand::default();
+    demand.record(Timestamp(7_200_000), 3);
+    Scaling {
+        policy: Some(name("web")),
+        desired: 3,
+        min: Some(2),
+        max: Some(9),
+        grown: Some(Timestamp(1)),
+        shrunk: Some(Timestamp(2)),
+        holding: vec![None, Some(Timestamp(3))],
+        low: Some((Timestamp(4), 2)),
+        scheduled: vec![Some(Timestamp(5))],
+        failures: 1,
+        not_before: Elapsed(300),
+        failure: Some(ScalingFailure { run: Some(RunId(4)), reason: "why".to_string() }),
+        renewal: Some(Renewal { before: RunId(6), undoes: Some(RunId(5)), batch: 2, paused: true }),
+        demand,
+        decisions: [ScalingDecision {
+            at: Timestamp(7),
+            from: 2,
+            to: 3,
+            reason: "why".to_string(),
+            inputs: wants()
+                .into_iter()
+                .map(|want| RuleInput { rule: "rule".to_string(), value: Some(1.5), want })
+                .collect(),
+            dry_run: true,
+        }]
+        .into(),
+    }
+}
+
+variants!(pub actors: Actor {
+    Actor::System => Actor::System,
+    Actor::User(_) => Actor::User(name("ada")),
+    Actor::Token(_) => Actor::Token(name("ci")),
+    Actor::Peer(_) => Actor::Peer(PeerId(3)),
+    Actor::Federated(..) => Actor::Federated(name("corp"), "ada@example.org".into()),
+});
+/// An origin with an address for users and tokens, and without one for peers and the control plane itself.
+pub fn origin(actor: Actor) -> Origin {
+    let address = match actor {
+        Actor::User(_) | Actor::Federated(..) => Some(IpAddr::from([10, 0, 0, 9])),
+        Actor::Token(_) => Some(IpAddr::from([0x2001, 0xdb8, 0, 0, 0, 0, 0, 9])),
+        Actor::System | Actor::Peer(_) => None,
+    };
+    let login = matches!(actor, Actor::User(_)).then(|| name("login-1"));
+    Origin { actor, address, login }
+}
+variants!(pub event_kinds: EventKind {
+    EventKind::Created(..) => EventKind::Created(Kind::Node, name("web01")),
+    EventKind::Updated(..) => EventKind::Updated(Kind::File, name("f")),
+    EventKind::Deleted(..) => EventKind::Deleted(Kind::User, name("ada")),
+    EventKind::TriggerFired { .. } => EventKind::TriggerFired {
+        trigger: name("hot"),
+        run: Some(RunId(7)),
+        evidence: vec![evidence()],
+    },
+    EventKind::TriggerSilenced(_) => EventKind::TriggerSilenced(name("hot")),
+    EventKind::TriggerRecovered(_) => EventKind::TriggerRecovered(name("hot")),
+    EventKind::RunStarted(_) => EventKind::RunStarted(RunId(7)),
+    EventKind::RunFinished(_) => EventKind::RunFinished(RunId(7)),
+    EventKind::TaskLost(_) => EventKind::TaskLost(TaskId(8)),
+    EventKind::PeerJoined(_) => EventKind::PeerJoined(PeerId(3)),
+    EventKind::PeerChanged(_) => EventKind::PeerChanged(PeerId(3)),
+    EventKind::PeerRemoved(_) => EventKind::PeerRemoved(PeerId(3)),
+    EventKind::PeerLost(_) => EventKind::PeerLost(PeerId(3)),
+    EventKind::PeerStarted(_) => EventKind::PeerStarted(PeerId(3)),
+    EventKind::HostKey(_) => EventKind::HostKey(name("web01")),
+    EventKind::NodeReachability(_) => EventKind::NodeReachability(name("web01")),
+    EventKind::SettingsChanged => EventKind::SettingsChanged,
+    EventKind::PeerClock(_) => EventKind::PeerClock(PeerId(3)),
+    EventKind::ClockSetBack => EventKind::ClockSetBack,
+    EventKind::KeysChanged => EventKind::KeysChanged,
+    EventKind::LoggedIn => EventKind::LoggedIn,
+    EventKind::LoggedOut => EventKind::LoggedOut,
+    EventKind::LoginFailed(_) => EventKind::LoginFailed(Some(name("ada"))),
+    EventKind::Machine(_) => EventKind::Machine(name("web01")),
+    EventKind::Scaled(_) => EventKind::Scaled(name("web")),
+    EventKind::RunChanged(_) => EventKind::RunChanged(RunId(7)),
+    EventKind::ScheduleSkipped(_) => EventKind::ScheduleSkipped(name("nightly")),
+    EventKind::TriggerAcknowledged(_) => EventKind::TriggerAcknowledged(name("hot")),
+    EventKind::NotificationDropped(..) => EventKind::NotificationDropped(Kind::Trigger, name("hot")),
+    EventKind::TaskChanged(_) => EventKind::TaskChanged(TaskId(8)),
+    EventKind::Refused => EventKind::Refused,
+    EventKind::TerminalOpened(..) => EventKind::TerminalOpened(name("web01"), RunId(7)),
+    EventKind::JoinTokenCreated => EventKind::JoinTokenCreated,
+    EventKind::BackupTaken => EventKind::BackupTaken,
+    EventKind::SamplesDeleted => EventKind::SamplesDeleted,
+});
+variants!(pub causes: Cause {
+    Cause::Person(_) => Cause::Person(origin(Actor::User(name("ada")))),
+    Cause::Trigger { .. } => Cause::Trigger { trigger: name("hot"), evidence: vec![evidence()] },
+    Cause::Execute { .. } => Cause::Execute { trigger: name("hot"), origin: origin(Actor::Token(name("ci"))) },
+    Cause::Scaling { .. } => Cause::Scaling { cluster: name("web"), reason: "why".to_string() },
+    Cause::Schedule { .. } => Cause::Schedule { schedule: name("nightly"), at: Timestamp(7) },
+    Cause::Notification(_) => Cause::Notification(Arc::new(notification())),
+});
+variants!(pub run_states: RunState {
+    RunState::Running => RunState::Running,
+    RunState::Succeeded => RunState::Succeeded,
+    RunState::Failed => RunState::Failed,
+    RunState::Cancelled => RunState::Cancelled,
+});
+variants!(pub step_states: StepState {
+    StepState::Waiting => StepState::Waiting,
+    StepState::Running => StepState::Running,
+    StepState::Succeeded => StepState::Succeeded,
+    StepState::Failed => StepState::Failed,
+    StepState::Skipped => StepState::Skipped,
+    StepState::Cancelled => StepState::Cancelled,
+    StepState::NeedsApproval => StepState::NeedsApproval,
+});
+variants!(pub task_states: TaskState {
+    TaskState::Queued => TaskState::Queued,
+    TaskState::Assigned => TaskState::Assigned,
+    TaskState::Running => TaskState::Running,
+    TaskState::Succeeded => TaskState::Succeeded,
+    TaskState::Failed => TaskState::Failed,
+    TaskState::Cancelled => TaskState::Cancelled,
+    TaskState::TimedOut => TaskState::TimedOut,
+    TaskState::Lost => TaskState::Lost,
+});
+variants!(pub streams: Stream {
+    Stream::Stdout => Stream::Stdout,
+    Stream::Stderr => Stream::Stderr,
+    Stream::Note => Stream::Note,
+    Stream::Results => Stream::Results,
+    Stream::Recording => Stream::Recording,
+});
+variants!(pub failure_kinds: FailureKind {
+    FailureKind::Unreachable => FailureKind::Unreachable,
+    FailureKind::HostKey => FailureKind::HostKey,
+    FailureKind::Authentication => FailureKind::Authentication,
+    FailureKind::TimedOut => FailureKind::TimedOut,
+    FailureKind::Exit => FailureKind::Exit,
+    FailureKind::Parse => FailureKind::Parse,
+    FailureKind::TooMuchOutput => FailureKind::TooMuchOutput,
+    FailureKind::Configuration => FailureKind::Configuration,
+    FailureKind::Partly => FailureKind::Partly,
+    FailureKind::JvmUnreachable => FailureKind::JvmUnreachable,
+    FailureKind::JvmAuthentication => FailureKind::JvmAuthentication,
+    FailureKind::NoJava => FailureKind::NoJava,
+    FailureKind::Missing => FailureKind::Missing,
+    FailureKind::Threw => FailureKind::Threw,
+});
+variants!(pub peer_roles: PeerRole {
+    PeerRole::Learner => PeerRole::Learner,
+    PeerRole::Voter => PeerRole::Voter,
+});
+variants!(pub phases: Phase {
+    Phase::Ok => Phase::Ok,
+    Phase::Pending { .. } => Phase::Pending { since: Timestamp(1), gaps: Duration::from_secs(2) },
+    Phase::Firing { .. } => Phase::Firing { held_since: Timestamp(1), since: Timestamp(2) },
+    Phase::Recovering { .. } => Phase::Recovering { held_since: Timestamp(1), since: Timestamp(2), from: Timestamp(3) },
+});
+variants!(pub subjects: Subject {
+    Subject::Series { .. } => Subject::Series { condition: 1, series: SeriesId(300) },
+    Subject::Place { .. } => Subject::Place { node: name("web01"), jvm: Some("app".into()), instance: Some("0".into()) },
+    Subject::Cluster { .. } => Subject::Cluster { condition: Some(1) },
+    Subject::Silence { .. } => Subject::Silence { condition: 2, node: Some(name("web01")) },
+});
+variants!(pub held: Held {
+    Held::Maintenance(_) => Held::Maintenance(name("night")),
+    Held::Cooldown => Held::Cooldown,
+});
+
+pub fn settings() -> Settings {
+    Settings {
+        keep_raw: Duration::from_secs(86_400),
+        keep_five_minutes: Duration::from_secs(864_000),
+        keep_hours: Duration::from_secs(8_640_000),
+        keep_audit: Duration::from_secs(86_400_000),
+        notify: vec![name("tell")],
+        public_url: Some("https://example.com".to_string()),
+    }
+}
+
+pub fn check_output() -> CheckOutput {
+    CheckOutput {
+        at: Timestamp(5),
+        stdout: b"out".to_vec(),
+        stderr: b"err".to_vec(),
+        exit_code: Some(-1),
+        duration_ms: 12,
+    }
+}
+
+pub fn family() -> Vec<Entry> {
+    [
+        entries("value", values()),
+        entries("credential", credentials()),
+        entries("user", roles().into_iter().map(user).collect()),
+        entries("token", roles().into_iter().map(token).collect()),
+        entries("retry-on", retry_ons()),
+        entries("executor-loss", losses()),
+        entries("action-kind", action_kinds()),
+        entries("host-key-policy", host_keys()),
+        entries("ssh-profile-with-options", vec![ssh_profile_with_options()]),
+        entries("ec2-profile-with-options", vec![ec2_profile_with_options()]),
+        entries("window-scope", scopes()),
+        entries("window-part", window_parts()),
+        entries("window-for-steps", vec![window_for_steps()]),
+        entries("parse", parses()),
+        entries("counter-source", sources()),
+        entries("jvm-transport", transports()),
+        entries("cluster-selector", selectors()),
+        entries("role", roles()),
+        entries("operator", operators()),
+        entries("matching", matchings()),
+        entries("aggregate", aggregates()),
+        entries("per", pers()),
+        entries("no-data", no_data()),
+        entries("target", targets()),
+        entries("argument", arguments()),
+        entries("when", whens()),
+        entries("times", times()),
+        entries("missed", misses()),
+        entries("overlap", overlaps()),
+        entries("preset", presets()),
+        entries("smtp-security", smtp_securities()),
+        entries("status", statuses()),
+        entries("occasion", occasions()),
+        entries("on-failure", on_failures()),
+        entries("spec", specs()),
+        entries("kind", Kind::ALL.to_vec()),
+        entries("actor", actors()),
+        entries("revision", revisions()),
+        entries("event-kind", event_kinds()),
+        entries("cause", causes()),
+        entries("run-state", run_states()),
+        entries("step-state", step_states()),
+        entries("task-state", task_states()),
+        entries("stream", streams()),
+        entries("failure-kind", failure_kinds()),
+        entries("peer-role", peer_roles()),
+        entries("phase", phases()),
+        entries("subject", subjects()),
+        entries("held", held()),
+        entries("scaling-change", scaling_changes()),
+        entries("ec2-address", addresses()),
+        entries("choose", choices()),
+        entries("machine-stage", stages()),
+        entries("replace-reason", replace_reasons()),
+        entries("sync-policy", crate::testing::projects::sync_policies()),
+        entries("tool", crate::testing::projects::tools()),
+        vec![entry("settings", &settings()), entry("check-output", &check_output())],
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
+}
+
+#[test]
+fn the_model_is_what_it_was() {
+    rscaler_codec::golden::check("model", family());
+}

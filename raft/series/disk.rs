@@ -1,0 +1,118 @@
+//! How much disk the samples take, and which of them have to go so that the rest fits into a limit.
+//!
+//! Peers merge and delete blocks at their own pace, so their figures differ a little. Therefore only the leader measures for
+//! the limit, and the log tells all peers the time before which samples are deleted.
+
+use super::Resolution;
+use super::retention::Floors;
+use super::store::SeriesStore;
+
+/// What a segment needs to find a block, in bytes.
+const INDEX_BYTES: u64 = 20;
+/// What the rows of a series take besides its samples, in bytes.
+const SERIES_BYTES: u64 = 96;
+/// Blocks are added up by periods of this length, in ms. No rollup is shorter.
+const PERIOD_MS: i64 = Resolution::FiveMinutes.width_ms();
+/// Eleven years, which is longer than anything is kept.
+const PERIODS_MAX: i64 = 11 * 366 * 288;
+/// How many groups of series one call of [`SeriesStore::measure`] looks at.
+const GROUPS_MAX: usize = 64;
+
+/// The bytes that samples take on this peer, by their age. Blocks whose retention is over do not count, because they are
+/// about to be deleted.
+#[derive(Debug, Clone)]
+pub struct DiskUse {
+    /// The number of the present period since the Unix epoch.
+    now: i64,
+    /// The bytes of blocks, by how many periods ago their last sample was measured.
+    by_age: Vec<u64>,
+    bytes: u64,
+    next_group: usize,
+}
+
+impl DiskUse {
+    /// A measurement that [`SeriesStore::measure`] has yet to fill.
+    pub fn new(now_ms: i64) -> DiskUse {
+        DiskUse { now: now_ms.div_euclid(PERIOD_MS), by_age: Vec::new(), bytes: 0, next_group: 0 }
+    }
+
+    /// The bytes of all blocks, open samples and names of series.
+    pub fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// The earliest time in ms such that at most `bytes_max` are left if all samples before it are deleted. A block is deleted
+    /// only as a whole, and the open samples of present nodes not at all: if those alone take more, it is the time after the last block. `None` if
+    /// everything fits, or if there are no blocks.
+    pub fn cut_to(&self, bytes_max: u64) -> Option<i64> {
+        let (mut left, mut cut) = (self.bytes, None);
+        for (age, bytes) in self.by_age.iter().enumerate().rev().filter(|(_, bytes)| **bytes > 0) {
+            if left <= bytes_max {
+                break;
+            }
+            left -= bytes;
+            cut = Some((self.now - age as i64 + 1) * PERIOD_MS);
+        }
+        cut
+    }
+
+    fn add_block(&mut self, end: i64, bytes: u64) {
+        let age = (self.now - end.div_euclid(PERIOD_MS)).clamp(0, PERIODS_MAX) as usize;
+        if self.by_age.len() <= age {
+            self.by_age.resize(age + 1, 0);
+        }
+        self.by_age[age] += bytes;
+        self.bytes += bytes;
+    }
+}
+
+impl SeriesStore {
+    /// Adds the next few thousand series to a measurement, so that the caller can release the lock on the state in between.
+    /// Returns whether there are more.
+    pub fn measure(&self, used: &mut DiskUse) -> bool {
+        let groups = self.groups.iter().skip(used.next_group).take(GROUPS_MAX);
+        for series in groups.flatten().flat_map(|group| group.slots.iter().flatten()) {
+            let rows = SERIES_BYTES + (series.head.stream().len() + series.tail.bytes.len()) as u64;
+            if !series.is_former {
+                used.bytes += rows;
+            } else if series.last >= self.kept_since() {
+                // The series is removed with its last sample.
+                used.add_block(series.last, rows);
+            }
+            for resolution in Resolution::ALL {
+                let floor = self.floors.of(resolution);
+                for block in series.blocks[resolution.index()].iter().filter(|block| block.end >= floor) {
+                    used.add_block(block.end, u64::from(block.bytes) + INDEX_BYTES);
+                }
+            }
+        }
+        used.next_group += GROUPS_MAX;
+        used.next_group < self.groups.len()
+    }
+
+    /// The time in ms before which no samples are kept, at any resolution.
+    pub fn kept_since(&self) -> i64 {
+        self.floors.of(Resolution::Hour)
+    }
+
+    /// Ends the retention of all samples before this time. [`SeriesStore::expire`] then deletes them.
+    pub fn cut(&mut self, before_ms: i64) {
+        self.floors.raise(Floors([before_ms; 3]));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_oldest_blocks_go_and_no_more_than_needed() {
+        let mut used = DiskUse::new(100 * PERIOD_MS + 7);
+        used.bytes = 50;
+        for (period, bytes) in [(10, 100), (20, 150), (20, 50), (90, 400)] {
+            used.add_block(period * PERIOD_MS + 1, bytes);
+        }
+        let cuts = [750, 749, 650, 649, 450, 449, 0].map(|max| used.cut_to(max).map(|at| at / PERIOD_MS));
+        assert_eq!(cuts, [None, Some(11), Some(11), Some(21), Some(21), Some(91), Some(91)]);
+    }
+}

@@ -1,0 +1,304 @@
+//! Decides which jobs on blocks are due, and takes their results.
+
+use std::sync::Arc;
+
+use super::jobs::{Job, MergeJob};
+use super::record::{GROUP, Sealed, Series, Stored};
+use super::store::SeriesStore;
+use super::{BlockId, BlockMeta, DELETIONS_MAX, Resolution, SeriesId};
+
+/// The most bytes that the inputs of a merged block may have. The merged block then stays below [`super::BLOCK_BYTES_MAX`].
+/// If an encoder changed the sizes of blocks, peers of two versions would merge different ones, and could not repair each other's.
+const MERGED_BYTES_MAX: u32 = 40 * 1024;
+const DAY_MS: i64 = 24 * 3_600_000;
+/// Blocks of this tier are not merged further.
+const TIER_MAX: u8 = 3;
+/// The most series that one call of [`SeriesStore::take_jobs`] looks at, since it holds the lock on the state.
+const LOOKED_AT_MAX: usize = 4096;
+
+/// When blocks of a resolution are merged: when there are this many of the same tier, when they have this many samples or
+/// rollups, or when one more block would make the time span too long.
+struct Fan {
+    blocks: usize,
+    entries: u32,
+    span_ms: i64,
+}
+
+/// Merged raw blocks have up to 8,640 samples, which is a day with a sample every 10 s. Merged blocks of rollups have about
+/// 2,000, which is a week of 5-minute rollups. The time spans are limited because a block is only deleted when all of its
+/// data has expired.
+fn fan(resolution: Resolution) -> Fan {
+    match resolution {
+        Resolution::Raw => Fan { blocks: 12, entries: 8_640, span_ms: 4 * DAY_MS },
+        Resolution::FiveMinutes => Fan { blocks: 8, entries: 2_016, span_ms: 30 * DAY_MS },
+        Resolution::Hour => Fan { blocks: 8, entries: 2_016, span_ms: 180 * DAY_MS },
+    }
+}
+
+impl SeriesStore {
+    /// Returns up to `max` jobs: first those for sealed heads, then merges and rollups. The caller must confirm or abandon
+    /// each of them. A series has at most one merge job at a time.
+    pub fn take_jobs(&mut self, max: usize) -> Vec<Job> {
+        let mut jobs: Vec<Job> = self.seal_jobs.drain(..max.min(self.seal_jobs.len())).collect();
+        // Drops jobs of series that have been removed.
+        jobs.retain(|job| !matches!(job, Job::Seal(seal) if !self.is_sealing(&seal.sealed)));
+        for _ in 0..LOOKED_AT_MAX {
+            if jobs.len() >= max {
+                break;
+            }
+            let Some(id) = self.candidates.pop_first() else { break };
+            if self.merging.contains(&id) {
+                continue;
+            }
+            if let Some(job) = self.find_merge(id) {
+                self.merging.insert(id);
+                jobs.push(Job::Merge(job));
+            } else if self.series(id).is_some_and(|series| series.is_sealed_after(self.durable)) {
+                self.too_new.insert(id);
+            }
+        }
+        jobs
+    }
+
+    /// Takes back a job that failed. It will be returned again later.
+    pub fn abandon(&mut self, job: Job) {
+        let id = job.series();
+        match job {
+            Job::Seal(seal) => {
+                if self.is_sealing(&seal.sealed) {
+                    self.seal_jobs.push_back(Job::Seal(seal));
+                }
+            }
+            Job::Merge(_) => {
+                self.merging.remove(&id);
+                if self.series(id).is_some() {
+                    self.candidates.insert(id);
+                }
+            }
+        }
+    }
+
+    fn is_sealing(&self, sealed: &Arc<Sealed>) -> bool {
+        let of_series = self.sealing.get(&sealed.id.series).into_iter().flatten();
+        of_series.into_iter().any(|(other, _)| Arc::ptr_eq(other, sealed))
+    }
+
+    /// Tells the store that the blocks of a job are stored. From now on queries read them instead of their inputs. They
+    /// do not have to be durable yet, but they must be before the next checkpoint is.
+    pub fn confirm(&mut self, job: &Job, blocks: &[BlockMeta]) {
+        let id = job.series();
+        self.keep_for_views(id.0 as usize / GROUP);
+        let known = match job {
+            Job::Seal(seal) => self.is_sealing(&seal.sealed),
+            Job::Merge(_) => self.merging.remove(&id) && self.series(id).is_some(),
+        };
+        if !known {
+            // If the series was removed, its new blocks are deleted. Otherwise the job was confirmed twice, and its blocks
+            // are in use.
+            if self.series(id).is_none() {
+                self.deletions.extend(blocks.iter().map(|block| block.id));
+            }
+            return;
+        }
+        if let Job::Seal(seal) = job {
+            if let Some(sealing) = self.sealing.get_mut(&id) {
+                sealing.retain(|(sealed, _)| !Arc::ptr_eq(sealed, &seal.sealed));
+                if sealing.is_empty() {
+                    self.sealing.remove(&id);
+                }
+            }
+            if let Some(series) = self.series_mut(id) {
+                series.insert_blocks(blocks);
+            }
+            self.settle_stored(id);
+        } else if let Job::Merge(merge) = job
+            && let Some(series) = self.series_mut(id)
+        {
+            if merge.tier.is_some() {
+                let list = &mut series.blocks[merge.resolution.index()];
+                list.retain(|block| {
+                    !merge.inputs.iter().any(|input| input.id == block.id(id, merge.resolution))
+                });
+            }
+            let overlaps = blocks.iter().any(|block| {
+                block.id.resolution > merge.resolution
+                    && block.id.start <= series.rolled_to(block.id.resolution)
+            });
+            series.insert_blocks(blocks);
+            if overlaps {
+                let covered = series.take_covered(id);
+                self.deletions.extend(covered);
+                // The new rollups may have the id of those that they replace.
+                self.deletions.retain(|old| blocks.iter().all(|block| block.id != *old));
+            }
+            if merge.tier.is_some() {
+                self.deletions.extend(merge.inputs());
+            }
+        }
+        self.candidates.insert(id);
+    }
+
+    /// Forgets a block that the storage has lost. Its samples are missing from now on. The newest rollups of a series are made again, as far
+    /// as the finer samples are still there.
+    pub fn forget(&mut self, id: &BlockId) {
+        if let Some(series) = self.series_mut(id.series) {
+            series.blocks[id.resolution.index()].retain(|block| block.id(id.series, id.resolution) != *id);
+            self.candidates.insert(id.series);
+        }
+    }
+
+    /// Whether queries read this block.
+    pub fn is_in_use(&self, id: &BlockId) -> bool {
+        self.series(id.series).is_some_and(|series| {
+            series.blocks[id.resolution.index()].iter().any(|block| block.id(id.series, id.resolution) == *id)
+        })
+    }
+
+    fn is_about_to_be_stored(&self, id: &BlockId) -> bool {
+        self.sealing.get(&id.series).into_iter().flatten().any(|(sealed, _)| sealed.id == *id)
+    }
+
+    /// Updates up to which time all sealed samples of a series are in stored blocks. The series' rows then no longer contain
+    /// the sealed heads before that time. Blocks may be stored out of order, so this stops at the first head whose block is
+    /// not stored.
+    pub(super) fn settle_stored(&mut self, id: SeriesId) {
+        let still =
+            self.sealing.get(&id).and_then(|sealing| sealing.first()).map(|(sealed, _)| sealed.id.start);
+        if let Some(series) = self.series_mut(id) {
+            let ends = series.blocks[Resolution::Raw.index()].iter().rev().map(|block| block.end);
+            let stored = ends.into_iter().find(|&end| still.is_none_or(|start| end < start));
+            series.stored_to = series.stored_to.max(stored.unwrap_or(i64::MIN));
+        }
+        self.touch(id);
+    }
+
+    /// Tells the store that a checkpoint up to the log index `index` is durable. Blocks that were sealed before it may now
+    /// be merged. Earlier, a crash could take the peer back to a state in which their samples were in the head.
+    pub fn checkpointed(&mut self, index: u64) {
+        self.durable = self.durable.max(index);
+        self.candidates.append(&mut self.too_new);
+    }
+
+    /// Blocks that were newer than the state when the peer started are made again, unless their series is removed before that. Returns
+    /// some of those that were not, since nothing else would delete them. A merge may still make them again, and storing a block cancels
+    /// its deletion. So the storage must learn of these deletions before it stores another block.
+    pub fn take_not_made_again(&mut self) -> Vec<BlockId> {
+        let may_be_made = |(sealed_at, id): &(u64, BlockId)| {
+            *sealed_at > self.durable || self.is_about_to_be_stored(id) || self.merging.contains(&id.series)
+        };
+        let from = self.ahead.len().saturating_sub(DELETIONS_MAX);
+        let (ahead, past): (Vec<_>, Vec<_>) = self.ahead[from..].iter().copied().partition(may_be_made);
+        self.ahead.splice(from.., ahead);
+        past.into_iter().map(|(_, id)| id).filter(|id| !self.is_in_use(id)).collect()
+    }
+
+    /// Finds the next merge or rollup of a series, if one is due.
+    pub(super) fn find_merge(&self, id: SeriesId) -> Option<MergeJob> {
+        let series = self.series(id)?;
+        let unstored =
+            self.sealing.get(&id).and_then(|sealing| sealing.first()).map(|(sealed, _)| sealed.id.start);
+        Resolution::ALL.into_iter().find_map(|resolution| {
+            let blocks = &series.blocks[resolution.index()];
+            // Only blocks before the first head that is not stored yet, and only those that a crash can't take back.
+            let ready = blocks.partition_point(|block| {
+                block.sealed_at <= self.durable && unstored.is_none_or(|start| block.end < start)
+            });
+            let job = |inputs: &[Stored], tier, rolls_up| MergeJob {
+                series: id,
+                resolution,
+                inputs: inputs.iter().map(|block| block.meta(id, resolution)).collect(),
+                tier,
+                rolls_up,
+            };
+            let blocks = &blocks[..ready];
+            if let Some(coarser) = resolution.coarser() {
+                let rolled = blocks.partition_point(|block| block.end <= series.rolled_to(coarser));
+                let fresh = &blocks[rolled..];
+                let floor = self.floors.of(resolution);
+                let expired = fresh.iter().take(12).take_while(|block| block.end < floor).count();
+                if expired > 0 {
+                    return Some(job(&fresh[..within_entries(&fresh[..expired])], None, true));
+                }
+                // The block was merged, but its rollup was lost in a crash.
+                if fresh.first().is_some_and(|block| block.tier > 0) {
+                    return Some(job(&fresh[..1], None, true));
+                }
+                if let Some(run) = full_run(fresh, resolution) {
+                    return Some(job(&fresh[..run], Some(1), true));
+                }
+                mergeable(&blocks[..rolled], resolution).map(|run| job(run, Some(run[0].tier + 1), false))
+            } else {
+                mergeable(blocks, resolution).map(|run| job(run, Some(run[0].tier + 1), false))
+            }
+        })
+    }
+}
+
+/// How many of these blocks fit into one; at least one.
+fn within_entries(blocks: &[Stored]) -> usize {
+    let mut entries = 0;
+    let fitting = blocks.iter().take_while(|block| {
+        entries += u32::from(block.count);
+        entries <= 8_640
+    });
+    fitting.count().max(1)
+}
+
+/// How many of the oldest `blocks` are to be merged into one. `None` if one more block could still be added.
+fn full_run(blocks: &[Stored], resolution: Resolution) -> Option<usize> {
+    let fan = fan(resolution);
+    let first = blocks.first()?;
+    let (mut entries, mut bytes) = (0, 0);
+    for (at, block) in blocks.iter().enumerate() {
+        entries += u32::from(block.count);
+        bytes += u32::from(block.bytes);
+        let fits = block.tier == first.tier
+            && entries <= fan.entries
+            && bytes <= MERGED_BYTES_MAX
+            && block.end - first.start <= fan.span_ms;
+        if !fits {
+            return Some(at.max(1));
+        }
+        if at + 1 == fan.blocks || entries == fan.entries {
+            return Some(at + 1);
+        }
+    }
+    None
+}
+
+/// The oldest blocks that are due to be merged with each other. `blocks` must already be rolled up, if there is a coarser
+/// resolution.
+fn mergeable(blocks: &[Stored], resolution: Resolution) -> Option<&[Stored]> {
+    // Raw blocks are merged only once, in the job that rolls them up. Those that were rolled up without a merge are about to
+    // expire.
+    if resolution == Resolution::Raw {
+        return None;
+    }
+    let lowest = u8::from(resolution != Resolution::Hour);
+    (0..blocks.len()).find_map(|at| {
+        let rest = &blocks[at..];
+        if at > 0 && blocks[at - 1].tier == rest[0].tier || !(lowest..TIER_MAX).contains(&rest[0].tier) {
+            return None;
+        }
+        let run = full_run(rest, resolution)?;
+        // Merging is not due yet if only the beginning of the next tier ends the run, and merging a single block gains
+        // nothing.
+        let cut = rest.get(run).is_some_and(|next| next.tier != rest[0].tier) && run < fan(resolution).blocks;
+        (run > 1 && !cut).then(|| &rest[..run])
+    })
+}
+
+impl Series {
+    /// Whether it has blocks that were sealed after the log index `index`.
+    fn is_sealed_after(&self, index: u64) -> bool {
+        self.blocks.iter().any(|blocks| blocks.last().is_some_and(|block| block.sealed_at > index))
+    }
+
+    pub(super) fn insert_blocks(&mut self, blocks: &[BlockMeta]) {
+        for meta in blocks {
+            let list = &mut self.blocks[meta.id.resolution.index()];
+            let at = list.partition_point(|block| block.start < meta.id.start);
+            list.insert(at, Stored::of(meta));
+        }
+    }
+}

@@ -1,0 +1,12 @@
+//! How samples become bytes: in commands, in heads and in blocks.
+
+pub(super) mod codec;
+pub(super) mod column;
+pub(super) mod columns;
+pub(super) mod form;
+pub(super) mod pack;
+pub mod rows;
+pub(super) mod unpack;
+
+#[cfg(test)]
+mod codes_test;

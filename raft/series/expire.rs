@@ -1,0 +1,172 @@
+//! Removes old data and seals the heads of silent series.
+
+use std::sync::Arc;
+
+use super::dictionary::Entry;
+use super::record::{SEAL_SPAN_MS, Stored};
+use super::sample::At;
+use super::store::{FUTURE_MS, SEAL_SAMPLES, SeriesStore};
+use super::{MEMORY_MAX, Resolution, Retention, SILENT_MS, SeriesId, SeriesKey};
+use rscaler_util::work::rows_touched;
+
+/// The most series that one call of [`SeriesStore::expire`] looks at.
+pub const LOOKED_AT_MAX: usize = if cfg!(test) { 1_024 } else { 8_192 };
+/// The most series that one call seals or removes. It also stops deleting blocks after this many.
+pub const EXPIRE_MAX: usize = 1_024;
+
+/// The most series that one call of [`SeriesStore::set_future_aside`] sets aside.
+const SET_ASIDE_MAX: usize = 2_000;
+
+/// A series that gave up its name.
+#[derive(Debug)]
+pub struct SetAside {
+    /// The id of the old series, not that of its successor.
+    pub id: SeriesId,
+    /// The name that it had.
+    pub key: Arc<SeriesKey>,
+    /// The series that has the name now; absent if there was no memory for one.
+    pub successor: Option<SeriesId>,
+}
+
+/// The result of [`SeriesStore::expire`].
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Expired {
+    /// Heads that were sealed because their series had no new samples, or memory was short.
+    pub sealed: usize,
+    /// Series that were removed because they had no sample for longer than anything is kept, or for a day when a quota was
+    /// nearly full.
+    pub series: Vec<(SeriesId, Arc<SeriesKey>)>,
+    /// Blocks that were removed; [`SeriesStore::drain`] returns them for deletion. Differs between peers.
+    pub blocks: usize,
+    /// The series at which to continue. `None` if all were looked at.
+    pub next: Option<SeriesId>,
+}
+
+impl SeriesStore {
+    /// Looks at some series from `from` on. Removes data that is older than `retention`, and seals the heads of series
+    /// without a sample for [`super::SEAL_SPAN_MS`]. Must only be called when a command is applied: at ticks of the
+    /// replicated clock until all series were looked at, and again about every ten seconds.
+    pub fn expire(&mut self, at: At, retention: &Retention, from: SeriesId) -> Expired {
+        let floors = retention.floors(at.now_ms);
+        if self.floors.of(Resolution::Raw) > at.now_ms {
+            // The clock was ahead for so long that present samples would count as expired.
+            self.floors = floors;
+        }
+        self.floors.raise(floors);
+        let mut expired = Expired::default();
+        let mut ids: Vec<SeriesId> = self.dictionary.ids_from(from).take(LOOKED_AT_MAX + 1).collect();
+        if ids.len() > LOOKED_AT_MAX {
+            expired.next = ids.pop();
+        }
+        rows_touched(ids.len() as u64);
+        for id in ids {
+            let memory = self.memory_bytes();
+            if expired.sealed + expired.series.len() >= EXPIRE_MAX {
+                expired.next = Some(id);
+                break;
+            }
+            let Some(series) = self.series(id) else { continue };
+            let born = self.dictionary.entry(id).map_or(i64::MAX, |entry| entry.born_ms);
+            let heard = series.last.max(born);
+            let makes_room = || {
+                let is_full = memory > MEMORY_MAX / 16 * 15;
+                is_full || self.quotas.is_crowded(&self.dictionary, id)
+            };
+            if heard < self.floors.of(Resolution::Hour)
+                || heard.saturating_add(SILENT_MS) < at.now_ms && makes_room()
+            {
+                expired.series.extend(self.key(id).map(|key| (id, Arc::clone(key))));
+                self.remove(id);
+                continue;
+            }
+            let silent = series.last.saturating_add(SEAL_SPAN_MS) < at.now_ms;
+            // Sealing frees memory, because the samples are then only in a block.
+            let is_due = silent || memory > MEMORY_MAX && series.head.count() >= SEAL_SAMPLES / 2;
+            if is_due && series.head.count() > 0 {
+                expired.sealed += 1;
+                self.seal(at.index, id);
+            }
+            if expired.blocks < EXPIRE_MAX {
+                expired.blocks += self.expire_blocks(id);
+            }
+        }
+        expired
+    }
+
+    /// Sets series aside whose newest sample is far in the future. That happens when the replicated clock was ahead and has
+    /// been set back: present samples would then be refused as late. The old series gets another name, and a new series takes
+    /// the old name. No data is deleted.
+    ///
+    /// Looks at some series from `from` on. Returns those that were set aside, and the series at which to continue. Must only be
+    /// called when a command is applied.
+    pub fn set_future_aside(&mut self, at: At, from: SeriesId) -> (Vec<SetAside>, Option<SeriesId>) {
+        let latest = at.now_ms.saturating_add(2 * FUTURE_MS);
+        let is_ahead = |id: &SeriesId| {
+            self.series(*id).is_some_and(|series| series.last > latest)
+                && self.key(*id).is_some_and(|key| !key.is_set_aside())
+                && !self.is_former(*id)
+        };
+        let mut looked_at: Vec<SeriesId> = self.dictionary.ids_from(from).take(LOOKED_AT_MAX + 1).collect();
+        let mut next = if looked_at.len() > LOOKED_AT_MAX { looked_at.pop() } else { None };
+        rows_touched(looked_at.len() as u64);
+        let mut ids: Vec<SeriesId> = looked_at.into_iter().filter(is_ahead).take(SET_ASIDE_MAX + 1).collect();
+        if ids.len() > SET_ASIDE_MAX {
+            next = ids.pop();
+        }
+        let mut renamed = Vec::with_capacity(ids.len());
+        for id in ids {
+            let Some(Entry { key, client, .. }) = self.dictionary.entry(id).cloned() else { continue };
+            if self.series(id).is_some_and(|series| series.head.count() > 0) {
+                self.seal(at.index, id);
+            }
+            self.keep_key_for_views(id);
+            self.dictionary.set_aside(id);
+            self.renamed.insert(id);
+            let successor = self.add_new(at, key.parts(), client.as_deref()).ok();
+            renamed.push(SetAside { id, key, successor });
+        }
+        (renamed, next)
+    }
+
+    /// Removes a series, and gives its key to a new one without samples.
+    pub fn begin_anew(&mut self, at: At, id: SeriesId) -> Option<SeriesId> {
+        let Entry { key, client, .. } = self.dictionary.entry(id).cloned()?;
+        self.remove(id);
+        self.add_new(at, key.parts(), client.as_deref()).ok()
+    }
+
+    fn expire_blocks(&mut self, id: SeriesId) -> usize {
+        let floors = self.floors;
+        let is_old = |resolution: Resolution, block: &Stored| block.end < floors.of(resolution);
+        let any_old = self.series(id).is_some_and(|series| {
+            Resolution::ALL.iter().any(|resolution| {
+                series.blocks[resolution.index()].first().is_some_and(|block| is_old(*resolution, block))
+            })
+        });
+        // The inputs of a merge are needed until it is confirmed.
+        if !any_old || self.merging.contains(&id) {
+            return 0;
+        }
+        let Some(series) = self.series_mut(id) else { return 0 };
+        let rolled: [i64; 3] = Resolution::ALL.map(|resolution| match resolution.coarser() {
+            Some(coarser) => series.rolled_to(coarser),
+            None => i64::MAX,
+        });
+        let mut gone = Vec::new();
+        let mut due = false;
+        // The finest resolution first, because the coarser blocks tell up to where the finer ones are rolled up.
+        for resolution in Resolution::ALL {
+            let at = resolution.index();
+            let old = |block: &Stored| is_old(resolution, block);
+            let count =
+                series.blocks[at].iter().take_while(|block| old(block) && block.end <= rolled[at]).count();
+            gone.extend(series.blocks[at].drain(..count).map(|block| block.id(id, resolution)));
+            due |= series.blocks[at].first().is_some_and(old);
+        }
+        if due {
+            self.candidates.insert(id);
+        }
+        self.deletions.extend(&gone);
+        gone.len()
+    }
+}

@@ -1,0 +1,187 @@
+//! The series of former nodes: of those that were removed, or have moved to another cluster.
+//!
+//! Such a series takes no more samples, and stays until its retention ends. Its node is replaced by a *place* such as
+//! `web01~17`, where 17 numbers the departure. That is no valid name, so the next `web01` begins with series of its own.
+//!
+//! One entry may remove nodes with a million series, too many to rename at once. So [`SeriesStore::leave`] only notes below
+//! which id the series of a name are former ones, and later ticks rename them. Lookups give the same before and after that.
+
+use std::sync::Arc;
+
+use super::store::SeriesStore;
+use super::{MEMORY_MAX, SeriesId, SeriesKey};
+use rscaler_util::work::rows_touched;
+
+/// The most former series that make room for one new series. More than one, because names differ in length.
+const GIVE_WAY_MAX: usize = 4;
+
+/// What takes the place of the node in the series of a former node.
+pub fn former_place(node: &str, number: u64) -> String {
+    format!("{node}~{number}")
+}
+
+/// The node and the number of its departure, if `place` is a [`former_place`].
+pub fn split_former(place: &str) -> Option<(&str, u64)> {
+    let (node, number) = place.rsplit_once('~').filter(|(node, _)| !node.is_empty())?;
+    Some((node, number.parse().ok()?))
+}
+
+/// A departure whose series are not all renamed yet.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Leaving {
+    number: u64,
+    /// It has the series of its name with lower ids, unless an earlier departure has them.
+    below: SeriesId,
+}
+
+/// What has happened to former series in the present entry.
+#[derive(Debug, Default)]
+pub struct FormerChanges {
+    pub renamed: Vec<SeriesId>,
+    /// Places whose series are all renamed now, or that have lost their last one.
+    pub settled: Vec<Arc<str>>,
+    /// How many were removed before their retention ended, to make room.
+    pub given_way: u64,
+}
+
+impl SeriesStore {
+    /// The id of the next new series. All that exist have lower ones.
+    pub fn next_id(&self) -> SeriesId {
+        SeriesId(self.dictionary.next())
+    }
+
+    /// Makes the series of `node` with ids under `below` former ones. Numbers must ascend.
+    pub fn leave(&mut self, node: &Arc<str>, number: u64, below: SeriesId) {
+        self.leaving.entry(Arc::clone(node)).or_default().push(Leaving { number, below });
+    }
+
+    /// Whether some former series still have to be renamed.
+    pub fn has_leaving(&self) -> bool {
+        !self.leaving.is_empty()
+    }
+
+    /// Whether some series of this departure still have to be renamed.
+    pub fn is_leaving(&self, node: &str, number: u64) -> bool {
+        self.leaving.get(node).is_some_and(|all| all.iter().any(|leaving| leaving.number == number))
+    }
+
+    /// Whether a node or a place has series, not counting those that wait to be renamed.
+    pub fn has_series(&self, place: &str) -> bool {
+        self.dictionary.newest_of_node(place).is_some_and(|id| id >= self.first_present(place))
+    }
+
+    /// The lowest id that a series of the present node of this name can have.
+    pub(super) fn first_present(&self, node: &str) -> SeriesId {
+        self.leaving.get(node).and_then(|all| all.last()).map_or(SeriesId(0), |leaving| leaving.below)
+    }
+
+    /// The departure for which a series waits to be renamed.
+    fn leaves_with(&self, node: &str, id: SeriesId) -> Option<u64> {
+        self.leaving.get(node)?.iter().find(|leaving| id < leaving.below).map(|leaving| leaving.number)
+    }
+
+    /// Whether a series is that of a former node.
+    #[inline]
+    pub fn is_former(&self, id: SeriesId) -> bool {
+        self.series(id).is_some_and(|series| series.is_former || id < self.first_present(&series.node))
+    }
+
+    /// How many series former nodes have, not counting those that wait to be renamed.
+    pub fn former_count(&self) -> usize {
+        self.dictionary.former_count()
+    }
+
+    /// The key that a series has, or that it waits to get.
+    pub(super) fn final_key(&self, id: SeriesId) -> Option<Arc<SeriesKey>> {
+        let key = self.key(id)?;
+        Some(match self.leaves_with(&key.node, id) {
+            Some(number) => {
+                Arc::new(SeriesKey { node: former_place(&key.node, number).into(), ..SeriesKey::clone(key) })
+            }
+            None => Arc::clone(key),
+        })
+    }
+
+    /// The series of a node or a place, ascending. `find` looks a name up in the dictionary.
+    pub(super) fn at_place<'a, I: Iterator<Item = SeriesId>>(
+        &self,
+        place: &'a str,
+        find: impl Fn(&'a str) -> I,
+    ) -> Vec<SeriesId> {
+        let first = self.first_present(place);
+        let mut ids: Vec<SeriesId> = find(place).filter(|id| *id >= first).collect();
+        if self.has_leaving()
+            && let Some((node, number)) = split_former(place)
+        {
+            ids.extend(find(node).filter(|id| self.leaves_with(node, *id) == Some(number)));
+            ids.sort_unstable();
+        }
+        ids
+    }
+
+    /// Renames a series if it waits for that.
+    pub(super) fn rename_former(&mut self, id: SeriesId) {
+        let Some(key) = self.final_key(id) else { return };
+        self.keep_key_for_views(id);
+        self.dictionary.rename(id, key.parts());
+        self.renamed.insert(id);
+        let place = self.dictionary.entry(id).map(|entry| Arc::clone(&entry.key.node)).unwrap_or_default();
+        if let Some(series) = self.series_mut(id) {
+            (series.node, series.is_former) = (place, true);
+        }
+        self.former_changes.renamed.push(id);
+    }
+
+    /// Renames up to `max` of the series that wait for that.
+    pub fn rename_some(&mut self, mut max: usize) {
+        while max > 0
+            && let Some((node, all)) = self.leaving.first_key_value()
+        {
+            let (node, Leaving { number, below }) = (Arc::clone(node), all[0]);
+            let ids: Vec<_> = self.dictionary.of_node(&node).take_while(|id| *id < below).take(max).collect();
+            ids.iter().for_each(|id| self.rename_former(*id));
+            if ids.len() == max {
+                return;
+            }
+            max -= ids.len() + 1;
+            if let Some(mut first) = self.leaving.first_entry() {
+                first.get_mut().remove(0);
+                if first.get().is_empty() {
+                    first.remove();
+                }
+            }
+            self.former_changes.settled.push(former_place(&node, number).into());
+        }
+    }
+
+    /// Removes a series of the node that has left first. Returns false if there is none.
+    pub fn give_way(&mut self) -> bool {
+        rows_touched(1);
+        let is_removed = self.dictionary.oldest_former().is_some_and(|id| self.remove(id));
+        self.former_changes.given_way += u64::from(is_removed);
+        is_removed
+    }
+
+    /// Removes former series if there is no room for a new one. They only use what present nodes leave free.
+    pub(super) fn make_room(&mut self) {
+        for _ in 0..GIVE_WAY_MAX {
+            let is_full = self.dictionary.len() >= self.quotas.all || self.memory_bytes() >= MEMORY_MAX;
+            if !is_full || !self.give_way() {
+                break;
+            }
+        }
+    }
+
+    /// Whether former series should give way for the sake of memory. That begins before [`SeriesStore::expire`] removes
+    /// silent series of present nodes.
+    pub fn is_short_of_memory(&self) -> bool {
+        self.memory_bytes() > MEMORY_MAX / 8 * 7
+    }
+
+    /// Must be called at the end of each entry, because the changes are not stored.
+    pub fn take_former_changes(&mut self) -> FormerChanges {
+        let mut changes = std::mem::take(&mut self.former_changes);
+        changes.settled.append(&mut self.dictionary.emptied);
+        changes
+    }
+}

@@ -1,0 +1,279 @@
+//! Plans a query: finds the blocks and heads that it has to read. This has to be quick, because the state is locked
+//! meanwhile.
+
+use std::sync::Arc;
+
+use super::{Agg, Limits, Query};
+use crate::head::Packed;
+use crate::record::{Sealed, Series};
+use crate::store::SeriesStore;
+use crate::{BlockId, Error, Resolution, SeriesId, SeriesKey};
+
+/// A block or head to read. Only its samples in `from..to` are used.
+#[derive(Debug)]
+pub(crate) struct Source {
+    pub(super) what: What,
+    pub(crate) from: i64,
+    pub(crate) to: i64,
+}
+
+#[derive(Debug)]
+pub(super) enum What {
+    Block(BlockId),
+    Sealed(Arc<Sealed>),
+    Head(Packed),
+}
+
+impl What {
+    fn start(&self) -> i64 {
+        match self {
+            Self::Block(id) => id.start,
+            Self::Sealed(sealed) => sealed.id.start,
+            Self::Head(packed) => packed.base,
+        }
+    }
+
+    fn is_rolled_up(&self) -> bool {
+        matches!(self, Self::Block(id) if id.resolution != Resolution::Raw)
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct SeriesPlan {
+    /// `None` if all series are combined.
+    pub(crate) key: Option<Arc<SeriesKey>>,
+    /// Ordered by time.
+    pub(crate) sources: Vec<Source>,
+}
+
+/// What a query reads: ids of blocks, and copies of data that is only in memory. Can be executed without the store.
+#[derive(Debug)]
+pub struct QueryPlan {
+    pub(crate) from: i64,
+    pub(crate) to: i64,
+    /// The end of the range before it was extended to whole steps.
+    pub(crate) asked_to: i64,
+    pub(crate) step: Option<i64>,
+    pub(crate) agg: Agg,
+    pub(crate) across: Option<Agg>,
+    pub(crate) limits: Limits,
+    pub(crate) series: Vec<SeriesPlan>,
+    resolution: Resolution,
+    samples: u64,
+}
+
+impl QueryPlan {
+    /// The coarsest resolution that fits the query's step. Finer data is read for times that are not rolled up yet, coarser
+    /// data for times for which finer data is no longer kept.
+    pub fn resolution(&self) -> Resolution {
+        self.resolution
+    }
+
+    /// The blocks that will be read, in order, so that the caller can prefetch them.
+    pub fn blocks(&self) -> impl Iterator<Item = &BlockId> {
+        self.series.iter().flat_map(|series| &series.sources).filter_map(|source| match &source.what {
+            What::Block(id) => Some(id),
+            What::Sealed(_) | What::Head(_) => None,
+        })
+    }
+
+    /// The number of series that match.
+    pub fn series(&self) -> usize {
+        self.series.len()
+    }
+}
+
+fn limit(limit: &'static str, max: u64, asked: u64, hint: &'static str) -> Result<(), Error> {
+    if asked > max { Err(Error::Limit { limit, max, asked, hint }) } else { Ok(()) }
+}
+
+impl SeriesStore {
+    /// Plans a query. It copies nothing but the heads of the matching series, which takes about 1 µs each.
+    ///
+    /// # Errors
+    /// [`Error::Invalid`] if the query is invalid, [`Error::Limit`] if it exceeds `limits`.
+    pub fn plan(&self, query: &Query, limits: &Limits) -> Result<QueryPlan, Error> {
+        let (from, to) = query.range()?;
+        let ids = self.select(query, limits, from, to)?;
+        if let Some(step) = query.step {
+            let steps = ((to - from) / step) as u64;
+            // A former node has points only in the steps of its own time.
+            let steps_of = |id: &SeriesId| match self.span_if_former(*id) {
+                Some((first, last)) => steps.min(((last.min(to) - first.max(from)) / step + 2) as u64),
+                None => steps,
+            };
+            let rows = ids.iter().filter(|_| query.across.is_none());
+            limit(
+                "the number of points in an answer",
+                limits.points as u64,
+                rows.map(steps_of).fold(0, u64::saturating_add).max(steps),
+                "ask for a longer step, a shorter range or fewer series",
+            )?;
+        }
+        let mut plan = QueryPlan {
+            from,
+            to,
+            asked_to: query.to.min(to),
+            step: query.step,
+            agg: query.agg,
+            across: query.across,
+            limits: *limits,
+            series: Vec::with_capacity(ids.len()),
+            resolution: fitting(query),
+            samples: 0,
+        };
+        for id in ids {
+            if let Some(series) = self.series(id) {
+                let sources = self.sources(id, series, &mut plan);
+                let key = if query.across.is_none() { self.final_key(id) } else { None };
+                plan.series.push(SeriesPlan { key, sources });
+                limit(
+                    "the number of samples that a query reads",
+                    limits.samples,
+                    plan.samples,
+                    "ask for a shorter range or fewer series",
+                )?;
+            }
+        }
+        Ok(plan)
+    }
+
+    /// For the series of a former node, the times of its first and its last stored value.
+    fn span_if_former(&self, id: SeriesId) -> Option<(i64, i64)> {
+        let series = self.series(id).filter(|_| self.is_former(id))?;
+        // A rollup belongs to its start time, which may be before its first sample.
+        let blocks =
+            Resolution::ALL.map(|it| series.blocks[it.index()].first().map(|block| it.cut(block.start)));
+        let sealed = self.sealing.get(&id).and_then(|all| all.first()).map(|(sealed, _)| sealed.id.start);
+        let head = (series.head.count() > 0).then(|| series.head.first());
+        Some((blocks.into_iter().chain([sealed, head]).flatten().min().unwrap_or(i64::MAX), series.last))
+    }
+
+    /// The ids of the series that match, ascending. Of former nodes, only those with samples in `from..to`.
+    fn select(&self, query: &Query, limits: &Limits, from: i64, to: i64) -> Result<Vec<SeriesId>, Error> {
+        let selector = &query.selector;
+        let (mut ids, takes_all) = (Vec::new(), selector.jvm.is_none() && selector.instance.is_none());
+        let mut take = |found: &mut dyn Iterator<Item = SeriesId>| {
+            let found =
+                found.filter(|&id| takes_all || self.key(id).is_some_and(|key| selector.matches(key)));
+            let is_in_range = |(first, last)| first < to && last >= from;
+            ids.extend(found.filter(|&id| self.span_if_former(id).is_none_or(is_in_range)));
+            limit(
+                "the number of series in a query",
+                limits.series as u64,
+                ids.len() as u64,
+                "name the nodes or the instance, or ask for a shorter range if nodes come and go",
+            )
+        };
+        match &selector.nodes {
+            None => take(&mut self.dictionary.of_counter(&selector.counter))?,
+            Some(nodes) => {
+                for node in nodes {
+                    take(&mut self.of_counter_on(&selector.counter, node).into_iter())?;
+                }
+            }
+        }
+        ids.sort_unstable();
+        ids.dedup();
+        Ok(ids)
+    }
+
+    /// The time from which on `finer` data is kept, rounded up to the start of a rollup of the next `coarser` resolution.
+    fn kept_from(&self, finer: Resolution, coarser: Resolution) -> i64 {
+        let width = coarser.width_ms();
+        self.floors.of(finer).saturating_add(width - 1) / width * width
+    }
+
+    /// The times before which only rollups are kept, each with the length of the rollups; the oldest first, in ms.
+    pub fn rolled_up(&self) -> [(i64, i64); 2] {
+        let [raw, minutes, hour] = Resolution::ALL;
+        [(minutes, hour), (raw, minutes)]
+            .map(|(finer, coarser)| (self.kept_from(finer, coarser), coarser.width_ms()))
+    }
+
+    /// Finds what to read for one series, ordered by time. Each sample is in exactly one source, at one resolution.
+    fn sources(&self, id: SeriesId, series: &Series, plan: &mut QueryPlan) -> Vec<Source> {
+        let mut sources = Vec::<Source>::new();
+        let rolled =
+            [Resolution::FiveMinutes, Resolution::Hour].map(|resolution| series.rolled_to(resolution));
+        // Determines from where on each resolution is read. Coarser data is read if it is sufficient for the query, or for
+        // times for which finer data is no longer kept. Data that is not rolled up yet is read at the finer resolution, even
+        // if its retention is over.
+        let begin = |finer: Resolution, coarser: Resolution, rolled_to: i64| {
+            let kept_from = self.kept_from(finer, coarser);
+            if plan.resolution >= coarser || rolled_to < kept_from {
+                After::Blocks
+            } else {
+                After::Time(kept_from)
+            }
+        };
+        let hour_to_minutes = begin(Resolution::FiveMinutes, Resolution::Hour, rolled[1]);
+        let minutes_to_raw = begin(Resolution::Raw, Resolution::FiveMinutes, rolled[0]);
+        let (mut from, to) = (plan.from.max(self.floors.of(Resolution::Hour)), plan.to);
+        let cut = |after: &After| match after {
+            After::Time(time) => *time,
+            After::Blocks => i64::MAX,
+        };
+        // The resolution and the end of the last block so far.
+        let mut last = (Resolution::Raw, i64::MIN);
+        let mut add = |resolution: Resolution, after: Option<(&After, i64)>, until: i64| {
+            let mut newer_than = i64::MIN;
+            match after {
+                Some((After::Time(time), _)) => (from, last.1) = (from.max(*time), i64::MIN),
+                Some((After::Blocks, rolled_to)) => newer_than = rolled_to,
+                None => {}
+            }
+            let to = to.min(until);
+            // A rollup belongs to its start time, which may be before its first sample.
+            let slack = resolution.width_ms() - 1;
+            for block in &series.blocks[resolution.index()] {
+                if block.end > newer_than.max(last.1) && block.start - slack < to && block.end >= from {
+                    let mut from = from;
+                    if block.start <= last.1 {
+                        let cut = last.0.cut(last.1);
+                        sources.iter_mut().for_each(|earlier| earlier.to = earlier.to.min(cut));
+                        from = from.max(cut);
+                    }
+                    last = (resolution, block.end);
+                    plan.samples += u64::from(block.count);
+                    sources.push(Source { what: What::Block(block.id(id, resolution)), from, to });
+                }
+            }
+            (from, to)
+        };
+        add(Resolution::Hour, None, cut(&hour_to_minutes));
+        add(Resolution::FiveMinutes, Some((&hour_to_minutes, rolled[1])), cut(&minutes_to_raw));
+        let (from, to) = add(Resolution::Raw, Some((&minutes_to_raw, rolled[0])), i64::MAX);
+        for (sealed, _) in self.sealing.get(&id).into_iter().flatten() {
+            if sealed.id.start < to && sealed.end >= from {
+                plan.samples += u64::from(sealed.packed.count);
+                sources.push(Source { what: What::Sealed(sealed.clone()), from, to });
+            }
+        }
+        // Blocks may be stored out of order, so a head without a block may be between blocks.
+        let raw = sources.partition_point(|source| source.what.is_rolled_up());
+        sources[raw..].sort_by_key(|source| source.what.start());
+        if series.head.count() > 0 && series.head.first() < to && series.last >= from {
+            plan.samples += u64::from(series.head.count());
+            sources.push(Source { what: What::Head(series.head.copy()), from, to });
+        }
+        sources
+    }
+}
+
+/// From where on the finer one of two resolutions is read.
+enum After {
+    /// From this time on, which is a multiple of the coarser resolution's width.
+    Time(i64),
+    /// All data that is not rolled up.
+    Blocks,
+}
+
+/// The coarsest resolution of which each rollup is within one step of the query.
+fn fitting(query: &Query) -> Resolution {
+    let Some(step) = query.step.filter(|_| !matches!(query.agg, Agg::Last | Agg::Rate)) else {
+        return Resolution::Raw;
+    };
+    let mut coarsest_first = Resolution::ALL.into_iter().rev();
+    coarsest_first.find(|resolution| step % resolution.width_ms() == 0).unwrap_or(Resolution::Raw)
+}

@@ -1,0 +1,471 @@
+//! The series store, which contains all series and their newest samples.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+
+use super::block::{TIME_MAX, fold, sample_hash};
+use super::dictionary::Dictionary;
+use super::encoding::columns::Samples;
+use super::former::{FormerChanges, Leaving};
+use super::head::Packed;
+use super::jobs::{Job, SealJob};
+use super::quota::memory_bytes;
+use super::record::{GROUP, Group, SEAL_SPAN_MS, Sealed, Series};
+use super::retention::Floors;
+use super::sample::{AppendOutcome, At, Refusal, Refused, Sample, SeriesStatus, StoreStatus};
+use super::views::Views;
+use super::{BlockId, KeyRef, MEMORY_MAX, QuotaExceeded, Quotas, Resolution, SeriesId, SeriesKey};
+use rscaler_util::work::rows_touched;
+
+/// A head is sealed when it has this many samples. With a sample every 10 s that is after two hours. Blocks of this size
+/// compress nearly as well as possible, and the heads of ten thousand series still fit into about ten megabytes.
+pub const SEAL_SAMPLES: u32 = 720;
+/// Samples that are further ahead of the replicated clock than this are refused.
+pub const FUTURE_MS: i64 = 5 * 60_000;
+/// Samples with a greater absolute value are refused, so that no query can have an infinite sum.
+pub const VALUE_MAX: f64 = 1e300;
+/// How many of the newest sealed samples [`SeriesStore::window`] can always return, independent of when their blocks are
+/// stored.
+pub const TAIL_SAMPLES: usize = 60;
+/// How many groups of series one call of [`SeriesStore::add_status`] looks at.
+const STATUS_GROUPS: usize = 256;
+
+/// The samples of the control plane on one peer.
+///
+/// Only applied commands change what readers see, so that is the same on every peer, no matter when the peer encodes,
+/// stores, merges or deletes blocks. The store does no I/O and reads no clock.
+///
+/// Rules for samples:
+///
+/// - If there are two samples with the same series and time, the first one is kept.
+/// - A sample may be older than the newest one of its series, but less than [`SEAL_SPAN_MS`] older, and not older than a
+///   sealed one. It is inserted at its place.
+/// - Samples are refused if they are more than [`FUTURE_MS`] ahead of the replicated clock, older than the retention of raw
+///   samples, NaN, or greater than [`VALUE_MAX`]. Refused samples are counted, for each series and in total.
+/// - Negative zero is stored as zero.
+#[derive(Debug, Default)]
+pub struct SeriesStore {
+    pub(super) dictionary: Dictionary,
+    pub(super) groups: Vec<Option<Box<Group>>>,
+    pub(super) floors: Floors,
+    /// Sealed heads whose blocks are not stored yet, by series, the oldest first. The flag says whether the head is in
+    /// persisted rows.
+    pub(super) sealing: BTreeMap<SeriesId, Vec<(Arc<Sealed>, bool)>>,
+    /// Jobs for sealed heads that were not handed out yet.
+    pub(super) seal_jobs: VecDeque<Job>,
+    /// Series that may have blocks to merge or to roll up.
+    pub(super) candidates: BTreeSet<SeriesId>,
+    /// Series whose blocks can't be merged before the next checkpoint.
+    pub(super) too_new: BTreeSet<SeriesId>,
+    /// Series with a merge job that was handed out.
+    pub(super) merging: BTreeSet<SeriesId>,
+    /// Blocks that are to be deleted from storage.
+    pub(super) deletions: VecDeque<BlockId>,
+    /// Blocks that existed when the store was loaded, but were sealed after the checkpoint that it was loaded from. With the
+    /// log index at which they were sealed.
+    pub(super) ahead: Vec<(u64, BlockId)>,
+    /// Log index of the last durable checkpoint.
+    pub(super) durable: u64,
+    /// Sum of the hashes of all samples that were ever sealed.
+    pub(super) sealed_hash: u64,
+    pub(super) accepted: u64,
+    pub(super) refused: Refused,
+    /// Series that were created since the last checkpoint, and those that were removed.
+    pub(super) made: BTreeSet<SeriesId>,
+    pub(super) removed: BTreeSet<SeriesId>,
+    /// Series that were renamed since the last checkpoint.
+    pub(super) renamed: BTreeSet<SeriesId>,
+    /// The payload of the global row, as it was last persisted.
+    pub(super) persisted_global: Vec<u8>,
+    pub(super) views: Views,
+    pub(super) quotas: Quotas,
+    /// The number of samples in all heads.
+    pub(super) open_samples: u64,
+    /// The departures of each name whose series are not all renamed, the oldest first. The state stores them.
+    pub(super) leaving: BTreeMap<Arc<str>, Vec<Leaving>>,
+    pub(super) former_changes: FormerChanges,
+}
+
+impl SeriesStore {
+    /// A store without series.
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    #[inline]
+    pub(super) fn series(&self, id: SeriesId) -> Option<&Series> {
+        self.groups.get(id.0 as usize / GROUP)?.as_ref()?.slots[id.0 as usize % GROUP].as_ref()
+    }
+
+    pub(super) fn series_mut(&mut self, id: SeriesId) -> Option<&mut Series> {
+        self.keep_for_views(id.0 as usize / GROUP);
+        self.groups.get_mut(id.0 as usize / GROUP)?.as_mut()?.slots[id.0 as usize % GROUP].as_mut()
+    }
+
+    /// Marks a series as changed since it was persisted.
+    pub(super) fn touch(&mut self, id: SeriesId) {
+        self.keep_for_views(id.0 as usize / GROUP);
+        if let Some(Some(group)) = self.groups.get_mut(id.0 as usize / GROUP)
+            && let Some(series) = &mut group.slots[id.0 as usize % GROUP]
+        {
+            series.changed = true;
+            (group.changed, group.unhashed) = (true, true);
+        }
+    }
+
+    /// Adds an empty series for an entry of the dictionary.
+    pub(super) fn add_series(&mut self, id: SeriesId) {
+        let node = self.dictionary.entry(id).map(|entry| Arc::clone(&entry.key.node)).unwrap_or_default();
+        let series = Series { node, ..Series::new() };
+        let at = id.0 as usize / GROUP;
+        if self.groups.len() <= at {
+            self.groups.resize_with(at + 1, || None);
+        }
+        self.keep_for_views(at);
+        let (drain, hashes) = (self.views.drain, self.views.hashes);
+        let new = || Box::new(Group { drain, hashes, ..Group::new() });
+        let group = self.groups[at].get_or_insert_with(new);
+        (group.changed, group.unhashed) = (true, true);
+        group.slots[id.0 as usize % GROUP] = Some(series);
+    }
+
+    /// Returns the id of the series with this key, and creates the series if it is new. For series that peers collect.
+    ///
+    /// # Errors
+    /// Those of [`SeriesStore::make`].
+    pub fn intern(&mut self, at: At, key: KeyRef<'_>) -> Result<SeriesId, QuotaExceeded> {
+        self.make(at, key, None)
+    }
+
+    /// Returns the id of the series with this key, and creates the series if it is new. `client` is the client that pushes
+    /// it, or `None` if peers collect it.
+    ///
+    /// # Errors
+    /// The quota that does not allow another series. Nothing has changed then.
+    pub fn make(&mut self, at: At, key: KeyRef<'_>, client: Option<&str>) -> Result<SeriesId, QuotaExceeded> {
+        if let Some(id) = self.dictionary.id(key) {
+            if id >= self.first_present(key.node) {
+                return Ok(id);
+            }
+            self.rename_former(id);
+        }
+        self.quotas.check(&self.dictionary, key.counter, key.node, client)?;
+        self.add_new(at, key, client)
+    }
+
+    /// Adds a series if there is memory for it, whatever the quotas of its node, counter and client say.
+    pub(super) fn add_new(
+        &mut self,
+        at: At,
+        key: KeyRef<'_>,
+        client: Option<&str>,
+    ) -> Result<SeriesId, QuotaExceeded> {
+        self.make_room();
+        if self.memory_bytes() >= MEMORY_MAX {
+            return Err(QuotaExceeded::Memory);
+        }
+        let id = self.dictionary.add(key, at.now_ms, client);
+        self.add_series(id);
+        self.made.insert(id);
+        Ok(id)
+    }
+
+    /// Estimated memory of all series in bytes, for comparison with [`MEMORY_MAX`].
+    pub fn memory_bytes(&self) -> u64 {
+        memory_bytes(&self.dictionary, self.open_samples)
+    }
+
+    /// Sets smaller quotas, for tests.
+    #[cfg(any(test, feature = "testing"))]
+    pub fn set_quotas(&mut self, quotas: Quotas) {
+        self.quotas = quotas;
+    }
+
+    /// The id of the series with this key, if there is one.
+    pub fn id(&self, key: KeyRef<'_>) -> Option<SeriesId> {
+        self.dictionary.id(key).filter(|id| *id >= self.first_present(key.node))
+    }
+
+    /// The key of a series; `None` if no series has this id.
+    pub fn key(&self, id: SeriesId) -> Option<&Arc<SeriesKey>> {
+        rows_touched(1);
+        self.dictionary.entry(id).map(|entry| &entry.key)
+    }
+
+    /// The node of a series. Much faster than [`Self::key`].
+    pub fn node(&self, id: SeriesId) -> Option<&Arc<str>> {
+        self.series(id).map(|series| &series.node)
+    }
+
+    /// The ids of a node's series, ascending. Those of a former node are found by its [`super::former_place`].
+    pub fn of_node(&self, node: &str) -> Vec<SeriesId> {
+        self.at_place(node, |node| self.dictionary.of_node(node))
+    }
+
+    /// The first `max` ids of a node's series, ascending.
+    pub fn some_of_node(&self, node: &str, max: usize) -> Vec<SeriesId> {
+        let first = self.first_present(node);
+        self.dictionary.of_node(node).filter(|id| *id >= first).take(max).collect()
+    }
+
+    /// How many series a node has.
+    pub fn count_of_node(&self, node: &str) -> usize {
+        self.of_node(node).len()
+    }
+
+    /// How many series a counter has.
+    pub fn count_of_counter(&self, counter: &str) -> usize {
+        self.dictionary.count_of_counter(counter)
+    }
+
+    /// The first `max` ids of a counter's series, ordered by node, then ascending.
+    pub fn some_of_counter(&self, counter: &str, max: usize) -> Vec<SeriesId> {
+        self.dictionary.of_counter(counter).take(max).collect()
+    }
+
+    /// The ids of a counter's series, ordered by node, then ascending.
+    pub fn of_counter(&self, counter: &str) -> Vec<SeriesId> {
+        self.dictionary.of_counter(counter).collect()
+    }
+
+    /// The ids of a counter's series on a node, ascending.
+    pub fn of_counter_on(&self, counter: &str, node: &str) -> Vec<SeriesId> {
+        self.at_place(node, |node| self.dictionary.of_counter_on(counter, node))
+    }
+
+    /// Adds samples in the given order.
+    pub fn append(&mut self, at: At, batch: impl IntoIterator<Item = Sample>) -> AppendOutcome {
+        let mut outcome = AppendOutcome::default();
+        for Sample { series, t_ms, value } in batch {
+            match self.push(at, series, t_ms, value) {
+                Ok(()) => outcome.accepted += 1,
+                Err(refusal) => outcome.refused.add(refusal),
+            }
+        }
+        outcome
+    }
+
+    /// Adds a sample.
+    ///
+    /// # Errors
+    /// Why it was refused. The refusal has been counted.
+    #[inline]
+    pub fn push(&mut self, at: At, id: SeriesId, t_ms: i64, value: f64) -> Result<(), Refusal> {
+        rows_touched(1);
+        self.keep_for_views(id.0 as usize / GROUP);
+        let Self { groups, floors, .. } = self;
+        let group = groups.get_mut(id.0 as usize / GROUP).and_then(Option::as_mut);
+        let Some((changed, Some(series))) = group.map(|group| {
+            let Group { slots, changed, unhashed, .. } = &mut **group;
+            ((changed, unhashed), slots[id.0 as usize % GROUP].as_mut())
+        }) else {
+            self.refused.add(Refusal::UnknownSeries);
+            return Err(Refusal::UnknownSeries);
+        };
+        (*changed.0, *changed.1, series.changed) = (true, true, true);
+        let refusal = if value.is_nan() {
+            Refusal::NotANumber
+        } else if value.abs() > VALUE_MAX {
+            Refusal::Infinite
+        } else if t_ms > at.now_ms.saturating_add(FUTURE_MS) || t_ms >= TIME_MAX {
+            Refusal::Future
+        } else if t_ms < floors.of(Resolution::Raw) || t_ms < 0 {
+            Refusal::Expired
+        } else {
+            // Turns negative zero into zero, because it can't be stored as an integer.
+            let value = value + 0.0;
+            if t_ms > series.last {
+                if series.head.count() > 0 && t_ms - series.head.first() >= SEAL_SPAN_MS {
+                    self.seal(at.index, id);
+                    return self.push(at, id, t_ms, value);
+                }
+                series.head.push(t_ms, value);
+                (series.last, series.last_value) = (t_ms, value);
+                self.accepted += 1;
+                self.open_samples += 1;
+                if series.head.count() >= SEAL_SAMPLES {
+                    self.seal(at.index, id);
+                }
+                return Ok(());
+            }
+            match series.take_late(t_ms, value) {
+                Ok(()) => {
+                    self.accepted += 1;
+                    self.open_samples += 1;
+                    if series.head.count() >= SEAL_SAMPLES {
+                        self.seal(at.index, id);
+                    }
+                    return Ok(());
+                }
+                Err(refusal) => refusal,
+            }
+        };
+        series.refused.get_or_insert_default().add(refusal);
+        self.refused.add(refusal);
+        Err(refusal)
+    }
+
+    /// Seals the head of a series, which must not be empty, and creates the job that makes its block.
+    pub(super) fn seal(&mut self, index: u64, id: SeriesId) {
+        let Some(series) = self.series_mut(id) else { return };
+        let samples = series.head.samples();
+        let from = samples.times.len().saturating_sub(TAIL_SAMPLES);
+        series.tail = Packed::of(&Samples {
+            times: samples.times[from..].to_vec(),
+            values: samples.values[from..].to_vec(),
+        });
+        let hash = series.head.hash();
+        let packed = series.head.take();
+        let sealed = Arc::new(Sealed {
+            id: BlockId { resolution: Resolution::Raw, tier: 0, series: id, start: packed.base },
+            end: series.last,
+            sealed_at: index,
+            digest: fold(hash),
+            packed,
+        });
+        series.sealed_to = series.last;
+        series.persisted = None;
+        self.open_samples -= u64::from(sealed.packed.count);
+        self.sealed_hash = self.sealed_hash.wrapping_add(sample_hash(i64::from(id.0), hash));
+        self.sealing.entry(id).or_default().push((sealed.clone(), false));
+        self.seal_jobs.push_back(Job::Seal(SealJob { sealed }));
+        self.touch(id);
+    }
+
+    /// The newest sample of a series.
+    pub fn latest(&self, id: SeriesId) -> Option<(i64, f64)> {
+        let series = self.series(id)?;
+        (series.last > i64::MIN).then_some((series.last, series.last_value))
+    }
+
+    /// Samples of a series must have this time or a later one, because older samples are sealed.
+    pub fn takes_from(&self, id: SeriesId) -> i64 {
+        self.series(id).map_or(i64::MIN, |series| series.sealed_to.saturating_add(1))
+    }
+
+    /// The recent samples of a series with `from <= time < to`, the oldest first. These are the samples of the head and the
+    /// last [`TAIL_SAMPLES`] sealed ones. They are the same on every peer at the same log index, so commands may depend on
+    /// them when they are applied.
+    pub fn window(&self, id: SeriesId, from: i64, to: i64) -> Vec<(i64, f64)> {
+        let Some(series) = self.series(id) else { return Vec::new() };
+        let mut samples = Samples::default();
+        if series.tail.count > 0 && from <= series.sealed_to {
+            // Can't fail, since this process has packed the stream itself.
+            let _ = series.tail.unpack(&mut Vec::new(), &mut samples);
+        }
+        if series.head.count() > 0 && to > series.head.first() {
+            let head = series.head.samples();
+            samples.times.extend(head.times);
+            samples.values.extend(head.values);
+        }
+        let pairs = samples.times.into_iter().zip(samples.values);
+        pairs.filter(|&(time, _)| (from..to).contains(&time)).collect()
+    }
+
+    /// Removes a series and all its data. Returns whether it existed.
+    pub fn remove(&mut self, id: SeriesId) -> bool {
+        rows_touched(1);
+        self.keep_for_views(id.0 as usize / GROUP);
+        self.keep_key_for_views(id);
+        if !self.dictionary.remove(id) {
+            return false;
+        }
+        if let Some(Some(group)) = self.groups.get_mut(id.0 as usize / GROUP) {
+            let slot = id.0 as usize % GROUP;
+            if let Some(series) = group.slots[slot].take() {
+                self.open_samples -= u64::from(series.head.count());
+                for resolution in Resolution::ALL {
+                    let blocks = &series.blocks[resolution.index()];
+                    self.deletions.extend(blocks.iter().map(|block| block.id(id, resolution)));
+                }
+            }
+            group.gone.push(slot as u8);
+            (group.changed, group.unhashed) = (true, true);
+        }
+        self.sealing.remove(&id);
+        self.candidates.remove(&id);
+        self.renamed.remove(&id);
+        self.too_new.remove(&id);
+        if !self.made.remove(&id) {
+            self.removed.insert(id);
+        }
+        true
+    }
+
+    /// Removes up to `max` series of a node and returns their ids.
+    pub fn remove_some_of_node(&mut self, node: &str, max: usize) -> Vec<SeriesId> {
+        let mut ids = self.some_of_node(node, max);
+        ids.retain(|&id| self.remove(id));
+        ids
+    }
+
+    /// Removes up to `max` series of a counter and returns their ids.
+    pub fn remove_some_of_counter(&mut self, counter: &str, max: usize) -> Vec<SeriesId> {
+        let mut ids = self.some_of_counter(counter, max);
+        ids.retain(|&id| self.remove(id));
+        ids
+    }
+
+    /// Digest of everything that must be the same on all peers at the same log index: the dictionary, all samples that were
+    /// ever accepted, the heads, and the counts of refused samples. Takes about 20 ns for each series.
+    pub fn digest(&self) -> u64 {
+        self.hashes().fold(self.global_hash(), |digest, (id, hash)| {
+            sample_hash(i64::from(id.0) ^ digest as i64, hash.unwrap_or_default())
+        })
+    }
+
+    /// The status of a series.
+    pub fn series_status(&self, id: SeriesId) -> Option<SeriesStatus> {
+        let series = self.series(id)?;
+        Some(SeriesStatus {
+            latest: self.latest(id),
+            open: series.head.count(),
+            blocks: series.blocks.iter().map(Vec::len).sum(),
+            refused: series.refused.as_deref().copied().unwrap_or_default(),
+        })
+    }
+
+    /// Statistics of the whole store. Looks at all series.
+    pub fn status(&self) -> StoreStatus {
+        let (mut status, mut next) = self.begin_status();
+        while let Some(from) = next {
+            next = self.add_status(from, &mut status);
+        }
+        status
+    }
+
+    /// Starts to collect statistics: returns those that need no look at each series, and the position for the first call of
+    /// [`Self::add_status`]. That method adds the others in parts, so that the caller can release the lock on the state in
+    /// between.
+    pub fn begin_status(&self) -> (StoreStatus, Option<usize>) {
+        let sealing = self.sealing.values().flatten();
+        let status = StoreStatus {
+            series: self.dictionary.len(),
+            sealing: self.sealing.values().map(Vec::len).sum(),
+            deletions: self.deletions.len(),
+            accepted: self.accepted,
+            refused: self.refused,
+            open_samples: self.open_samples,
+            memory_bytes: self.memory_bytes(),
+            head_bytes: sealing.map(|(sealed, _)| sealed.packed.bytes.capacity()).sum(),
+            ..StoreStatus::default()
+        };
+        (status, Some(0))
+    }
+
+    /// Adds the statistics of some thousand series. Returns the position for the next call, if there are more.
+    pub fn add_status(&self, from: usize, status: &mut StoreStatus) -> Option<usize> {
+        let groups = self.groups.get(from..)?;
+        for group in groups.iter().take(STATUS_GROUPS).flatten() {
+            status.head_bytes += GROUP * size_of::<Option<Series>>();
+            for series in group.slots.iter().flatten() {
+                status.head_bytes += series.head.heap_bytes() + series.tail.bytes.capacity();
+                for block in series.blocks.iter().flatten() {
+                    status.blocks += 1;
+                    status.block_bytes += u64::from(block.bytes);
+                }
+            }
+        }
+        (groups.len() > STATUS_GROUPS).then_some(from + STATUS_GROUPS)
+    }
+}

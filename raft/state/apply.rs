@@ -1,0 +1,113 @@
+//! Applies an entry of the log: once for each request, and by the file that knows its command.
+
+use super::State;
+use crate::limits;
+use rscaler_command::{Command, Outcome, Proposal, Readings, Rejection, Reply};
+use rscaler_util::planted::{Bug, is_planted};
+
+impl State {
+    /// Applies the entry at `index`. Pure: the same state and the same entry give the same state and outcome.
+    pub fn apply(&mut self, index: u64, proposal: &Proposal) -> Outcome {
+        self.remember_level(proposal.command.level());
+        if let Some(request) = proposal.request
+            && let Some(remembered) = self.requests.get(&request)
+            && !is_planted(Bug::NotDeduplicated)
+        {
+            return remembered.outcome.clone();
+        }
+        if let Some(request) = proposal.request {
+            self.refuse_another(request)?;
+            self.make_room(request, &proposal.origin.actor)?;
+        }
+        let outcome = limits::check(&proposal.command).and_then(|()| self.apply_command(index, proposal));
+        let outcome = outcome.map_err(Rejection::bounded);
+        self.settle_former_nodes();
+        self.trim_history();
+        if let Some(request) = proposal.request {
+            self.remember(request, proposal, outcome.clone());
+        }
+        outcome
+    }
+
+    fn apply_command(&mut self, index: u64, proposal: &Proposal) -> Outcome {
+        let origin = &proposal.origin;
+        (self.tasks_made, self.changes_made) = (0, 0);
+        match &proposal.command {
+            Command::Tick { term, first, delta_ms, wall } => {
+                self.tick(index, *term, *first, *delta_ms, *wall)
+            }
+            Command::Configure(changes) => self.configure(index, origin, changes),
+            Command::Samples(batch) => self.take_samples(index, &origin.actor, batch),
+            Command::Checks(batch) => self.take_checks(batch),
+            Command::Collected(collected) => self.take_collected(index, &origin.actor, collected),
+            Command::Packed(packed) => match packed.readings() {
+                Readings::Samples(batch) => self.take_samples(index, &origin.actor, batch),
+                Readings::Collected(collected) => self.take_collected(index, &origin.actor, collected),
+            },
+            Command::OpenSession { peer, boot, capabilities, api_url, wall } => {
+                self.open_session(*peer, *boot, capabilities, api_url, *wall)
+            }
+            Command::RenewSession { peer, epoch, wall } => self.renew_session(*peer, *epoch, *wall),
+            Command::CloseSession { peer, epoch, draining } => {
+                self.close_session(&origin.actor, *peer, *epoch, *draining)
+            }
+            Command::StartRun(start) => self.start_run(origin, start),
+            Command::ExecuteTrigger { trigger, node } => self.execute_trigger(origin, trigger, node.as_ref()),
+            Command::CancelRun(run) => self.cancel_run_for(origin, *run),
+            Command::CancelTask(task) => self.cancel_task(origin, *task),
+            Command::RetryRun(retry) => self.retry_run(origin, retry),
+            Command::DecideStep { run, step, approved } => self.decide_step(origin, *run, *step, *approved),
+            Command::PauseRun { run, paused } => self.pause_run(origin, *run, *paused),
+            Command::Acknowledge { trigger, note } => self.acknowledge(origin, trigger, note),
+            Command::RunSchedules(due) => self.run_schedules(due),
+            Command::TaskReports(reports) => self.take_reports(index, reports),
+            Command::RecordHostKey { node, path, key } => self.record_host_key(node, path, key),
+            Command::SetHostKeys { node, keys } => self.set_host_keys(origin, node, keys),
+            Command::CreateJoinToken { hash, ttl_ms, role, proof } => {
+                self.create_join_token(origin, *hash, *ttl_ms, *role, proof)
+            }
+            Command::AdmitPeer { token, name, peer_addr, api_url, key, feature_level } => {
+                self.admit_peer(token.as_ref(), name, peer_addr, api_url, *key, *feature_level)
+            }
+            Command::SetPeerRole { peer, role } => self.set_peer_role(origin, *peer, *role),
+            Command::RemovePeer(peer) => self.remove_peer(origin, *peer),
+            Command::DrainPeer { peer, drain } => self.drain_peer(origin, *peer, *drain),
+            Command::RotateKeys => self.rotate_keys(origin),
+            Command::HoldKey { peer, key, digest } => self.hold_key(*peer, *key, *digest),
+            Command::Reseal(objects) => self.reseal(objects),
+            Command::GoOnAlone { newest_key, wall } => self.go_on_alone(origin, *newest_key, *wall),
+            Command::AnnouncePeer { peer, peer_addr, feature_level } => {
+                self.announce_peer(*peer, peer_addr, *feature_level)
+            }
+            Command::Resent { action, failure } => self.note_resending(action, failure.as_deref()),
+            Command::Project(change) => self.change_project(origin, change),
+            Command::PutFiles(puts) => self.put_files(index, origin, puts),
+            Command::ChangeSettings { settings, version } => {
+                self.change_settings(origin, settings, self.sample_room().keep_bytes, *version)
+            }
+            Command::ChangeSettingsAndLimit { settings, keep_bytes, version } => {
+                self.change_settings(origin, settings, *keep_bytes, *version)
+            }
+            Command::DeleteSamples { series, what } => self.delete_samples(origin, series, what),
+            Command::CutSamples { before, keep_bytes } => self.cut_samples(*before, *keep_bytes),
+            Command::ChangeLogins { event, changes } => self.change_logins(index, origin, *event, changes),
+            Command::RecordFailedLogins(failed) => self.record_failed_logins(failed),
+            Command::RecordRefusals(refusals) => self.record_refusals(refusals),
+            Command::RecordActivity(activity) => self.record_activity(origin, activity),
+            Command::RecordAcknowledged(peers) => self.record_acknowledged(peers),
+            Command::OpenTerminal { node, command, peer, session } => {
+                self.open_terminal(origin, node, command.as_deref(), *peer, *session)
+            }
+            Command::SetDesired { cluster, nodes } => self.set_desired(origin, cluster, *nodes),
+            Command::Renew { cluster, change } => self.change_renewal(origin, cluster, *change),
+            Command::ScheduleScaling { cluster, version, rule, at } => {
+                self.apply_schedule(cluster, *version, *rule, *at)
+            }
+            Command::SeeMachines(seen) => self.see_machines(index, seen),
+            // `consensus/machine.rs` compares the digests. The state does not change.
+            Command::VerifyDigest { .. } => Ok(Reply::Done),
+            // The level of each command is recorded.
+            Command::UseLevel(_) => Ok(Reply::Done),
+        }
+    }
+}

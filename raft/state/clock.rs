@@ -1,0 +1,181 @@
+//! Ticks: they move the replicated clock, and do what is due by then. Deadlines are checked here and nowhere else.
+
+use std::time::Duration;
+
+use super::{Notice, State};
+use rscaler_command::{Outcome, Rejection, Reply};
+use rscaler_model::wall_clock::{News, expiry};
+use rscaler_model::{Actor, Elapsed, EventKind, PeerId, PeerRole, SeriesId, Timestamp};
+
+/// The most that one tick moves the clock, in ms. So when a suspended leader continues, its first tick does not expire
+/// all sessions and tasks.
+const DELTA_MAX_MS: u32 = 2_000;
+/// If the wall clock goes forward by more than this at once, the control plane had stopped for that time.
+const PAUSE: Duration = Duration::from_secs(5);
+/// The pause between ticks if work is left that was too much for one entry.
+const WORK_PAUSE: Duration = Duration::from_millis(100);
+
+impl State {
+    pub(super) fn tick(
+        &mut self,
+        index: u64,
+        term: u64,
+        first: bool,
+        delta_ms: u32,
+        wall: Timestamp,
+    ) -> Outcome {
+        if term < self.globals.tick_term {
+            let newer = self.globals.tick_term;
+            return Err(Rejection::stale(format!(
+                "this tick is from term {term}, and the leader of term {newer} ticks already"
+            )));
+        }
+        self.globals.tick_term = term;
+        let step = Duration::from_millis(u64::from(delta_ms.min(DELTA_MAX_MS)));
+        let now = self.globals.clock.elapsed + step;
+        let before = self.globals.clock.wall;
+        self.globals.clock.elapsed = now;
+        self.set_wall(self.globals.clocks.wall(now, wall, self.globals.clock.wall));
+        let clock = &mut self.globals.clock;
+        clock.expiry = expiry(clock.expiry, clock.wall, step, now.since(self.globals.jumped_at));
+        for news in self.globals.clocks.compare(now) {
+            self.report_clock(news);
+        }
+        if first {
+            self.extend_sessions();
+        }
+        self.expire_sessions();
+        self.expire_tasks();
+        self.expire_requests();
+        self.expire_join_tokens();
+        self.expire_audit();
+        self.set_future_samples_aside(index);
+        self.tend_former_nodes();
+        self.expire_samples(index);
+        self.delete_some_samples();
+        self.delete_some();
+        self.expire_approvals();
+        self.start_waiting_runs();
+        self.begin_scheduled_runs();
+        self.tick_triggers();
+        self.begin_due_runs();
+        self.send_alerts();
+        self.send_failures();
+        self.expire_announcements();
+        self.forget_refusals_of_deleted_actions();
+        self.begin_removals();
+        self.scale_by_time(before);
+        self.record_scaling(index, before);
+        self.dispatch();
+        Ok(Reply::Done)
+    }
+
+    /// Records what a peer's wall clock shows. `begins` says that the peer opens a session.
+    pub(super) fn hear_clock(&mut self, peer: PeerId, shown: Timestamp, begins: bool) {
+        let now = self.globals.clock.elapsed;
+        let rows = self.peers.iter().filter(|(_, row)| row.role == PeerRole::Voter);
+        let voters: Vec<PeerId> = rows.map(|(peer, _)| *peer).collect();
+        let clocks = &mut self.globals.clocks;
+        clocks.hear(peer, shown, begins, now);
+        clocks.agree(&voters, now);
+        self.globals_changed.set();
+        // Usually only ticks move the clock. But if a new session shows that the control plane had stopped, the clock moves
+        // now, so that the events that follow get the right time.
+        let wall = self.globals.clocks.wall(now, shown, self.globals.clock.wall);
+        if begins && wall.since(self.globals.clock.wall) > PAUSE {
+            self.set_wall(wall);
+        }
+    }
+
+    pub(super) fn set_wall(&mut self, wall: Timestamp) {
+        let before = std::mem::replace(&mut self.globals.clock.wall, wall);
+        self.globals_changed.set();
+        let (skipped, ahead) = (wall.since(before), before.since(wall));
+        if skipped > PAUSE || ahead > Duration::ZERO {
+            self.globals.resumed = wall;
+            self.globals.jumped_at = self.globals.clock.elapsed;
+        }
+        if ahead > Duration::ZERO {
+            let message = format!("the control plane's clock was {} ahead and is set back", in_words(ahead));
+            self.record(Actor::System, EventKind::ClockSetBack, message);
+            self.globals.future_samples_from = Some(SeriesId(0));
+            self.turn_triggers_back();
+            self.turn_schedules_back();
+        }
+    }
+
+    fn report_clock(&mut self, News { peer, ahead_ms }: News) {
+        let called = self.peer_called(peer);
+        let message = match ahead_ms {
+            None => format!("the clock of {called} agrees with the control plane's again"),
+            Some(ms) => format!(
+                "the clock of {called} is {} {} the control plane's, which follows only what most peers show",
+                in_words(Duration::from_millis(ms.unsigned_abs())),
+                if ms > 0 { "ahead of" } else { "behind" },
+            ),
+        };
+        self.record(Actor::System, EventKind::PeerClock(peer), message);
+        self.notify(Notice::Peer(peer));
+    }
+
+    /// What the clocks of most peers showed at the last tick. [`rscaler_model::Clock::wall`] follows it, but if it would have
+    /// to go back by only a few seconds, it stands still instead.
+    pub fn shared_wall(&self) -> Timestamp {
+        let clock = self.globals.clock;
+        self.globals.clocks.shared(clock.elapsed).unwrap_or(clock.wall)
+    }
+
+    /// How many ms a peer's wall clock is ahead of the control plane's, negative if it is behind. `None` if they agree, or
+    /// if they have differed for only a moment.
+    pub fn clock_error(&self, peer: PeerId) -> Option<i64> {
+        self.globals.clocks.error_of(peer)
+    }
+
+    fn expire_join_tokens(&mut self) {
+        let now = self.globals.clock.elapsed;
+        let over: Vec<_> = self
+            .join_tokens
+            .iter()
+            .filter(|(_, token)| token.expires <= now)
+            .map(|(hash, _)| *hash)
+            .collect();
+        for hash in over {
+            self.join_tokens.remove(&hash);
+        }
+    }
+
+    /// When the next tick should continue with work that was too much for one entry.
+    fn work_due(&self) -> Option<Elapsed> {
+        self.has_work_left().then(|| self.globals.clock.elapsed + WORK_PAUSE)
+    }
+
+    pub(super) fn has_work_left(&self) -> bool {
+        !self.pending_deletions.is_empty()
+            || self.series.has_leaving()
+            || self.is_deleting_samples()
+            || !self.forgetting.is_empty()
+            || self.has_startable_runs()
+            || self.has_waiting_triggers()
+    }
+
+    /// When the next deadline passes. The leader ticks then, or after a second, whichever comes first.
+    pub fn next_deadline(&self) -> Option<Elapsed> {
+        let sessions = self.sessions.iter().map(|(_, session)| session.expires).min();
+        let tasks = self.indexes.deadlines.first().map(|(at, _)| *at);
+        let waiting = self.indexes.waiting_tasks.first().map(|(at, _)| *at);
+        let removals = self.indexes.removals.first().map(|(at, _)| *at);
+        [sessions, tasks, waiting, removals, self.work_due()].into_iter().flatten().min()
+    }
+}
+
+/// A duration in its largest unit, rounded.
+pub(super) fn in_words(duration: Duration) -> String {
+    let seconds = duration.as_secs();
+    let (count, unit) = match seconds {
+        0..120 => (seconds, "s"),
+        120..7_200 => ((seconds + 30) / 60, "minutes"),
+        7_200..172_800 => ((seconds + 1_800) / 3_600, "hours"),
+        _ => ((seconds + 43_200) / 86_400, "days"),
+    };
+    format!("{count} {unit}")
+}

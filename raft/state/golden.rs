@@ -1,0 +1,407 @@
+//! The golden bytes of the state's rows and their keys, for `rscaler_raft::testing::golden`.
+#![allow(clippy::unwrap_used)]
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::messages::alerts;
+use super::messages::alerts::{Alert, Alerting, Incident};
+use super::storage::table::{RowKey, Rows, Table};
+use super::triggers::due::DueRun;
+use super::triggers::forget::{AlarmsLeft, Forgetting};
+use super::triggers::watches::NextPart;
+use super::{FileVersion, Globals, PendingDeletion, Remembered, State, prefix};
+use rscaler_codec::golden::{Entry, entry, raw, variants};
+use rscaler_command::Reply;
+use rscaler_model::testing::{access, action, name};
+use rscaler_model::*;
+
+/// A row as its table writes it: the length of the key, the key, the value.
+fn row<K, V>(name: &str, prefix: u8, key: K, value: V) -> Entry
+where
+    K: RowKey,
+    V: Clone + serde::Serialize + serde::de::DeserializeOwned + Send + Sync + 'static,
+{
+    fn bytes<K, V>(table: &Table<K, V>) -> Vec<u8>
+    where
+        K: RowKey,
+        V: Clone + serde::Serialize + serde::de::DeserializeOwned + Send + Sync + 'static,
+    {
+        let mut out = Vec::new();
+        table.each(&mut |key, value| out.extend([&[key.len() as u8], &key[..], &value].concat()));
+        out
+    }
+    let mut table = Table::new(prefix);
+    table.insert(key, value);
+    raw(name, bytes(&table), move |golden| {
+        let (key, value) = golden[1..].split_at(usize::from(golden[0]));
+        let mut again = Table::<K, V>::new(prefix);
+        again.load(&key[1..], value).map_err(|error| error.to_string())?;
+        // The state must find the table of the row, or it could not be loaded.
+        let mut state = State::new();
+        state.load_row(key, value).map_err(|error| error.to_string())?;
+        assert_eq!(state.row(key).as_deref(), Some(value));
+        Ok(bytes(&again))
+    })
+}
+
+variants!(alert_phases: alerts::Phase {
+    alerts::Phase::Ok => alerts::Phase::Ok,
+    alerts::Phase::Firing => alerts::Phase::Firing,
+    alerts::Phase::Flapping => alerts::Phase::Flapping,
+});
+
+fn globals() -> Globals {
+    Globals {
+        clock: Clock {
+            elapsed: Elapsed(300),
+            wall: Timestamp(1_700_000_000_000),
+            expiry: Timestamp(1_690_000_000_000),
+        },
+        clocks: PeerClocks {
+            agreed: Some(1_699_999_999_700),
+            peers: BTreeMap::from([(
+                PeerId(3),
+                PeerClock {
+                    offset: 1_650_000_000_000,
+                    heard: Elapsed(290),
+                    counts_from: Elapsed(60_290),
+                    differs_since: Some(Elapsed(250)),
+                    is_wrong: true,
+                },
+            )]),
+        },
+        future_samples_from: Some(SeriesId(3)),
+        jumped_at: Elapsed(9),
+        tick_term: 3,
+        next_peer: 4,
+        next_session: 5,
+        next_assignment: 6,
+        next_run: 7,
+        next_task: 8,
+        next_event: 9,
+        last_link: access::link(),
+        expired_at: Elapsed(10),
+        expire_next: Some(SeriesId(12)),
+        resumed: Timestamp(11),
+        settings: rscaler_model::testing::settings(),
+        settings_version: 3,
+        keys: KeyInUse { current: 2, current_digest: Some([1; 32]), wanted: 3, wanted_digest: Some([2; 32]) },
+        feature_level: 1,
+    }
+}
+
+fn task() -> Task {
+    Task {
+        id: TaskId(8),
+        run: RunId(7),
+        step: 1,
+        node: Some(name("web01")),
+        state: TaskState::Running,
+        executor: Some(Executor { peer: PeerId(3), session: 5 }),
+        attempt: 2,
+        tries: 1,
+        losses: 1,
+        not_before: Elapsed(1),
+        deadline: Some(Elapsed(300)),
+        cancel_requested: true,
+        question: Some(rscaler_model::testing::question()),
+        stage: Some("web02".to_string()),
+        added_node: Some(name("web02")),
+        exit_code: Some(-1),
+        reason: Some("why".to_string()),
+        history: vec![Attempt {
+            attempt: 1,
+            peer: PeerId(2),
+            started: Some(Timestamp(1)),
+            finished: Timestamp(2),
+            state: TaskState::Lost,
+            exit_code: None,
+            reason: None,
+        }],
+        output: OutputTotals {
+            next: 3,
+            head_bytes: 4,
+            tail_bytes: 5,
+            cut_bytes: 6,
+            missed_bytes: 7,
+            head_end: 1,
+            tail_start: 2,
+        },
+        created: Timestamp(1),
+        started: Some(Timestamp(2)),
+        finished: None,
+    }
+}
+
+fn run() -> Run {
+    Run {
+        id: RunId(7),
+        cause: Cause::Person(rscaler_model::testing::origin(Actor::User(name("ada")))),
+        scope: Scope { cluster: Some(name("web")), node: None },
+        steps: vec![RunStep {
+            action: Some(name("tidy")),
+            plan: PlanId::of(&action()),
+            target: Target::Cluster,
+            on_failure: OnFailure::Stop,
+            state: StepState::Running,
+            tasks: StepTasks { first: TaskId(8), count: 1 },
+            released: 1,
+            ended: 0,
+            failed: 0,
+            unbegun: 0,
+            is_inner: true,
+            with: rscaler_model::testing::with(),
+            when: When::Failed,
+            approval: Some(StepApproval {
+                rule: rscaler_model::testing::approval(),
+                deadline: Some(Elapsed(300)),
+                decision: Some((Actor::User(name("ada")), true)),
+            }),
+        }],
+        current: 0,
+        state: RunState::Running,
+        reason: Some("why".to_string()),
+        cancel_requested: false,
+        is_paused: true,
+        retry_of: Some(RunId(6)),
+        created: Timestamp(1),
+        finished: None,
+    }
+}
+
+variants!(next_parts: NextPart {
+    NextPart::Node(_) => NextPart::Node(name("web01")),
+    NextPart::Subject(_) => NextPart::Subject(rscaler_model::testing::subjects().remove(1)),
+});
+
+variants!(alarms_left: AlarmsLeft {
+    AlarmsLeft::Stay => AlarmsLeft::Stay,
+    AlarmsLeft::Silenced(_) => AlarmsLeft::Silenced(Some(name("web01"))),
+    AlarmsLeft::Deleted => AlarmsLeft::Deleted,
+});
+
+pub(crate) fn family() -> Vec<Entry> {
+    let mut all = Vec::new();
+    let meta = Meta {
+        version: 3,
+        uid: 9,
+        created: Timestamp(1),
+        updated: Timestamp(2),
+        labels: BTreeMap::from([("app".to_string(), "web".to_string())]),
+        description: "what it is".to_string(),
+        put_by: Some(Box::new(Actor::System)),
+    };
+    for spec in rscaler_model::testing::specs() {
+        let kind = spec.kind();
+        let object = Object { meta: meta.clone(), spec };
+        all.push(row(&format!("object-{kind}"), prefix::OBJECTS, (kind, name("it")), object));
+    }
+    for (at, subject) in rscaler_model::testing::subjects().into_iter().enumerate() {
+        let tracked = SubjectState { phase: rscaler_model::testing::phases()[at], seen: Some(Timestamp(4)) };
+        all.push(row(&format!("tracked-{at}"), prefix::TRACKED, (name("hot"), subject), tracked));
+    }
+    for (at, held) in rscaler_model::testing::held().into_iter().map(Some).chain([None]).enumerate() {
+        let alarm = Alarm {
+            raised: true,
+            held,
+            fired: Some(Timestamp(5)),
+            run: Some(RunId(7)),
+            refused: Some("why".to_string()),
+        };
+        let node = (at > 0).then(|| name("web01"));
+        all.push(row(&format!("alarm-{at}"), prefix::ALARMS, (name("hot"), node), alarm));
+    }
+    for (at, kind) in rscaler_model::testing::event_kinds().into_iter().enumerate() {
+        let (id, message) = (EventId(at as u64), "words".to_string());
+        let event = Event {
+            id,
+            at: Timestamp(6),
+            origin: rscaler_model::testing::origin(rscaler_model::testing::actors().remove(at % 4)),
+            kind,
+            message,
+            revision: access::revisions().into_iter().nth(at),
+            link: (at == 1).then(|| Box::new(access::link())),
+        };
+        all.push(row(&format!("event-{at}"), prefix::EVENTS, id, event));
+    }
+    let version = FileVersion { at: Timestamp(1), content: Arc::from(&b"old"[..]) };
+    let check = CheckStatus {
+        last: Timestamp(1),
+        failure: Some((FailureKind::Exit, "3".to_string())),
+        failures_in_row: 2,
+        failures_total: 300,
+        output: Some(rscaler_model::testing::check_output()),
+        full: Some((rscaler_series::QuotaExceeded::Node, Timestamp(4))),
+    };
+    let peer = Peer {
+        name: "p3".to_string(),
+        peer_addr: "p3:7701".to_string(),
+        api_url: "https://p3:7700".to_string(),
+        role: PeerRole::Voter,
+        key: Fingerprint([6; 32]),
+        joined: Timestamp(1),
+        newest_key: 2,
+        feature_level: 1,
+    };
+    let session = Session {
+        boot: 1 << 100,
+        epoch: 5,
+        expires: Elapsed(300),
+        extended: true,
+        capabilities: rscaler_command::testing::capabilities(),
+        draining: true,
+    };
+    let watched = Watched {
+        from: Timestamp(1),
+        clock: Timestamp(2),
+        open: true,
+        not_before: Timestamp(3),
+        waits: true,
+    };
+    let pending = PendingDeletion { next_node: Some(name("web01")) };
+    let chunk = OutputChunk { attempt: 2, stream: Stream::Stderr, bytes: (*b"hello\n").into() };
+    let remembered =
+        Remembered { at: Elapsed(300), actor: Actor::User(name("ada")), outcome: Ok(Reply::Run(RunId(7))) };
+    let assignment = Assignment { peer: PeerId(3), epoch: 4 };
+    let token = JoinToken {
+        expires: Elapsed(300),
+        role: PeerRole::Learner,
+        proof: rscaler_model::testing::sealed(),
+        used: Some(PeerId(3)),
+    };
+    all.push(row("file-version", prefix::FILE_VERSIONS, (name("f"), 3u64), version));
+    let path = HostPath(vec![("bastion".to_string(), 22), ("10.0.0.5".to_string(), 2222)]);
+    let keys = RecordedKeys { path, keys: vec!["ssh-ed25519 AAAA".to_string()] };
+    all.push(row("host-keys", prefix::HOST_KEYS, name("web01"), keys));
+    all.push(row("check", prefix::CHECKS, (name("web01"), name("load1")), check));
+    all.push(row("peer", prefix::PEERS, PeerId(3), peer));
+    all.push(row("drained", prefix::DRAINED, PeerId(3), Timestamp(1)));
+    let acknowledged = LogPosition { term: 4, index: 300 };
+    all.push(row("acknowledged", prefix::ACKNOWLEDGED, PeerId(3), acknowledged));
+    all.push(row("join-token", prefix::JOIN_TOKENS, [9u8; 32], token));
+    all.push(row("session", prefix::SESSIONS, PeerId(3), session.clone()));
+    all.push(row("stalled-session", prefix::STALLED, PeerId(4), session));
+    all.push(row("assignment", prefix::ASSIGNMENTS, name("web01"), assignment));
+    all.push(row("run", prefix::RUNS, RunId(7), run()));
+    all.push(row("plan", prefix::PLANS, PlanId::of(&action()), action()));
+    all.push(row("task", prefix::TASKS, TaskId(8), task()));
+    all.push(row("output", prefix::OUTPUTS, (TaskId(8), 2u64), chunk));
+    all.push(row("task-file", prefix::TASK_FILES, (TaskId(8), 0u64), rscaler_model::testing::task_file()));
+    all.push(row("request", prefix::REQUESTS, RequestId::named(1 << 58, 0), remembered));
+    let progress = super::ScheduleProgress {
+        applied: Timestamp(2),
+        waiting: [Timestamp(1)].into(),
+        run: Some(RunId(7)),
+    };
+    all.push(row("schedule", prefix::SCHEDULES, name("nightly"), progress));
+    let (detail, changes) = (rscaler_model::testing::notification().details.remove(0), vec![Elapsed(3)]);
+    for (at, phase) in alert_phases().into_iter().enumerate() {
+        let alert = Alert {
+            detail: detail.clone(),
+            phase,
+            told: alerts::Phase::Firing,
+            has_fired: true,
+            is_unwatched: false,
+            changes: changes.clone(),
+        };
+        all.push(row(&format!("alert-{at}"), prefix::ALERTS, (name("hot"), Some(name("web01"))), alert));
+    }
+    let incident = Incident {
+        id: Timestamp(1),
+        cluster: Some(name("web")),
+        since: Elapsed(2),
+        last_message: Elapsed(3),
+        is_escalated: true,
+        acknowledged: Some(Acknowledgement { by: Actor::System, at: Timestamp(4), note: "mine".to_string() }),
+        receivers: [name("tell")].into(),
+    };
+    let alerting = Alerting { next_look: Elapsed(5), news_since: Some(Elapsed(6)), incident: Some(incident) };
+    all.push(row("alerting", prefix::ALERTING, name("hot"), alerting));
+    let failures = super::messages::notifications::Failures {
+        due: Elapsed(7),
+        message: rscaler_model::testing::notification(),
+    };
+    all.push(row("failures", prefix::FAILURES, (Kind::Schedule, name("nightly")), failures));
+    all.push(row("watched", prefix::WATCHED, name("hot"), watched));
+    let due = DueRun {
+        trigger: name("hot"),
+        unit: Some(name("web01")),
+        node: Some(name("web01")),
+        evidence: vec![rscaler_model::testing::evidence()],
+    };
+    all.push(row("due-run", prefix::DUE_RUNS, EventId(7), due));
+    for (at, next) in next_parts().into_iter().enumerate() {
+        all.push(row(&format!("partly-watched-{at}"), prefix::PARTLY_WATCHED, name("hot"), next));
+    }
+    for (at, alarms) in alarms_left().into_iter().enumerate() {
+        let forgetting = Forgetting { conditions: 5, alarms };
+        all.push(row(&format!("forgetting-{at}"), prefix::FORGETTING, name("hot"), forgetting));
+    }
+    all.push(row("machine", prefix::MACHINES, name("web01"), rscaler_model::testing::machine()));
+    all.push(row(
+        "machine-facts",
+        prefix::MACHINE_FACTS,
+        name("web01"),
+        rscaler_model::testing::machine_facts(),
+    ));
+    let failed = FailedSubnet { failures: 2, avoided_until: Elapsed(300) };
+    let failed = BTreeMap::from([("subnet-1".to_string(), failed)]);
+    all.push(row("failed-subnets", prefix::FAILED_SUBNETS, name("web"), failed));
+    all.push(row("scaling", prefix::SCALING, name("web"), rscaler_model::testing::scaling()));
+    all.push(row("pending-deletion", prefix::PENDING_DELETIONS, (Kind::Counter, name("load1")), pending));
+    let former = FormerNode {
+        name: name("web01"),
+        number: 17,
+        cluster: name("web"),
+        cluster_uid: 9,
+        labels: meta.labels.clone(),
+        joined: Timestamp(1),
+        left: Timestamp(2),
+        renamed_below: Some(SeriesId(300)),
+    };
+    all.push(row("former-node", prefix::FORMER_NODES, (name("web01"), 17u64), former));
+    all.push(row("sample-deletion", prefix::SAMPLE_DELETIONS, 2u64, vec![SeriesId(3), SeriesId(300)]));
+    let room = super::SampleRoom {
+        keep_bytes: Some(1 << 33),
+        cut_before: Some(Timestamp(1)),
+        given_way: 300,
+        given_way_at: Some(Timestamp(2)),
+        told: [Some(Timestamp(3)), None],
+        departures: 17,
+    };
+    all.push(row("sample-room", prefix::SAMPLE_ROOM, (), room));
+    let (history, piece, used) = rscaler_model::testing::projects::rows();
+    all.push(row("project", prefix::PROJECTS, name("shop"), history));
+    all.push(row("project-archive", prefix::PROJECT_ARCHIVES, [4u8; 32], vec![[5u8; 32]]));
+    all.push(row("project-piece", prefix::PROJECT_PIECES, [5u8; 32], piece));
+    all.push(row("used-version", prefix::USED_VERSIONS, (RunId(7), name("shop")), used));
+    let refusal = super::messages::deliveries::Refusal {
+        since: Timestamp(1),
+        reason: "why".to_string(),
+        run: Some(RunId(7)),
+    };
+    all.push(row("refusal", prefix::REFUSALS, name("tell"), refusal));
+    let announcement = super::Announcement {
+        labels: meta.labels.clone(),
+        message: rscaler_model::testing::notification(),
+        at: Timestamp(2),
+        elapsed: Elapsed(3),
+        receivers: [name("tell")].into(),
+    };
+    all.push(row("announcement", prefix::ANNOUNCEMENTS, (name("hot"), 1u64), announcement));
+
+    // Every table needs a row here, also a new one.
+    let state = State::new();
+    let tables: BTreeSet<u8> = state.tables().iter().map(|table| table.prefix()).collect();
+    let with_rows: BTreeSet<u8> = all.iter().map(|row: &Entry| row.bytes()[1]).collect();
+    assert_eq!(tables, with_rows);
+    all.push(entry("globals", &globals()));
+    all.push(raw("prefix-of-globals", vec![prefix::GLOBALS], |bytes| Ok(bytes.to_vec())));
+    all
+}
+
+#[test]
+fn rows_of_the_state_are_what_they_were() {
+    rscaler_codec::golden::check("rows", family());
+}

@@ -1,0 +1,111 @@
+//! Events: what people may want to look up later. Those of clients are chained, and form the audit trail.
+
+use std::ops::Bound;
+use std::sync::Arc;
+
+use crate::{Notice, State};
+use rscaler_command::{Activity, Outcome, Refusals, Rejection, Reply};
+use rscaler_model::{Event, EventId, EventKind, Link, Origin, Revision, Timestamp};
+
+impl State {
+    /// Records an event that happens now.
+    pub(crate) fn record(&mut self, origin: impl Into<Origin>, kind: EventKind, message: String) {
+        self.record_at(self.globals.clock.wall, origin, kind, message);
+    }
+
+    pub(crate) fn record_at(
+        &mut self,
+        at: Timestamp,
+        origin: impl Into<Origin>,
+        kind: EventKind,
+        message: String,
+    ) {
+        let id = self.next_event();
+        self.add_event(Event { id, at, origin: origin.into(), kind, message, revision: None, link: None });
+    }
+
+    /// Records a change. `revision` is called only for those of clients; it returns `None` if there is too much to keep.
+    pub(crate) fn record_revision(
+        &mut self,
+        origin: &Origin,
+        kind: EventKind,
+        mut message: String,
+        revision: impl FnOnce() -> Option<Revision>,
+    ) {
+        let revision = origin.actor.is_client().then(revision);
+        if revision == Some(None) {
+            message += "; it is too large to keep its fields here";
+        }
+        let (id, at, origin) = (self.next_event(), self.globals.clock.wall, origin.clone());
+        self.add_event(Event { id, at, origin, kind, message, revision: revision.flatten(), link: None });
+    }
+
+    fn next_event(&mut self) -> EventId {
+        self.globals.next_event += 1;
+        self.globals_changed.set();
+        EventId(self.globals.next_event)
+    }
+
+    fn add_event(&mut self, mut event: Event) {
+        if event.is_audited() {
+            self.globals.last_link = self.globals.last_link.next(&event);
+            event.link = Some(Box::new(self.globals.last_link));
+        }
+        self.keep_event(&event);
+        self.notify(Notice::Event(event.id));
+        self.events.insert(event.id, event);
+    }
+
+    pub(crate) fn record_refusals(&mut self, all: &[Refusals]) -> Outcome {
+        for Refusals { origin, count, text } in all.iter().take(Refusals::ITEMS_MAX) {
+            let text = text.as_ref().map(|text| &text[..text.floor_char_boundary(Refusals::TEXT_BYTES_MAX)]);
+            let message = match (text, count) {
+                (Some(text), 1) => format!("refused: {text}"),
+                (Some(text), _) => format!("refused {count} times: {text}"),
+                (None, _) => format!("refused: {count} more requests"),
+            };
+            self.record(origin.clone(), EventKind::Refused, message);
+        }
+        Ok(Reply::Done)
+    }
+
+    pub(crate) fn record_activity(&mut self, origin: &Origin, activity: &Activity) -> Outcome {
+        let (kind, message) = match activity {
+            Activity::Answer(id) => {
+                let question = self.task(*id).and_then(|task| task.question.as_ref());
+                let question = question.ok_or_else(|| {
+                    Rejection::conflict(format!("task {id} does not ask this, or no longer"))
+                })?;
+                let text = &question.text[..question.text.floor_char_boundary(200)];
+                (EventKind::TaskChanged(*id), format!("task {id} was sent an answer to: {}", text.trim()))
+            }
+            Activity::Backup => (EventKind::BackupTaken, "a backup was requested".to_string()),
+            Activity::LeaderTransfer(peer) => {
+                (EventKind::PeerChanged(*peer), format!("{} was asked to lead", self.peer_called(*peer)))
+            }
+        };
+        self.record(origin.clone(), kind, message);
+        Ok(Reply::Done)
+    }
+
+    /// Events before `before`, or all if that is `None`; newest first.
+    pub fn events_before(&self, before: Option<EventId>) -> impl Iterator<Item = &Arc<Event>> {
+        let end = before.map_or(Bound::Unbounded, Bound::Excluded);
+        self.events.range((Bound::Unbounded, end)).rev().map(|(_, event)| event)
+    }
+
+    /// Events after `after`, oldest first.
+    pub fn events_after(&self, after: EventId) -> impl Iterator<Item = &Arc<Event>> {
+        self.events.range((Bound::Excluded(after), Bound::Unbounded)).map(|(_, event)| event)
+    }
+
+    /// The event with this id, unless it was deleted.
+    pub fn event(&self, id: EventId) -> Option<&Arc<Event>> {
+        self.events.get(&id)
+    }
+
+    /// The end of the audit trail.
+    pub fn last_link(&self) -> Link {
+        self.globals.last_link
+    }
+}

@@ -1,0 +1,231 @@
+//! Budgets for everything that the control plane stores, and the maximum size of commands. Each kind of object defines
+//! its own size ([`rscaler_model::KindInfo::bytes_max`]). The limits of single fields are constants next to their types or
+//! checks, such as [`File::BYTES_MAX`].
+//!
+//! Everything that clients and peers write has a maximum size. It is checked before a command is proposed, so that the
+//! client gets an error and the command never enters the log. It is checked again when the command is applied, because a row
+//! that is too large to be stored would stop every peer.
+//!
+//! Data that accumulates has a budget. When it is exceeded, the oldest items of the user, trigger or other source with the
+//! most data are deleted.
+//!
+//! | data | budget |
+//! | --- | --- |
+//! | configuration, with the files of projects and old versions | [`CONFIG_BYTES`]: old versions are deleted, then larger changes are refused |
+//! | runs with their tasks and actions | [`RUNS_BYTES`], and at most 10,000 finished runs |
+//! | fired triggers whose run can't start yet | [`DUE_RUNS_BYTES`]: triggers that fire beyond it start no run |
+//! | output of tasks | [`OUTPUT_BYTES`], and 4 MiB for each task |
+//! | files that tasks leave behind | [`TASK_FILES_BYTES`], and 16 MiB for each task |
+//! | the audit trail | [`AUDIT_BYTES`], and as long as the settings say |
+//! | other events | [`EVENTS_BYTES`], and at most 20,000 |
+//! | nodes that were removed and still have samples | [`FORMER_NODES_BYTES`]: those that were removed first lose their samples |
+//! | outcomes of requests, to answer retries | [`REQUESTS_BYTES`] |
+//! | log entries before the last snapshot, for peers that lag a little | [`LOG_BYTES_KEPT`], and at most 20,000 entries |
+
+use rscaler_command::{Change, Command, FieldError, Rejection, RejectionKind, What};
+pub use rscaler_model::{ACTION_BYTES_MAX, STEPS_MAX};
+use rscaler_model::{Action, File, KIB, MIB, Spec};
+
+/// The largest encoded row of the state. A checkpoint refuses larger rows, because they could not be read again.
+pub const ROW_BYTES_MAX: usize = rscaler_codec::BYTES_MAX;
+/// The largest encoded command: the largest file with its name, labels and description. It must fit into a frame between
+/// peers and a record of the log.
+pub const COMMAND_BYTES_MAX: usize = File::BYTES_MAX + MIB;
+
+/// Budget of all configuration objects, including the old versions of files; see `state/config_size.rs`.
+pub const CONFIG_BYTES: u64 = if cfg!(test) { 32 << 20 } else { 256 << 20 };
+/// Budget of runs, their tasks and their actions.
+pub const RUNS_BYTES: u64 = 192 << 20;
+/// The part of [`RUNS_BYTES`] that the actions of unfinished runs may take; the rest is for tasks and finished runs.
+/// `state/shares.rs` divides it among users and triggers.
+pub const OPEN_PLANS_BYTES: u64 = 88 << 20;
+/// Budget of fired triggers whose run can't start yet.
+pub const DUE_RUNS_BYTES: u64 = 8 << 20;
+/// Budget of the output of tasks.
+pub const OUTPUT_BYTES: u64 = if cfg!(test) { 16 << 20 } else { 128 << 20 };
+/// Budget of the files that tasks leave behind.
+pub const TASK_FILES_BYTES: u64 = if cfg!(test) { 24 << 20 } else { 64 << 20 };
+/// Budget of the audit trail.
+pub const AUDIT_BYTES: u64 = if cfg!(test) { 2 << 20 } else { 96 << 20 };
+/// Budget of all other events.
+pub const EVENTS_BYTES: u64 = 16 << 20;
+/// Budget of the descriptions of former nodes, without their samples.
+pub const FORMER_NODES_BYTES: u64 = if cfg!(test) { 128 << 10 } else { 16 << 20 };
+/// Budget of remembered outcomes of requests.
+pub const REQUESTS_BYTES: u64 = 64 << 20;
+/// How much of the log is kept although the last snapshot contains it.
+pub const LOG_BYTES_KEPT: u64 = 64 << 20;
+
+/// The sum of the budgets of the state. Each peer holds this data in memory, in the files of its state and in a snapshot.
+pub const STATE_BYTES: u64 = CONFIG_BYTES
+    + RUNS_BYTES
+    + DUE_RUNS_BYTES
+    + OUTPUT_BYTES
+    + TASK_FILES_BYTES
+    + AUDIT_BYTES
+    + EVENTS_BYTES
+    + FORMER_NODES_BYTES
+    + REQUESTS_BYTES;
+/// The disk space that a peer needs, not counting samples: eight times the size of the state. The files of the state
+/// take up to three times its size, and the same amount stays free for a snapshot or a copy of these files. The current
+/// snapshot takes its size once, and so does the log since that snapshot.
+pub const DISK_BYTES_MIN: u64 = 7 << 30;
+
+const _: () = assert!(8 * STATE_BYTES + 4 * LOG_BYTES_KEPT <= DISK_BYTES_MIN);
+
+// The largest run of a trigger can start if no other run is active: all triggers together may use three quarters.
+const _: () = assert!(
+    (STEPS_MAX * ACTION_BYTES_MAX) as u64 <= OPEN_PLANS_BYTES / 4 * 3 && OPEN_PLANS_BYTES < RUNS_BYTES / 2
+);
+const _: () = assert!(COMMAND_BYTES_MAX < rscaler_codec::BYTES_MAX);
+
+/// A number of bytes as text: `16 MiB`, `1000 bytes`.
+pub fn size_text(bytes: usize) -> String {
+    match [(MIB, "MiB"), (KIB, "KiB")]
+        .into_iter()
+        .find(|(unit, _)| bytes >= *unit && bytes.is_multiple_of(*unit))
+    {
+        Some((unit, name)) => format!("{} {name}", bytes / unit),
+        None => format!("{bytes} bytes"),
+    }
+}
+
+/// The rejection of a command that is too large as a whole.
+pub fn too_large(bytes: usize) -> Rejection {
+    let message = format!(
+        "at most {} can be changed at once, and these are {}: send less at a time",
+        size_text(COMMAND_BYTES_MAX),
+        size_text(bytes)
+    );
+    Rejection::new(RejectionKind::TooLarge, message)
+}
+
+/// Checks that nothing in a command is too large.
+///
+/// # Errors
+/// [`RejectionKind::Invalid`], with the field and its limit, if something is.
+pub fn check(command: &Command) -> Result<(), Rejection> {
+    let too_large = match command {
+        Command::Configure(changes) | Command::ChangeLogins { changes, .. } => return check_changes(changes),
+        Command::StartRun(start) => start.steps.iter().zip(0..).find_map(|(step, at)| match &step.what {
+            What::Inline(action) => check_action(action, format!("/steps/{at}")),
+            What::Named(_) => None,
+        }),
+        Command::OpenSession { capabilities, api_url, .. } => {
+            let bytes = rscaler_codec::size_plain(capabilities) + api_url.len();
+            over("/capabilities", "the description of a peer", bytes, 4 * KIB)
+        }
+        Command::CreateJoinToken { proof, .. } => {
+            over("/proof", "the proof of a join token", rscaler_codec::size_plain(proof), KIB)
+        }
+        Command::RecordHostKey { key, .. } => over("/key", "a host key", key.len(), 4 * KIB),
+        Command::OpenTerminal { command: Some(command), .. } => {
+            over("/command", "a command", command.len(), ACTION_BYTES_MAX / 2)
+        }
+        // Each file is checked by itself when the command is applied.
+        Command::PutFiles(_)
+        // These are truncated or refused when they are applied, or have a fixed size.
+        | Command::Samples(_)
+        | Command::Checks(_)
+        | Command::Collected(_)
+        | Command::Packed(_)
+        | Command::TaskReports(_)
+        | Command::SetHostKeys { .. }
+        | Command::RecordFailedLogins(_)
+        | Command::RecordRefusals(_)
+        | Command::RecordActivity(_)
+        | Command::RecordAcknowledged(_)
+        | Command::OpenTerminal { .. }
+        | Command::SetDesired { .. }
+        | Command::Renew { .. }
+        | Command::ScheduleScaling { .. }
+        | Command::DecideStep { .. }
+        | Command::PauseRun { .. }
+        | Command::Acknowledge { .. }
+        | Command::RunSchedules(_)
+        | Command::SeeMachines(_)
+        | Command::AdmitPeer { .. }
+        | Command::AnnouncePeer { .. }
+        | Command::Tick { .. }
+        | Command::RenewSession { .. }
+        | Command::CloseSession { .. }
+        | Command::ExecuteTrigger { .. }
+        | Command::CancelRun(_)
+        | Command::CancelTask(_)
+        | Command::RetryRun(_)
+        | Command::SetPeerRole { .. }
+        | Command::RemovePeer(_)
+        | Command::DrainPeer { .. }
+        | Command::RotateKeys
+        | Command::UseLevel(_)
+        | Command::Project(_)
+        | Command::Resent { .. }
+        | Command::HoldKey { .. }
+        | Command::GoOnAlone { .. }
+        // The new values have the size of the old ones.
+        | Command::Reseal(_)
+        | Command::ChangeSettings { .. }
+        | Command::ChangeSettingsAndLimit { .. }
+        | Command::DeleteSamples { .. }
+        | Command::CutSamples { .. }
+        | Command::VerifyDigest { .. } => None,
+    };
+    too_large.map_or(Ok(()), |field| Err(rejection(field)))
+}
+
+/// Like [`check`], for changes of objects.
+///
+/// # Errors
+/// Those of [`check`].
+pub(crate) fn check_changes(changes: &[Change]) -> Result<(), Rejection> {
+    for (change, document) in changes.iter().zip(0..) {
+        let Change::Put { name, spec, .. } = change else { continue };
+        let kind = spec.kind();
+        let field = match spec {
+            Spec::Action(action) => check_action(action, String::new()),
+            // The error names the field `content`, not the whole object.
+            Spec::File(file) => over("/content", "a file", file.content.len(), File::BYTES_MAX),
+            _ => over("", "an object of this kind", rscaler_codec::size_plain(spec), kind.info().bytes_max),
+        };
+        if let Some(field) = field {
+            let mut refused = rejection(FieldError { document, ..field });
+            refused.message = format!("{kind} `{name}`: {}", refused.message);
+            return Err(refused);
+        }
+    }
+    Ok(())
+}
+
+fn check_action(action: &Action, pointer: String) -> Option<FieldError> {
+    let mut field = over(&pointer, "an action", rscaler_codec::size_plain(action), ACTION_BYTES_MAX)?;
+    field.detail.push_str(": put large texts into a file, and name it with `{file: NAME}`");
+    Some(field)
+}
+
+fn over(pointer: &str, what: &str, bytes: usize, bytes_max: usize) -> Option<FieldError> {
+    (bytes > bytes_max).then(|| FieldError {
+        document: 0,
+        pointer: pointer.to_string(),
+        detail: format!(
+            "{what} takes at most {} in all, and this one has {}",
+            size_text(bytes_max),
+            size_text(bytes)
+        ),
+    })
+}
+
+fn rejection(field: FieldError) -> Rejection {
+    let message = field.detail.clone();
+    Rejection { kind: RejectionKind::Invalid, message, fields: vec![field] }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sizes_are_told_in_the_largest_unit_that_fits() {
+        let sizes = [0, 1000, 4096, 5000, 16 << 20, (1 << 20) + KIB].map(size_text);
+        assert_eq!(sizes, ["0 bytes", "1000 bytes", "4 KiB", "5000 bytes", "16 MiB", "1025 KiB"]);
+    }
+}

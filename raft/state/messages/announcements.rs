@@ -1,0 +1,167 @@
+//! What Alertmanagers were told about the incidents of triggers. An Alertmanager keeps alerts only in memory and for a few minutes,
+//! so a peer sends them again and again. That needs no run and no entry of the log: it reads these rows.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::alerts::{Incident, Phase};
+use crate::State;
+use rscaler_model::{
+    Action, ActionKind, Elapsed, Kind, Name, Notification, PeerId, Preset, Spec, Status, Timestamp,
+};
+
+/// How long a recovery is sent again. Alertmanager's documentation asks for this.
+const RECOVERY_KEPT: Duration = Duration::from_secs(300);
+/// The same while a receiver takes nothing. It may still have an alert that an earlier release has sent with an end a year ahead.
+const UNDELIVERED_RECOVERY_KEPT: Duration = Duration::from_secs(24 * 3600);
+
+/// An incident that an Alertmanager knows of.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Announcement {
+    /// The labels of the trigger at the first message. They identify the alert, so they must not change before its end.
+    pub labels: BTreeMap<String, String>,
+    /// The last message.
+    pub message: Notification,
+    /// When that was decided on.
+    pub at: Timestamp,
+    pub(crate) elapsed: Elapsed,
+    pub(crate) receivers: BTreeSet<Name>,
+}
+
+/// What one action has to send again.
+#[derive(Clone, Debug)]
+pub struct Resending {
+    /// The action as it is now.
+    pub action: Arc<Action>,
+    /// The newest incident of each trigger that it has told of.
+    pub announcements: Vec<Arc<Announcement>>,
+}
+
+fn key_of(message: &Notification) -> (Name, u64) {
+    (message.source.1.clone(), message.incident.0.cast_unsigned())
+}
+
+impl State {
+    /// The action of this name, if it posts to an Alertmanager.
+    fn alertmanager(&self, name: &Name) -> Option<&Arc<Action>> {
+        let Spec::Action(action) = &self.object(Kind::Action, name)?.spec else { return None };
+        matches!(&action.kind, ActionKind::Webhook(webhook) if webhook.preset == Some(Preset::Alertmanager))
+            .then_some(action)
+    }
+
+    /// Called for each message, with all its receivers.
+    pub(crate) fn announce(&mut self, message: &Notification, receivers: &BTreeSet<Name>) {
+        if self.tracks_deliveries() && message.status != Status::Failed {
+            let trigger = self.object(Kind::Trigger, &message.source.1);
+            let labels = trigger.map(|object| object.meta.labels.clone()).unwrap_or_default();
+            self.keep_announcement(message.clone(), receivers, labels);
+        }
+    }
+
+    /// Takes over an incident that an Alertmanager was told of by an earlier release, which sent none of the trigger's labels.
+    pub(crate) fn adopt_incident(&mut self, trigger: &Name, incident: &Incident) {
+        let source = (Kind::Trigger, trigger.clone());
+        let mut message = Notification::new(source, incident.cluster.clone(), Status::Firing, incident.id);
+        if !self.tracks_deliveries()
+            || self.announcements.contains(&key_of(&message))
+            || !incident.receivers.iter().any(|name| self.alertmanager(name).is_some())
+        {
+            return;
+        }
+        let alerts =
+            self.alerts.range((trigger.clone(), None)..).take_while(|((name, _), _)| name == trigger);
+        for (_, alert) in alerts.filter(|(_, alert)| alert.told != Phase::Ok) {
+            message.firing.add(alert.detail.node.as_ref());
+            if message.details.len() < Notification::DETAILS_MAX {
+                message.details.push(alert.detail.clone());
+            }
+        }
+        self.keep_announcement(message, &incident.receivers, BTreeMap::new());
+    }
+
+    /// `labels` count only if the incident is new.
+    fn keep_announcement(
+        &mut self,
+        message: Notification,
+        receivers: &BTreeSet<Name>,
+        mut labels: BTreeMap<String, String>,
+    ) {
+        let key = key_of(&message);
+        let mut receivers = receivers.clone();
+        if let Some(old) = self.announcements.get(&key) {
+            labels.clone_from(&old.labels);
+            receivers.extend(old.receivers.iter().cloned());
+        }
+        receivers.retain(|name| self.alertmanager(name).is_some());
+        let (at, elapsed) = (self.globals.clock.wall, self.globals.clock.elapsed);
+        if receivers.is_empty() {
+            self.announcements.remove(&key);
+        } else {
+            self.announcements.insert(key, Announcement { labels, message, at, elapsed, receivers });
+        }
+    }
+
+    /// The incident of a trigger that has not ended.
+    fn open_incident(&self, trigger: &Name) -> Option<Timestamp> {
+        Some(self.alerting.get(trigger)?.incident.as_ref()?.id)
+    }
+
+    /// Whether a row says how things stand, and so is to be sent again.
+    fn is_current(&self, row: &Announcement) -> bool {
+        let Notification { source: (_, trigger), status, incident, .. } = &row.message;
+        if let Some(open) = self.open_incident(trigger) {
+            return open == *incident;
+        }
+        let is_undelivered = row.receivers.iter().any(|name| self.is_refusing(name));
+        let kept = if is_undelivered { UNDELIVERED_RECOVERY_KEPT } else { RECOVERY_KEPT };
+        let mut later = self.announcements.range(key_of(&row.message)..=(trigger.clone(), u64::MAX)).skip(1);
+        *status == Status::Recovered
+            && self.globals.clock.elapsed.since(row.elapsed) < kept
+            && later.next().is_none()
+    }
+
+    /// Deletes the incidents that are over, unless a message about them may still wait and need their labels.
+    pub(crate) fn expire_announcements(&mut self) {
+        let is_needed = |row: &Announcement| {
+            let line = |name: &Name| (row.message.source.clone(), name.clone());
+            let runs = row.receivers.iter().filter_map(|name| self.indexes.messages.get(&line(name)));
+            runs.flatten().filter_map(|run| self.run(*run)).any(|run| run.created <= row.at)
+        };
+        let over = self.announcements.iter().filter(|(_, row)| !self.is_current(row) && !is_needed(row));
+        for key in over.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
+            self.announcements.remove(&key);
+        }
+    }
+
+    /// What Alertmanagers were told about the incident of a message about a trigger.
+    pub fn announcement_of(&self, message: &Notification) -> Option<&Arc<Announcement>> {
+        self.announcements.get(&key_of(message))
+    }
+
+    /// The actions that have a firing alert and no peer to send it again, with the time of its last message, and why. Such an alert
+    /// ends in Alertmanager although it still fires.
+    pub(crate) fn announcements_without_sender(&self) -> impl Iterator<Item = (&Name, Timestamp, String)> {
+        let rows = self.announcements.iter().map(|(_, row)| row);
+        rows.filter(|row| row.message.status == Status::Firing && self.is_current(row)).flat_map(move |row| {
+            let unsent = move |name| Some((name, row.at, self.sender_of(self.alertmanager(name)?).err()?));
+            row.receivers.iter().filter_map(unsent)
+        })
+    }
+
+    /// What `peer` has to send again, by action. Each action is the job of the first peer that takes work and has its `peer_labels`.
+    pub fn resendings(&self, peer: PeerId) -> BTreeMap<Name, Resending> {
+        let is_ours = |action: &&Arc<Action>| self.sender_of(action) == Ok(peer);
+        let mut all = BTreeMap::new();
+        for (_, row) in self.announcements.iter().filter(|(_, row)| self.is_current(row)) {
+            for name in &row.receivers {
+                let Some(action) = self.alertmanager(name).filter(is_ours) else { continue };
+                let empty = || Resending { action: Arc::clone(action), announcements: Vec::new() };
+                all.entry(name.clone()).or_insert_with(empty).announcements.push(Arc::clone(row));
+            }
+        }
+        all
+    }
+}

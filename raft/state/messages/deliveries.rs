@@ -1,0 +1,221 @@
+//! Messages that don't get through: when they are tried again, and which receivers have trouble.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::State;
+use crate::tasks::needs::able;
+use crate::tasks::shorten;
+use rscaler_command::{EndingResult, Outcome, Reply};
+use rscaler_model::level;
+use rscaler_model::{
+    Action, Cause, Kind, Name, Needs, PeerId, Retry, RunId, Task, TaskId, TaskState, Timestamp,
+};
+use rscaler_util::backoff;
+
+/// The longest pause between attempts, whatever a receiver asks for.
+const PAUSE_MAX: Duration = Duration::from_secs(3600);
+/// For so long a receiver can postpone a message. After that, its refusals count as attempts.
+const POSTPONED_MAX: Duration = Duration::from_secs(6 * 3600);
+/// A receiver that asks for a second again and again gets longer pauses, up to this.
+const BUSY_PAUSE_MAX: Duration = Duration::from_secs(60);
+/// The replicated clock moves in steps, so a pause may be that much shorter than it says.
+const CLOCK_STEP: Duration = Duration::from_secs(1);
+const REASON_BYTES_MAX: usize = 1024;
+
+/// The last failure of a receiver that has not taken a message since.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Refusal {
+    /// When the failures began.
+    pub(crate) since: Timestamp,
+    pub(crate) reason: String,
+    /// `None` if an alert was sent again, or if a message was dropped.
+    pub(crate) run: Option<RunId>,
+}
+
+/// Why the messages of an action don't get through.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct DeliveryTrouble {
+    /// The first failure.
+    pub since: Timestamp,
+    /// What went wrong the last time.
+    pub reason: String,
+    /// The run of that message. `None` if it has none, like an alert that is sent again.
+    pub run: Option<RunId>,
+    /// How many messages have failed and will be tried again, or have no peer to send them.
+    pub waiting: u32,
+}
+
+/// Counts a failed attempt to send a message, and returns the pause before the next one. `None` if there is no next one.
+pub(crate) fn pause_after(
+    task: &mut Task,
+    retry: &Retry,
+    state: TaskState,
+    result: Option<EndingResult>,
+    now: Timestamp,
+) -> Option<Duration> {
+    let is_retried = retry.attempts > 1 && retry.on.iter().any(|on| on.matches(state));
+    let asked = match result {
+        Some(EndingResult::Postponed { seconds }) => {
+            Some(Duration::from_secs(seconds.into()).min(PAUSE_MAX) + CLOCK_STEP)
+        }
+        _ => None,
+    };
+    if let Some(asked) = asked.filter(|_| is_retried && now.since(task.created) < POSTPONED_MAX) {
+        let least = backoff::pause(task.attempt.saturating_sub(task.tries), CLOCK_STEP, BUSY_PAUSE_MAX);
+        let pause = asked.max(least);
+        return Some(pause + share_of(pause / 4, task));
+    }
+    task.tries += 1;
+    let usual = backoff::pause(task.tries, retry.backoff, PAUSE_MAX);
+    let varied = usual * 3 / 4 + share_of(usual / 2, task);
+    (is_retried && task.tries < retry.attempts && result != Some(EndingResult::Refused))
+        .then(|| varied.max(asked.unwrap_or_default()))
+}
+
+/// A part of `whole` that differs between tasks and attempts, and is the same on every peer. So messages that have failed
+/// together don't come again together.
+fn share_of(whole: Duration, task: &Task) -> Duration {
+    // Multiples of the golden ratio spread consecutive numbers evenly.
+    let number = task.id.0.wrapping_mul(u64::from(task.attempt));
+    let share = number.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 54;
+    whole * share as u32 / 1024
+}
+
+fn is_failure(state: TaskState) -> bool {
+    matches!(state, TaskState::Failed | TaskState::TimedOut)
+}
+
+impl State {
+    /// Whether executors may end with [`EndingResult::Refused`] or [`EndingResult::Postponed`], and alerts are sent again.
+    /// True once all peers know this.
+    pub fn tracks_deliveries(&self) -> bool {
+        self.level_in_log() >= level::DELIVERIES
+    }
+
+    /// The action that sends a task's message, and whether a person has started it.
+    fn receiver_of(&self, task: &Task) -> Option<(&Name, bool)> {
+        let run = self.runs.get(&task.run)?;
+        let step = run.steps.get(task.step as usize)?;
+        let is_message = self.plan(&step.plan)?.kind.content().is_message();
+        let receiver = step.action.as_ref().filter(|_| is_message)?;
+        Some((receiver, matches!(self.first_cause(run), Cause::Person(_))))
+    }
+
+    /// Called when an attempt to send a message has ended.
+    pub(crate) fn note_delivery(&mut self, id: TaskId, state: TaskState) {
+        let Some(task) = self.tasks.get(&id) else { return };
+        let Some((receiver, is_watched)) = self.receiver_of(task) else { return };
+        let (receiver, run, reason) = (receiver.clone(), task.run, task.reason.clone().unwrap_or_default());
+        match state {
+            // Some of its recipients were refused.
+            TaskState::Succeeded if !reason.is_empty() && !is_watched => {
+                self.note_refusal(receiver, &reason, Some(run))
+            }
+            TaskState::Succeeded => drop(self.refusals.remove(&receiver)),
+            // The person who tests an action sees the answer.
+            TaskState::Failed | TaskState::TimedOut if !is_watched => {
+                self.note_refusal(receiver, &reason, Some(run))
+            }
+            _ => {}
+        }
+    }
+
+    pub(crate) fn note_resending(&mut self, receiver: &Name, failure: Option<&str>) -> Outcome {
+        match failure {
+            Some(reason) => self.note_refusal(receiver.clone(), reason, None),
+            None => drop(self.refusals.remove(receiver)),
+        }
+        Ok(Reply::Done)
+    }
+
+    /// Called when a message got no run. The event has the details, which not all who see the action may read.
+    pub(crate) fn note_dropped(&mut self, receiver: &Name) {
+        if self.tracks_deliveries() {
+            let reason = "a message was dropped, because no run could be started for it; the events say why";
+            self.note_refusal(receiver.clone(), reason, None);
+        }
+    }
+
+    fn note_refusal(&mut self, receiver: Name, reason: &str, run: Option<RunId>) {
+        if self.object(Kind::Action, &receiver).is_some() {
+            let since = self.refusals.get(&receiver).map_or(self.globals.clock.wall, |old| old.since);
+            self.refusals.insert(receiver, Refusal { since, reason: shorten(reason, REASON_BYTES_MAX), run });
+        }
+    }
+
+    pub(crate) fn forget_refusals_of_deleted_actions(&mut self) {
+        let names = self.refusals.iter().map(|(name, _)| name);
+        let gone = names.filter(|name| self.object(Kind::Action, name).is_none());
+        for name in gone.cloned().collect::<Vec<_>>() {
+            self.refusals.remove(&name);
+        }
+    }
+
+    /// Whether the last thing that an action has sent was not taken.
+    pub fn is_refusing(&self, receiver: &Name) -> bool {
+        self.refusals.contains(receiver)
+    }
+
+    /// The first peer that takes work and has the `peer_labels` of an action, or why there is none.
+    pub(crate) fn sender_of(&self, action: &Action) -> Result<PeerId, String> {
+        let (sessions, needs) =
+            (self.working_sessions(), Needs::from_iter(action.peer_labels.iter().cloned()));
+        let first = able(&sessions, |(_, session)| &session.capabilities, &needs).first().map(|one| one.0);
+        first.ok_or_else(|| match needs.is_empty() {
+            true => "no peer takes work".to_string(),
+            false => {
+                format!("no peer that takes work has the label `{}`", Vec::from_iter(needs).join("`, `"))
+            }
+        })
+    }
+
+    /// The actions whose last message was not taken, that have failed messages to try again, or for whose messages there is no peer.
+    /// Looks at all unfinished tasks, and is not for use in apply.
+    pub fn delivery_troubles(&self) -> BTreeMap<Name, DeliveryTrouble> {
+        let mut troubles = BTreeMap::new();
+        for (receiver, refusal) in self.refusals.iter() {
+            let Refusal { since, reason, run } = Refusal::clone(refusal);
+            troubles.insert(receiver.clone(), DeliveryTrouble { since, reason, run, waiting: 0 });
+        }
+        for task in self.open_tasks() {
+            let mut failures = task.history.iter().filter(|one| is_failure(one.state));
+            let Some(first) = failures.next() else { continue };
+            let Some((receiver, false)) = self.receiver_of(task) else { continue };
+            let trouble = troubles.entry(receiver.clone()).or_insert_with(|| DeliveryTrouble {
+                since: first.finished,
+                reason: failures.next_back().unwrap_or(first).reason.clone().unwrap_or_default(),
+                run: Some(task.run),
+                waiting: 0,
+            });
+            trouble.since = trouble.since.min(first.finished);
+            trouble.waiting += 1;
+        }
+        // Without a peer there is no attempt, and so no failure.
+        for ((_, receiver), runs) in &self.indexes.messages {
+            let Some(run) = runs.first().and_then(|run| self.run(*run)) else { continue };
+            let Some(id) = run.steps.first().and_then(|step| step.tasks.iter().next()) else { continue };
+            let Some(task) = self.tasks.get(&id).filter(|task| task.state == TaskState::Queued) else {
+                continue;
+            };
+            let Some(Err(reason)) = self.action_of(id).map(|action| self.sender_of(&action)) else {
+                continue;
+            };
+            let first = DeliveryTrouble { since: run.created, reason: String::new(), run: None, waiting: 0 };
+            let trouble = troubles.entry(receiver.clone()).or_insert(first);
+            (trouble.reason, trouble.run) = (reason, Some(run.id));
+            trouble.waiting += u32::from(!task.history.iter().any(|one| is_failure(one.state)));
+        }
+        for (receiver, since, reason) in self.announcements_without_sender() {
+            troubles.entry(receiver.clone()).or_insert(DeliveryTrouble {
+                since,
+                reason,
+                run: None,
+                waiting: 0,
+            });
+        }
+        troubles
+    }
+}

@@ -1,0 +1,237 @@
+//! Sends messages. Each receiver gets one by a run of its action, so it is committed before it is tried, survives the peer that
+//! sends it, and shows why it has failed.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::State;
+use crate::tasks::shorten;
+use rscaler_model::{
+    Action, Actor, Cause, Detail, Elapsed, EventKind, Kind, Name, Notification, Occasion, OnFailure, Retry,
+    RetryOn, Run, RunId, RunState, Schedule, Scope, SeriesKey, Status, Target, Task, TaskId, Timestamp,
+};
+
+/// How long failed runs are gathered for one message.
+const FAILURES_WAIT: Duration = Duration::from_secs(60);
+/// So many messages can wait for one that is not delivered.
+const WAITING_MAX: usize = 5;
+/// The most messages about failures that one tick sends.
+const SENT_MAX: usize = if cfg!(test) { 4 } else { 100 };
+
+/// Failed runs that have not been told yet.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Failures {
+    pub(crate) due: Elapsed,
+    pub(crate) message: Notification,
+}
+
+impl State {
+    /// The actions that an object names, or else those of the settings.
+    pub(crate) fn receivers<'a>(&'a self, own: Option<&'a [Name]>) -> &'a [Name] {
+        own.unwrap_or(&self.globals.settings.notify)
+    }
+
+    fn receivers_of(&self, (kind, name): &(Kind, Name)) -> &[Name] {
+        self.receivers(match kind {
+            Kind::Trigger => self.trigger(name).and_then(|trigger| trigger.notify.to.as_deref()),
+            _ => self.spec(*kind, name).and_then(|spec| spec.get::<Schedule>()?.notify.as_deref()),
+        })
+    }
+
+    /// Starts a run for each receiver. The caller has to call [`State::dispatch`].
+    pub(crate) fn send(&mut self, message: Notification, receivers: &BTreeSet<Name>) {
+        self.announce(&message, receivers);
+        let message = Arc::new(message);
+        let (source, cluster) = (&message.source, &message.cluster);
+        for receiver in receivers {
+            let line = (source.clone(), receiver.clone());
+            self.make_room_in(&line, message.status);
+            let cause = Cause::Notification(Arc::clone(&message));
+            let run = self.plan_named(receiver, &Target::Nowhere, OnFailure::Stop).and_then(|step| {
+                let step = step.part(Arc::new(persistent(step.action())), &Target::Nowhere, false);
+                self.create_run(cause, Scope { cluster: cluster.clone(), node: None }, vec![step], None)
+            });
+            match run {
+                Ok(run) if self.indexes.open_runs.contains(&run) => {
+                    self.indexes.messages.entry(line).or_default().insert(run);
+                }
+                Ok(_) => {}
+                Err(why) => {
+                    let text = format!("`{receiver}` was not told that {}: {}", message.title(), why.message);
+                    self.record(
+                        Actor::System,
+                        EventKind::NotificationDropped(source.0, source.1.clone()),
+                        text,
+                    );
+                    self.note_dropped(receiver);
+                }
+            }
+        }
+    }
+
+    /// If many messages wait for a receiver that is down, cancels the oldest one that a new one with `status` makes needless.
+    fn make_room_in(&mut self, line: &Line, status: Status) {
+        let Some(runs) = self.indexes.messages.get(line).filter(|runs| runs.len() > WAITING_MAX) else {
+            return;
+        };
+        let is_alike = |id: &&RunId| matches!(self.run(**id).map(|run| &run.cause), Some(Cause::Notification(old)) if (old.status == Status::Failed) == (status == Status::Failed));
+        let Some(id) = runs.iter().skip(1).find(is_alike).copied() else { return };
+        if let Some(run) = self.runs.get_mut(&id) {
+            (run.cancel_requested, run.reason) = (true, Some("a newer message has replaced it".to_string()));
+        }
+        self.finish_run(id);
+    }
+
+    /// Whether a run waits until earlier messages to the same receiver are through. So a recovery never arrives before its firing.
+    pub(crate) fn waits_for_message(&self, run: &Run) -> bool {
+        line_of(run)
+            .and_then(|line| self.indexes.messages.get(&line)?.first().copied())
+            .is_some_and(|first| first < run.id)
+    }
+
+    /// Called when a run has ended: starts the message that has waited for it, or gathers its failure for one.
+    pub(crate) fn notify_after(&mut self, id: RunId) {
+        let Some(run) = self.runs.get(&id).map(Arc::clone) else { return };
+        let source = match &run.cause {
+            Cause::Notification(_) => return self.start_next_message(&run),
+            Cause::Trigger { trigger, .. } => (Kind::Trigger, trigger.clone()),
+            Cause::Schedule { schedule, .. } => (Kind::Schedule, schedule.clone()),
+            Cause::Scaling { cluster, .. } => (Kind::Cluster, cluster.clone()),
+            Cause::Person(_) | Cause::Execute { .. } => return,
+        };
+        if run.state != RunState::Failed
+            || self.receivers_of(&source).is_empty()
+            || self.is_failure_muted(&run)
+        {
+            return;
+        }
+        let clock = self.globals.clock;
+        if self.failures.get(&source).is_none() {
+            let message =
+                Notification::new(source.clone(), run.scope.cluster.clone(), Status::Failed, clock.wall);
+            self.failures.insert(source.clone(), Failures { due: clock.elapsed + FAILURES_WAIT, message });
+        }
+        let Some(Failures { message, .. }) = self.failures.get_mut(&source) else { return };
+        message.failures += 1;
+        if message.details.len() < Notification::DETAILS_MAX {
+            let text = shorten(run.reason.as_deref().unwrap_or_default(), 500);
+            message.details.push(Detail {
+                node: run.scope.node.clone(),
+                text,
+                at: clock.wall,
+                series: None,
+                run: Some(id),
+            });
+        }
+    }
+
+    /// Called when a task reports a stage. For a message, that means that some of its recipients have it. They should not wait
+    /// for the others, so it leaves its line. Of such messages, too, only the newest few go on.
+    pub(crate) fn note_partial_delivery(&mut self, task: TaskId) {
+        let Some(run) = self.tasks.get(&task).and_then(|task| self.runs.get(&task.run)).map(Arc::clone)
+        else {
+            return;
+        };
+        let Some(line) = line_of(&run) else { return };
+        self.start_next_message(&run);
+        let open = self.indexes.open_runs.iter().filter_map(|id| self.runs.get(id));
+        let partial =
+            open.filter(|run| self.is_partly_delivered(run) && line_of(run).as_ref() == Some(&line));
+        let partial: BTreeSet<RunId> = partial.map(|run| run.id).collect();
+        for id in partial.into_iter().rev().skip(1 + WAITING_MAX) {
+            if let Some(run) = self.runs.get_mut(&id) {
+                run.reason = Some("a newer message has replaced it".to_string());
+            }
+            let _ = self.cancel_run(id);
+        }
+    }
+
+    fn is_partly_delivered(&self, run: &Run) -> bool {
+        let task = run.steps.first().and_then(|step| self.tasks.get(&step.tasks.iter().next()?));
+        task.is_some_and(|task| task.stage.is_some())
+    }
+
+    fn start_next_message(&mut self, ended: &Run) {
+        let Some(line) = line_of(ended) else { return };
+        let Some(runs) = self.indexes.messages.get_mut(&line) else { return };
+        if !runs.remove(&ended.id) {
+            return;
+        }
+        match runs.first().copied() {
+            None => drop(self.indexes.messages.remove(&line)),
+            Some(next) if next > ended.id => self.start_step(next, 0),
+            Some(_) => {}
+        }
+    }
+
+    pub(crate) fn send_failures(&mut self) {
+        let due = self.failures.iter().filter(|(_, failures)| failures.due <= self.globals.clock.elapsed);
+        for failures in due.take(SENT_MAX).map(|(_, failures)| Arc::clone(failures)).collect::<Vec<_>>() {
+            let source = &failures.message.source;
+            self.failures.remove(source);
+            self.send(failures.message.clone(), &self.receivers_of(source).iter().cloned().collect());
+        }
+    }
+
+    /// What a task that sends a message has to tell. `None` if no trigger and no failure is behind it.
+    pub fn notification_of(&self, task: &Task) -> Option<Arc<Notification>> {
+        let run = self.run(task.run)?;
+        match self.first_cause(run) {
+            Cause::Notification(message) => Some(Arc::clone(message)),
+            Cause::Trigger { trigger, evidence } => {
+                let mut message = Notification::new(
+                    (Kind::Trigger, trigger.clone()),
+                    run.scope.cluster.clone(),
+                    Status::Firing,
+                    run.created,
+                );
+                message.occasion = Occasion::Step;
+                message.firing.add(run.scope.node.as_ref());
+                let detail = |trigger| {
+                    crate::triggers::firing::detail(
+                        trigger,
+                        run.scope.node.clone(),
+                        evidence,
+                        run.created,
+                        Some(run.id),
+                    )
+                };
+                message.details.extend(self.trigger(trigger).map(detail));
+                Some(Arc::new(message))
+            }
+            _ => None,
+        }
+    }
+
+    /// The samples of a series from `from` up to now, for the graph in a message.
+    pub fn samples_since(&self, series: &SeriesKey, from: Timestamp) -> Vec<(i64, f64)> {
+        let id = self.series.id(series.parts());
+        id.map_or_else(Vec::new, |id| self.series.window(id, from.0, i64::MAX))
+    }
+
+    pub(crate) fn index_messages(&mut self) {
+        for run in self.runs.iter().map(|(_, run)| run).filter(|run| run.finished.is_none()) {
+            if let Some(line) = line_of(run).filter(|_| !self.is_partly_delivered(run)) {
+                self.indexes.messages.entry(line).or_default().insert(run.id);
+            }
+        }
+    }
+}
+
+/// What a message is about, and the action that sends it. Messages for which both are the same are sent in order.
+pub(crate) type Line = ((Kind, Name), Name);
+
+fn line_of(run: &Run) -> Option<Line> {
+    let Cause::Notification(message) = &run.cause else { return None };
+    Some((message.source.clone(), run.steps.first()?.action.clone()?))
+}
+
+/// Nobody watches a notification fail. So unless its action has retries of its own, it is tried for about 40 minutes.
+fn persistent(action: &Action) -> Action {
+    let retry =
+        Retry { attempts: 10, backoff: Duration::from_secs(5), on: vec![RetryOn::Failed, RetryOn::TimedOut] };
+    Action { retry: if action.retry.attempts > 1 { action.retry.clone() } else { retry }, ..action.clone() }
+}

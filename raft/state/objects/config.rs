@@ -1,0 +1,689 @@
+//! Configuration objects. A command changes all of its objects or none, and never leaves a reference to an object that does
+//! not exist.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
+use std::sync::Arc;
+
+use super::validate;
+use crate::limits;
+use crate::{Notice, State};
+use rscaler_command::{
+    Change, Changed, Effect, Expect, FieldError, Outcome, Rejection, RejectionKind, Reply,
+};
+use rscaler_model::{
+    ClusterSelector, Counter, Ec2Profile, EventKind, Group, HostKeyPolicy, JvmProfile, Kind, Machine,
+    MachineSource, MaintenanceWindow, Meta, Name, Node, Object, Origin, PlanId, Revision, Role,
+    ScalingPolicy, ScalingRule, Spec, SshProfile, Token, TokenHash, Trigger,
+};
+
+/// The most changes in one command.
+const CHANGES_MAX: usize = 10_000;
+
+/// An object before a change; `None` if it is new.
+pub type Before = Option<Arc<Object>>;
+/// An object after a change; `None` if it was deleted.
+pub type After = Option<Arc<Object>>;
+
+/// What changes would do, without doing it.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Preview {
+    /// The effect of each change, in order.
+    pub changed: Vec<Changed>,
+    /// Each object before and after, in the same order.
+    pub objects: Vec<(Before, After)>,
+}
+
+/// The objects as they would be after the changes so far.
+pub(crate) struct Draft<'a> {
+    state: &'a State,
+    changed: BTreeMap<(Kind, Name), Option<Arc<Object>>>,
+}
+
+impl Draft<'_> {
+    pub(crate) fn get(&self, kind: Kind, name: &Name) -> Option<&Arc<Object>> {
+        match self.changed.get(&(kind, name.clone())) {
+            Some(changed) => changed.as_ref(),
+            None => self.state.objects.get(&(kind, name.clone())),
+        }
+    }
+
+    pub(crate) fn spec(&self, kind: Kind, name: &Name) -> Option<&Spec> {
+        self.get(kind, name).map(|object| &object.spec)
+    }
+
+    /// The state before the changes.
+    pub(crate) fn state(&self) -> &State {
+        self.state
+    }
+
+    pub(crate) fn of_kind(&self, kind: Kind) -> impl Iterator<Item = (&Name, &Arc<Object>)> {
+        let kept = self.state.objects_of(kind);
+        let kept = kept.filter(move |(name, _)| !self.changed.contains_key(&(kind, (*name).clone())));
+        let changed = self.changed.range(all_of(kind));
+        kept.chain(changed.filter_map(|((_, name), object)| Some((name, object.as_ref()?))))
+    }
+
+    fn has_admin(&self) -> bool {
+        let group = |name: &Name| Some(&self.spec(Kind::Group, name)?.get::<Group>()?.rights);
+        let all = self.of_kind(Kind::User).chain(self.of_kind(Kind::Token));
+        let lasting = all.filter_map(|(_, object)| match &object.spec {
+            Spec::User(user) => Some(&user.rights),
+            Spec::Token(token) if token.expires.is_none() => Some(&token.rights),
+            _ => None,
+        });
+        lasting
+            .flat_map(|rights| rights.grants(group))
+            .any(|grant| grant.role == Role::Admin && !grant.is_limited())
+    }
+}
+
+impl State {
+    pub(crate) fn configure(&mut self, index: u64, origin: &Origin, changes: &[Change]) -> Outcome {
+        self.check_machines(changes)?;
+        let (preview, keys) = self.draft(index, changes)?;
+        for (changed, objects) in preview.changed.iter().zip(&preview.objects) {
+            self.record_change(origin, changed, objects);
+        }
+        self.count_nodes_of_people(&preview, &keys);
+        Ok(self.put_drafted(preview, keys))
+    }
+
+    /// Clusters that are scaled keep the nodes that people add, and don't replace those that they delete.
+    fn count_nodes_of_people(&mut self, preview: &Preview, keys: &[(Kind, Name)]) {
+        let cluster = |object: &Option<Arc<Object>>| match object.as_ref().map(|object| &object.spec) {
+            Some(Spec::Node(node)) => Some(node.cluster.clone()),
+            _ => None,
+        };
+        for ((_, name), (before, after)) in keys.iter().zip(&preview.objects) {
+            let (before, after) = (cluster(before), cluster(after));
+            if before == after || self.machine(name).is_some() {
+                continue;
+            }
+            for (cluster, by) in [(before, -1), (after, 1)] {
+                if let Some(cluster) = cluster {
+                    self.people_changed(&cluster, by);
+                }
+            }
+        }
+    }
+
+    /// Like [`State::configure`], but records no events.
+    pub(crate) fn configure_untold(&mut self, index: u64, changes: &[Change]) -> Outcome {
+        let (preview, keys) = self.draft(index, changes)?;
+        Ok(self.put_drafted(preview, keys))
+    }
+
+    /// Refuses to create, move or delete nodes whose machine the control plane makes or has made.
+    fn check_machines(&self, changes: &[Change]) -> Result<(), Rejection> {
+        for change in changes {
+            match change {
+                Change::Put { name, spec: Spec::Node(_), .. }
+                    if self.node(name).is_none() && self.machine(name).is_some() =>
+                {
+                    return Err(Rejection::conflict(format!(
+                        "the name `{name}` is reserved for a node that is being deployed"
+                    )));
+                }
+                Change::Put { name, spec: Spec::Node(node), .. }
+                    if self.machine(name).is_some_and(|machine| machine.cluster != node.cluster) =>
+                {
+                    return Err(Rejection::conflict(format!(
+                        "node `{name}` was deployed for its cluster, and can't move to `{}`: deploy another one there",
+                        node.cluster
+                    )));
+                }
+                Change::Delete { kind: Kind::Node, name, .. } if self.machine(name).is_some() => {
+                    return Err(Rejection::conflict(format!(
+                        "node `{name}` has a machine that rscaler has made: remove both with `rscaler run --node {name} --action ACTION`, where ACTION is of type remove-node"
+                    )));
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    pub(crate) fn record_change(
+        &mut self,
+        origin: &Origin,
+        changed: &Changed,
+        (before, after): &(Before, After),
+    ) {
+        let Changed { kind, name, effect, .. } = changed;
+        let (event, did) = match effect {
+            Effect::Unchanged => return,
+            Effect::Created => (EventKind::Created(*kind, name.clone()), "created"),
+            Effect::Updated => (EventKind::Updated(*kind, name.clone()), "changed"),
+            Effect::Deleted => (EventKind::Deleted(*kind, name.clone()), "deleted"),
+        };
+        let revision = || Revision::of_object(before.as_ref(), after.as_ref());
+        self.record_revision(origin, event, format!("{kind} `{name}` was {did}"), revision);
+    }
+
+    pub(crate) fn put_drafted(&mut self, preview: Preview, keys: Vec<(Kind, Name)>) -> Reply {
+        let moves_work = keys.iter().any(|(kind, _)| matches!(kind, Kind::Node | Kind::JvmProfile));
+        let mut left_host_keys = Vec::new();
+        self.keep_former_nodes(&preview, &keys);
+        for ((key, changed), (before, after)) in keys.into_iter().zip(&preview.changed).zip(&preview.objects)
+        {
+            if changed.effect != Effect::Unchanged {
+                self.changes_made += 1;
+                self.put_object(&key, before.as_ref(), after.as_ref());
+            }
+            if changed.effect == Effect::Deleted && key.0 == Kind::Node {
+                left_host_keys.extend(self.take_host_keys_of(&key.1));
+            }
+        }
+        // The keys move to other nodes of the same hosts. Which node is which host is known only after all changes.
+        self.pass_on_host_keys(left_host_keys);
+        self.delete_some();
+        self.settle_triggers();
+        if moves_work {
+            self.rebalance();
+            self.reconsider_needs(&preview);
+        }
+        self.dispatch();
+        Reply::Configured(preview.changed)
+    }
+
+    /// What `changes` would do if they were committed now.
+    ///
+    /// # Errors
+    /// The [`Rejection`] with which they would be refused.
+    pub fn preview(&self, changes: &[Change]) -> Result<Preview, Rejection> {
+        limits::check_changes(changes)?;
+        self.draft(0, changes).map(|(preview, _)| preview)
+    }
+
+    fn draft(&self, index: u64, changes: &[Change]) -> Result<(Preview, Vec<(Kind, Name)>), Rejection> {
+        let (draft, preview, keys) = self.draft_unchecked(index, changes)?;
+        self.check_draft(&draft, &keys, |_, _| false)?;
+        self.check_config_size(&preview.objects)?;
+        let created =
+            keys.iter().zip(&preview.changed).filter(|(_, changed)| changed.effect == Effect::Created);
+        self.check_pending_deletions(created.map(|(key, _)| key))?;
+        Ok((preview, keys))
+    }
+
+    /// The objects after the changes. Checks only what each change expects to find.
+    pub(crate) fn draft_unchecked(
+        &self,
+        index: u64,
+        changes: &[Change],
+    ) -> Result<(Draft<'_>, Preview, Vec<(Kind, Name)>), Rejection> {
+        if changes.len() > CHANGES_MAX {
+            return Err(State::too_many(format!("at most {CHANGES_MAX} objects can be changed at once")));
+        }
+        let mut draft = Draft { state: self, changed: BTreeMap::new() };
+        let mut preview = Preview { changed: Vec::new(), objects: Vec::new() };
+        let mut keys = Vec::new();
+        for change in changes {
+            let (key, expect) = match change {
+                Change::Put { name, spec, expect, .. } => ((spec.kind(), name.clone()), *expect),
+                Change::Delete { kind, name, expect } => ((*kind, name.clone()), *expect),
+            };
+            if draft.changed.contains_key(&key) {
+                return Err(Rejection::conflict(format!(
+                    "{} `{}` is changed twice in one request",
+                    key.0, key.1
+                )));
+            }
+            let before = self.objects.get(&key).map(Arc::clone);
+            check_expectation(&key, before.as_deref(), expect)?;
+            let (after, effect) = match change {
+                Change::Put { spec, labels, description, .. } => {
+                    let meta =
+                        Meta { labels: labels.clone(), description: description.clone(), ..Meta::default() };
+                    self.draft_put(index, before.as_ref(), meta, spec)
+                }
+                Change::Delete { kind, name, .. } => {
+                    if before.is_none() {
+                        return Err(Rejection::not_found(kind, name));
+                    }
+                    (None, Effect::Deleted)
+                }
+            };
+            let version = after.as_ref().or(before.as_ref()).map_or(0, |object| object.meta.version);
+            preview.changed.push(Changed { kind: key.0, name: key.1.clone(), effect, version });
+            preview.objects.push((before, after.clone()));
+            draft.changed.insert(key.clone(), after);
+            keys.push(key);
+        }
+        Ok((draft, preview, keys))
+    }
+
+    fn draft_put(
+        &self,
+        index: u64,
+        before: Option<&Arc<Object>>,
+        said: Meta,
+        spec: &Spec,
+    ) -> (Option<Arc<Object>>, Effect) {
+        let now = self.globals.clock.wall;
+        match before {
+            Some(object)
+                if object.spec == *spec
+                    && object.meta.labels == said.labels
+                    && object.meta.description == said.description =>
+            {
+                (Some(Arc::clone(object)), Effect::Unchanged)
+            }
+            Some(object) => {
+                let meta = Meta {
+                    version: object.meta.version + 1,
+                    uid: object.meta.uid,
+                    created: object.meta.created,
+                    updated: now,
+                    ..said
+                };
+                (Some(Arc::new(Object { meta, spec: spec.clone() })), Effect::Updated)
+            }
+            None => {
+                let meta = Meta { version: 1, uid: index, created: now, updated: now, ..said };
+                (Some(Arc::new(Object { meta, spec: spec.clone() })), Effect::Created)
+            }
+        }
+    }
+
+    /// Checks the fields and references of changed objects, and that no object refers to a deleted one.
+    pub(crate) fn check_draft(
+        &self,
+        draft: &Draft<'_>,
+        keys: &[(Kind, Name)],
+        excused: fn(&Spec, &FieldError) -> bool,
+    ) -> Result<(), Rejection> {
+        let mut errors: Vec<FieldError> = Vec::new();
+        for (position, key) in keys.iter().enumerate() {
+            if let Some(object) = draft.get(key.0, &key.1) {
+                let document = u32::try_from(position).unwrap_or(u32::MAX);
+                let mut found = Vec::new();
+                validate::object(draft, &key.1, object, document, &mut found);
+                errors.extend(found.into_iter().filter(|error| !excused(&object.spec, error)));
+            }
+        }
+        if !errors.is_empty() {
+            let first = &errors[0];
+            let (kind, name) = &keys[first.document as usize];
+            let more =
+                if errors.len() > 1 { format!(" (and {} more)", errors.len() - 1) } else { String::new() };
+            return Err(Rejection {
+                kind: RejectionKind::Invalid,
+                message: format!("{kind} `{name}`: {}: {}{more}", first.pointer, first.detail),
+                fields: errors,
+            });
+        }
+        self.check_referrers(draft, keys)?;
+        validate::steps_of_others(draft, keys)?;
+        validate::receivers::check_default(draft)?;
+        self.check_admin_left(draft, keys)
+    }
+
+    /// Checks that all objects which refer to changed or deleted ones are still valid.
+    fn check_referrers(&self, draft: &Draft<'_>, keys: &[(Kind, Name)]) -> Result<(), Rejection> {
+        let gone: BTreeSet<&(Kind, Name)> =
+            keys.iter().filter(|key| draft.get(key.0, &key.1).is_none()).collect();
+        let counters: BTreeSet<&Name> =
+            keys.iter().filter(|key| key.0 == Kind::Counter).map(|key| &key.1).collect();
+        // Nodes without an SSH profile. Peers can't log in to them, so no SSH profile may use them as a jump host.
+        let bare: BTreeSet<&Name> = keys
+            .iter()
+            .filter(|key| matches!(draft.spec(key.0, &key.1), Some(Spec::Node(n)) if n.ssh_profile.is_none()))
+            .map(|key| &key.1)
+            .collect();
+        let jvms = keys.iter().any(|key| key.0 == Kind::JvmProfile);
+        if gone.is_empty() && counters.is_empty() && bare.is_empty() && !jvms {
+            return Ok(());
+        }
+        self.check_profiles_of_machines(&gone)?;
+        let mut users: BTreeMap<(Kind, Name), Vec<String>> = BTreeMap::new();
+        let referring = Kind::ALL.into_iter().filter(|kind| kind.info().refers);
+        let all =
+            referring.flat_map(|kind| draft.of_kind(kind).map(move |(name, object)| (kind, name, object)));
+        for (kind, name, object) in all {
+            for (referred, _) in object.spec.references() {
+                if gone.contains(&referred) {
+                    users.entry(referred).or_default().push(format!("{kind} `{name}`"));
+                }
+            }
+            if let Spec::Node(node) = &object.spec
+                && jvms
+                && let Some(jvm) = validate::jvm_out_of_reach(draft, node)
+            {
+                return Err(Rejection::conflict(format!(
+                    "jvm-profile `{jvm}` goes over SSH, and node `{name}`, which has such a JVM, has no ssh_profile"
+                )));
+            }
+            if let Spec::SshProfile(profile) = &object.spec
+                && let Some(jump) = profile.jump.as_ref().filter(|jump| bare.contains(jump))
+            {
+                return Err(Rejection::conflict(format!(
+                    "ssh-profile `{name}` jumps through node `{jump}`, which needs an ssh_profile for that"
+                )));
+            }
+            if let Spec::Trigger(trigger) = &object.spec
+                && let Some(condition) = trigger.conditions.iter().find(|c| {
+                    counters.contains(&c.counter)
+                        && !validate::is_collected(draft, &c.counter, &trigger.cluster)
+                })
+                && draft.get(Kind::Counter, &condition.counter).is_some()
+            {
+                return Err(Rejection::conflict(format!(
+                    "trigger `{name}` reads counter `{}` on cluster `{}`, where it would not be collected any more",
+                    condition.counter, trigger.cluster
+                )));
+            }
+        }
+        let Some(((kind, name), by)) = users.into_iter().next() else { return Ok(()) };
+        let shown: Vec<&str> = by.iter().take(10).map(String::as_str).collect();
+        let more = if by.len() > shown.len() {
+            format!(" and {} more", by.len() - shown.len())
+        } else {
+            String::new()
+        };
+        Err(Rejection::conflict(format!(
+            "{kind} `{name}` is in use by {}{more}: change or delete them first, or in the same apply",
+            shown.join(", ")
+        )))
+    }
+
+    /// Refuses to delete a profile with which machines were made: they could not be deleted any more.
+    fn check_profiles_of_machines(&self, gone: &BTreeSet<&(Kind, Name)>) -> Result<(), Rejection> {
+        let made_with = |machine: &Machine| match &machine.source {
+            MachineSource::Ec2(profile) => Some((Kind::Ec2Profile, profile.clone())),
+            MachineSource::Demo => None,
+        };
+        let mut machines = self.machines().filter_map(|(node, machine)| Some((node, made_with(machine)?)));
+        match machines.find(|(_, profile)| gone.contains(profile)) {
+            Some((node, (kind, profile))) => Err(Rejection::conflict(format!(
+                "the machine of node `{node}` was made with {kind} `{profile}`, which is needed to delete it: remove the node first"
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    /// Refuses to delete or demote the last administrator: a user with the role admin, or such a token that does not expire. People
+    /// who log in at an identity provider do not count, because it may be down.
+    fn check_admin_left(&self, draft: &Draft<'_>, keys: &[(Kind, Name)]) -> Result<(), Rejection> {
+        if !keys.iter().any(|key| key.0.is_of_access()) {
+            return Ok(());
+        }
+        let unchanged = Draft { state: self, changed: BTreeMap::new() };
+        let (before, after) = (unchanged.has_admin(), draft.has_admin());
+        if before && !after {
+            return Err(Rejection::conflict(
+                "no user or lasting token with role admin would be left: nobody could manage this control plane",
+            ));
+        }
+        Ok(())
+    }
+
+    fn put_object(&mut self, key: &(Kind, Name), before: Option<&Arc<Object>>, after: Option<&Arc<Object>>) {
+        let (kind, name) = key;
+        if let Some(before) = before {
+            self.unindex_object(name, before);
+        }
+        match after {
+            Some(object) => {
+                if before.is_none() {
+                    self.clear_name(*kind, name);
+                }
+                self.index_object(name, object);
+                self.objects.insert_shared(key.clone(), Arc::clone(object));
+                if let Some(before) = before {
+                    self.keep_file_version(name, before);
+                }
+            }
+            None => {
+                self.objects.remove(key);
+                self.forget_object(*kind, name);
+            }
+        }
+        if *kind == Kind::ScalingPolicy {
+            self.index_policies();
+            self.policy_changed(name, before, after);
+        }
+        if *kind == Kind::Ec2Profile {
+            self.ec2_profile_changed(name, before);
+        }
+        if *kind == Kind::Schedule {
+            self.schedule_changed(name, before, after);
+        }
+        self.object_changed(key, before, after);
+        self.notify(Notice::Object(*kind, name.clone()));
+    }
+
+    /// Deletes the data of a deleted object, or has later entries delete it.
+    fn forget_object(&mut self, kind: Kind, name: &Name) {
+        match kind {
+            Kind::Node | Kind::Counter => self.leave_for_deletion(kind, name),
+            Kind::File => self.forget_file_versions(name),
+            Kind::Project => self.forget_project(name),
+            Kind::Cluster => {
+                self.forget_scaling_history(name);
+                self.failed_subnets.remove(name);
+            }
+            _ => {}
+        }
+    }
+
+    pub(crate) fn index_object(&mut self, name: &Name, object: &Object) {
+        match &object.spec {
+            Spec::Node(node) => {
+                self.indexes.nodes.entry(node.cluster.clone()).or_default().insert(name.clone());
+                let by_age = self.indexes.nodes_by_age.entry(node.cluster.clone()).or_default();
+                by_age.insert((object.meta.uid, name.clone()));
+                let address = (node.hostname.clone(), node.port);
+                self.indexes.nodes_at.entry(address).or_default().insert(name.clone());
+            }
+            Spec::Token(token) => {
+                self.indexes.tokens.insert(token.hash, name.clone());
+            }
+            Spec::Action(action) => {
+                self.indexes.actions.insert(name.clone(), PlanId::of(action));
+            }
+            Spec::Trigger(trigger) => {
+                let of_cluster = self.indexes.triggers_of.entry(trigger.cluster.clone()).or_default();
+                of_cluster.insert(name.clone());
+                for condition in &trigger.conditions {
+                    let readers = self.indexes.triggers.entry(condition.counter.clone()).or_default();
+                    readers.insert(name.clone());
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// There are few policies, and for a moment a renamed one has the cluster of its predecessor. So all are indexed anew.
+    pub(crate) fn index_policies(&mut self) {
+        let mut indexed = (BTreeMap::new(), BTreeMap::<Name, BTreeSet<Name>>::new());
+        for (name, object) in self.objects_of(Kind::ScalingPolicy) {
+            let Spec::ScalingPolicy(policy) = &object.spec else { continue };
+            indexed.0.insert(policy.cluster.clone(), name.clone());
+            for measure in policy.rules.iter().filter_map(ScalingRule::measure) {
+                indexed.1.entry(measure.counter.clone()).or_default().insert(policy.cluster.clone());
+            }
+        }
+        (self.indexes.policies, self.indexes.scaled_by) = indexed;
+    }
+
+    fn unindex_object(&mut self, name: &Name, object: &Object) {
+        match &object.spec {
+            Spec::Node(node) => {
+                if let Some(nodes) = self.indexes.nodes.get_mut(&node.cluster) {
+                    nodes.remove(name);
+                    if nodes.is_empty() {
+                        self.indexes.nodes.remove(&node.cluster);
+                    }
+                }
+                if let Some(nodes) = self.indexes.nodes_by_age.get_mut(&node.cluster) {
+                    nodes.remove(&(object.meta.uid, name.clone()));
+                    if nodes.is_empty() {
+                        self.indexes.nodes_by_age.remove(&node.cluster);
+                    }
+                }
+                let address = (node.hostname.clone(), node.port);
+                if let Some(nodes) = self.indexes.nodes_at.get_mut(&address) {
+                    nodes.remove(name);
+                    if nodes.is_empty() {
+                        self.indexes.nodes_at.remove(&address);
+                    }
+                }
+            }
+            Spec::Token(token) => {
+                self.indexes.tokens.remove(&token.hash);
+            }
+            Spec::Action(_) => {
+                self.indexes.actions.remove(name);
+            }
+            Spec::Trigger(trigger) => {
+                if let Some(of_cluster) = self.indexes.triggers_of.get_mut(&trigger.cluster) {
+                    of_cluster.remove(name);
+                    if of_cluster.is_empty() {
+                        self.indexes.triggers_of.remove(&trigger.cluster);
+                    }
+                }
+                for condition in &trigger.conditions {
+                    if let Some(readers) = self.indexes.triggers.get_mut(&condition.counter) {
+                        readers.remove(name);
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// The object of this kind and name.
+    pub fn object(&self, kind: Kind, name: &Name) -> Option<&Arc<Object>> {
+        self.objects.get(&(kind, name.clone()))
+    }
+
+    /// Objects of a kind, in name order.
+    pub fn objects_of(&self, kind: Kind) -> impl DoubleEndedIterator<Item = (&Name, &Arc<Object>)> {
+        self.objects.range(all_of(kind)).map(|((_, name), object)| (name, object))
+    }
+
+    /// The content of the object of this kind and name.
+    pub fn spec(&self, kind: Kind, name: &Name) -> Option<&Spec> {
+        self.object(kind, name).map(|object| &object.spec)
+    }
+
+    /// The node of this name, without its metadata; `None` if there is none.
+    pub fn node(&self, name: &Name) -> Option<&Node> {
+        self.spec(Kind::Node, name)?.get()
+    }
+
+    /// The counter of this name, without its metadata; `None` if there is none.
+    pub fn counter(&self, name: &Name) -> Option<&Counter> {
+        self.spec(Kind::Counter, name)?.get()
+    }
+
+    /// The trigger of this name, without its metadata; `None` if there is none.
+    pub fn trigger(&self, name: &Name) -> Option<&Trigger> {
+        self.spec(Kind::Trigger, name)?.get()
+    }
+
+    /// The SSH profile of this name, without its metadata; `None` if there is none.
+    pub fn ssh_profile(&self, name: &Name) -> Option<&SshProfile> {
+        self.spec(Kind::SshProfile, name)?.get()
+    }
+
+    /// The scaling policy of this name. [`State::policy_of`] finds a policy by its cluster.
+    pub fn scaling_policy(&self, name: &Name) -> Option<&ScalingPolicy> {
+        self.spec(Kind::ScalingPolicy, name)?.get()
+    }
+
+    /// The EC2 profile of this name, without its metadata; `None` if there is none.
+    pub fn ec2_profile(&self, name: &Name) -> Option<&Ec2Profile> {
+        self.spec(Kind::Ec2Profile, name)?.get()
+    }
+
+    /// The JVM profile of this name, without its metadata; `None` if there is none.
+    pub fn jvm_profile(&self, name: &Name) -> Option<&JvmProfile> {
+        self.spec(Kind::JvmProfile, name)?.get()
+    }
+
+    /// All stored maintenance windows in name order, whether or not they are in effect.
+    pub fn maintenance_windows(&self) -> impl Iterator<Item = (&Name, &MaintenanceWindow)> {
+        let windows = self.objects_of(Kind::MaintenanceWindow);
+        windows.filter_map(|(name, object)| Some((name, object.spec.get()?)))
+    }
+
+    /// The node of a cluster that was created last.
+    pub(crate) fn newest_node_of(&self, cluster: &Name) -> Option<&Name> {
+        self.indexes.nodes_by_age.get(cluster)?.last().map(|(_, name)| name)
+    }
+
+    /// A cluster's nodes, in name order.
+    pub fn nodes_of(&self, cluster: &Name) -> impl Iterator<Item = &Name> {
+        self.indexes.nodes.get(cluster).into_iter().flatten()
+    }
+
+    /// The nodes that have this host name or address, whatever their port.
+    pub fn nodes_at_host(&self, hostname: &str) -> impl Iterator<Item = &Name> {
+        let ports = (hostname.to_string(), None)..=(hostname.to_string(), Some(u16::MAX));
+        self.indexes.nodes_at.range(ports).flat_map(|(_, nodes)| nodes)
+    }
+
+    /// The counters collected on a cluster, in name order.
+    pub fn counters_of(&self, cluster: &Name) -> impl Iterator<Item = (&Name, &Counter)> {
+        self.objects_of(Kind::Counter).filter_map(move |(name, object)| match &object.spec {
+            Spec::Counter(counter)
+                if counter.clusters.iter().any(|c: &ClusterSelector| c.covers(cluster)) =>
+            {
+                Some((name, &**counter))
+            }
+            _ => None,
+        })
+    }
+
+    /// The triggers that read a counter.
+    pub fn triggers_on(&self, counter: &Name) -> impl Iterator<Item = &Name> {
+        self.indexes.triggers.get(counter).into_iter().flatten()
+    }
+
+    /// The token with this hash, if it has not expired.
+    pub fn token_by_hash(&self, hash: &TokenHash) -> Option<(&Name, &Token)> {
+        let name = self.indexes.tokens.get(hash)?;
+        Some((name, self.valid_token(name)?))
+    }
+
+    /// The token of this name, if it has not expired.
+    pub fn valid_token(&self, name: &Name) -> Option<&Token> {
+        let Some(Spec::Token(token)) = self.spec(Kind::Token, name) else { return None };
+        token.expires.is_none_or(|at| at > self.globals.clock.wall).then_some(&**token)
+    }
+
+    /// The host key policy of a node; `None` if it has no SSH profile.
+    pub fn host_key_policy(&self, node: &Name) -> Option<&HostKeyPolicy> {
+        self.ssh_profile(self.node(node)?.ssh_profile.as_ref()?).map(|profile| &profile.host_key)
+    }
+}
+
+/// The keys of all objects of a kind.
+fn all_of(kind: Kind) -> (Bound<(Kind, Name)>, Bound<(Kind, Name)>) {
+    let next = Kind::ALL.get(kind as usize + 1);
+    let end = next.map_or(Bound::Unbounded, |next| Bound::Excluded((*next, Name::first())));
+    (Bound::Included((kind, Name::first())), end)
+}
+
+pub(crate) fn check_expectation(
+    key: &(Kind, Name),
+    before: Option<&Object>,
+    expect: Expect,
+) -> Result<(), Rejection> {
+    let (kind, name) = key;
+    match (expect, before) {
+        (Expect::Any, _) | (Expect::Absent, None) | (Expect::Present, Some(_)) => Ok(()),
+        (Expect::Absent, Some(_)) => Err(Rejection::conflict(format!("there is a {kind} `{name}` already"))),
+        (Expect::Present | Expect::Version(_), None) => Err(Rejection::not_found(kind, name)),
+        (Expect::Version(version), Some(object)) if object.meta.version == version => Ok(()),
+        (Expect::Version(version), Some(object)) => Err(Rejection::new(
+            RejectionKind::VersionMoved,
+            format!(
+                "{kind} `{name}` is at version {} by now, not {version}: read it again, then change it",
+                object.meta.version
+            ),
+        )),
+    }
+}

@@ -1,0 +1,102 @@
+//! Settings of the whole control plane.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::validate::receivers;
+use crate::{SampleRoom, State};
+use rscaler_command::{FieldError, Outcome, Rejection, RejectionKind, Reply};
+use rscaler_model::{DAY, EventKind, Kind, Origin, Revision, Settings, ValidationErrors};
+use rscaler_series::Retention;
+
+const KEEP_LEAST: Duration = Duration::from_secs(3600);
+const KEEP_MOST: Duration = Duration::from_secs(3660 * 24 * 3600);
+
+impl State {
+    pub(crate) fn change_settings(
+        &mut self,
+        origin: &Origin,
+        settings: &Settings,
+        keep_bytes: Option<u64>,
+        version: Option<u64>,
+    ) -> Outcome {
+        let now = self.globals.settings_version;
+        if let Some(version) = version.filter(|version| *version != now) {
+            let message = format!(
+                "the settings are at version {now} by now, not {version}: read them again, then change them"
+            );
+            return Err(Rejection::new(RejectionKind::VersionMoved, message));
+        }
+        let kept = [
+            ("/keep_raw", settings.keep_raw),
+            ("/keep_five_minutes", settings.keep_five_minutes),
+            ("/keep_hours", settings.keep_hours),
+        ];
+        let mut errors = ValidationErrors::default();
+        for (pointer, kept) in kept {
+            errors.need(
+                (KEEP_LEAST..=KEEP_MOST).contains(&kept),
+                pointer,
+                "samples are kept for an hour to ten years",
+            );
+        }
+        errors.duration("/keep_audit", settings.keep_audit, DAY, KEEP_MOST);
+        errors.need(
+            keep_bytes.is_none_or(|bytes| bytes >= SampleRoom::KEEP_BYTES_MIN),
+            "/keep_bytes",
+            "at least 64KiB; write it with a unit, such as 10GB, or leave it empty for no limit",
+        );
+        receivers::check(|action| self.spec(Kind::Action, action), &settings.notify, "/notify", &mut errors);
+        if let Some(unknown) =
+            settings.notify.iter().find(|action| self.object(Kind::Action, action).is_none())
+        {
+            errors.fail("/notify", format!("there is no action `{unknown}`"));
+        }
+        let is_url =
+            |url: &String| url.len() <= 255 && (url.starts_with("https://") || url.starts_with("http://"));
+        errors.need(
+            settings.public_url.iter().all(is_url),
+            "/public_url",
+            "an address such as https://rscaler.example.com",
+        );
+        let fields: Vec<FieldError> = errors
+            .found
+            .into_iter()
+            .map(|(pointer, detail)| FieldError { document: 0, pointer, detail })
+            .collect();
+        if !fields.is_empty() {
+            let message = format!("{}: {}", fields[0].pointer, fields[0].detail);
+            return Err(Rejection { kind: RejectionKind::Invalid, message, fields });
+        }
+        let kept_bytes = self.sample_room().keep_bytes;
+        if self.globals.settings != *settings || kept_bytes != keep_bytes {
+            let mut message = "settings were changed".to_string();
+            if kept_bytes != keep_bytes {
+                self.set_keep_bytes(keep_bytes);
+                // The stored form of the settings has no field for it, so the details of the event can't show it.
+                let text =
+                    |bytes: Option<u64>| bytes.map_or("no limit".to_string(), |it| format!("{it} bytes"));
+                message += &format!(": `keep_bytes` from {} to {}", text(kept_bytes), text(keep_bytes));
+            }
+            let before = std::mem::replace(&mut self.globals.settings, settings.clone());
+            if before.notify.is_empty() && !settings.notify.is_empty() {
+                let triggers: Vec<_> = self.objects_of(Kind::Trigger).map(|(name, _)| name.clone()).collect();
+                triggers.iter().for_each(|trigger| self.receivers_changed(trigger));
+            }
+            self.globals.settings_version += 1;
+            self.globals_changed.set();
+            let revision = || Some(Revision::Settings(Arc::new((before, settings.clone()))));
+            self.record_revision(origin, EventKind::SettingsChanged, message, revision);
+        }
+        Ok(Reply::Settings { version: self.globals.settings_version })
+    }
+
+    pub(crate) fn retention(&self) -> Retention {
+        let settings = &self.globals.settings;
+        Retention {
+            raw: settings.keep_raw,
+            five_minutes: settings.keep_five_minutes,
+            hour: settings.keep_hours,
+        }
+    }
+}

@@ -1,0 +1,102 @@
+//! Checks configuration objects together with those that they refer to, and finds what they refer to.
+//! [`rscaler_model::ObjectContent::check`] checks what can be judged without other objects.
+
+mod ec2_profile;
+mod machine_steps;
+mod node;
+pub(crate) mod receivers;
+mod scaling_policy;
+mod steps;
+mod trigger;
+
+pub(crate) use self::node::jvm_out_of_reach;
+pub(crate) use self::steps::steps_of_others;
+pub(crate) use self::trigger::is_collected;
+use super::config::Draft;
+use rscaler_command::FieldError;
+use rscaler_model::{Credential, Kind, Name, Object, Spec, ValidationErrors};
+
+/// The largest credential that is sealed in its object; a private key takes some 3 KiB.
+const CREDENTIAL_BYTES_MAX: usize = 64 << 10;
+const JUMPS_MAX: usize = 8;
+
+/// Appends to `errors` what is wrong with `object`, as document number `document`.
+pub(crate) fn object(
+    draft: &Draft<'_>,
+    name: &Name,
+    object: &Object,
+    document: u32,
+    all: &mut Vec<FieldError>,
+) {
+    let mut errors = ValidationErrors::default();
+    let meta = &object.meta;
+    errors.need(meta.description.len() <= 4096, "/description", "at most 4096 bytes");
+    errors.need(meta.labels.len() <= 64, "/labels", "at most 64 labels");
+    for (key, value) in &meta.labels {
+        if key.is_empty() || key.len() > 63 || value.len() > 255 {
+            errors.fail("/labels", format!("`{key}`: a key takes 1 to 63 bytes, a value up to 255"));
+        }
+    }
+    for ((kind, referred), pointer) in object.spec.references() {
+        if kind == Kind::JvmProfile && matches!(object.spec, Spec::Node(_)) {
+            continue;
+        }
+        if draft.get(kind, &referred).is_none() {
+            errors.fail(&pointer, format!("there is no {kind} `{referred}`"));
+        }
+    }
+    for (field, credential) in object.spec.credentials() {
+        if let Credential::Sealed(sealed) = credential {
+            let fits = sealed.ciphertext.len() <= CREDENTIAL_BYTES_MAX;
+            errors.need(fits, &format!("/{field}"), "a credential takes at most 64 KiB");
+        }
+    }
+    object.spec.content().check(&mut errors);
+    match &object.spec {
+        Spec::Node(node) => node::check(draft, name, node, &mut errors),
+        Spec::SshProfile(profile) if profile.jump.is_some() => {
+            if let Err(why) = follow_jumps(draft, None, name) {
+                errors.fail("/jump", why);
+            }
+        }
+        Spec::Trigger(trigger) => {
+            trigger::check(draft, trigger, &mut errors);
+            receivers::check_trigger(draft, name, trigger, &mut errors);
+        }
+        Spec::Schedule(schedule) => {
+            steps::check(draft, &schedule.steps, &mut errors);
+            let notify = schedule.notify.as_deref().unwrap_or_default();
+            receivers::check(|action| draft.spec(Kind::Action, action), notify, "/notify", &mut errors);
+        }
+        Spec::Action(action) => machine_steps::check(draft, action, &mut errors),
+        Spec::Ec2Profile(profile) => ec2_profile::check(draft, name, profile, &mut errors),
+        Spec::ScalingPolicy(policy) => scaling_policy::check(draft, name, policy, &mut errors),
+        _ => {}
+    }
+    let found = errors.found.into_iter();
+    all.extend(found.map(|(pointer, detail)| FieldError { document, pointer, detail }));
+}
+
+/// Follows the jump hosts of a profile to the last one. Returns an error if they form a loop or if there are too many.
+fn follow_jumps(draft: &Draft<'_>, from: Option<&Name>, profile: &Name) -> Result<(), String> {
+    let mut path: Vec<Name> = from.into_iter().cloned().collect();
+    let mut profile = profile.clone();
+    loop {
+        let Some(Spec::SshProfile(found)) = draft.spec(Kind::SshProfile, &profile) else { return Ok(()) };
+        let Some(jump) = found.jump.clone() else { return Ok(()) };
+        if path.contains(&jump) {
+            return Err(format!("its jump hosts form a loop at node `{jump}`"));
+        }
+        path.push(jump.clone());
+        if path.len() > JUMPS_MAX {
+            return Err(format!("more than {JUMPS_MAX} jumps"));
+        }
+        match draft.spec(Kind::Node, &jump) {
+            Some(Spec::Node(node)) => match &node.ssh_profile {
+                Some(next) => profile = next.clone(),
+                None => return Err(format!("node `{jump}`, through which it jumps, has no ssh_profile")),
+            },
+            _ => return Ok(()),
+        }
+    }
+}

@@ -1,0 +1,49 @@
+use super::super::config::Draft;
+use super::follow_jumps;
+use rscaler_model::level::FINAL_DOT;
+use rscaler_model::{JvmTransport, Kind, Name, Node, Spec, ValidationErrors};
+
+const JVMS_MAX: usize = 64;
+
+/// Checks the JVMs of a node, and the way to it.
+pub(super) fn check(draft: &Draft<'_>, name: &Name, node: &Node, errors: &mut ValidationErrors) {
+    // As long as an older peer applies the same entry, all must refuse it as that one does.
+    if node.hostname.ends_with('.')
+        && !node.hostname.contains(':')
+        && errors.found.iter().all(|(pointer, _)| pointer != "/hostname")
+        && draft.state().check_level(FINAL_DOT).is_err()
+    {
+        errors.fail("/hostname", Node::HOSTNAME_NEEDED);
+    }
+    check_jvms(draft, node, errors);
+    if let Some(profile) = &node.ssh_profile
+        && let Err(why) = follow_jumps(draft, Some(name), profile)
+    {
+        errors.fail("/ssh_profile", why);
+    }
+}
+
+/// Checks the JVMs of a node. References to them are checked here and not with all others: entries from before there were
+/// JVM profiles must be refused with the same errors in the same order when they are applied again.
+fn check_jvms(draft: &Draft<'_>, node: &Node, errors: &mut ValidationErrors) {
+    for (position, jvm) in node.jvms.iter().enumerate() {
+        let pointer = format!("/jvms/{position}");
+        if draft.get(Kind::JvmProfile, jvm).is_none() {
+            errors.fail(&pointer, format!("there is no jvm-profile `{jvm}`"));
+        } else if is_out_of_reach(draft, node, jvm) {
+            errors.fail(&pointer, "it is reached over SSH, and the node has no ssh_profile");
+        }
+        errors.need(!node.jvms[..position].contains(jvm), &pointer, "it is listed twice");
+    }
+    errors.need(node.jvms.len() <= JVMS_MAX, "/jvms", "at most 64");
+}
+
+/// The first JVM of a node that can't be reached, because it needs SSH and the node has no SSH profile.
+pub(crate) fn jvm_out_of_reach<'n>(draft: &Draft<'_>, node: &'n Node) -> Option<&'n Name> {
+    node.jvms.iter().find(|jvm| is_out_of_reach(draft, node, jvm))
+}
+
+fn is_out_of_reach(draft: &Draft<'_>, node: &Node, jvm: &Name) -> bool {
+    node.ssh_profile.is_none()
+        && matches!(draft.spec(Kind::JvmProfile, jvm), Some(Spec::JvmProfile(profile)) if profile.transport == JvmTransport::RmiOverSsh)
+}

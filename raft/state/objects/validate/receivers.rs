@@ -1,0 +1,67 @@
+//! Checks the actions that send messages.
+
+use std::collections::BTreeSet;
+
+use super::super::config::Draft;
+use rscaler_command::Rejection;
+use rscaler_model::{Action, Kind, Name, Notification, Spec, Trigger, ValidationErrors};
+
+/// Checks the list of actions at `pointer`.
+pub(crate) fn check<'a>(
+    find: impl Fn(&Name) -> Option<&'a Spec>,
+    actions: &[Name],
+    pointer: &str,
+    errors: &mut ValidationErrors,
+) {
+    errors.need(actions.len() <= Notification::RECEIVERS_MAX, pointer, "at most 16 actions");
+    for name in actions.iter().take(Notification::RECEIVERS_MAX) {
+        let Some(action) = find(name).and_then(Spec::get::<Action>) else { continue };
+        if !action.kind.content().is_message() {
+            errors
+                .fail(pointer, format!("`{name}` sends no message: name an action of type email or webhook"));
+        } else if let Some(needed) = action.parameters.iter().find(|parameter| parameter.is_needed()) {
+            errors.fail(
+                pointer,
+                format!("a notification has no value for the parameter `{}` of `{name}`", needed.name),
+            );
+        }
+    }
+}
+
+pub(super) fn check_trigger(
+    draft: &Draft<'_>,
+    name: &Name,
+    trigger: &Trigger,
+    errors: &mut ValidationErrors,
+) {
+    for (pointer, actions) in trigger.notify.receivers() {
+        check(|action| draft.spec(Kind::Action, action), actions, pointer, errors);
+    }
+    // Triggers that depend on each other would all be silent.
+    let (mut seen, mut next) = (BTreeSet::new(), Vec::from_iter(&trigger.notify.depends_on));
+    while let Some(other) = next.pop() {
+        if other == name {
+            return errors.fail("/depends_on", "these triggers depend on this one");
+        }
+        if seen.len() >= 64 {
+            return errors.fail("/depends_on", "at most 64 triggers, with those that they depend on");
+        }
+        if let (true, Some(other)) =
+            (seen.insert(other), draft.spec(Kind::Trigger, other).and_then(Spec::get::<Trigger>))
+        {
+            next.extend(&other.notify.depends_on);
+        }
+    }
+}
+
+/// Refuses a change after which an action could not send the messages that the settings want from it.
+pub(crate) fn check_default(draft: &Draft<'_>) -> Result<(), Rejection> {
+    let (mut errors, actions) = (ValidationErrors::default(), &draft.state().settings().notify);
+    for gone in actions.iter().filter(|action| draft.get(Kind::Action, action).is_none()) {
+        errors.fail("/notify", format!("they need action `{gone}`"));
+    }
+    check(|action| draft.spec(Kind::Action, action), actions, "/notify", &mut errors);
+    errors.found.first().map_or(Ok(()), |(_, detail)| {
+        Err(Rejection::conflict(format!("change `notify` in the settings first: {detail}")))
+    })
+}

@@ -1,0 +1,54 @@
+use super::super::config::Draft;
+use super::is_collected;
+use rscaler_model::{Action, ActionKind, Kind, Name, ScalingPolicy, Spec, ValidationErrors};
+
+/// Checks a scaling policy together with its actions and counters, and with the policies of other clusters.
+pub(super) fn check(draft: &Draft<'_>, name: &Name, policy: &ScalingPolicy, errors: &mut ValidationErrors) {
+    let is_kind = |action: &Name, fits: fn(&Action) -> bool| match draft.spec(Kind::Action, action) {
+        Some(Spec::Action(action)) => fits(action),
+        _ => true,
+    };
+    let deploys = is_kind(&policy.deploy, |action| matches!(action.kind, ActionKind::DeployNode(_)));
+    errors.need(deploys, "/deploy", "this action has another type: name one of type deploy-node");
+    if let Some(remove) = &policy.remove {
+        let removes = is_kind(remove, |action| matches!(action.kind, ActionKind::RemoveNode(_)));
+        errors.need(removes, "/remove", "this action has another type: name one of type remove-node");
+    }
+    check_parameters(draft, policy, errors);
+    for (position, rule) in policy.rules.iter().enumerate() {
+        if let Some(measure) = rule.measure()
+            && draft.get(Kind::Counter, &measure.counter).is_some()
+            && !is_collected(draft, &measure.counter, &policy.cluster)
+        {
+            errors.fail(
+                &format!("/rules/{position}/counter"),
+                format!("counter `{}` is not collected on cluster `{}`", measure.counter, policy.cluster),
+            );
+        }
+    }
+    let is_other = |(other, object): &(&Name, &std::sync::Arc<rscaler_model::Object>)| {
+        *other != name
+            && object.spec.get::<ScalingPolicy>().is_some_and(|other| other.cluster == policy.cluster)
+    };
+    if let Some((other, _)) = draft.of_kind(Kind::ScalingPolicy).find(is_other) {
+        errors.fail(
+            "/cluster",
+            format!("cluster `{}` has the scaling-policy `{other}` already", policy.cluster),
+        );
+    }
+}
+
+/// A policy has no values for the parameters of its actions.
+pub(super) fn check_parameters(draft: &Draft<'_>, policy: &ScalingPolicy, errors: &mut ValidationErrors) {
+    let action_named = |name: &Name| draft.spec(Kind::Action, name)?.get::<Action>();
+    for (pointer, name) in [("/deploy", Some(&policy.deploy)), ("/remove", policy.remove.as_ref())] {
+        let parameters =
+            name.and_then(action_named).map_or_else(Vec::new, |action| action.all_parameters(action_named));
+        if let Some(needed) = parameters.iter().find(|parameter| parameter.is_needed()) {
+            errors.fail(
+                pointer,
+                format!("a policy has no value for the parameter `{}`: give it a default", needed.name),
+            );
+        }
+    }
+}

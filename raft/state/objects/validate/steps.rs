@@ -1,0 +1,89 @@
+//! Checks steps together with their actions.
+
+use super::super::config::Draft;
+use rscaler_command::Rejection;
+use rscaler_model::{
+    Action, ActionKind, Argument, Credential, Kind, Name, Parameter, Spec, Step, Target, ValidationErrors,
+    When,
+};
+
+pub(super) fn check(draft: &Draft<'_>, steps: &[Step], errors: &mut ValidationErrors) {
+    let action_named = |name: &Name| draft.spec(Kind::Action, name)?.get::<Action>();
+    for (position, Step { action, target, options, .. }) in steps.iter().enumerate() {
+        let Some(action) = action_named(action) else { continue };
+        let at = |field: &str| format!("/steps/{position}/{field}");
+        errors.need(
+            *target != Target::Nowhere || !action.kind.content().needs_node(),
+            &at("target"),
+            "a command needs a target: cluster, firing-node, last-node or a node",
+        );
+        errors.need(
+            !action.kind.changes_nodes() || !matches!(target, Target::Selected(_) | Target::OtherNodes),
+            &at("target"),
+            "this action adds or removes one node: write `cluster`, or name the node",
+        );
+        let takes_place = matches!(action.kind, ActionKind::DeployNode(_) | ActionKind::RemoveNode(_));
+        errors.need(
+            !takes_place || options.when != When::Failed,
+            &at("when"),
+            "its node would be counted as coming or leaving from the start of each run: use a trigger of its own",
+        );
+        if let Some(timeout) = options.timeout {
+            errors.need(
+                timeout >= action.kind.content().timeout_min(),
+                &at("timeout"),
+                "this is too short for its action",
+            );
+        }
+        Parameter::check_arguments(&action.all_parameters(action_named), &options.with, &at("with"), errors);
+        // Only credentials of objects are sealed again when the keys change.
+        let is_sealed = |argument: &Argument| matches!(argument, Argument::Hidden(Credential::Sealed(_)));
+        errors.need(!options.with.values().any(is_sealed), &at("with"), "write `{secret: NAME}`");
+    }
+}
+
+/// Refuses a change of parameters after which a trigger, a schedule or a scaling policy could not start its run.
+pub(crate) fn steps_of_others(draft: &Draft<'_>, keys: &[(Kind, Name)]) -> Result<(), Rejection> {
+    let asked = |spec: Option<&Spec>| {
+        let action = spec?.get::<Action>()?;
+        Some((action.parameters.clone(), action.kind.content().inner_steps().to_vec()))
+    };
+    let has_changed = |(kind, name): &&(Kind, Name)| {
+        let before = asked(draft.state().spec(*kind, name));
+        before.is_some() && before != asked(draft.spec(*kind, name))
+    };
+    let changed: Vec<&Name> =
+        keys.iter().filter(|key| key.0 == Kind::Action).filter(has_changed).map(|key| &key.1).collect();
+    if changed.is_empty() {
+        return Ok(());
+    }
+    let is_changed = |name: &Name| {
+        let action = draft.spec(Kind::Action, name).and_then(Spec::get::<Action>);
+        let inner = action.map_or(&[][..], |action| action.kind.content().inner_steps());
+        inner.iter().chain([name]).any(|name| changed.contains(&name))
+    };
+    let users =
+        [Kind::Trigger, Kind::Schedule, Kind::ScalingPolicy].into_iter().flat_map(|kind| draft.of_kind(kind));
+    for (name, object) in users {
+        let mut errors = ValidationErrors::default();
+        let steps = match &object.spec {
+            Spec::Trigger(trigger) => &trigger.steps[..],
+            Spec::Schedule(schedule) => &schedule.steps,
+            Spec::ScalingPolicy(policy) => {
+                super::scaling_policy::check_parameters(draft, policy, &mut errors);
+                &[]
+            }
+            _ => continue,
+        };
+        if steps.iter().any(|step| is_changed(&step.action)) {
+            check(draft, steps, &mut errors);
+        }
+        if let Some((pointer, detail)) = errors.found.first() {
+            let kind = object.spec.kind();
+            return Err(Rejection::conflict(format!(
+                "{kind} `{name}` could no longer run: {pointer}: {detail}. Change it in the same apply"
+            )));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,51 @@
+use super::super::config::Draft;
+use rscaler_model::{Aggregate, Kind, Name, Spec, Trigger, ValidationErrors};
+
+/// Checks the conditions and steps of a trigger, together with their counters and actions.
+pub(super) fn check(draft: &Draft<'_>, trigger: &Trigger, errors: &mut ValidationErrors) {
+    for (position, condition) in trigger.conditions.iter().enumerate() {
+        let pointer = |field: &str| format!("/when/{position}/{field}");
+        errors.need(condition.threshold.is_finite(), &pointer("threshold"), "a finite number");
+        errors.need(condition.recover.is_none_or(f64::is_finite), &pointer("recover"), "a finite number");
+        if let Some(recover) = condition.recover
+            && recover != condition.threshold
+            && condition.op.holds(recover, condition.threshold)
+        {
+            errors.fail(
+                &pointer("recover"),
+                format!(
+                    "`{} {}` is true for {recover}, too: the trigger would recover and fire again and again",
+                    condition.op.as_str(),
+                    condition.threshold
+                ),
+            );
+        }
+        if draft.get(Kind::Counter, &condition.counter).is_some()
+            && !is_collected(draft, &condition.counter, &trigger.cluster)
+        {
+            errors.fail(
+                &pointer("counter"),
+                format!("counter `{}` is not collected on cluster `{}`", condition.counter, trigger.cluster),
+            );
+        }
+    }
+    for (position, step) in trigger.steps.iter().enumerate() {
+        let pointer = format!("/steps/{position}/target");
+        let over_cluster = trigger.aggregate != Aggregate::Each;
+        if step.target.needs_run_node() && over_cluster {
+            errors.fail(
+                &pointer,
+                "with this `aggregate` the cluster fires, and not a single node: name another target",
+            );
+        }
+    }
+    super::steps::check(draft, &trigger.steps, errors);
+}
+
+/// Whether a counter is collected on a cluster.
+pub(crate) fn is_collected(draft: &Draft<'_>, counter: &Name, cluster: &Name) -> bool {
+    match draft.spec(Kind::Counter, counter) {
+        Some(Spec::Counter(counter)) => counter.clusters.iter().any(|selector| selector.covers(cluster)),
+        _ => false,
+    }
+}

@@ -1,0 +1,451 @@
+//! The peers of the control plane. Raft's membership follows this table.
+
+pub(super) mod levels;
+pub(super) mod rotation;
+pub(super) mod sessions;
+pub(super) mod stalls;
+
+#[cfg(test)]
+mod sessions_test;
+#[cfg(test)]
+mod stalls_test;
+
+use std::time::Duration;
+
+use super::{Notice, State};
+use rscaler_command::{Change, Expect, Outcome, Rejection, RejectionKind, Reply};
+use rscaler_model::{
+    Actor, EventKind, Fingerprint, JoinToken, Kind, LogPosition, Name, Neighbour, Origin, Peer, PeerClocks,
+    PeerId, PeerRole, Sealed, Timestamp, Token,
+};
+
+/// How long a join token may live.
+const JOIN_TOKEN_TTL_MAX: Duration = Duration::from_secs(3600);
+const JOIN_TOKENS_MAX: usize = 100;
+/// The most peers. Raft's cost grows with their number, and more voters would have no benefit.
+const PEERS_MAX: usize = 32;
+
+impl State {
+    pub(super) fn create_join_token(
+        &mut self,
+        origin: &Origin,
+        hash: [u8; 32],
+        ttl_ms: u32,
+        role: PeerRole,
+        proof: &Sealed,
+    ) -> Outcome {
+        if self.join_tokens.len() >= JOIN_TOKENS_MAX {
+            return Err(State::too_many(format!("{JOIN_TOKENS_MAX} join tokens were made in the last hour")));
+        }
+        let ttl = Duration::from_millis(u64::from(ttl_ms)).min(JOIN_TOKEN_TTL_MAX);
+        let expires = self.globals.clock.elapsed + ttl;
+        self.join_tokens.insert(hash, JoinToken { expires, role, proof: proof.clone(), used: None });
+        self.record(origin.clone(), EventKind::JoinTokenCreated, "a join token was created".to_string());
+        Ok(Reply::Done)
+    }
+
+    pub(super) fn admit_peer(
+        &mut self,
+        token: Option<&[u8; 32]>,
+        name: &str,
+        peer_addr: &str,
+        api_url: &str,
+        key: Fingerprint,
+        feature_level: u16,
+    ) -> Outcome {
+        if name.is_empty() || name.len() > 63 || peer_addr.len() > 255 || api_url.len() > 255 {
+            return Err(Rejection::new(
+                RejectionKind::Invalid,
+                "a peer's name takes 1 to 63 bytes, its addresses up to 255",
+            ));
+        }
+        let token_row = match token {
+            None => None,
+            Some(hash) => Some(self.join_tokens.get(hash).map(std::sync::Arc::clone).ok_or_else(|| {
+                Rejection::new(
+                    RejectionKind::NotFound,
+                    "the join token is not valid: it has expired, a peer was removed since it was made, or it is of another \
+                     control plane",
+                )
+            })?),
+        };
+        let admitted = match &token_row {
+            None => self.peers.iter().next().map(|(id, _)| *id),
+            Some(token) => token.used,
+        };
+        if let Some(id) = admitted {
+            // A peer repeats its request if the first answer was lost. It gets the same answer again.
+            let is_the_same = self.peers.get(&id).is_some_and(|peer| peer.key == key && peer.name == name);
+            return match token {
+                _ if is_the_same => Ok(Reply::Peer(id)),
+                None => Err(Rejection::conflict("this control plane has its first peer already")),
+                Some(_) => {
+                    Err(Rejection::conflict("the join token was used by another peer: make a new one"))
+                }
+            };
+        }
+        if let Some((id, _)) = self.peers.iter().find(|(_, peer)| peer.name == name) {
+            return Err(Rejection::conflict(format!(
+                "peer {id} is called `{name}` already: choose another name, or remove that peer first"
+            )));
+        }
+        if let Some((id, _)) = self.peers.iter().find(|(_, peer)| peer.key == key) {
+            return Err(Rejection::conflict(format!(
+                "peer {id} has the same key: a copied data directory can't join, use an empty one"
+            )));
+        }
+        self.check_newcomer(name, feature_level)?;
+        let role = token_row.map_or(PeerRole::Voter, |token| token.role);
+        if self.peers.len() >= PEERS_MAX {
+            return Err(State::too_many(format!("a control plane has at most {PEERS_MAX} peers")));
+        }
+        self.globals.next_peer += 1;
+        self.globals_changed.set();
+        let id = PeerId(self.globals.next_peer);
+        if let Some(token) = token.and_then(|hash| self.join_tokens.get_mut(hash)) {
+            token.used = Some(id);
+        }
+        self.peers.insert(
+            id,
+            Peer {
+                name: name.to_string(),
+                peer_addr: peer_addr.to_string(),
+                api_url: api_url.to_string(),
+                role,
+                key,
+                joined: self.globals.clock.wall,
+                newest_key: self.globals.keys.current,
+                feature_level,
+            },
+        );
+        self.record(Actor::System, EventKind::PeerJoined(id), format!("peer {name} was admitted"));
+        self.notify(Notice::Peer(id));
+        Ok(Reply::Peer(id))
+    }
+
+    pub(super) fn announce_peer(&mut self, peer: PeerId, peer_addr: &str, feature_level: u16) -> Outcome {
+        let Some(row) = self.peers.get_mut(&peer) else { return Err(Rejection::not_found("peer", peer)) };
+        if peer_addr.is_empty() || peer_addr.len() > 255 {
+            return Err(Rejection::new(RejectionKind::Invalid, "a peer's address takes 1 to 255 bytes"));
+        }
+        row.peer_addr = peer_addr.to_string();
+        row.feature_level = feature_level;
+        self.notify(Notice::Peer(peer));
+        Ok(Reply::Done)
+    }
+
+    pub(super) fn set_peer_role(&mut self, origin: &Origin, peer: PeerId, role: PeerRole) -> Outcome {
+        let Some(row) = self.peers.get(&peer) else { return Err(Rejection::not_found("peer", peer)) };
+        if row.role == role {
+            return Ok(Reply::Done);
+        }
+        if role == PeerRole::Learner {
+            self.refuse_to_lose_the_last_voter(peer)?;
+        }
+        if let Some(row) = self.peers.get_mut(&peer) {
+            row.role = role;
+        }
+        let what = if role == PeerRole::Voter { "promoted to voter" } else { "demoted to learner" };
+        let message = format!("{} is {what}", self.peer_called(peer));
+        self.record(origin.clone(), EventKind::PeerChanged(peer), message);
+        self.use_wanted_key();
+        self.notify(Notice::Peer(peer));
+        Ok(Reply::Done)
+    }
+
+    /// Drains a peer, or ends that. A drained peer gets no new work: other peers collect its nodes at once, while the tasks
+    /// that it runs continue.
+    pub(super) fn drain_peer(&mut self, origin: &Origin, peer: PeerId, drain: bool) -> Outcome {
+        if !self.peers.contains(&peer) {
+            return Err(Rejection::not_found("peer", peer));
+        }
+        if self.is_drained(peer) == drain {
+            return Ok(Reply::Done);
+        }
+        if drain {
+            self.drained.insert(peer, self.globals.clock.wall);
+        } else {
+            self.drained.remove(&peer);
+        }
+        let what = if drain { "gets no new work" } else { "takes work again" };
+        let message = format!("{} {what}", self.peer_called(peer));
+        self.record(origin.clone(), EventKind::PeerChanged(peer), message);
+        self.notify(Notice::Peer(peer));
+        self.rebalance();
+        self.dispatch();
+        Ok(Reply::Done)
+    }
+
+    /// Accepts this also from an earlier leader: an entry that was committed and on a disk stays there.
+    pub(super) fn record_acknowledged(&mut self, peers: &[(PeerId, LogPosition)]) -> Outcome {
+        for (peer, last) in peers {
+            if self.peers.contains(peer) && *last > self.acknowledged(*peer) {
+                self.acknowledged.insert(*peer, *last);
+            }
+        }
+        Ok(Reply::Done)
+    }
+
+    pub(super) fn remove_peer(&mut self, origin: &Origin, peer: PeerId) -> Outcome {
+        let tokens = self.check_removal(&origin.actor, peer)?;
+        if !tokens.is_empty() {
+            self.configure(0, origin, &tokens)?;
+        }
+        let message = format!("{} is removed", self.peer_called(peer));
+        self.peers.remove(&peer);
+        self.drained.remove(&peer);
+        self.acknowledged.remove(&peer);
+        self.globals.clocks.peers.remove(&peer);
+        self.forget_join_tokens();
+        self.retire_session(peer);
+        self.want_new_key();
+        self.record(origin.clone(), EventKind::PeerRemoved(peer), message);
+        self.notify(Notice::Peer(peer));
+        Ok(Reply::Done)
+    }
+
+    /// Whether `actor` can remove a peer, as far as the state knows. Returns what has to be deleted together with the peer:
+    /// the tokens whose text is on its disk.
+    ///
+    /// # Errors
+    /// The [`Rejection`] with which [`rscaler_command::Command::RemovePeer`] would be refused. If the control plane itself
+    /// removes the peer, it is not refused because of a token, since no person could react to that: if the token is the only
+    /// way to log in as admin, it is not deleted.
+    pub fn check_removal(&self, actor: &Actor, peer: PeerId) -> Result<Vec<Change>, Rejection> {
+        if !self.peers.contains(&peer) {
+            return Err(Rejection::not_found("peer", peer));
+        }
+        self.refuse_to_lose_the_last_voter(peer)?;
+        let names = self.tokens_kept_by(peer);
+        let delete =
+            |name: &Name| Change::Delete { kind: Kind::Token, name: name.clone(), expect: Expect::Any };
+        let deleted: Vec<Change> = names.iter().map(delete).collect();
+        let Some(first) = names.first() else { return Ok(deleted) };
+        let is_needed = self.preview(&deleted).is_err();
+        let is_shown = matches!(actor, Actor::Token(shown) if names.contains(shown));
+        match actor {
+            Actor::System if is_needed => Ok(Vec::new()),
+            _ if is_needed || is_shown => Err(Rejection::conflict(format!(
+                "the data directory of {} has the text of token `{first}`, so the token is deleted with the peer: create another \
+                 one (`rscaler token create NAME --role admin`), and remove the peer with that",
+                self.peer_called(peer)
+            ))),
+            _ => Ok(deleted),
+        }
+    }
+
+    /// Tokens whose text is in the data directory of a peer.
+    fn tokens_kept_by(&self, peer: PeerId) -> Vec<Name> {
+        let number = peer.0.to_string();
+        let tokens = self.objects_of(Kind::Token);
+        let kept = tokens.filter(|(_, object)| object.meta.labels.get(Token::PEER_LABEL) == Some(&number));
+        kept.map(|(name, _)| name.clone()).collect()
+    }
+
+    /// Deletes all join tokens. A removed peer knows them, so it could pretend to new peers that it is the control plane.
+    pub(super) fn forget_join_tokens(&mut self) {
+        for hash in self.join_tokens.iter().map(|(hash, _)| *hash).collect::<Vec<_>>() {
+            self.join_tokens.remove(&hash);
+        }
+    }
+
+    /// A peer in messages: `peer p2`, or its number if it was removed.
+    pub(super) fn peer_called(&self, peer: PeerId) -> String {
+        self.peers.get(&peer).map_or_else(|| format!("peer {peer}"), |row| format!("peer {}", row.name))
+    }
+
+    fn refuse_to_lose_the_last_voter(&self, peer: PeerId) -> Result<(), Rejection> {
+        let others =
+            self.peers.iter().filter(|(id, row)| **id != peer && row.role == PeerRole::Voter).count();
+        if others == 0 {
+            return Err(Rejection::conflict(format!(
+                "{} is the only voter: without it nothing could be decided",
+                self.peer_called(peer)
+            )));
+        }
+        Ok(())
+    }
+
+    /// Makes this the first state of a new control plane with one peer, after a backup was restored. The old peers are
+    /// removed, and the tasks that they had are lost. This is not an entry of the log; it happens before the first one.
+    /// `founder` joins now, which may be long after the last entry, and may have a newer key than this state knows.
+    pub fn refound(&mut self, index: u64, founder: Peer) -> PeerId {
+        // What happens from now on, and what ends here, bears the present time and not that of the backup.
+        self.globals.clocks = PeerClocks::default();
+        self.set_wall(founder.joined.max(self.globals.clock.wall));
+        for peer in self.sessions().chain(self.stalled_sessions()).map(|(peer, _)| peer).collect::<Vec<_>>() {
+            self.drop_peer_session(peer);
+        }
+        for peer in self.peers.iter().map(|(peer, _)| *peer).collect::<Vec<_>>() {
+            self.peers.remove(&peer);
+            self.drained.remove(&peer);
+            self.acknowledged.remove(&peer);
+        }
+        self.forget_join_tokens();
+        for trigger in self.watched.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>() {
+            self.forget_due_runs(&trigger, usize::MAX);
+        }
+        self.disown_machines();
+        // Runs that were not finished when the backup was made may have ended since. They must not be carried out again.
+        for run in self.indexes.open_runs.clone() {
+            if let Some(run) = self.runs.get_mut(&run) {
+                run.reason =
+                    Some("it was going on when the backup was made: what it did is not known".to_string());
+            }
+            let _ = self.cancel_run(run);
+        }
+        // The new control plane counts its terms from 1. Without this, ticks of its first leaders would be refused as those
+        // of old leaders.
+        self.globals.tick_term = 0;
+        self.globals.next_peer += 1;
+        self.globals_changed.set();
+        let id = PeerId(self.globals.next_peer);
+        let (joined, newest_key) = (founder.joined, founder.newest_key);
+        self.peers.insert(id, Peer { newest_key: self.globals.keys.current, ..founder });
+        let message = format!("restored from a backup that reaches to entry {index}");
+        self.record_at(joined, Actor::System, EventKind::PeerJoined(id), message);
+        // Old peers that are not in this control plane may still have its keys, so it needs a new one.
+        self.want_key_above(newest_key);
+        id
+    }
+
+    /// Forgets the clocks of the other peers and continues with that of the survivor. Otherwise the events that follow
+    /// would get an old time.
+    pub(super) fn go_on_alone(&mut self, origin: &Origin, newest_key: u32, wall: Timestamp) -> Outcome {
+        self.globals.clocks = PeerClocks::default();
+        self.set_wall(wall.max(self.globals.clock.wall));
+        self.want_key_above(newest_key);
+        self.record_change_of_keys(origin);
+        Ok(Reply::Done)
+    }
+
+    /// The addresses and keys of all peers, which peers tell each other.
+    pub fn neighbours(&self) -> Vec<Neighbour> {
+        let known = |(id, peer): (PeerId, &std::sync::Arc<Peer>)| Neighbour {
+            peer: id,
+            addr: peer.peer_addr.clone(),
+            key: peer.key,
+        };
+        self.peers().map(known).collect()
+    }
+
+    /// All peers, voters and learners, in the order of their ids.
+    pub fn peers(&self) -> impl Iterator<Item = (PeerId, &std::sync::Arc<Peer>)> {
+        self.peers.iter().map(|(id, peer)| (*id, peer))
+    }
+
+    /// The peer with this id; `None` if it has not joined or was removed.
+    pub fn peer(&self, id: PeerId) -> Option<&std::sync::Arc<Peer>> {
+        self.peers.get(&id)
+    }
+
+    /// Whether a peer is drained: it gets no new work, because it will be removed or its machine needs maintenance.
+    pub fn is_drained(&self, peer: PeerId) -> bool {
+        self.drained.contains(&peer)
+    }
+
+    /// The last committed entry that a peer is known to have on its disk.
+    pub fn acknowledged(&self, peer: PeerId) -> LogPosition {
+        self.acknowledged.get(&peer).map_or(LogPosition::default(), |last| **last)
+    }
+
+    /// A join token that has not expired, by the hash of its secret.
+    pub fn join_token(&self, hash: &[u8; 32]) -> Option<&std::sync::Arc<JoinToken>> {
+        self.join_tokens.get(hash)
+    }
+
+    /// The number of the last peer that was admitted. Numbers up to this one that have no row belong to removed peers.
+    pub fn last_peer(&self) -> PeerId {
+        PeerId(self.globals.next_peer)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+    use crate::testing::{Driver, name};
+    use rscaler_command::{Command, Proposal};
+    use rscaler_model::{Role, Spec, TokenHash};
+
+    fn token(text: u8, labels: &[(&str, &str)]) -> Change {
+        let hash = TokenHash { key_id: 1, mac: [text; 32] };
+        Change::Put {
+            name: name(&format!("token{text}")),
+            spec: Spec::Token(Box::new(Token::new(Role::Admin, hash, None))),
+            labels: labels.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect(),
+            description: String::new(),
+            expect: Expect::Absent,
+        }
+    }
+
+    /// Peers 1 to 3. The text of `token1` is on the disk of the first.
+    fn begun() -> Driver {
+        let mut driver = Driver::with_peers(3);
+        driver.configure(vec![token(1, &[(Token::PEER_LABEL, "1")])]).unwrap();
+        driver
+    }
+
+    fn remove(driver: &mut Driver, actor: &Actor, peer: u64) -> Outcome {
+        let checked = driver.state.check_removal(actor, PeerId(peer));
+        let command = Command::RemovePeer(PeerId(peer));
+        let removed = driver.propose(Proposal { request: None, origin: actor.clone().into(), command });
+        assert_eq!(checked.err(), removed.clone().err(), "what is checked before is what happens");
+        removed
+    }
+
+    fn tokens(driver: &Driver) -> Vec<String> {
+        driver.state.objects_of(Kind::Token).map(|(name, _)| name.to_string()).collect()
+    }
+
+    #[test]
+    fn a_token_on_a_peers_disk_goes_with_the_peer() {
+        let mut driver = begun();
+        driver.configure(vec![token(2, &[])]).unwrap();
+        remove(&mut driver, &Actor::Token(name("token2")), 3).unwrap();
+        assert_eq!(tokens(&driver), ["token1", "token2"], "another peer has nothing of it");
+        remove(&mut driver, &Actor::Token(name("token2")), 1).unwrap();
+        assert_eq!(tokens(&driver), ["token2"]);
+        assert!(driver.state.token_by_hash(&TokenHash { key_id: 1, mac: [1; 32] }).is_none());
+    }
+
+    #[test]
+    fn a_peer_stays_while_the_token_on_its_disk_is_the_way_in() {
+        let mut driver = begun();
+        let only = remove(&mut driver, &Actor::User(name("ada")), 1).unwrap_err();
+        assert!(only.message.contains("`rscaler token create NAME --role admin`"), "{}", only.message);
+        driver.configure(vec![token(2, &[])]).unwrap();
+        let own = remove(&mut driver, &Actor::Token(name("token1")), 1).unwrap_err();
+        assert_eq!((own.kind, own.message), (RejectionKind::Conflict, only.message));
+        assert!(driver.state.peer(PeerId(1)).is_some());
+        assert_eq!(tokens(&driver), ["token1", "token2"]);
+    }
+
+    #[test]
+    fn what_a_peer_acknowledged_is_known_until_it_is_removed() {
+        let mut driver = begun();
+        let at = |term, index| LogPosition { term, index };
+        for (told, known) in [(at(2, 20), at(2, 20)), (at(2, 10), at(2, 20)), (at(3, 15), at(3, 15))] {
+            let told = vec![(PeerId(3), told), (PeerId(9), told)];
+            driver.apply(Command::RecordAcknowledged(told)).unwrap();
+            assert_eq!(driver.state.acknowledged(PeerId(3)), known);
+        }
+        driver.restart();
+        assert_eq!(driver.state.acknowledged(PeerId(3)), at(3, 15));
+        remove(&mut driver, &Actor::User(name("ada")), 3).unwrap();
+        for gone in [3, 9] {
+            assert_eq!(driver.state.acknowledged(PeerId(gone)), LogPosition::default());
+        }
+    }
+
+    #[test]
+    fn a_survivor_that_goes_on_alone_locks_nobody_out() {
+        let mut driver = begun();
+        remove(&mut driver, &Actor::System, 1).unwrap();
+        assert_eq!(tokens(&driver), ["token1"]);
+        let mut driver = begun();
+        driver.configure(vec![token(2, &[])]).unwrap();
+        remove(&mut driver, &Actor::System, 1).unwrap();
+        assert_eq!(tokens(&driver), ["token2"]);
+    }
+}

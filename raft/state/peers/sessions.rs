@@ -1,0 +1,288 @@
+//! Which peers are alive, and which of them collects which node.
+//!
+//! A peer that is alive has a session, and renews it again and again. If it does not, a tick gives its nodes to other peers,
+//! and the session is stalled (`stalls.rs`). When a session ends, its tasks are lost or queued again.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use crate::tasks::Loss;
+use crate::tasks::needs::able;
+use crate::{Notice, SESSION_TTL, State};
+use rscaler_command::{Outcome, Rejection, Reply};
+use rscaler_decide::spread;
+use rscaler_decide::spread::Group;
+use rscaler_model::{
+    Actor, Assignment, Capabilities, EventKind, Kind, Name, Needs, PeerId, Session, Spec, Timestamp,
+};
+
+impl State {
+    pub(crate) fn open_session(
+        &mut self,
+        peer: PeerId,
+        boot: u128,
+        capabilities: &Capabilities,
+        api_url: &str,
+        wall: Timestamp,
+    ) -> Outcome {
+        let Some(known) = self.peers.get(&peer) else { return Err(Rejection::not_found("peer", peer)) };
+        if known.newest_key < self.globals.keys.current {
+            return Err(Rejection::stale(format!(
+                "peer {peer} was down while the control plane's keys were replaced, and does not have the new ones yet"
+            )));
+        }
+        if known.api_url != api_url
+            && let Some(row) = self.peers.get_mut(&peer)
+        {
+            row.api_url = api_url.to_string();
+            self.notify(Notice::Peer(peer));
+        }
+        self.hear_clock(peer, wall, true);
+        let ttl_ms = u32::try_from(SESSION_TTL.as_millis()).unwrap_or(u32::MAX);
+        if let Some(session) = self.sessions.get(&peer).or(self.stalled.get(&peer)).map(Arc::clone) {
+            if session.boot == boot {
+                // The peer's lease has run out, or the first answer was lost.
+                if self.outlasts_stalls() {
+                    self.resume_session(peer);
+                }
+                return Ok(Reply::Session { epoch: session.epoch, ttl_ms });
+            }
+            let why = if process_of(session.boot) == process_of(boot) {
+                "it could not renew its session in time, and began a new one"
+            } else {
+                "its process was started again"
+            };
+            if self.outlasts_stalls() { self.lose_session(peer, why) } else { self.end_session(peer, why) }
+        }
+        self.globals.next_session += 1;
+        self.globals_changed.set();
+        let epoch = self.globals.next_session;
+        let expires = self.globals.clock.elapsed + SESSION_TTL;
+        let capabilities = capabilities.clone();
+        self.sessions
+            .insert(peer, Session { boot, epoch, expires, extended: false, capabilities, draining: false });
+        let does =
+            if self.is_drained(peer) { "is back, but drained: it gets no new work" } else { "takes work" };
+        let message = format!("{} {does}", self.peer_called(peer));
+        self.record(Actor::Peer(peer), EventKind::PeerStarted(peer), message);
+        self.notify(Notice::Session(peer));
+        self.rebalance();
+        self.dispatch();
+        Ok(Reply::Session { epoch, ttl_ms })
+    }
+
+    pub(crate) fn renew_session(&mut self, peer: PeerId, epoch: u64, wall: Timestamp) -> Outcome {
+        let expires = self.globals.clock.elapsed + SESSION_TTL;
+        match self.sessions.get(&peer) {
+            // A removed peer can't renew its session.
+            Some(session) if session.epoch == epoch && self.peers.contains(&peer) => {
+                if (session.expires != expires || session.extended)
+                    && let Some(session) = self.sessions.get_mut(&peer)
+                {
+                    session.expires = expires;
+                    session.extended = false;
+                }
+                self.hear_clock(peer, wall, false);
+                Ok(Reply::Session {
+                    epoch,
+                    ttl_ms: u32::try_from(SESSION_TTL.as_millis()).unwrap_or(u32::MAX),
+                })
+            }
+            _ => Err(Rejection::stale(format!("session {epoch} of peer {peer} is over"))),
+        }
+    }
+
+    pub(crate) fn close_session(&mut self, by: &Actor, peer: PeerId, epoch: u64, draining: bool) -> Outcome {
+        if !self.has_session(peer, epoch) {
+            return Err(Rejection::stale(format!("session {epoch} of peer {peer} is over")));
+        }
+        if draining {
+            if let Some(session) = self.sessions.get_mut(&peer).or(self.stalled.get_mut(&peer)) {
+                session.draining = true;
+            }
+            self.notify(Notice::Session(peer));
+        } else if self.outlasts_stalls() && *by != Actor::Peer(peer) {
+            // The leader has found that its process is gone. If it has come back meanwhile, that was an error.
+            if !self.stalled.contains(&peer) {
+                return Err(Rejection::stale(format!("peer {peer} answers again")));
+            }
+            self.lose_session(peer, "its process has ended");
+        } else {
+            self.end_session(peer, "it stopped");
+            self.use_wanted_key();
+        }
+        self.rebalance();
+        self.dispatch();
+        Ok(Reply::Done)
+    }
+
+    /// Stalls or ends the sessions that were not renewed in time.
+    pub(crate) fn expire_sessions(&mut self) {
+        self.expire_stalled_sessions();
+        let now = self.globals.clock.elapsed;
+        let over: Vec<PeerId> =
+            self.sessions.iter().filter(|(_, s)| s.expires <= now).map(|(peer, _)| *peer).collect();
+        if over.is_empty() {
+            return;
+        }
+        for peer in over {
+            if !self.peers.contains(&peer) {
+                self.end_session(peer, "it was removed");
+                continue;
+            }
+            if self.outlasts_stalls() {
+                self.stall_session(peer);
+                continue;
+            }
+            let message = format!("{} is not heard of any more", self.peer_called(peer));
+            self.record(Actor::System, EventKind::PeerLost(peer), message);
+            self.end_session(peer, "its session ran out");
+        }
+        self.use_wanted_key();
+        self.rebalance();
+    }
+
+    /// Extends every session to its full time. A new leader does this when it begins, because renewals may have been lost
+    /// with the old one. Until the peer renews its session, this happens only once, so that repeated elections do not keep
+    /// the session of a dead peer alive.
+    pub(crate) fn extend_sessions(&mut self) {
+        let expires = self.globals.clock.elapsed + SESSION_TTL;
+        let peers: Vec<PeerId> =
+            self.sessions.iter().filter(|(_, session)| !session.extended).map(|(peer, _)| *peer).collect();
+        for peer in peers {
+            if let Some(session) = self.sessions.get_mut(&peer) {
+                session.expires = expires;
+                session.extended = true;
+            }
+        }
+    }
+
+    pub(crate) fn end_session(&mut self, peer: PeerId, why: &str) {
+        let loss = if self.outlasts_stalls() { Loss::Resumable } else { Loss::Final };
+        self.remove_session(peer, why, loss);
+    }
+
+    fn remove_session(&mut self, peer: PeerId, why: &str, loss: Loss) {
+        let Some(session) = self.sessions.remove(&peer).or_else(|| self.stalled.remove(&peer)) else {
+            return;
+        };
+        self.notify(Notice::Session(peer));
+        self.lose_tasks(session.epoch, &format!("{} was lost: {why}", self.peer_called(peer)), loss);
+    }
+
+    /// Ends a session that was in a backup. What its tasks did is long past, so they are not resumed.
+    pub(crate) fn drop_peer_session(&mut self, peer: PeerId) {
+        self.remove_session(peer, "it was removed", Loss::Final);
+        self.rebalance();
+        self.dispatch();
+    }
+
+    /// Gives no new work to a peer that is removed. The tasks that it runs go to other peers only when its session has
+    /// expired, because it may not know yet that it was removed.
+    pub(crate) fn retire_session(&mut self, peer: PeerId) {
+        if self.stalled.contains(&peer) {
+            self.end_session(peer, "it was removed");
+        }
+        if let Some(session) = self.sessions.get_mut(&peer) {
+            session.draining = true;
+        }
+        self.notify(Notice::Session(peer));
+        self.rebalance();
+        self.dispatch();
+    }
+
+    /// The sessions of peers that get new work. Drained peers get some only if there are no others.
+    pub(crate) fn working_sessions(&self) -> Vec<(PeerId, &Arc<Session>)> {
+        let staying = || self.sessions().filter(|(_, session)| !session.draining);
+        let working: Vec<_> = staying().filter(|(peer, _)| !self.is_drained(*peer)).collect();
+        if working.is_empty() { staying().collect() } else { working }
+    }
+
+    /// Updates which peer collects which node. Moves as few nodes as possible.
+    pub(crate) fn rebalance(&mut self) {
+        let mut working = self.working_sessions();
+        working.retain(|(_, session)| session.capabilities.takes(Capabilities::SSH));
+        let mut groups: BTreeMap<Needs, Group> = BTreeMap::new();
+        for (name, object) in self.objects_of(Kind::Node) {
+            let Spec::Node(node) = &object.spec else { continue };
+            if node.ssh_profile.is_none() && node.jvms.is_empty() || !self.is_up(name) {
+                continue;
+            }
+            let needs = self.needs_of_node(node);
+            let has = self.assignments.get(name).map(|assignment| assignment.peer);
+            groups.entry(needs).or_default().nodes.insert(name.clone(), has);
+        }
+        for (needs, group) in &mut groups {
+            let able = able(&working, |(_, session)| &session.capabilities, needs);
+            group.peers = able.into_iter().map(|(peer, _)| *peer).collect();
+        }
+        let orphans: Vec<Name> = self
+            .assignments
+            .iter()
+            .map(|(name, _)| name)
+            .filter(|name| !groups.values().any(|group| group.nodes.contains_key(*name)))
+            .cloned()
+            .collect();
+        for node in orphans {
+            self.assignments.remove(&node);
+            self.notify(Notice::Assignment(node));
+        }
+        for (node, peer) in spread::moves(groups.into_values().collect()) {
+            self.assign_node(node, peer);
+        }
+    }
+
+    /// Lets another peer collect a node. Returns false if no other one can.
+    pub(crate) fn assign_to_another_peer(&mut self, node: &Name) -> bool {
+        let Some((spec, present)) = self.node(node).zip(self.assignment(node)) else { return false };
+        let mut working = self.working_sessions();
+        working
+            .retain(|(peer, session)| *peer != present.peer && session.capabilities.takes(Capabilities::SSH));
+        let able = able(&working, |(_, session)| &session.capabilities, &self.needs_of_node(spec));
+        let other = able.first().map(|(peer, _)| *peer);
+        if other.is_some() {
+            self.assign_node(node.clone(), other);
+        }
+        other.is_some()
+    }
+
+    fn assign_node(&mut self, node: Name, peer: Option<PeerId>) {
+        self.globals.next_assignment += 1;
+        self.globals_changed.set();
+        match peer {
+            Some(peer) => {
+                let epoch = self.globals.next_assignment;
+                self.assignments.insert(node.clone(), Assignment { peer, epoch });
+            }
+            None => {
+                self.assignments.remove(&node);
+            }
+        }
+        self.notify(Notice::Assignment(node));
+    }
+
+    /// All live sessions, in the order of their peers' ids.
+    pub fn sessions(&self) -> impl Iterator<Item = (PeerId, &Arc<Session>)> {
+        self.sessions.iter().map(|(peer, session)| (*peer, session))
+    }
+
+    /// The live session of a peer; `None` if it has none.
+    pub fn session(&self, peer: PeerId) -> Option<&Arc<Session>> {
+        self.sessions.get(&peer)
+    }
+
+    /// Which peer collects a node.
+    pub fn assignment(&self, node: &Name) -> Option<Assignment> {
+        self.assignments.get(node).map(|assignment| **assignment)
+    }
+
+    /// Which peer collects which node.
+    pub fn assignments(&self) -> impl Iterator<Item = (&Name, Assignment)> {
+        self.assignments.iter().map(|(node, assignment)| (node, **assignment))
+    }
+}
+
+/// The part of a boot id that identifies the peer's process. The rest identifies the session.
+fn process_of(boot: u128) -> u128 {
+    boot >> 64
+}

@@ -1,0 +1,267 @@
+//! The versions of projects, and which of them each run uses. `project_contents` keeps their files.
+
+pub(super) mod project_contents;
+
+#[cfg(test)]
+mod projects_test;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::storage::table::RowKey;
+use super::{Notice, State};
+use rscaler_command::{Changed, Effect, NewVersion, Outcome, ProjectChange, Rejection, RejectionKind, Reply};
+use rscaler_model::{
+    ActionKind, EventKind, GitSource, Kind, Name, Origin, Project, ProjectHistory, ProjectVersion, RunId,
+    SyncPolicy, UsedVersion,
+};
+
+/// The longest reason of a failure that is kept, in bytes.
+const REASON_BYTES_MAX: usize = 1024;
+/// The largest encoded description of a commit.
+const COMMIT_BYTES_MAX: usize = 2048;
+
+impl RowKey for (RunId, Name) {
+    fn write(&self, out: &mut Vec<u8>) {
+        self.0.write(out);
+        self.1.write(out);
+    }
+    fn read(bytes: &[u8]) -> Option<Self> {
+        let (run, name) = bytes.split_at_checked(8)?;
+        Some((RunId::read(run)?, Name::read(name)?))
+    }
+}
+
+impl State {
+    pub(super) fn change_project(&mut self, origin: &Origin, change: &ProjectChange) -> Outcome {
+        let short = |text: &String| text[..text.floor_char_boundary(REASON_BYTES_MAX)].to_string();
+        match change {
+            ProjectChange::AddPiece(content) => self.add_piece(content),
+            ProjectChange::AddVersion(version) => self.add_project_version(origin, version),
+            ProjectChange::Synced { project, failure, known_hosts } => {
+                self.project(project).ok_or_else(|| Rejection::not_found(Kind::Project, project))?;
+                let sync = (self.globals.clock.wall, failure.as_ref().map(short));
+                self.change_history(project, |history| {
+                    history.last_sync = Some(sync);
+                    let fits =
+                        history.known_hosts.len() + known_hosts.len() <= GitSource::KNOWN_HOSTS_BYTES_MAX;
+                    if fits && !history.known_hosts.contains(known_hosts.as_str()) {
+                        history.known_hosts += known_hosts;
+                    }
+                });
+                Ok(Reply::Done)
+            }
+            ProjectChange::Use { run, project, stale } => {
+                if !self.indexes.open_runs.contains(run) || !self.projects_of(*run).contains(project) {
+                    return Err(Rejection::stale(format!("run {run} does not need project `{project}`")));
+                }
+                if !self.use_project(*run, project, stale.as_ref().map(short)) {
+                    return Err(Rejection::conflict(format!("project `{project}` has no files yet")));
+                }
+                self.notify(Notice::Run(*run));
+                Ok(Reply::Done)
+            }
+        }
+    }
+
+    fn add_project_version(&mut self, origin: &Origin, new: &NewVersion) -> Outcome {
+        let NewVersion { project: name, pieces, files, bytes, commit } = new;
+        let project = self.project(name).ok_or_else(|| Rejection::not_found(Kind::Project, name))?;
+        match (&project.git, commit) {
+            (Some(_), None) => {
+                return Err(Rejection::conflict(format!(
+                    "project `{name}` comes from its repository: push there, and run `rscaler projects sync {name}`"
+                )));
+            }
+            (None, Some(_)) => {
+                return Err(Rejection::conflict(format!("project `{name}` has no repository")));
+            }
+            (Some(git), Some(it)) if (&git.repository, &git.reference) != (&it.repository, &it.reference) => {
+                return Err(Rejection::conflict(format!(
+                    "project `{name}` was changed while it was fetched"
+                )));
+            }
+            _ if rscaler_codec::size_plain(commit) > COMMIT_BYTES_MAX => {
+                return Err(Rejection::new(
+                    RejectionKind::TooLarge,
+                    "the description of the commit is too long",
+                ));
+            }
+            _ => {}
+        }
+        let content = self.add_archive(pieces)?;
+        let reply = |effect, version| {
+            Ok(Reply::Configured(vec![Changed { kind: Kind::Project, name: name.clone(), effect, version }]))
+        };
+        let newest = self.project_history(name).and_then(|history| history.versions.last());
+        if let Some(same) =
+            newest.filter(|it| it.commit == *commit && (commit.is_some() || it.content == content))
+        {
+            return reply(Effect::Unchanged, same.number);
+        }
+        let now = self.globals.clock.wall;
+        let number = newest.map_or(1, |newest| newest.number + 1);
+        let at = newest.map_or(now, |newest| now.max(newest.at + Duration::from_secs(1)));
+        let (by, files, bytes) = (origin.actor.clone(), *files, *bytes);
+        let version = ProjectVersion { number, content, at, by, files, bytes, commit: commit.clone() };
+        self.indexes.contents.hold(content);
+        self.change_history(name, |history| history.versions.push(version));
+        if self.project_history(name).is_some_and(|it| it.versions.len() > ProjectVersion::KEPT_MAX) {
+            self.forget_oldest_version(name);
+        }
+        let from =
+            commit.as_ref().map_or_else(String::new, |commit| format!(", from commit {}", commit.hash));
+        let message = format!("project `{name}` has a new version, {number}{from}");
+        self.record(origin.clone(), EventKind::Updated(Kind::Project, name.clone()), message);
+        reply(Effect::Updated, number)
+    }
+
+    fn change_history(&mut self, name: &Name, change: impl FnOnce(&mut ProjectHistory)) {
+        let mut history = self.take_history(name);
+        change(&mut history);
+        if let [oldest, _, ..] = &history.versions[..] {
+            self.indexes.old_projects.insert((oldest.at, name.clone()));
+        }
+        self.projects.insert(name.clone(), history);
+        self.notify(Notice::Object(Kind::Project, name.clone()));
+    }
+
+    fn take_history(&mut self, name: &Name) -> ProjectHistory {
+        let history = self.projects.remove(name).map(Arc::unwrap_or_clone).unwrap_or_default();
+        if let Some(oldest) = history.versions.first() {
+            self.indexes.old_projects.remove(&(oldest.at, name.clone()));
+        }
+        history
+    }
+
+    fn forget_oldest_version(&mut self, name: &Name) {
+        let mut content = None;
+        self.change_history(name, |history| content = Some(history.versions.remove(0).content));
+        content.into_iter().for_each(|content| self.indexes.contents.release(content));
+    }
+
+    /// Deletes what projects no longer need. If the configuration `is_full`, that includes the oldest of all earlier versions.
+    pub(super) fn trim_projects(&mut self, is_full: bool) {
+        if is_full
+            && !self.indexes.contents.has_unused()
+            && let Some((_, name)) = self.indexes.old_projects.first().cloned()
+        {
+            self.forget_oldest_version(&name);
+        }
+        self.trim_project_contents(is_full);
+        self.project_bytes_settled();
+    }
+
+    pub(super) fn forget_project(&mut self, name: &Name) {
+        for version in self.take_history(name).versions {
+            self.indexes.contents.release(version.content);
+        }
+    }
+
+    /// How much of the configuration's budget the versions of projects take.
+    pub(super) fn project_bytes(&self) -> u64 {
+        self.project_pieces.bytes() + self.project_archives.bytes() + self.projects.bytes()
+    }
+
+    pub(super) fn project_bytes_settled(&mut self) -> u64 {
+        self.project_pieces.settle() + self.project_archives.settle() + self.projects.settle()
+    }
+
+    /// Lets a new run use the newest versions of its projects. Those that have to be fetched first follow with
+    /// [`ProjectChange::Use`]. So do those that an earlier step fetches.
+    pub(super) fn use_projects(&mut self, run: RunId) {
+        for name in self.projects_of(run) {
+            let git = self.project(&name).and_then(|project| project.git.as_ref());
+            if git.is_none_or(|git| git.sync == SyncPolicy::OnRequest) && !self.is_synced_by(run, &name) {
+                self.use_project(run, &name, None);
+            }
+        }
+    }
+
+    /// Returns whether the run has a version now.
+    fn use_project(&mut self, run: RunId, name: &Name, stale: Option<String>) -> bool {
+        let key = (run, name.clone());
+        if !self.used_versions.contains(&key) {
+            let Some(version) = self.current_version(name).cloned() else { return false };
+            self.indexes.contents.hold(version.content);
+            self.used_versions.insert(key, UsedVersion { version, stale });
+        }
+        true
+    }
+
+    /// Stops keeping the files for a run that has ended. Which versions it used is known until it is deleted.
+    pub(super) fn release_projects(&mut self, run: RunId) {
+        let contents: Vec<_> =
+            self.used_versions(run).into_iter().map(|(_, it)| it.version.content).collect();
+        contents.into_iter().for_each(|content| self.indexes.contents.release(content));
+    }
+
+    /// Call it while the run and its plans still exist.
+    pub(super) fn forget_used_versions(&mut self, run: RunId) {
+        for name in self.projects_of(run) {
+            self.used_versions.remove(&(run, name));
+        }
+    }
+
+    pub(super) fn index_projects(&mut self) {
+        self.index_project_contents();
+        for (name, history) in self.projects.iter() {
+            history.versions.iter().for_each(|version| self.indexes.contents.hold(version.content));
+            if let [oldest, _, ..] = &history.versions[..] {
+                self.indexes.old_projects.insert((oldest.at, name.clone()));
+            }
+        }
+        for ((run, _), used) in self.used_versions.iter() {
+            if self.indexes.open_runs.contains(run) {
+                self.indexes.contents.hold(used.version.content);
+            }
+        }
+        self.project_bytes_settled();
+    }
+
+    /// The projects in which the steps of a run work, each once.
+    fn projects_of(&self, run: RunId) -> Vec<Name> {
+        let mut names: Vec<_> =
+            self.kinds_of(run).filter_map(|it| Some(it.in_project()?.project.clone())).collect();
+        names.sort();
+        names.dedup();
+        names
+    }
+
+    fn kinds_of(&self, run: RunId) -> impl Iterator<Item = &ActionKind> {
+        let steps = self.runs.get(&run).into_iter().flat_map(|run| &run.steps);
+        steps.filter_map(|step| Some(&self.plan(&step.plan)?.kind))
+    }
+
+    /// Whether a step of the run fetches the project before any works in it.
+    pub fn is_synced_by(&self, run: RunId, project: &Name) -> bool {
+        let first = self.kinds_of(run).find_map(|kind| match kind {
+            ActionKind::SyncProject(sync) if sync.project == *project => Some(true),
+            ActionKind::InProject(action) if action.project == *project => Some(false),
+            _ => None,
+        });
+        first == Some(true)
+    }
+
+    /// The project with this name.
+    pub fn project(&self, name: &Name) -> Option<&Project> {
+        self.spec(Kind::Project, name)?.get()
+    }
+
+    /// The versions of a project, and how it was last fetched. `None` until there is one of these.
+    pub fn project_history(&self, name: &Name) -> Option<&Arc<ProjectHistory>> {
+        self.projects.get(name)
+    }
+
+    /// The version that a new run would use: the newest one, unless the project has got another repository or ref since.
+    pub fn current_version(&self, name: &Name) -> Option<&ProjectVersion> {
+        let git = self.project(name)?.git.as_ref();
+        self.projects.get(name)?.versions.last().filter(|version| version.is_from(git))
+    }
+
+    /// The versions that a run uses or has used, by the names of their projects.
+    pub fn used_versions(&self, run: RunId) -> Vec<(Name, Arc<UsedVersion>)> {
+        let used = |name: Name| Some((name.clone(), Arc::clone(self.used_versions.get(&(run, name))?)));
+        self.projects_of(run).into_iter().filter_map(used).collect()
+    }
+}

@@ -1,0 +1,201 @@
+//! Remembers the outcomes of requests. If a request is repeated, after a change of leader or by a client that got no answer,
+//! it gets the same outcome again.
+//!
+//! There are three memories, so that none pushes out what is in another:
+//!
+//! | requests of | are remembered for | if the share is full |
+//! | --- | --- | --- |
+//! | clients that name their requests (`Idempotency-Key`) | a day; at least ten minutes | the client's next such request is refused |
+//! | clients that don't. Only the peer that received the request repeats it, for 10 s | 30 s | as above |
+//! | peers. Each sends one batch of reports at a time, and repeats only that one | a minute | the peer's oldest outcome is deleted |
+//!
+//! A client may take as much of a memory as is still free. So a single client can fill only half of it, and the next one
+//! finds room.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::State;
+use crate::limits;
+use rscaler_command::{Outcome, Proposal, Rejection, RejectionKind};
+use rscaler_model::{Actor, Elapsed, RequestId};
+
+/// How many bytes an outcome takes in addition to its encoded form.
+const ROW_BYTES: usize = 320;
+
+/// The outcome of a request.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub(super) struct Remembered {
+    /// When it was applied.
+    pub(super) at: Elapsed,
+    pub(super) actor: Actor,
+    pub(super) outcome: Outcome,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Memory {
+    Named,
+    Passing,
+    Peers,
+}
+
+/// Indexes that are derived from the remembered outcomes.
+#[derive(Default)]
+pub(super) struct Memories {
+    /// By when each outcome is deleted.
+    expiry: BTreeSet<(Elapsed, RequestId)>,
+    shares: BTreeMap<(Memory, Actor), Share>,
+    bytes: BTreeMap<Memory, u64>,
+}
+
+/// The outcomes that are remembered for one client or peer.
+#[derive(Default)]
+struct Share {
+    bytes: u64,
+    /// Oldest first.
+    kept: BTreeSet<(Elapsed, RequestId)>,
+}
+
+impl Memory {
+    const EACH: [Memory; 3] = [Memory::Named, Memory::Passing, Memory::Peers];
+
+    fn of(request: RequestId, actor: &Actor) -> Memory {
+        match actor {
+            _ if !request.is_passing() => Memory::Named,
+            Actor::User(_) | Actor::Token(_) | Actor::Federated(..) => Memory::Passing,
+            Actor::Peer(_) | Actor::System => Memory::Peers,
+        }
+    }
+
+    fn bytes_max(self) -> u64 {
+        match self {
+            Memory::Named | Memory::Passing => limits::REQUESTS_BYTES / 5 * 2,
+            Memory::Peers => limits::REQUESTS_BYTES / 5,
+        }
+    }
+
+    /// For how long an outcome is remembered, and for how long at least, if the share is full.
+    fn kept_for(self) -> (Duration, Duration) {
+        match self {
+            Memory::Named => (Duration::from_secs(24 * 3600), Duration::from_secs(600)),
+            Memory::Passing => (Duration::from_secs(30), Duration::from_secs(30)),
+            Memory::Peers => (Duration::from_secs(60), Duration::ZERO),
+        }
+    }
+}
+
+fn size(remembered: &Remembered) -> u64 {
+    (rscaler_codec::size_plain(remembered) + ROW_BYTES) as u64
+}
+
+impl State {
+    /// Refuses a request with the `Idempotency-Key` of an earlier one that asked for something else: the outcome of that one
+    /// would be a wrong answer.
+    pub(super) fn refuse_another(&self, request: RequestId) -> Result<(), Rejection> {
+        if request.is_passing() || self.requests.range(request.of_the_same_name()).next().is_none() {
+            return Ok(());
+        }
+        Err(Rejection::new(
+            RejectionKind::Invalid,
+            "this Idempotency-Key was already used for a request with another body: use a new key for each new request",
+        ))
+    }
+
+    /// Makes room for one more outcome in the share of `actor`.
+    ///
+    /// # Errors
+    /// [`RejectionKind::Later`] if a client has filled its share. The request is then not carried out.
+    pub(super) fn make_room(&mut self, request: RequestId, actor: &Actor) -> Result<(), Rejection> {
+        let memory = Memory::of(request, actor);
+        let now = self.globals.clock.elapsed;
+        let (_, kept_at_least) = memory.kept_for();
+        loop {
+            let taken = self.memories.bytes.get(&memory).copied().unwrap_or(0);
+            let Some(share) = self.memories.shares.get(&(memory, actor.clone())) else { return Ok(()) };
+            let Some((at, oldest)) = share.kept.first().copied() else { return Ok(()) };
+            if share.bytes < memory.bytes_max().saturating_sub(taken) {
+                return Ok(());
+            }
+            let until = at + kept_at_least;
+            if until <= now {
+                self.forget_request(oldest);
+                continue;
+            }
+            return match actor {
+                Actor::User(_) | Actor::Token(_) | Actor::Federated(..) => {
+                    let secs = u32::try_from((until.0 - now.0).div_ceil(1000)).unwrap_or(u32::MAX);
+                    let count = share.kept.len();
+                    Err(Rejection::new(
+                        RejectionKind::Later { secs },
+                        format!(
+                            "the outcomes of your last {count} requests are remembered in case you repeat them, and there \
+                             is no room for more: try again in {secs} s"
+                        ),
+                    ))
+                }
+                // Peers name only a few requests, to begin a control plane and to admit peers. These always find room.
+                Actor::Peer(_) | Actor::System => Ok(()),
+            };
+        }
+    }
+
+    pub(super) fn remember(&mut self, request: RequestId, proposal: &Proposal, outcome: Outcome) {
+        // There is no earlier outcome, unless a test has planted a bug. Even then the indexes must be right.
+        self.forget_request(request);
+        let at = self.globals.clock.elapsed;
+        let remembered = Remembered { at, actor: proposal.origin.actor.clone(), outcome };
+        self.index_request(request, &remembered);
+        self.requests.insert(request, remembered);
+    }
+
+    fn index_request(&mut self, request: RequestId, remembered: &Remembered) {
+        let memory = Memory::of(request, &remembered.actor);
+        let bytes = size(remembered);
+        self.memories.expiry.insert((remembered.at + memory.kept_for().0, request));
+        *self.memories.bytes.entry(memory).or_default() += bytes;
+        let share = self.memories.shares.entry((memory, remembered.actor.clone())).or_default();
+        share.bytes += bytes;
+        share.kept.insert((remembered.at, request));
+    }
+
+    fn forget_request(&mut self, request: RequestId) {
+        let Some(remembered) = self.requests.remove(&request) else { return };
+        let memory = Memory::of(request, &remembered.actor);
+        let bytes = size(&remembered);
+        self.memories.expiry.remove(&(remembered.at + memory.kept_for().0, request));
+        if let Some(taken) = self.memories.bytes.get_mut(&memory) {
+            *taken -= bytes;
+        }
+        let owner = (memory, remembered.actor.clone());
+        if let Some(share) = self.memories.shares.get_mut(&owner) {
+            share.bytes -= bytes;
+            share.kept.remove(&(remembered.at, request));
+            if share.kept.is_empty() {
+                self.memories.shares.remove(&owner);
+            }
+        }
+    }
+
+    pub(super) fn expire_requests(&mut self) {
+        let now = self.globals.clock.elapsed;
+        while let Some((_, request)) = self.memories.expiry.first().copied().filter(|(at, _)| *at <= now) {
+            self.forget_request(request);
+        }
+    }
+
+    /// Rebuilds the indexes of the remembered outcomes.
+    pub(super) fn index_requests(&mut self) {
+        self.memories = Memories::default();
+        let all: Vec<_> = self.requests.iter().map(|(id, row)| (*id, row.clone())).collect();
+        for (request, remembered) in all {
+            self.index_request(request, &remembered);
+        }
+    }
+
+    /// How many bytes the remembered outcomes take.
+    pub(super) fn request_bytes(&self) -> u64 {
+        Memory::EACH.iter().filter_map(|memory| self.memories.bytes.get(memory)).sum()
+    }
+}

@@ -1,0 +1,71 @@
+//! What a task knows about its run: the values of its parameters, and the variables `RSCALER_*`.
+
+use crate::State;
+use crate::triggers::firing;
+use rscaler_model::{Actor, Argument, Arguments, Cause, Run, Task};
+
+/// How many retries of retries still know what started the first run.
+const RETRIES_FOLLOWED: usize = 32;
+
+impl State {
+    /// The values of the parameters of a task's action, with their defaults. A parameter without a value is left out.
+    pub fn arguments_of(&self, task: &Task) -> Arguments {
+        let step = self.run(task.run).and_then(|run| run.steps.get(task.step as usize));
+        let Some((step, action)) = step.and_then(|step| Some((step, self.plan(&step.plan)?))) else {
+            return Arguments::new();
+        };
+        let values = action.parameters.iter().filter_map(|parameter| {
+            let default = || parameter.default.clone().map(Argument::Text);
+            Some((parameter.name.clone(), step.with.get(&parameter.name).cloned().or_else(default)?))
+        });
+        values.collect()
+    }
+
+    /// A retry acts for the same reason as the run that it repeats.
+    pub(crate) fn first_cause<'a>(&'a self, run: &'a Run) -> &'a Cause {
+        let repeated = std::iter::successors(Some(run), |run| self.run(run.retry_of?).map(|run| &**run));
+        &repeated.take(RETRIES_FOLLOWED).last().unwrap_or(run).cause
+    }
+
+    /// The variables that tell a script where and why it runs.
+    pub fn context_of(&self, task: &Task) -> Vec<(&'static str, String)> {
+        let Some(run) = self.run(task.run) else { return Vec::new() };
+        let mut all =
+            vec![("RSCALER_RUN", run.id.to_string()), ("RSCALER_CAUSE", run.cause.as_str().to_string())];
+        all.extend(task.node.as_ref().map(|node| ("RSCALER_NODE", node.to_string())));
+        let own_cluster = task.node.as_ref().and_then(|node| Some(&self.node(node)?.cluster));
+        all.extend(
+            own_cluster
+                .or(run.scope.cluster.as_ref())
+                .map(|cluster| ("RSCALER_CLUSTER", cluster.to_string())),
+        );
+        match run.cause.origin().actor {
+            Actor::User(name) | Actor::Token(name) => all.push(("RSCALER_USER", name.to_string())),
+            Actor::Federated(_, user) => all.push(("RSCALER_USER", user.to_string())),
+            Actor::System | Actor::Peer(_) => {}
+        }
+        let cause = self.first_cause(run);
+        match cause {
+            Cause::Schedule { schedule, .. } => all.push(("RSCALER_SCHEDULE", schedule.to_string())),
+            Cause::Trigger { trigger, .. } | Cause::Execute { trigger, .. } => {
+                all.push(("RSCALER_TRIGGER", trigger.to_string()));
+                all.extend(run.scope.node.as_ref().map(|node| ("RSCALER_FIRING_NODE", node.to_string())));
+            }
+            Cause::Person(_) | Cause::Scaling { .. } | Cause::Notification(_) => {}
+        }
+        let Cause::Trigger { trigger, evidence } = cause else { return all };
+        let compared = match self.trigger(trigger) {
+            Some(trigger) => firing::compared(trigger, evidence).first().copied(),
+            None => evidence.last().map(|sample| (sample, None)),
+        };
+        if let Some((sample, condition)) = compared {
+            all.push(("RSCALER_COUNTER", sample.series.counter.to_string()));
+            all.extend(
+                sample.series.instance.as_ref().map(|name| ("RSCALER_INSTANCE", name.replace('\0', ""))),
+            );
+            all.extend(sample.value.map(|value| ("RSCALER_VALUE", value.to_string())));
+            all.extend(condition.map(|condition| ("RSCALER_THRESHOLD", condition.threshold.to_string())));
+        }
+        all
+    }
+}

@@ -1,0 +1,646 @@
+//! Runs. Their steps are carried out in order, each on its targets.
+
+pub(super) mod approvals;
+pub(super) mod context;
+pub(super) mod plans;
+pub(super) mod results;
+pub(super) mod retries;
+pub(super) mod schedules;
+pub(super) mod shares;
+pub(super) mod targets;
+pub(super) mod terminals;
+
+#[cfg(test)]
+mod runs_test;
+#[cfg(test)]
+mod schedules_test;
+#[cfg(test)]
+mod shares_test;
+#[cfg(test)]
+mod steps_test;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::{Notice, State};
+use crate::limits::STEPS_MAX;
+use plans::Planned;
+use rscaler_command::{FieldError, Outcome, Rejection, RejectionKind, Reply, StartRun, What};
+use rscaler_model::{
+    Action, ActionKind, Actor, Argument, Cause, Credential, Elapsed, EventKind, Kind, Name, OnFailure,
+    Origin, OutputTotals, Parameter, RemovePart, Run, RunId, RunOwner, RunState, RunStep, Scope, Spec, Step,
+    StepState, StepTasks, Target, Task, TaskId, TaskState, ValidationErrors, When,
+};
+use shares::Budget;
+
+/// Once an entry has created this many tasks, further steps wait for the next tick.
+const TASKS_MADE_MAX: usize = if cfg!(test) { 16 } else { 5_000 };
+
+impl State {
+    pub(super) fn start_run(&mut self, origin: &Origin, start: &StartRun) -> Outcome {
+        if start.steps.is_empty() || start.steps.len() > STEPS_MAX {
+            return Err(Rejection::new(RejectionKind::Invalid, format!("a run has 1 to {STEPS_MAX} steps")));
+        }
+        let is_short = |names: &Vec<Name>| (1..=Target::NODES_MAX).contains(&names.len());
+        if start.steps.iter().any(|step| matches!(&step.target, Target::These(names) if !is_short(names))) {
+            let message = format!("a step names 1 to {} nodes", Target::NODES_MAX);
+            return Err(Rejection::new(RejectionKind::Invalid, message));
+        }
+        let mut steps = Vec::new();
+        for step in &start.steps {
+            let planned = match &step.what {
+                What::Named(name) => self.plan_named(name, &step.target, step.on_failure)?,
+                What::Inline(action) => Planned::inline(action, &step.target, step.on_failure),
+            };
+            steps.push(planned.with(step.with.clone()));
+        }
+        self.check_requested(&steps)?;
+        let scope = self.checked_scope(start.scope.clone())?;
+        let run = self.create_run(Cause::Person(origin.clone()), scope, steps, None)?;
+        self.dispatch();
+        Ok(Reply::Run(run))
+    }
+
+    /// Checks the arguments and selectors that a person has given. Those of triggers and schedules were checked when these were
+    /// stored.
+    pub(super) fn check_requested(&self, steps: &[Planned]) -> Result<(), Rejection> {
+        let mut errors = ValidationErrors::default();
+        for step in steps {
+            Parameter::check_arguments(
+                &self.parameters_of(step.action()),
+                step.arguments(),
+                "/with",
+                &mut errors,
+            );
+            if let Target::Selected(selector) = step.target() {
+                selector.check("", &mut errors);
+            }
+        }
+        let Some((_, first)) = errors.found.first() else { return Ok(()) };
+        let message = first.clone();
+        let fields =
+            errors.found.into_iter().map(|(pointer, detail)| FieldError { document: 0, pointer, detail });
+        Err(Rejection { kind: RejectionKind::Invalid, message, fields: fields.collect() })
+    }
+
+    /// The parameters of an action, with those of its inner steps.
+    pub fn parameters_of<'a>(&'a self, action: &'a Action) -> Vec<&'a Parameter> {
+        action.all_parameters(|name| self.spec(Kind::Action, name)?.get())
+    }
+
+    pub(super) fn execute_trigger(&mut self, origin: &Origin, name: &Name, node: Option<&Name>) -> Outcome {
+        let Some(Spec::Trigger(trigger)) = self.spec(Kind::Trigger, name) else {
+            return Err(Rejection::not_found("trigger", name));
+        };
+        let scope = Scope { cluster: Some(trigger.cluster.clone()), node: node.cloned() };
+        let steps = trigger.steps.clone();
+        if steps.is_empty() {
+            return Err(Rejection::conflict(format!("trigger `{name}` has no steps")));
+        }
+        match node {
+            Some(node) => self.check_is_of(node, &trigger.cluster)?,
+            None => self.check_needs_no_node(&steps)?,
+        }
+        let scope = self.checked_scope(scope)?;
+        let steps = self.plan_steps(&steps)?;
+        let cause = Cause::Execute { trigger: name.clone(), origin: origin.clone() };
+        let run = self.create_run(cause, scope, steps, None)?;
+        self.dispatch();
+        Ok(Reply::Run(run))
+    }
+
+    /// Refuses steps that act on the run's node. Called for a run that has none.
+    fn check_needs_no_node(&self, steps: &[Step]) -> Result<(), Rejection> {
+        let acts_on_node = |step: &Step| {
+            step.target.needs_run_node()
+                && matches!(self.spec(Kind::Action, &step.action), Some(Spec::Action(action)) if action.kind.content().needs_node())
+        };
+        let Some(position) = steps.iter().position(acts_on_node) else { return Ok(()) };
+        let target = match steps[position].target {
+            Target::Node => "node",
+            Target::OtherNodes => "other-nodes",
+            _ => "firing-node",
+        };
+        Err(wrong_node(format!("`{target}` needs a node: step {} acts there", position + 1)))
+    }
+
+    /// Refuses a node of another cluster than the trigger's.
+    fn check_is_of(&self, name: &Name, cluster: &Name) -> Result<(), Rejection> {
+        let Some(node) = self.node(name).filter(|node| node.cluster != *cluster) else { return Ok(()) };
+        Err(wrong_node(format!("`{name}` belongs to cluster `{}`, not to `{cluster}`", node.cluster)))
+    }
+
+    pub(super) fn checked_scope(&self, mut scope: Scope) -> Result<Scope, Rejection> {
+        if let Some(name) = &scope.node {
+            let Some(node) = self.node(name) else { return Err(Rejection::not_found("node", name)) };
+            scope.cluster.get_or_insert_with(|| node.cluster.clone());
+        }
+        if let Some(name) = &scope.cluster
+            && self.object(Kind::Cluster, name).is_none()
+        {
+            return Err(Rejection::not_found("cluster", name));
+        }
+        Ok(scope)
+    }
+
+    /// Creates a run and starts its first step. Does not assign tasks: the caller has to call [`State::dispatch`]
+    /// afterwards.
+    pub(super) fn create_run(
+        &mut self,
+        cause: Cause,
+        scope: Scope,
+        steps: Vec<Planned>,
+        retry_of: Option<RunId>,
+    ) -> Result<RunId, Rejection> {
+        let (origin, owner) = (cause.origin(), cause.owner());
+        let (steps, places) = self.unfold(&cause, &scope, steps)?;
+        self.indexes.shares.check_run(&owner, self.new_plan_bytes(&owner, &steps))?;
+        self.globals.next_run += 1;
+        self.globals_changed.set();
+        let id = RunId(self.globals.next_run);
+        let message = format!("run {id} started{}", plans::in_words(&steps, &scope));
+        let is_terminal = steps.iter().any(|step| step.action().kind.content().is_interactive());
+        let event = match &scope.node {
+            Some(node) if is_terminal => EventKind::TerminalOpened(node.clone(), id),
+            _ => EventKind::RunStarted(id),
+        };
+        let details = origin.actor.is_client().then(|| plans::in_full(&steps)).flatten();
+        self.take_places(id, &cause, places);
+        let steps: Vec<RunStep> = steps.into_iter().map(|planned| self.use_plan(&owner, planned)).collect();
+        let run = Run {
+            id,
+            cause,
+            scope,
+            steps,
+            current: 0,
+            state: RunState::Running,
+            reason: None,
+            cancel_requested: false,
+            is_paused: false,
+            retry_of,
+            created: self.globals.clock.wall,
+            finished: None,
+        };
+        self.runs.insert(id, run);
+        self.indexes.open_runs.insert(id);
+        self.use_projects(id);
+        self.indexes.shares.add(&owner, Budget::Runs, 1);
+        self.record_revision(&origin, event, message, || details);
+        self.notify(Notice::Run(id));
+        self.start_next_step(id, 0);
+        Ok(id)
+    }
+
+    /// Starts the first step from `from` on that is to run, or ends the run.
+    pub(super) fn start_next_step(&mut self, id: RunId, from: u32) {
+        let Some(run) = self.runs.get_mut(&id) else { return };
+        for index in from..run.steps.len() as u32 {
+            if !run.cancel_requested && is_to_run(&run.steps, index as usize) {
+                return self.start_step(id, index);
+            }
+            run.steps[index as usize].state = StepState::Skipped;
+        }
+        self.finish_run(id);
+    }
+
+    pub(super) fn start_step(&mut self, id: RunId, index: u32) {
+        let Some(run) = self.runs.get(&id).map(Arc::clone) else { return };
+        let step = &run.steps[index as usize];
+        if step.approval.as_ref().is_some_and(|approval| approval.decision.is_none()) {
+            drop(run);
+            return self.ask_for_approval(id, index);
+        }
+        if self.waits_for_message(&run) {
+            return;
+        }
+        let owner = run.cause.owner();
+        if self.tasks_made >= TASKS_MADE_MAX || !self.indexes.shares.has_room_for_tasks(&owner) {
+            self.indexes.shares.wait(&owner, id);
+            drop(run);
+            if let Some(run) = self.runs.get_mut(&id) {
+                run.current = index;
+            }
+            return;
+        }
+        // To look at a node costs about a tenth of what a task costs.
+        self.tasks_made += self.nodes_searched_for(&step.target) / 10;
+        let Some(action) = self.plan(&step.plan) else { return };
+        // The label may have been set since the run began.
+        if let (ActionKind::RemoveNode(remove), Target::Named(node)) = (&action.kind, &step.target)
+            && remove.part == RemovePart::LeaveService
+            && self.is_protected(node)
+        {
+            return self.fail_step(id, index, &format!("node `{node}` has the label `protected: \"true\"`"));
+        }
+        let targets = match self.targets(action, &step.target, &run) {
+            Ok(targets) => targets,
+            Err(why) => return self.fail_step(id, index, &why),
+        };
+        self.tasks_made += targets.len();
+        self.indexes.shares.add(&owner, Budget::Tasks, targets.len() as u64);
+        drop(run);
+        let first = TaskId(self.globals.next_task + 1);
+        let tasks = StepTasks { first, count: u32::try_from(targets.len()).unwrap_or(u32::MAX) };
+        for node in targets {
+            self.globals.next_task += 1;
+            let task = TaskId(self.globals.next_task);
+            self.tasks.insert(task, new_task(task, id, index, node, self.globals.clock.wall));
+            self.indexes.open_tasks.insert(task);
+            self.notify(Notice::Task(task));
+        }
+        self.globals_changed.set();
+        if let Some(run) = self.runs.get_mut(&id) {
+            run.current = index;
+            let step = &mut run.steps[index as usize];
+            step.state = StepState::Running;
+            step.tasks = tasks;
+        }
+        self.notify(Notice::Run(id));
+        self.advance_step(id, index);
+    }
+
+    /// Ends a step that has no tasks.
+    pub(super) fn fail_step(&mut self, id: RunId, index: u32, why: &str) {
+        if let Some(run) = self.runs.get_mut(&id) {
+            run.current = index;
+            run.steps[index as usize].state = StepState::Failed;
+            run.reason.get_or_insert(format!("step {}: {why}", index + 1));
+        }
+        self.start_next_step(id, index + 1);
+    }
+
+    /// Starts steps that had to wait, because the entry had created too many tasks already or because the run's owner had
+    /// used up its share of tasks. The oldest run comes first.
+    pub(super) fn start_waiting_runs(&mut self) {
+        let startable = self.indexes.shares.startable();
+        let mut next: BTreeSet<(RunId, RunOwner)> =
+            startable.map(|(id, owner)| (id, owner.clone())).collect();
+        while self.tasks_made < TASKS_MADE_MAX
+            && let Some((id, owner)) = next.pop_first()
+        {
+            self.indexes.shares.stop_waiting(&owner, id);
+            if let Some(current) = self.runs.get(&id).map(|run| run.current) {
+                self.start_step(id, current);
+            }
+            next.extend(self.indexes.shares.startable_of(&owner).map(|id| (id, owner)));
+        }
+    }
+
+    /// Whether the next tick can start waiting steps. Steps that wait until other runs of their owner have ended do not
+    /// count.
+    pub(super) fn has_startable_runs(&self) -> bool {
+        self.indexes.shares.startable().next().is_some()
+    }
+
+    /// Releases as many tasks of a step as its spread allows, in order. Gives up the rest if too many have failed, and ends
+    /// the step when all have ended. `ended` and `failed` count only released tasks: if a task was cancelled before its
+    /// turn, it is counted when its turn comes.
+    fn advance_step(&mut self, id: RunId, index: u32) {
+        let Some(run) = self.runs.get(&id) else { return };
+        let step = &run.steps[index as usize];
+        let cancelled = run.cancel_requested;
+        let Some(action) = self.plan(&step.plan).map(Arc::clone) else { return };
+        let (spread, total) = (&action.spread, step.tasks.count);
+        let is_between_groups = step.released > 0 && spread.end_of_group(step.released - 1) == step.released;
+        let not_before =
+            if is_between_groups { self.globals.clock.elapsed + spread.pause } else { Elapsed(0) };
+        let (mut released, mut ended) = (step.released, step.ended);
+        let (mut failed, mut unbegun) = (step.failed, step.unbegun);
+        let mut going = Vec::new();
+        while let Some(task) = step.tasks.get(released) {
+            let state = self.tasks.get(&task).map_or(TaskState::Cancelled, |task| task.state);
+            let is_held =
+                released >= spread.end_of_group(ended) || spread.gives_up(failed, unbegun, released, total);
+            if is_held && !cancelled {
+                break;
+            } else if state.is_final() {
+                // It was cancelled before its turn.
+                ended += 1;
+                failed += 1;
+                unbegun += 1;
+            } else if cancelled || spread.parallelism > 0 && released - ended >= spread.parallelism {
+                break;
+            } else {
+                going.push(task);
+            }
+            released += 1;
+        }
+        let give_up = spread.gives_up(failed, unbegun, released, total) && !cancelled && released < total;
+        if released != step.released
+            && let Some(run) = self.runs.get_mut(&id)
+        {
+            let step = &mut run.steps[index as usize];
+            (step.released, step.ended) = (released, ended);
+            (step.failed, step.unbegun) = (failed, unbegun);
+        }
+        for task in going {
+            if is_between_groups && let Some(task) = self.tasks.get_mut(&task) {
+                task.not_before = not_before;
+            }
+            self.enqueue(task, not_before);
+        }
+        if give_up {
+            self.give_up_step(id, index);
+        } else if ended == total {
+            self.end_step(id, index);
+        }
+    }
+
+    /// Whether its step has released a task, so that a peer may get it.
+    pub(super) fn is_released(&self, task: &Task) -> bool {
+        self.runs
+            .get(&task.run)
+            .and_then(|run| run.steps.get(task.step as usize))
+            .is_some_and(|step| step.tasks.place(task.id).is_some_and(|at| at < step.released))
+    }
+
+    /// Counts a task that has ended, and continues its step.
+    pub(super) fn task_ended(&mut self, id: RunId, index: u32, task: TaskId, state: TaskState) {
+        let is_unbegun =
+            state == TaskState::Cancelled && self.tasks.get(&task).is_some_and(|task| !task.has_begun());
+        let Some(run) = self.runs.get_mut(&id) else { return };
+        let step = &mut run.steps[index as usize];
+        if step.tasks.place(task).is_some_and(|at| at < step.released) {
+            step.ended += 1;
+            step.failed += u32::from(state != TaskState::Succeeded);
+            step.unbegun += u32::from(is_unbegun);
+        }
+        self.notify(Notice::Run(id));
+        self.advance_step(id, index);
+    }
+
+    /// Cancels the tasks of a step that have not begun, because too many others have failed.
+    fn give_up_step(&mut self, id: RunId, index: u32) {
+        let Some(run) = self.runs.get_mut(&id) else { return };
+        let step = &mut run.steps[index as usize];
+        let unreleased = step.tasks.iter().skip(step.released as usize);
+        step.released = step.tasks.count;
+        let (over, waiting): (Vec<TaskId>, Vec<TaskId>) =
+            unreleased.partition(|task| self.tasks.get(task).is_none_or(|task| task.state.is_final()));
+        // Tasks that have already ended were cancelled one by one, and are not counted yet.
+        let over = u32::try_from(over.len()).unwrap_or(u32::MAX);
+        step.ended += over;
+        step.failed += over;
+        step.unbegun += over;
+        let all_ended = step.ended == step.tasks.count;
+        for task in waiting {
+            if let Some(task) = self.tasks.get_mut(&task) {
+                task.reason = Some("it was not begun: too many others failed".to_string());
+            }
+            self.end_task(task, TaskState::Cancelled);
+        }
+        if all_ended {
+            self.end_step(id, index);
+        }
+    }
+
+    fn end_step(&mut self, id: RunId, index: u32) {
+        let Some(run) = self.runs.get_mut(&id) else { return };
+        let cancelled = run.cancel_requested;
+        let step = &mut run.steps[index as usize];
+        step.state = match (step.failed, cancelled) {
+            (0, _) => StepState::Succeeded,
+            (_, true) => StepState::Cancelled,
+            _ => StepState::Failed,
+        };
+        if step.state == StepState::Failed {
+            let step = step.clone();
+            let reason = self.why_failed(&step);
+            if let Some(run) = self.runs.get_mut(&id) {
+                run.reason.get_or_insert(reason);
+            }
+        }
+        self.start_next_step(id, index + 1);
+    }
+
+    /// What failed, and on how many nodes: "`tidy` failed on 1 of 3, was not begun on 2".
+    fn why_failed(&self, step: &RunStep) -> String {
+        let tasks =
+            self.tasks.range(step.tasks.first..TaskId(step.tasks.first.0 + u64::from(step.tasks.count)));
+        let lost = tasks.filter(|(_, task)| task.state == TaskState::Lost).count() as u32;
+        let failed = step.failed - step.unbegun - lost;
+        let mut total = format!(" of {}", step.tasks.count);
+        let mut how = Vec::new();
+        for (count, what) in [(failed, "failed"), (lost, "was lost"), (step.unbegun, "was not begun")] {
+            if count > 0 {
+                how.push(format!("{what} on {count}{}", std::mem::take(&mut total)));
+            }
+        }
+        let unknown = if lost > 0 { ": what it did there is not known" } else { "" };
+        let how = how.join(", ") + unknown;
+        let action = self.plan(&step.plan);
+        let is_message = action.is_some_and(|action| action.kind.content().is_message());
+        let why =
+            self.tasks.get(&step.tasks.first).and_then(|task| task.reason.as_ref()).filter(|_| is_message);
+        let how = why.map_or(how, |why| format!("was not delivered: {why}"));
+        let given = || action.map_or_else(String::new, |action| action.summary());
+        format!("`{}` {how}", step.action.as_ref().map_or_else(given, Name::to_string))
+    }
+
+    pub(super) fn finish_run(&mut self, id: RunId) {
+        let now = self.globals.clock.wall;
+        let Some(run) = self.runs.get_mut(&id) else { return };
+        for step in &mut run.steps {
+            if matches!(step.state, StepState::Waiting | StepState::NeedsApproval) {
+                step.state = StepState::Skipped;
+            }
+            for argument in step.with.values_mut() {
+                if matches!(argument, Argument::Hidden(Credential::Sealed(_))) {
+                    *argument = Argument::Erased;
+                }
+            }
+        }
+        run.is_paused = false;
+        run.state = if run.cancel_requested {
+            RunState::Cancelled
+        } else if run.steps.iter().any(|step| step.state == StepState::Failed) {
+            RunState::Failed
+        } else {
+            RunState::Succeeded
+        };
+        run.finished = Some(now);
+        let verdict = match run.state {
+            RunState::Cancelled => "was cancelled".to_string(),
+            RunState::Failed => format!("failed: {}", run.reason.as_deref().unwrap_or("a step failed")),
+            _ => "succeeded".to_string(),
+        };
+        self.indexes.open_runs.remove(&id);
+        self.indexes.paused_runs.remove(&id);
+        self.indexes.shares.take(&run.cause.owner(), Budget::Runs, 1);
+        self.keep_run(id);
+        self.record(Actor::System, EventKind::RunFinished(id), format!("run {id} {verdict}"));
+        self.notify(Notice::Run(id));
+        self.close_plans(id);
+        self.release_projects(id);
+        self.leave_machines(id);
+        self.notify_after(id);
+    }
+
+    pub(super) fn cancel_run_for(&mut self, origin: &Origin, id: RunId) -> Outcome {
+        if self.runs.get(&id).is_some_and(|run| run.state == RunState::Running) {
+            self.record(origin.clone(), EventKind::RunChanged(id), format!("run {id} was asked to stop"));
+        }
+        self.cancel_run(id)
+    }
+
+    pub(super) fn cancel_run(&mut self, id: RunId) -> Outcome {
+        let Some(run) = self.runs.get_mut(&id) else { return Err(Rejection::not_found("run", id)) };
+        if run.state != RunState::Running {
+            return Err(Rejection::conflict(format!("run {id} has ended already")));
+        }
+        run.cancel_requested = true;
+        let tasks = run.steps[run.current as usize].tasks;
+        let waited = run.steps[run.current as usize].state != StepState::Running;
+        self.indexes.shares.stop_waiting(&run.cause.owner(), id);
+        self.stop_asking(id);
+        self.notify(Notice::Run(id));
+        if waited {
+            self.finish_run(id);
+            self.dispatch();
+            return Ok(Reply::Done);
+        }
+        // Waiting tasks are cancelled first. Otherwise one of them could start when another task ends.
+        let (waiting, going): (Vec<TaskId>, Vec<TaskId>) = tasks
+            .iter()
+            .filter(|task| self.tasks.get(task).is_some_and(|task| !task.state.is_final()))
+            .partition(|task| self.tasks.get(task).is_some_and(|task| task.state == TaskState::Queued));
+        for task in waiting.into_iter().chain(going) {
+            self.request_cancel(task);
+        }
+        self.dispatch();
+        Ok(Reply::Done)
+    }
+
+    pub(super) fn pause_run(&mut self, origin: &Origin, id: RunId, paused: bool) -> Outcome {
+        let Some(run) = self.runs.get_mut(&id) else { return Err(Rejection::not_found("run", id)) };
+        if run.state != RunState::Running {
+            return Err(Rejection::conflict(format!("run {id} has ended already")));
+        }
+        if std::mem::replace(&mut run.is_paused, paused) == paused {
+            return Ok(Reply::Done);
+        }
+        if paused {
+            self.indexes.paused_runs.insert(id);
+        } else {
+            self.indexes.paused_runs.remove(&id);
+        }
+        let step = &run.steps[run.current as usize];
+        for task in step.tasks.iter().take(step.released as usize) {
+            match self
+                .tasks
+                .get(&task)
+                .filter(|task| task.state == TaskState::Queued)
+                .map(|task| task.not_before)
+            {
+                Some(_) if paused => self.unqueue(task),
+                Some(not_before) => self.enqueue(task, not_before),
+                None => {}
+            }
+        }
+        let did = if paused { "paused" } else { "resumed" };
+        self.record(origin.clone(), EventKind::RunChanged(id), format!("run {id} was {did}"));
+        self.notify(Notice::Run(id));
+        self.dispatch();
+        Ok(Reply::Done)
+    }
+
+    pub(super) fn is_paused(&self, task: TaskId) -> bool {
+        let paused = &self.indexes.paused_runs;
+        !paused.is_empty() && self.tasks.get(&task).is_some_and(|task| paused.contains(&task.run))
+    }
+
+    /// The tasks of a run, in order.
+    pub fn tasks_of(&self, run: RunId) -> Vec<TaskId> {
+        self.runs
+            .get(&run)
+            .map_or_else(Vec::new, |run| run.steps.iter().flat_map(|step| step.tasks.iter()).collect())
+    }
+
+    /// The run with this id; `None` if it never existed or was deleted from the history.
+    pub fn run(&self, id: RunId) -> Option<&Arc<Run>> {
+        self.runs.get(&id)
+    }
+
+    /// Runs before `before`, or all if that is `None`; newest first.
+    pub fn runs_before(&self, before: Option<RunId>) -> impl Iterator<Item = &Arc<Run>> {
+        let end = before.map_or(std::ops::Bound::Unbounded, std::ops::Bound::Excluded);
+        self.runs.range((std::ops::Bound::Unbounded, end)).rev().map(|(_, run)| run)
+    }
+
+    /// Rebuilds what is derived from runs and tasks.
+    pub(super) fn index_runs(&mut self) {
+        self.index_messages();
+        for (id, run) in self.runs.iter() {
+            if run.state == RunState::Running {
+                self.indexes.open_runs.insert(*id);
+                self.indexes.paused_runs.extend(run.is_paused.then_some(*id));
+                self.indexes.shares.add(&run.cause.owner(), Budget::Runs, 1);
+                if run.steps.get(run.current as usize).is_some_and(|step| step.state == StepState::Waiting)
+                    && !self.waits_for_message(run)
+                {
+                    self.indexes.shares.wait(&run.cause.owner(), *id);
+                }
+            }
+        }
+        self.index_approvals();
+        self.index_plans();
+        self.index_history();
+        self.index_tasks();
+    }
+}
+
+/// Whether the step at `index` runs, after the results of those before it.
+fn is_to_run(steps: &[RunStep], index: usize) -> bool {
+    let has_failed = |step: &RunStep| step.state == StepState::Failed;
+    let stops = |step: &RunStep| has_failed(step) && step.on_failure == OnFailure::Stop;
+    let was_refused = |step: &RunStep| {
+        step.approval.as_ref().is_some_and(|approval| !matches!(approval.decision, Some((_, true))))
+    };
+    let (step, earlier) = (&steps[index], &steps[..index]);
+    // An action that consists of several steps is its first part and the inner steps after that.
+    let mut actions = earlier.chunk_by(|_, next| next.is_inner);
+    match step.when {
+        _ if step.is_inner => actions
+            .next_back()
+            .is_some_and(|parts| parts[0].state == StepState::Succeeded && !parts.iter().any(stops)),
+        When::Succeeded => {
+            !actions.any(|parts| parts[0].on_failure == OnFailure::Stop && parts.iter().any(stops))
+        }
+        // There is nothing to undo after a step that was not allowed to run.
+        When::Failed => earlier.iter().any(|step| has_failed(step) && !was_refused(step)),
+        When::Always => true,
+    }
+}
+
+fn wrong_node(detail: String) -> Rejection {
+    let message = format!("/node: {detail}");
+    let fields = vec![FieldError { document: 0, pointer: "/node".to_string(), detail }];
+    Rejection { kind: RejectionKind::Invalid, message, fields }
+}
+
+fn new_task(id: TaskId, run: RunId, step: u32, node: Option<Name>, now: rscaler_model::Timestamp) -> Task {
+    Task {
+        id,
+        run,
+        step,
+        node,
+        state: TaskState::Queued,
+        executor: None,
+        attempt: 0,
+        tries: 0,
+        losses: 0,
+        not_before: Elapsed(0),
+        deadline: None,
+        cancel_requested: false,
+        question: None,
+        stage: None,
+        added_node: None,
+        exit_code: None,
+        reason: None,
+        history: Vec::new(),
+        output: OutputTotals::default(),
+        created: now,
+        started: None,
+        finished: None,
+    }
+}

@@ -1,0 +1,288 @@
+//! Plans: actions as they were when runs began. The row of a run has only the ids of its plans, so it stays small, and a
+//! script that many runs share is stored once. A plan is deleted with the last run that uses it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use crate::State;
+use rscaler_command::Rejection;
+use rscaler_model::{
+    Action, Approval, Arguments, Kind, Name, OnFailure, PlanId, Revision, Run, RunId, RunOwner, RunState,
+    RunStep, Scope, Spec, Step, StepApproval, StepState, StepTasks, Target, When,
+};
+
+/// How many steps use each plan. Derived from the runs.
+#[derive(Default)]
+pub(crate) struct PlanUses(BTreeMap<PlanId, Uses>);
+
+#[derive(Default)]
+struct Uses {
+    bytes: u64,
+    /// How many steps use it.
+    steps: u32,
+}
+
+impl PlanUses {
+    /// Counts a step that uses a plan. Returns whether it is the first.
+    fn add(&mut self, plan: PlanId, action: &Action) -> bool {
+        let uses = self.0.entry(plan).or_default();
+        if uses.steps == 0 {
+            uses.bytes = rscaler_codec::size_plain(action) as u64;
+        }
+        uses.steps += 1;
+        uses.steps == 1
+    }
+
+    /// Stops counting a step. Returns whether it was the last one that used the plan.
+    fn remove(&mut self, plan: PlanId) -> bool {
+        let Some(uses) = self.0.get_mut(&plan) else { return false };
+        uses.steps -= 1;
+        let is_last = uses.steps == 0;
+        if is_last {
+            self.0.remove(&plan);
+        }
+        is_last
+    }
+
+    pub(crate) fn bytes(&self, plan: PlanId) -> u64 {
+        self.0.get(&plan).map_or(0, |uses| uses.bytes)
+    }
+}
+
+/// A step of a run that is about to be created, with its action.
+pub(crate) struct Planned {
+    step: RunStep,
+    action: Arc<Action>,
+}
+
+impl Planned {
+    fn new(
+        name: Option<Name>,
+        (plan, action): (PlanId, &Arc<Action>),
+        target: &Target,
+        on_failure: OnFailure,
+    ) -> Planned {
+        let step = RunStep {
+            action: name,
+            plan,
+            target: target.clone(),
+            on_failure,
+            state: StepState::Waiting,
+            tasks: StepTasks::default(),
+            released: 0,
+            ended: 0,
+            failed: 0,
+            unbegun: 0,
+            is_inner: false,
+            with: Arguments::new(),
+            when: When::Succeeded,
+            approval: None,
+        };
+        Planned { step, action: Arc::clone(action) }
+    }
+
+    pub(crate) fn action(&self) -> &Arc<Action> {
+        &self.action
+    }
+
+    pub(crate) fn target(&self) -> &Target {
+        &self.step.target
+    }
+
+    pub(crate) fn arguments(&self) -> &Arguments {
+        &self.step.with
+    }
+
+    pub(crate) fn with(mut self, arguments: Arguments) -> Planned {
+        self.step.with = arguments;
+        self
+    }
+
+    pub(crate) fn at(mut self, target: Target) -> Planned {
+        self.step.target = target;
+        self
+    }
+
+    /// The same step, which also waits for this approval.
+    pub(crate) fn approved_by(mut self, rule: Option<Approval>) -> Planned {
+        let own = self.step.approval.as_ref().map(|approval| approval.rule);
+        let rule = Approval::stricter(rule, own);
+        self.step.approval = rule.map(|rule| StepApproval { rule, deadline: None, decision: None });
+        self
+    }
+
+    /// A step that does a part of this one. Only the first part asks for approval.
+    pub(crate) fn part(&self, action: Arc<Action>, target: &Target, is_inner: bool) -> Planned {
+        let step = RunStep { plan: PlanId::of(&action), target: target.clone(), ..self.step.clone() };
+        let planned = Planned { step, action };
+        if is_inner { planned.inside(self) } else { planned }
+    }
+
+    /// The same step as a part of `outer`, from which it takes the values for its parameters.
+    pub(crate) fn inside(mut self, outer: &Planned) -> Planned {
+        let mut arguments = outer.step.with.clone();
+        arguments.retain(|name, _| self.action.parameters.iter().any(|parameter| parameter.name == *name));
+        (self.step.is_inner, self.step.approval) = (true, None);
+        self.with(arguments)
+    }
+
+    /// A step whose action is part of the request.
+    pub(crate) fn inline(action: &Arc<Action>, target: &Target, on_failure: OnFailure) -> Planned {
+        Planned::new(None, (PlanId::of(action), action), target, on_failure)
+    }
+}
+
+/// The most steps of a run that a message lists.
+const STEPS_TOLD: usize = 3;
+/// The most nodes of a step that a message lists.
+const NODES_TOLD: usize = 3;
+
+/// Describes the targets and actions of a run: the rest of a message that begins with `run 7 started`.
+pub(crate) fn in_words(steps: &[Planned], scope: &Scope) -> String {
+    let mut places = steps.iter().map(|planned| place(&planned.step.target, scope));
+    let first = places.next().flatten();
+    let place = first.filter(|first| places.all(|place| place.as_ref() == Some(first)));
+    let what = steps.iter().take(STEPS_TOLD).map(|Planned { step, action }| match &step.action {
+        Some(name) => format!("`{name}` ({})", action.summary()),
+        None => format!("`{}`", action.summary()),
+    });
+    let what = what.collect::<Vec<_>>().join(", ");
+    let more = match steps.len().saturating_sub(STEPS_TOLD) {
+        0 => String::new(),
+        more => format!(", and {more} more"),
+    };
+    format!("{}: {what}{more}", place.map_or_else(String::new, |place| format!(" on {place}")))
+}
+
+/// What the audit trail keeps of the steps.
+pub(crate) fn in_full(steps: &[Planned]) -> Option<Revision> {
+    Revision::of_steps(steps.iter().map(|Planned { step, action }| (step, action)))
+}
+
+/// The first nodes by name, and how many more there are.
+fn in_a_row(nodes: &[Name]) -> String {
+    let told: Vec<String> = nodes.iter().take(NODES_TOLD).map(|node| format!("`{node}`")).collect();
+    let more = match nodes.len().saturating_sub(NODES_TOLD) {
+        0 => String::new(),
+        more => format!(" and {more} more"),
+    };
+    format!("nodes {}{more}", told.join(", "))
+}
+
+fn place(target: &Target, scope: &Scope) -> Option<String> {
+    let on_node = |node: &Name| format!("node `{node}`");
+    let on_cluster = |cluster: &Name| format!("cluster `{cluster}`");
+    match target {
+        Target::Cluster => scope.cluster.as_ref().map(on_cluster),
+        Target::Node | Target::FiringNode => scope.node.as_ref().map(on_node),
+        Target::Named(node) => Some(on_node(node)),
+        Target::LastNode => {
+            scope.cluster.as_ref().map(|name| format!("the last node of {}", on_cluster(name)))
+        }
+        Target::These(nodes) => Some(in_a_row(nodes)),
+        Target::Selected(selector) => Some(selector.to_string()),
+        Target::OtherNodes => {
+            scope.cluster.as_ref().map(|name| format!("the other nodes of {}", on_cluster(name)))
+        }
+        Target::Nowhere => None,
+    }
+}
+
+impl State {
+    /// A step with the current version of the action with this name.
+    pub(crate) fn plan_named(
+        &self,
+        name: &Name,
+        target: &Target,
+        on_failure: OnFailure,
+    ) -> Result<Planned, Rejection> {
+        match (self.indexes.actions.get(name), self.spec(Kind::Action, name)) {
+            (Some(plan), Some(Spec::Action(action))) => {
+                Ok(Planned::new(Some(name.clone()), (*plan, action), target, on_failure))
+            }
+            _ => Err(Rejection::not_found("action", name)),
+        }
+    }
+
+    /// Steps with the current versions of their actions.
+    pub(crate) fn plan_steps(&self, steps: &[Step]) -> Result<Vec<Planned>, Rejection> {
+        steps.iter().map(|step| self.plan_step(step)).collect()
+    }
+
+    fn plan_step(&self, Step { action, target, on_failure, options }: &Step) -> Result<Planned, Rejection> {
+        let planned = self.plan_named(action, target, *on_failure)?;
+        let mut planned = planned.with(options.with.clone()).approved_by(options.approval);
+        planned.step.when = options.when;
+        if options.timeout.is_none() && options.retry.is_none() {
+            return Ok(planned);
+        }
+        let mut action = (*planned.action).clone();
+        action.timeout = options.timeout.unwrap_or(action.timeout).max(action.kind.content().timeout_min());
+        action.retry = options.retry.clone().unwrap_or(action.retry);
+        Ok(planned.part(Arc::new(action), target, false))
+    }
+
+    /// The same step as in an earlier run, with the same version of its action.
+    pub(crate) fn plan_again(&self, step: &RunStep) -> Option<Planned> {
+        let action = self.plan(&step.plan)?;
+        let mut planned =
+            Planned::new(step.action.clone(), (step.plan, action), &step.target, step.on_failure);
+        planned.step.when = step.when;
+        Some(planned.with(step.with.clone()).approved_by(step.approval.as_ref().map(|old| old.rule)))
+    }
+
+    /// Stores the plan of a step that a run of `owner` gets. The plan is kept as long as the run.
+    pub(crate) fn use_plan(&mut self, owner: &RunOwner, planned: Planned) -> RunStep {
+        let Planned { step, action } = planned;
+        let uses = &mut self.indexes.plan_uses;
+        if uses.add(step.plan, &action) {
+            self.plans.insert_shared(step.plan, action);
+        }
+        self.indexes.shares.add_plan(owner, step.plan, uses.bytes(step.plan));
+        step
+    }
+
+    /// The size of a new run's plans, without those that an unfinished run of `owner` uses already.
+    pub(crate) fn new_plan_bytes(&self, owner: &RunOwner, steps: &[Planned]) -> u64 {
+        let is_new = |planned: &&Planned| !self.indexes.shares.has_plan(owner, &planned.step.plan);
+        let new: BTreeMap<PlanId, &Action> =
+            steps.iter().filter(is_new).map(|planned| (planned.step.plan, &*planned.action)).collect();
+        new.values().map(|action| rscaler_codec::size_plain(*action) as u64).sum()
+    }
+
+    /// Takes the plans of a run that has ended out of its owner's share.
+    pub(crate) fn close_plans(&mut self, id: RunId) {
+        let Some(run) = self.runs.get(&id) else { return };
+        for step in &run.steps {
+            let bytes = self.indexes.plan_uses.bytes(step.plan);
+            self.indexes.shares.take_plan(&run.cause.owner(), step.plan, bytes);
+        }
+    }
+
+    /// Deletes the plans of a deleted run, unless other runs use them.
+    pub(crate) fn release_plans(&mut self, run: &Run) {
+        for step in &run.steps {
+            if self.indexes.plan_uses.remove(step.plan) {
+                self.plans.remove(&step.plan);
+            }
+        }
+    }
+
+    pub(crate) fn index_plans(&mut self) {
+        for (_, run) in self.runs.iter() {
+            for step in &run.steps {
+                let Some(action) = self.plans.get(&step.plan) else { continue };
+                self.indexes.plan_uses.add(step.plan, action);
+                if run.state == RunState::Running {
+                    let bytes = self.indexes.plan_uses.bytes(step.plan);
+                    self.indexes.shares.add_plan(&run.cause.owner(), step.plan, bytes);
+                }
+            }
+        }
+    }
+
+    /// The action with this id, as a run's step carries it out.
+    pub fn plan(&self, id: &PlanId) -> Option<&Arc<Action>> {
+        self.plans.get(id)
+    }
+}

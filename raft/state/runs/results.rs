@@ -1,0 +1,169 @@
+//! Results of steps: what the tasks of a run printed, for the commands of its later steps.
+
+use crate::State;
+use rscaler_model::{Name, Order, RunStep, Stream, Task, TaskState};
+
+/// The longest result of a task.
+const RESULT_BYTES_MAX: usize = 4 << 10;
+/// What executors write in place of a secret.
+const MASK: &str = "***";
+
+impl State {
+    /// The results that a task gets from earlier steps of its run: environment variables with their values.
+    ///
+    /// A step has a result if its action names a variable for it, and it is what the action printed, without line ends at
+    /// its end. If the step ran on several nodes, the task gets the result of its own node. Tasks that failed have none.
+    ///
+    /// # Errors
+    /// Why a result can't be passed on.
+    pub fn results_for(&self, task: &Task) -> Result<Vec<(String, String)>, String> {
+        let Some(run) = self.run(task.run) else { return Ok(Vec::new()) };
+        let mut results = Vec::new();
+        for (index, step) in run.steps.iter().take(task.step as usize).enumerate() {
+            let Some(variable) = self.plan(&step.plan).and_then(|action| action.result.as_ref()) else {
+                continue;
+            };
+            let Some(source) = self.source_of_result(step, task.node.as_ref()) else { continue };
+            let value = self
+                .result_of(source)
+                .map_err(|why| format!("step {} has no result for `{variable}`: {why}", index + 1))?;
+            results.push((variable.clone(), value));
+        }
+        Ok(results)
+    }
+
+    /// The task whose result counts on `node`: the one on that node if the step is for several nodes, otherwise the only one.
+    fn source_of_result(&self, step: &RunStep, node: Option<&Name>) -> Option<&Task> {
+        let task_at = |at: u32| step.tasks.get(at).and_then(|id| self.task(id)).map(|task| &**task);
+        let is_joint = || task_at(0).is_some_and(|task| task.node.is_none());
+        let found = if !step.target.is_many() || is_joint() {
+            task_at(0)
+        } else if self.plan(&step.plan).is_some_and(|action| action.spread.order != Order::default()) {
+            (0..step.tasks.count).filter_map(task_at).find(|task| task.node.as_ref() == node)
+        } else {
+            // The tasks of a step are in the order of their nodes.
+            let (mut from, mut to) = (0, step.tasks.count);
+            while from < to {
+                let middle = from.midpoint(to);
+                if task_at(middle)?.node.as_ref() < node { from = middle + 1 } else { to = middle }
+            }
+            task_at(from).filter(|task| task.node.as_ref() == node)
+        };
+        found.filter(|task| task.state == TaskState::Succeeded)
+    }
+
+    /// What the last attempt of a task printed.
+    fn result_of(&self, task: &Task) -> Result<String, String> {
+        let is_missing = || Err("a part of its output may be missing".to_string());
+        let chunks = || self.output(task.id, 0).filter(|(_, chunk)| chunk.attempt == task.attempt);
+        // The output that was cut belongs to earlier attempts if the kept end of the output begins with one of them.
+        let is_after_cut = chunks().next().is_some_and(|(first, _)| first > task.output.tail_start);
+        if task.output.missed_bytes > 0 || (task.output.cut_bytes > 0 && !is_after_cut) {
+            return is_missing();
+        }
+        let mut printed = Vec::new();
+        for (_, chunk) in chunks() {
+            match chunk.stream {
+                Stream::Stdout => printed.extend_from_slice(&chunk.bytes),
+                Stream::Stderr | Stream::Results | Stream::Recording => {}
+                // The executor reports in this way that it lost sight of the script.
+                Stream::Note => return is_missing(),
+            }
+            if printed.len() > RESULT_BYTES_MAX {
+                return Err(format!("it printed more than {} KiB", RESULT_BYTES_MAX >> 10));
+            }
+        }
+        let text = String::from_utf8(printed).ok().filter(|text| !text.contains('\0'));
+        let text = text.ok_or("it did not print text")?;
+        // A shell would replace it by the names of files.
+        if text.contains(MASK) {
+            return Err(format!("it printed `{MASK}`, which stands for a secret"));
+        }
+        Ok(text.trim_end_matches(['\n', '\r']).to_string())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::testing::*;
+    use rscaler_command::{EndingResult, Progress, StartStep, What};
+    use rscaler_model::*;
+
+    /// A run whose first step acts on `target`, has the result `version`, and printed `printed` in its tasks, in order.
+    fn run(target: Target, printed: &[&[u8]]) -> Driver {
+        let mut driver = Driver::with_peers(1);
+        driver.fleet(&["web01", "web02", "web03"]);
+        let step = |action, target| StartStep {
+            what: What::Inline(Arc::new(action)),
+            target,
+            on_failure: OnFailure::Continue,
+            with: Default::default(),
+        };
+        let first = command(|action| action.result = Some("version".to_string()));
+        let scope = Scope { cluster: Some(name("web")), node: None };
+        driver.start(scope, vec![step(first, target), step(command(|_| ()), Target::Cluster)]);
+        for (task, bytes) in (1..).zip(printed) {
+            driver.begin(task);
+            let chunk = OutputChunk { attempt: 1, stream: Stream::Stdout, bytes: (*bytes).into() };
+            let noise = OutputChunk { attempt: 1, stream: Stream::Stderr, bytes: b"warning"[..].into() };
+            driver.report(task, Progress::Output { chunks: vec![noise, chunk], missed_bytes: 0 });
+            driver
+                .finish(task, if bytes.is_empty() { EndingResult::Failed } else { EndingResult::Succeeded });
+        }
+        driver
+    }
+
+    fn given(driver: &Driver, task: u64) -> Result<Vec<(String, String)>, String> {
+        driver.state.results_for(driver.task(task))
+    }
+
+    fn version(text: &str) -> Result<Vec<(String, String)>, String> {
+        Ok(vec![("version".to_string(), text.to_string())])
+    }
+
+    #[test]
+    fn each_node_gets_its_own_result_of_an_earlier_step() {
+        let driver = run(Target::Cluster, &[b"1.0\n", b"", b"3.0"]);
+        let results = [4, 5, 6].map(|task| given(&driver, task));
+        assert_eq!(results, [version("1.0"), Ok(Vec::new()), version("3.0")]);
+        assert_eq!(given(&driver, 1), Ok(Vec::new()), "the first step has none before it");
+    }
+
+    #[test]
+    fn the_result_of_a_step_with_one_task_is_for_all_nodes() {
+        let driver = run(Target::Named(name("web02")), &[b"2.0\n"]);
+        assert_eq!([2, 3, 4].map(|task| given(&driver, task)), [(); 3].map(|()| version("2.0")));
+    }
+
+    #[test]
+    fn an_output_that_may_be_incomplete_is_no_result() {
+        let mut driver = run(Target::Named(name("web02")), &[]);
+        driver.begin(1);
+        let said = |stream, bytes: &[u8]| OutputChunk { attempt: 1, stream, bytes: bytes.into() };
+        let chunks = vec![said(Stream::Stdout, b"2."), said(Stream::Note, b"the connection was lost")];
+        driver.report(1, Progress::Output { chunks, missed_bytes: 0 });
+        driver.finish(1, EndingResult::Succeeded);
+        assert!(given(&driver, 2).unwrap_err().contains("may be missing"));
+    }
+
+    #[test]
+    fn a_result_that_is_too_long_or_no_text_is_an_error_that_says_so() {
+        let printed = [
+            (vec![b'x'; RESULT_BYTES_MAX + 1], "more than 4 KiB"),
+            (vec![0xff], "text"),
+            (b"/srv/***".to_vec(), "a secret"),
+        ];
+        for (printed, why) in printed {
+            let driver = run(Target::Named(name("web02")), &[&printed]);
+            let refused = given(&driver, 2).unwrap_err();
+            assert!(
+                refused.starts_with("step 1 has no result for `version`: ") && refused.contains(why),
+                "{refused}"
+            );
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! Repeats a run that has ended: all of it, or only what has not succeeded.
+
+use std::sync::Arc;
+
+use super::plans::Planned;
+use crate::State;
+use rscaler_command::{Outcome, Rejection, Reply, RetryRun};
+use rscaler_model::{
+    Approval, Argument, Cause, Origin, Run, RunState, RunStep, StepState, Target, TaskState, When,
+};
+
+impl State {
+    pub(crate) fn retry_run(&mut self, origin: &Origin, retry: &RetryRun) -> Outcome {
+        let id = retry.run;
+        let Some(run) = self.runs.get(&id).map(Arc::clone) else {
+            return Err(Rejection::not_found("run", id));
+        };
+        if run.state == RunState::Running {
+            return Err(Rejection::conflict(format!("run {id} is still going on: cancel it first")));
+        }
+        let is_terminal = |step: &RunStep| {
+            self.plan(&step.plan).is_some_and(|action| action.kind.content().is_interactive())
+        };
+        if run.steps.iter().any(is_terminal) {
+            return Err(Rejection::conflict(format!("run {id} was a person's terminal: open a new one")));
+        }
+        let has_undone = |step: &RunStep| step.when == When::Failed && step.tasks.count > 0;
+        if retry.failed_only && run.steps.iter().any(has_undone) {
+            let message =
+                format!("a `when: failed` step of run {id} may have undone what succeeded: repeat all of it");
+            return Err(Rejection::conflict(message));
+        }
+        let (mut steps, mut approval) = (Vec::new(), None);
+        // Steps that belong to an earlier one are put into the run again.
+        for step in run.steps.iter().filter(|step| !step.is_inner) {
+            let mut with = step.with.clone();
+            for (name, argument) in with.iter_mut().filter(|(_, argument)| **argument == Argument::Erased) {
+                *argument = retry.with.get(name).cloned().unwrap_or(Argument::Erased);
+            }
+            let Some(planned) = self.plan_again(step).map(|planned| planned.with(with)) else { continue };
+            let planned =
+                if retry.failed_only { self.failed_part(&run, step, planned)? } else { Some(planned) };
+            match planned {
+                Some(planned) if step.when == When::Failed => steps.push(planned),
+                Some(planned) => steps.push(planned.approved_by(approval.take())),
+                // An approval may be meant for the steps after it, too.
+                None => approval = Approval::stricter(approval, step.approval.as_ref().map(|old| old.rule)),
+            }
+        }
+        if steps.is_empty() || retry.failed_only && run.state == RunState::Succeeded {
+            return Err(Rejection::conflict(format!(
+                "run {id} has not failed on any node that still exists"
+            )));
+        }
+        self.check_requested(&steps)?;
+        let scope = self.checked_scope(run.scope.clone())?;
+        let again = self.create_run(Cause::Person(origin.clone()), scope, steps, Some(id))?;
+        self.dispatch();
+        Ok(Reply::Run(again))
+    }
+
+    /// What is left to do of a step.
+    fn failed_part(&self, run: &Run, step: &RunStep, planned: Planned) -> Result<Option<Planned>, Rejection> {
+        let action = planned.action();
+        if action.kind.changes_nodes() {
+            return Err(Rejection::conflict(format!(
+                "run {} adds or removes nodes: repeat all of it",
+                run.id
+            )));
+        }
+        // A step that cleans up may be needed again, and later steps need the result of an earlier one on all nodes.
+        if step.when != When::Succeeded || action.result.is_some() {
+            return Ok(Some(planned));
+        }
+        if step.state == StepState::Succeeded {
+            return Ok(None);
+        }
+        let tasks: Vec<_> = step.tasks.iter().filter_map(|task| self.tasks.get(&task)).collect();
+        if tasks.len() < step.tasks.count as usize {
+            return Err(Rejection::conflict(format!("the tasks of run {} are being deleted", run.id)));
+        }
+        if !step.target.is_many() || tasks.iter().all(|task| task.node.is_none()) {
+            return Ok(Some(planned));
+        }
+        let failed = tasks.iter().filter(|task| task.state != TaskState::Succeeded);
+        let nodes: Vec<_> =
+            failed.filter_map(|task| task.node.clone()).filter(|node| self.node(node).is_some()).collect();
+        if nodes.len() > Target::NODES_MAX {
+            let most = Target::NODES_MAX;
+            return Err(Rejection::conflict(format!(
+                "run {} failed on more than {most} nodes: repeat all of it",
+                run.id
+            )));
+        }
+        Ok((!nodes.is_empty()).then(|| planned.at(Target::These(nodes))))
+    }
+}

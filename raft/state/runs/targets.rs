@@ -1,0 +1,179 @@
+//! The nodes that the target of a step stands for.
+
+use std::collections::BTreeSet;
+
+use crate::State;
+use rscaler_model::{
+    Action, ActionKind, Cause, DeployPart, Kind, Name, NodeSelector, Order, Run, RunStep, Target, Task,
+};
+
+impl State {
+    /// The node of each task of a step, or a single `None` if the action needs no node, or acts on all nodes in one task.
+    pub(crate) fn targets(
+        &self,
+        action: &Action,
+        target: &Target,
+        run: &Run,
+    ) -> Result<Vec<Option<Name>>, String> {
+        let is_one_fab = action.is_one_fab();
+        let (order, action) = (&action.spread.order, action.kind.content());
+        let has_script = matches!(action.type_name(), "ansible" | "fabric" | "puppet");
+        if !action.needs_node() || has_script && self.asks_for_test(target, run) {
+            return Ok(vec![None]);
+        }
+        if let (true, Target::Named(node)) = (action.makes_node(), target) {
+            return Ok(vec![Some(node.clone())]);
+        }
+        let mut nodes = self.nodes_at(target, run)?;
+        self.sort(&mut nodes, order);
+        let is_joint = action.is_joint() || is_one_fab && nodes.len() > 1;
+        Ok(if is_joint { vec![None] } else { nodes.into_iter().map(Some).collect() })
+    }
+
+    /// The nodes that a task acts on. If it acts on all nodes of its step, these are the present ones.
+    ///
+    /// # Errors
+    /// There are none, with the reason.
+    pub fn nodes_of_task(&self, task: &Task) -> Result<Vec<Name>, String> {
+        if let Some(node) = &task.node {
+            return Ok(vec![node.clone()]);
+        }
+        let run = self.run(task.run).ok_or("its run was deleted")?;
+        let step = run.steps.get(task.step as usize).ok_or("its run has no such step")?;
+        let mut nodes = self.nodes_at(&step.target, run)?;
+        if let Some(action) = self.plan(&step.plan).filter(|action| action.is_one_fab()) {
+            self.sort(&mut nodes, &action.spread.order);
+        }
+        Ok(nodes)
+    }
+
+    /// Whether a task only tests the script of its action, and acts on no node.
+    pub fn is_test(&self, task: &Task) -> bool {
+        let Some(run) = self.run(task.run) else { return false };
+        let Some(step) = run.steps.get(task.step as usize) else { return false };
+        let needs_node = self.plan(&step.plan).is_some_and(|action| action.kind.content().needs_node());
+        needs_node && self.asks_for_test(&step.target, run)
+    }
+
+    /// A person asks for a test by starting an action that needs nodes without any.
+    fn asks_for_test(&self, target: &Target, run: &Run) -> bool {
+        *target == Target::Nowhere
+            && matches!(run.cause, Cause::Person(_))
+            && self.level_in_log() >= rscaler_model::level::SCRIPT_TESTS
+    }
+
+    /// The node that the last step of a run that adds nodes has added. `None` if no earlier step adds nodes.
+    fn node_added_in(&self, run: &Run) -> Option<Result<Name, String>> {
+        let adds = |step: &&RunStep| {
+            // Such a step has a single task.
+            step.tasks.count == 1
+                && self.plan(&step.plan).is_some_and(|action| match &action.kind {
+                    ActionKind::AddNode(_) => true,
+                    ActionKind::DeployNode(deploy) => deploy.part == DeployPart::Launch,
+                    _ => false,
+                })
+        };
+        let step = run.steps.iter().rev().find(adds)?;
+        let added = self.tasks.get(&step.tasks.first).and_then(|task| task.added_node.clone());
+        Some(added.ok_or("the step that should add a node has added none".to_string()))
+    }
+
+    /// The nodes that a target stands for in a run.
+    fn nodes_at(&self, target: &Target, run: &Run) -> Result<Vec<Name>, String> {
+        let scope = &run.scope;
+        let cluster = || scope.cluster.as_ref().ok_or("the run has no cluster".to_string());
+        let known_one =
+            |name: &Name| self.node(name).map(|_| name.clone()).ok_or(format!("there is no node `{name}`"));
+        let known = |name: &Name| known_one(name).map(|node| vec![node]);
+        match target {
+            Target::Cluster => {
+                let cluster = cluster()?;
+                let nodes: Vec<_> =
+                    self.nodes_of(cluster).filter(|node| self.serves_in(run.id, node)).cloned().collect();
+                if nodes.is_empty() { Err(format!("cluster `{cluster}` has no nodes")) } else { Ok(nodes) }
+            }
+            Target::OtherNodes => {
+                let mut nodes = self.nodes_at(&Target::Cluster, run)?;
+                nodes.retain(|node| Some(node) != scope.node.as_ref());
+                if nodes.is_empty() {
+                    Err(format!("cluster `{}` has no other nodes", cluster()?))
+                } else {
+                    Ok(nodes)
+                }
+            }
+            Target::Selected(selector) => {
+                let nodes = self.select_among(selector, |node| self.serves_in(run.id, node));
+                if nodes.is_empty() { Err(format!("there are no {selector}")) } else { Ok(nodes) }
+            }
+            Target::LastNode => {
+                // Never another node instead: what follows may set up a new machine.
+                if let Some(added) = self.node_added_in(run) {
+                    return known(&added?);
+                }
+                let cluster = cluster()?;
+                let last = self.newest_node_of(cluster);
+                last.map(|name| vec![name.clone()]).ok_or(format!("cluster `{cluster}` has no nodes"))
+            }
+            Target::Node | Target::FiringNode => {
+                let node = scope
+                    .node
+                    .as_ref()
+                    .ok_or("no node is given, and the step acts on the run's node".to_string())?;
+                known(node)
+            }
+            Target::Named(name) => known(name),
+            // Each node gets one task, however often it is named.
+            Target::These(names) => {
+                names.iter().collect::<BTreeSet<_>>().into_iter().map(known_one).collect()
+            }
+            Target::Nowhere => Err("a command needs a node or a cluster to run on".to_string()),
+        }
+    }
+
+    /// The nodes in service that a selector chooses, in the order of their names.
+    pub fn select(&self, selector: &NodeSelector) -> Vec<Name> {
+        self.select_among(selector, |node| self.is_in_service(node))
+    }
+
+    fn select_among(&self, selector: &NodeSelector, serves: impl Fn(&Name) -> bool) -> Vec<Name> {
+        let is_named = selector.name_filter();
+        let is_chosen = |node: &&Name| {
+            let has_labels = || {
+                self.object(Kind::Node, node).is_some_and(|node| selector.labels.matches(&node.meta.labels))
+            };
+            is_named(node) && has_labels() && serves(node)
+        };
+        match &selector.cluster {
+            Some(cluster) => self.nodes_of(cluster).filter(is_chosen).cloned().collect(),
+            None => self.objects_of(Kind::Node).map(|(name, _)| name).filter(is_chosen).cloned().collect(),
+        }
+    }
+
+    /// How many nodes have to be looked at for a target, besides those that get a task.
+    pub(crate) fn nodes_searched_for(&self, target: &Target) -> usize {
+        let Target::Selected(selector) = target else { return 0 };
+        match &selector.cluster {
+            Some(cluster) => self.indexes.nodes.get(cluster).map_or(0, BTreeSet::len),
+            None => self.indexes.nodes.values().map(BTreeSet::len).sum(),
+        }
+    }
+
+    /// `nodes` are in the order of their names. Labels that are whole numbers are compared as numbers.
+    fn sort(&self, nodes: &mut [Name], order: &Order) {
+        let Some(label) = &order.label else {
+            if order.is_reversed {
+                nodes.reverse();
+            }
+            return;
+        };
+        let key = |node: &Name| {
+            let value = self.object(Kind::Node, node)?.meta.labels.get(label)?;
+            Some((value.parse::<i64>().ok(), value))
+        };
+        if order.is_reversed {
+            nodes.sort_by_cached_key(|node| std::cmp::Reverse(key(node)));
+        } else {
+            nodes.sort_by_cached_key(|node| key(node).map_or((true, None), |key| (false, Some(key))));
+        }
+    }
+}

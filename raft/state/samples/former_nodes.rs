@@ -1,0 +1,159 @@
+//! Former nodes: when a node is removed or moves to another cluster, its samples stay with the cluster that it has left.
+//!
+//! A row says whose samples they are, and the series store keeps them apart from those of present nodes
+//! ([`rscaler_series::former_place`]). The row is deleted with the last of its series. Former nodes never take room that
+//! present ones need: those that have left first give way.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use crate::State;
+use crate::limits;
+use crate::objects::config::Preview;
+use rscaler_model::level::PAST;
+use rscaler_model::{FormerNode, Kind, Name, Node, Object, SeriesId, SeriesKey, Timestamp};
+use rscaler_series::split_former;
+
+/// The most series that one tick renames, and the most that it lets give way. Takes about 5 ms.
+const SERIES_MAX: usize = if cfg!(test) { 16 } else { 1_024 };
+
+/// The keys of former nodes by cluster, in the order in which they have left it.
+pub(crate) type ByCluster = BTreeMap<Name, BTreeSet<(Timestamp, Name, u64)>>;
+
+impl State {
+    /// Keeps the samples of the nodes that these changes remove or move. Must be called before the changes are made, because
+    /// they may delete the cluster, too.
+    pub(crate) fn keep_former_nodes(&mut self, preview: &Preview, keys: &[(Kind, Name)]) {
+        fn cluster(object: &Option<Arc<Object>>) -> Option<&Name> {
+            object.as_ref()?.spec.get::<Node>().map(|node| &node.cluster)
+        }
+        // Older peers delete the samples, and all must do the same.
+        if self.level_in_log() < PAST {
+            return;
+        }
+        for ((_, name), (before, after)) in keys.iter().zip(&preview.objects) {
+            if let (Some(object), Some(left)) = (before, cluster(before))
+                && cluster(after) != Some(left)
+                && self.series.has_series(name.as_str())
+            {
+                self.add_former_node(name, object, left);
+            }
+        }
+    }
+
+    fn add_former_node(&mut self, name: &Name, object: &Object, cluster: &Name) {
+        let below = self.series.next_id();
+        let former = FormerNode {
+            name: name.clone(),
+            number: self.next_departure(),
+            cluster: cluster.clone(),
+            cluster_uid: self.object(Kind::Cluster, cluster).map_or(0, |cluster| cluster.meta.uid),
+            labels: object.meta.labels.clone(),
+            joined: self.joined(name).unwrap_or(object.meta.created),
+            left: self.globals.clock.wall,
+            renamed_below: Some(below),
+        };
+        self.index_former_node(&former);
+        self.former_nodes.insert((name.clone(), former.number), former);
+    }
+
+    fn index_former_node(&mut self, former: &FormerNode) {
+        let of_cluster = self.indexes.former_nodes.entry(former.cluster.clone()).or_default();
+        of_cluster.insert((former.left, former.name.clone(), former.number));
+        if let Some(below) = former.renamed_below {
+            self.series.leave(former.name.as_arc(), former.number, below);
+        }
+    }
+
+    /// Called once, after the state was loaded.
+    pub(crate) fn index_former_nodes(&mut self) {
+        let all: Vec<_> = self.former_nodes.iter().map(|(_, former)| Arc::clone(former)).collect();
+        all.iter().for_each(|former| self.index_former_node(former));
+    }
+
+    /// The work of a tick: renames some series, and removes the oldest former ones if room is short.
+    pub(crate) fn tend_former_nodes(&mut self) {
+        self.series.rename_some(SERIES_MAX);
+        for _ in 0..SERIES_MAX {
+            self.settle_former_nodes();
+            let is_full = self.former_nodes.settle() > limits::FORMER_NODES_BYTES;
+            if !(is_full || self.series.is_short_of_memory()) || !self.series.give_way() {
+                break;
+            }
+        }
+    }
+
+    /// Brings the rows up to date with what has happened to former series. Every entry ends with this.
+    pub(crate) fn settle_former_nodes(&mut self) {
+        let changes = self.series.take_former_changes();
+        self.forget_readers(&changes.renamed);
+        self.note_given_way(changes.given_way);
+        for place in changes.settled {
+            let Some(former) = self.former_node(&place).map(Arc::clone) else { continue };
+            let key = (former.name.clone(), former.number);
+            if self.series.is_leaving(former.name.as_str(), former.number) {
+                continue;
+            }
+            if self.series.has_series(&place) {
+                self.former_nodes.insert(key, FormerNode { renamed_below: None, ..(*former).clone() });
+                continue;
+            }
+            self.former_nodes.remove(&key);
+            if let Some(of_cluster) = self.indexes.former_nodes.get_mut(&former.cluster) {
+                of_cluster.remove(&(former.left, key.0, key.1));
+                if of_cluster.is_empty() {
+                    self.indexes.former_nodes.remove(&former.cluster);
+                }
+            }
+        }
+    }
+
+    /// The key that a former series had. A sample that was on its way when the node moved belongs to the series that has this
+    /// key now.
+    pub(crate) fn original_key(&self, id: SeriesId) -> Option<SeriesKey> {
+        let key = self.series.key(id)?;
+        let node = split_former(&key.node).map_or(&*key.node, |(node, _)| node);
+        Some(SeriesKey { node: node.into(), ..SeriesKey::clone(key) })
+    }
+
+    /// Since when a node is in its present cluster. `None` if there is no such node.
+    pub fn joined(&self, node: &Name) -> Option<Timestamp> {
+        let created = self.object(Kind::Node, node)?.meta.created;
+        Some(self.former_nodes_named(node).next_back().map_or(created, |last| last.left.max(created)))
+    }
+
+    /// The former node whose series have this [`FormerNode::place`]. `None` for the name of a present node.
+    pub fn former_node(&self, place: &str) -> Option<&Arc<FormerNode>> {
+        let (name, number) = split_former(place)?;
+        self.former_nodes.get(&(Name::new(name).ok()?, number))
+    }
+
+    /// The former nodes of this name, in the order in which they have left.
+    pub fn former_nodes_named(
+        &self,
+        name: &Name,
+    ) -> impl DoubleEndedIterator<Item = &Arc<FormerNode>> + use<'_> {
+        self.former_nodes.range((name.clone(), 0)..=(name.clone(), u64::MAX)).map(|(_, former)| former)
+    }
+
+    /// The former nodes with the name `from` or a later one, by name and then in the order in which they have left.
+    pub fn former_nodes_from(&self, from: &Name) -> impl Iterator<Item = &Arc<FormerNode>> + use<'_> {
+        self.former_nodes.range((from.clone(), 0)..).map(|(_, former)| former)
+    }
+
+    /// The nodes that have left a cluster of this name at `since` or later, in that order.
+    pub fn former_nodes_of(
+        &self,
+        cluster: &Name,
+        since: Timestamp,
+    ) -> impl Iterator<Item = &Arc<FormerNode>> + use<'_> {
+        let all = self.indexes.former_nodes.get(cluster).into_iter();
+        let keys = all.flat_map(move |all| all.range((since, Name::first(), 0)..));
+        keys.filter_map(|(_, name, number)| self.former_nodes.get(&(name.clone(), *number)))
+    }
+
+    /// How many former nodes still have samples.
+    pub fn former_node_count(&self) -> usize {
+        self.former_nodes.len()
+    }
+}

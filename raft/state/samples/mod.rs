@@ -1,0 +1,359 @@
+//! Samples, and the results of checks. A check is one attempt to read a counter on a node.
+
+pub(super) mod former_nodes;
+pub(super) mod sample_deletions;
+pub(super) mod sample_room;
+
+#[cfg(test)]
+mod former_nodes_test;
+
+use std::collections::BTreeMap;
+use std::ops::Bound;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::tasks::shorten;
+use super::{Notice, State};
+use rscaler_command::{
+    CheckBatch, CheckReport, Collected, Outcome, Rejection, Reply, RowSeries, SampleBatch, SampleSource,
+};
+use rscaler_model::{Actor, CheckOutput, CheckStatus, EventKind, FailureKind, Name};
+use rscaler_series::{At, QuotaExceeded, SeriesId, SeriesKey, SetAside};
+
+/// How many bytes are kept of a failure's reason.
+const REASON_BYTES_MAX: usize = 512;
+/// The longest name of an instance, in bytes.
+const INSTANCE_BYTES_MAX: usize = 200;
+/// How often the status of a counter notes again that a quota is full.
+const FULL_SAID_EVERY: Duration = Duration::from_secs(60);
+/// How often the control plane begins to look for old samples to delete.
+const EXPIRE_INTERVAL: Duration = Duration::from_secs(10);
+
+impl State {
+    pub(super) fn take_collected(&mut self, index: u64, actor: &Actor, collected: &Collected) -> Outcome {
+        let Collected { samples, checks } = collected;
+        let rows: usize = samples.iter().map(|batch| batch.rows.len().max(batch.keys.len()).max(1)).sum();
+        let reports: usize = checks.iter().map(|batch| batch.reports.len().max(1)).sum();
+        if rows > SampleBatch::ROWS_MAX || reports > Collected::REPORTS_MAX {
+            let (rows, reports) = (SampleBatch::ROWS_MAX, Collected::REPORTS_MAX);
+            return Err(State::too_many(format!("at most {rows} samples and {reports} reports at once")));
+        }
+        let (mut taken, mut all) = (0, 0);
+        for batch in samples {
+            all += batch.rows.len() as u32;
+            if let Ok(Reply::Samples { accepted, .. }) = self.take_samples(index, actor, batch) {
+                taken += accepted;
+            }
+        }
+        for batch in checks {
+            // If the node has moved, its new peer reports.
+            let _ = self.take_checks(batch);
+        }
+        Ok(Reply::Samples { accepted: taken, dropped: all - taken, full: None })
+    }
+
+    pub(super) fn take_samples(&mut self, index: u64, actor: &Actor, batch: &SampleBatch) -> Outcome {
+        if batch.rows.len() > SampleBatch::ROWS_MAX || batch.keys.len() > SampleBatch::ROWS_MAX {
+            return Err(State::too_many(format!("at most {} samples at once", SampleBatch::ROWS_MAX)));
+        }
+        if let SampleSource::Collector { node, epoch } = &batch.source {
+            self.check_assignment(node, *epoch)?;
+        }
+        let at = self.at(index);
+        let client = (batch.source == SampleSource::Push && actor.is_client()).then(|| actor.to_string());
+        let mut full = BTreeMap::new();
+        let known: Vec<Option<SeriesId>> =
+            batch.keys.iter().map(|key| self.known_series(at, key, client.as_deref(), &mut full)).collect();
+        let mut accepted = Vec::with_capacity(batch.rows.len());
+        for row in &batch.rows {
+            let id = match row.series {
+                RowSeries::Known(id) if self.series.is_former(id) => self
+                    .original_key(id)
+                    .and_then(|key| self.known_series(at, &key, client.as_deref(), &mut full)),
+                RowSeries::Known(id) => Some(id),
+                RowSeries::New(position) => known.get(position as usize).copied().flatten(),
+            };
+            // No series has this id: the store refuses the sample and counts it as one of an unknown series.
+            let id = id.unwrap_or(SeriesId(u32::MAX));
+            if self.series.push(at, id, row.at, row.value).is_ok() {
+                accepted.push((id, row.at, row.value));
+            }
+        }
+        self.notice_samples(batch, &accepted);
+        let taken = u32::try_from(accepted.len()).unwrap_or(u32::MAX);
+        if self.scale_by_samples(&accepted) {
+            self.dispatch();
+        }
+        self.observe(accepted);
+        let dropped = u32::try_from(batch.rows.len()).unwrap_or(u32::MAX) - taken;
+        let reason = full.values().min().copied();
+        self.note_full(full);
+        Ok(Reply::Samples { accepted: taken, dropped, full: reason })
+    }
+
+    /// The series with this key, which is created if it is new. `None` if its counter or node does not exist, if the counter
+    /// is not collected there, or if a quota is full.
+    fn known_series(
+        &mut self,
+        at: At,
+        key: &SeriesKey,
+        client: Option<&str>,
+        full: &mut BTreeMap<(Name, Name), QuotaExceeded>,
+    ) -> Option<SeriesId> {
+        // These names are given only to series that get no more samples.
+        if key.is_set_aside() || key.is_former() {
+            return None;
+        }
+        if let Some(id) = self.series.id(key.parts()) {
+            return Some(id);
+        }
+        let counter = Name::new(&key.counter).ok()?;
+        let node_name = Name::new(&key.node).ok()?;
+        let node = self.node(&node_name)?;
+        let collected =
+            self.counter(&counter)?.clusters.iter().any(|selector| selector.covers(&node.cluster));
+        let short = key.instance.as_ref().is_none_or(|instance| instance.len() <= INSTANCE_BYTES_MAX);
+        if !collected || !short {
+            return None;
+        }
+        match self.series.make(at, key.parts(), client) {
+            Ok(id) => Some(id),
+            Err(reason) => {
+                full.insert((node_name, counter), reason);
+                None
+            }
+        }
+    }
+
+    /// Notes in the status of counters that a quota was full, so that not all of their series were created. Does not repeat
+    /// this with each sample, but after a while.
+    fn note_full(&mut self, full: BTreeMap<(Name, Name), QuotaExceeded>) {
+        let now = self.globals.clock.wall;
+        for (key, reason) in full {
+            let old = self.checks.get(&key);
+            let is_known = old
+                .and_then(|old| old.full)
+                .is_some_and(|(old, at)| old == reason && now.since(at) < FULL_SAID_EVERY);
+            if is_known {
+                continue;
+            }
+            let mut status = old.map_or_else(|| CheckStatus::new(now), |old| (**old).clone());
+            status.full = Some((reason, now));
+            self.notify(Notice::Check(key.0.clone(), key.1.clone()));
+            self.checks.insert(key, status);
+        }
+    }
+
+    fn notice_samples(&mut self, batch: &SampleBatch, accepted: &[(SeriesId, i64, f64)]) {
+        if let SampleSource::Collector { node, .. } = &batch.source {
+            self.notify(Notice::Samples(node.clone()));
+            return;
+        }
+        // Samples of a node mostly come together, and share its name.
+        let mut last: Option<&Arc<str>> = None;
+        for node in accepted.iter().filter_map(|(id, _, _)| self.series.node(*id)) {
+            if !last.replace(node).is_some_and(|last| Arc::ptr_eq(last, node)) {
+                self.notices.extend(Name::new(node).map(Notice::Samples));
+            }
+        }
+    }
+
+    fn at(&self, index: u64) -> At {
+        At { index, now_ms: self.globals.clock.wall.0 }
+    }
+
+    /// If series have samples from the future, sets these series aside, so that new samples can be stored in fresh ones.
+    /// This happens after the wall clock was ahead and was set back. Each tick handles some series, until all are done.
+    pub(super) fn set_future_samples_aside(&mut self, index: u64) {
+        let Some(from) = self.globals.future_samples_from else { return };
+        let at = self.at(index);
+        let (renamed, next) = self.series.set_future_aside(at, from);
+        let mut gone = Vec::new();
+        for SetAside { id, key, successor } in renamed {
+            match successor {
+                Some(successor) => self.series_replaced(id, successor, &key),
+                None => gone.push((id, key)),
+            }
+        }
+        self.series_forgotten(&gone);
+        self.globals.future_samples_from = next;
+    }
+
+    /// Deletes samples that are older than the time for which they are kept. Each tick handles some series.
+    pub(super) fn expire_samples(&mut self, index: u64) {
+        let now = self.globals.clock.elapsed;
+        let from = match self.globals.expire_next {
+            Some(next) => next,
+            None if now.since(self.globals.expired_at) < EXPIRE_INTERVAL => return,
+            None => {
+                self.globals.expired_at = now;
+                SeriesId(0)
+            }
+        };
+        let retention = self.retention();
+        let at = At { index, now_ms: self.globals.clock.expiry.0 };
+        let expired = self.series.expire(at, &retention, from);
+        self.globals.expire_next = expired.next;
+        self.series_forgotten(&expired.series);
+    }
+
+    fn check_assignment(&self, node: &Name, epoch: u64) -> Result<(), Rejection> {
+        match self.assignment(node) {
+            Some(assignment) if assignment.epoch == epoch => Ok(()),
+            _ => Err(Rejection::stale(format!(
+                "node `{node}` is not collected under assignment {epoch} any more"
+            ))),
+        }
+    }
+
+    pub(super) fn take_checks(&mut self, batch: &CheckBatch) -> Outcome {
+        self.check_assignment(&batch.node, batch.epoch)?;
+        for report in &batch.reports {
+            self.take_check(&batch.node, report);
+        }
+        Ok(Reply::Done)
+    }
+
+    fn take_check(&mut self, node: &Name, report: &CheckReport) {
+        if self.counter(&report.counter).is_none() {
+            return;
+        }
+        let key = (node.clone(), report.counter.clone());
+        let old = self.checks.get(&key).map(Arc::clone);
+        let was_unreachable = old.as_ref().is_some_and(|old| is_unreachable(old.failure.as_ref()));
+        let failure =
+            report.failure.as_ref().map(|(kind, reason)| (*kind, shorten(reason, REASON_BYTES_MAX)));
+        let unreachable = is_unreachable(failure.as_ref());
+        let status = CheckStatus {
+            last: report.at,
+            failures_in_row: match (&failure, &old) {
+                (None | Some((FailureKind::Partly, _)), _) => 0,
+                (Some(_), Some(old)) => old.failures_in_row.saturating_add(report.failures),
+                (Some(_), None) => report.failures,
+            },
+            failures_total: old.as_ref().map_or(0, |o| o.failures_total) + u64::from(report.failures),
+            output: report.output.clone().map(cut).or_else(|| old.as_ref().and_then(|o| o.output.clone())),
+            full: old.as_ref().and_then(|old| old.full),
+            failure,
+        };
+        if unreachable && self.is_in_service(node) && self.is_new_failure(node, status.failure.as_ref()) {
+            let why = status.failure.as_ref().map_or("", |(_, why)| why.as_str());
+            let message = format!("node `{node}` cannot be collected: {why}");
+            self.record(Actor::System, EventKind::NodeReachability(node.clone()), message);
+        }
+        self.checks.insert(key, status);
+        self.note_reachability(node, report.failure.as_ref().map(|(kind, _)| *kind));
+        if was_unreachable && !unreachable && !self.has_unreachable_check(node) {
+            let message = format!("node `{node}` is collected again");
+            self.record(Actor::System, EventKind::NodeReachability(node.clone()), message);
+        }
+        self.notify(Notice::Check(node.clone(), report.counter.clone()));
+    }
+
+    /// Whether the event log should say that a node can't be collected. That is so if it could be collected until now, or if
+    /// it was only unreachable and now has another host key or refuses the login. A host that comes back with another key
+    /// must not look like one that is still down.
+    fn is_new_failure(&self, node: &Name, failure: Option<&(FailureKind, String)>) -> bool {
+        match failure {
+            Some((kind @ (FailureKind::HostKey | FailureKind::Authentication), _)) => {
+                !self.checks_of(node).any(|(_, check)| check.failure.as_ref().is_some_and(|(k, _)| k == kind))
+            }
+            _ => !self.has_unreachable_check(node),
+        }
+    }
+
+    pub(super) fn has_unreachable_check(&self, node: &Name) -> bool {
+        self.checks_of(node).any(|(_, status)| is_unreachable(status.failure.as_ref()))
+    }
+
+    /// Whether there can be samples of a counter on a node.
+    pub fn is_measured(&self, node: &Name, counter: &Name) -> bool {
+        let (node, counter) = (self.node(node), self.counter(counter));
+        node.zip(counter).is_some_and(|(node, counter)| counter.is_measured_on(node))
+    }
+
+    /// The result of the last check of each counter on a node, in the order of the counters' names.
+    pub fn checks_of(&self, node: &Name) -> impl Iterator<Item = (&Name, &Arc<CheckStatus>)> {
+        self.checks_at(node)
+            .filter(|((node, counter), _)| self.is_measured(node, counter))
+            .map(|((_, counter), status)| (counter, status))
+    }
+
+    /// The same, including results that deleted and changed objects have left behind.
+    pub(super) fn checks_at(
+        &self,
+        node: &Name,
+    ) -> impl Iterator<Item = (&(Name, Name), &Arc<CheckStatus>)> + use<'_> {
+        self.checks_after(Some(node), None)
+    }
+
+    /// The results of the last checks on the node `only` or on all, in (node, counter) order; after `after`, if it is given. They include
+    /// results that deleted and changed objects have left behind: callers have to leave these out with
+    /// [`State::is_measured`].
+    pub fn checks_after(
+        &self,
+        only: Option<&Name>,
+        after: Option<&(Name, Name)>,
+    ) -> impl Iterator<Item = (&(Name, Name), &Arc<CheckStatus>)> + use<'_> {
+        let only = only.cloned();
+        let first = (only.clone().unwrap_or_else(Name::first), Name::first());
+        let from =
+            after.filter(|after| **after >= first).cloned().map_or(Bound::Included(first), Bound::Excluded);
+        let checks = self.checks.range((from, Bound::Unbounded));
+        checks.take_while(move |((node, _), _)| only.as_ref().is_none_or(|only| node == only))
+    }
+}
+
+fn is_unreachable(failure: Option<&(FailureKind, String)>) -> bool {
+    matches!(
+        failure,
+        Some((FailureKind::Unreachable | FailureKind::HostKey | FailureKind::Authentication, _))
+    )
+}
+
+fn cut(mut output: CheckOutput) -> CheckOutput {
+    output.stdout.truncate(CheckOutput::BYTES_MAX);
+    output.stderr.truncate(CheckOutput::BYTES_MAX);
+    output
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::super::testing::*;
+    use super::*;
+    use rscaler_command::{Command, Proposal};
+    use rscaler_series::Quotas;
+
+    #[test]
+    fn a_full_quota_is_told_to_the_client_and_at_the_counter() {
+        let mut driver = Driver::with_peers(1);
+        driver.fleet(&["web01", "web02", "web03"]);
+        driver.state.series_mut().set_quotas(Quotas { client: 2, ..Quotas::default() });
+        let push = |driver: &mut Driver, at| {
+            let command = pushed(&[("web01", at, 1.0), ("web02", at, 1.0), ("web03", at, 1.0)]);
+            driver.propose(Proposal { request: None, origin: Actor::Token(name("ci")).into(), command })
+        };
+        let full = Some(QuotaExceeded::Client);
+        assert_eq!(push(&mut driver, 0), Ok(Reply::Samples { accepted: 2, dropped: 1, full }));
+        assert_eq!(push(&mut driver, 10), Ok(Reply::Samples { accepted: 2, dropped: 1, full }), "they go on");
+        let now = driver.state.clock().wall;
+        let told = |node_name: &str| {
+            let check = driver.state.checks_of(&name(node_name)).next().map(|(_, check)| Arc::clone(check));
+            check.map(|check| [now, now + secs(601)].map(|at| check.full_at(at)))
+        };
+        assert_eq!((told("web01"), told("web03")), (None, Some([full, None])));
+        // The quota is that of one client. It does not apply to others, nor to what peers collect.
+        assert_eq!(driver.push(&[("web03", 10, 1.0)]), 1);
+    }
+    #[test]
+    fn nobody_names_a_series_like_one_that_was_set_aside() {
+        let mut driver = Driver::with_peers(1);
+        driver.fleet(&["web01"]);
+        let mut command = pushed(&[("web01", 0, 1.0)]);
+        let Command::Samples(batch) = &mut command else { panic!("it is one") };
+        batch.keys[0].instance = Some("~before-clock-change-5".into());
+        let answer = driver.propose(Proposal { request: None, origin: Actor::System.into(), command });
+        assert_eq!(answer, Ok(Reply::Samples { accepted: 0, dropped: 1, full: None }));
+    }
+}

@@ -1,0 +1,102 @@
+//! Deletes the series that a person has asked to delete. The command deletes the first ones, and later ticks the rest.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use crate::State;
+use crate::tasks::shorten;
+use rscaler_command::{Outcome, Reply};
+use rscaler_model::{EventKind, Name, NoData, Origin, SeriesId, SeriesKey, Subject};
+use rscaler_series::{At, SERIES_MAX};
+
+/// The most series in a row, which one entry deletes. Takes about 5 ms.
+const PART: usize = if cfg!(test) { 16 } else { 1_024 };
+/// The most rows that wait: enough for all series, twice.
+const PARTS_MAX: usize = 2 * SERIES_MAX / PART;
+/// How many bytes of the description the event keeps.
+const WHAT_BYTES_MAX: usize = 512;
+
+impl State {
+    pub(crate) fn delete_samples(&mut self, origin: &Origin, series: &[SeriesId], what: &str) -> Outcome {
+        if self.sample_deletions.len() + series.len().div_ceil(PART) > PARTS_MAX {
+            return Err(State::too_many(
+                "too many samples are being deleted: try again in a minute".to_string(),
+            ));
+        }
+        let next = self.sample_deletions.iter().next_back().map_or(0, |(last, _)| last + 1);
+        for (number, part) in (next..).zip(series.chunks(PART)) {
+            self.sample_deletions.insert(number, part.to_vec());
+        }
+        let message =
+            format!("the samples {} were deleted ({} series)", shorten(what, WHAT_BYTES_MAX), series.len());
+        self.record(origin.clone(), EventKind::SamplesDeleted, message);
+        self.delete_some_samples();
+        self.settle_triggers();
+        Ok(Reply::Done)
+    }
+
+    /// Deletes the series of the first row. [`State::settle_triggers`] has to follow in the same entry.
+    pub(crate) fn delete_some_samples(&mut self) {
+        let Some(first) = self.sample_deletions.iter().next().map(|(first, _)| *first) else { return };
+        let Some(part) = self.sample_deletions.remove(&first) else { return };
+        let (mut present, mut gone) = (Vec::new(), Vec::new());
+        // No sample is sealed here, so the index is not needed.
+        let at = At { index: 0, now_ms: self.globals.clock.wall.0 };
+        for &id in part.iter() {
+            let key = self.series.key(id).filter(|_| !self.series.is_former(id)).map(Arc::clone);
+            if let Some(key) = key {
+                // An alarm goes on in a new series, because deleting its samples is no recovery.
+                match self.is_tracked(id, &key).then(|| self.series.begin_anew(at, id)).flatten() {
+                    Some(successor) => self.series_replaced(id, successor, &key),
+                    None => gone.push((id, Arc::clone(&key))),
+                }
+                present.push((id, key));
+            }
+            self.forget_readers(&[id]);
+            self.series.remove(id);
+        }
+        self.series_forgotten(&gone);
+        self.await_new_samples(&present);
+    }
+
+    /// Whether a trigger is pending or fires because of this series.
+    fn is_tracked(&self, series: SeriesId, key: &SeriesKey) -> bool {
+        self.indexes.triggers.get(&*key.counter).into_iter().flatten().any(|name| {
+            let conditions = self.trigger(name).map_or(0, |trigger| trigger.conditions.len());
+            let mut positions = (0..conditions).filter_map(|position| u8::try_from(position).ok());
+            positions.any(|condition| {
+                self.tracked.contains(&(name.clone(), Subject::Series { condition, series }))
+            })
+        })
+    }
+
+    /// Without their last samples, nodes would seem to have been silent for long. So the triggers that fire on missing data
+    /// count it from now on.
+    fn await_new_samples(&mut self, deleted: &[(SeriesId, Arc<SeriesKey>)]) {
+        let cluster = |key: &SeriesKey| Some(&self.node(&Name::new(&key.node).ok()?)?.cluster);
+        let read: BTreeSet<_> =
+            deleted.iter().filter_map(|(_, key)| Some((&*key.counter, cluster(key)?))).collect();
+        let mut triggers = BTreeSet::new();
+        for (counter, cluster) in read {
+            let readers = self.indexes.triggers.get(counter).into_iter().flatten().filter(|name| {
+                self.trigger(name)
+                    .is_some_and(|it| it.cluster == *cluster && matches!(it.no_data, NoData::FireAfter(_)))
+            });
+            triggers.extend(readers.cloned());
+        }
+        let now = self.globals.clock.wall;
+        for name in triggers {
+            let Some(row) = self.watched.get_mut(&name) else { continue };
+            row.from = now;
+            // The old watch must not write the earlier time into the row again.
+            let discarded = self.watching.watches.remove(&name);
+            self.watching.discarded.extend(discarded);
+            self.watching.stale.insert(name);
+        }
+    }
+
+    /// Whether series still wait to be deleted.
+    pub fn is_deleting_samples(&self) -> bool {
+        !self.sample_deletions.is_empty()
+    }
+}

@@ -1,0 +1,113 @@
+//! The room for samples: the limit on their disk space, and what was deleted before its time for lack of room.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::State;
+use crate::clock::in_words;
+use rscaler_command::{Outcome, Rejection, Reply};
+use rscaler_model::{Actor, DAY, EventKind, Timestamp};
+
+/// The limit never deletes samples that are younger than this.
+const ALWAYS_KEPT: Duration = Duration::from_secs(3600);
+
+/// The only row of its table. It is absent until it differs from its default, so that older peers can read the state.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct SampleRoom {
+    /// The setting: how many bytes the samples may take on each peer. `None` is no limit.
+    pub keep_bytes: Option<u64>,
+    /// The limit has deleted the samples before this time. Forgotten when the limit is raised.
+    pub(crate) cut_before: Option<Timestamp>,
+    /// How many series of former nodes were deleted to make room for others.
+    pub given_way: u64,
+    /// When the last of them was deleted.
+    pub given_way_at: Option<Timestamp>,
+    /// When an event last told of a cut, and of series that gave way. Both go on all the time, so each is told once a day.
+    pub(crate) told: [Option<Timestamp>; 2],
+    /// The number of the last former node.
+    pub(crate) departures: u64,
+}
+
+/// Positions in [`SampleRoom::told`].
+const CUT: usize = 0;
+const GIVEN_WAY: usize = 1;
+
+impl SampleRoom {
+    /// The lowest limit. A lower number is a mistake, such as `10` for `10GB`.
+    pub const KEEP_BYTES_MIN: u64 = 64 << 10;
+}
+
+impl State {
+    /// The limit on the disk space of samples, and what was deleted for lack of room.
+    pub fn sample_room(&self) -> SampleRoom {
+        self.sample_room.get(&()).map(|room| **room).unwrap_or_default()
+    }
+
+    /// The time before which the limit has deleted samples that their retention would still keep.
+    pub fn samples_cut_before(&self) -> Option<Timestamp> {
+        let settings = self.settings();
+        let longest = settings.keep_hours.max(settings.keep_five_minutes).max(settings.keep_raw);
+        self.sample_room().cut_before.filter(|before| *before > self.globals.clock.expiry - longest)
+    }
+
+    /// What [`rscaler_command::Command::CutSamples`] would make of this time. `None` if it would delete nothing more.
+    pub fn effective_cut(&self, before: Timestamp) -> Option<Timestamp> {
+        // By the clock of retention, which does not follow a jump at once. Whole minutes, so that it seldom changes.
+        let latest = (self.globals.clock.expiry - ALWAYS_KEPT).0;
+        let before = before.0.min(latest - latest.rem_euclid(60_000));
+        (before > self.series.kept_since()).then_some(Timestamp(before))
+    }
+
+    pub(crate) fn set_keep_bytes(&mut self, keep_bytes: Option<u64>) {
+        let mut room = self.sample_room();
+        if keep_bytes.unwrap_or(u64::MAX) > room.keep_bytes.unwrap_or(u64::MAX) {
+            room.cut_before = None;
+        }
+        (room.keep_bytes, room.told[CUT]) = (keep_bytes, None);
+        self.sample_room.insert((), room);
+    }
+
+    pub(crate) fn cut_samples(&mut self, before: Timestamp, keep_bytes: u64) -> Outcome {
+        let mut room = self.sample_room();
+        if room.keep_bytes != Some(keep_bytes) {
+            return Err(Rejection::stale("`keep_bytes` was changed since the samples were measured"));
+        }
+        let Some(before) = self.effective_cut(before) else { return Ok(Reply::Done) };
+        self.series.cut(before.0);
+        room.cut_before = Some(before);
+        let age = in_words(self.globals.clock.wall.since(before));
+        let message = format!("samples have reached `keep_bytes`: those older than {age} are deleted");
+        self.tell_daily(&mut room.told[CUT], message);
+        self.sample_room.insert((), room);
+        Ok(Reply::Done)
+    }
+
+    pub(crate) fn note_given_way(&mut self, count: u64) {
+        if count == 0 {
+            return;
+        }
+        let mut room = self.sample_room();
+        room.given_way += count;
+        room.given_way_at = Some(self.globals.clock.wall);
+        let message =
+            "there is no room for more series: the samples of the nodes that were removed first are deleted";
+        self.tell_daily(&mut room.told[GIVEN_WAY], message.to_string());
+        self.sample_room.insert((), room);
+    }
+
+    fn tell_daily(&mut self, told: &mut Option<Timestamp>, message: String) {
+        let now = self.globals.clock.wall;
+        if told.is_none_or(|told| told > now || now.since(told) >= DAY) {
+            *told = Some(now);
+            self.record(Actor::System, EventKind::SamplesDeleted, message);
+        }
+    }
+
+    pub(crate) fn next_departure(&mut self) -> u64 {
+        let mut room = self.sample_room();
+        room.departures += 1;
+        self.sample_room.insert((), room);
+        room.departures
+    }
+}

@@ -1,0 +1,251 @@
+//! Replaces machines that fail. A machine is first marked, so that it no longer counts and its cluster gets another one. It is
+//! removed when that one is in service. If it recovers before, it loses its mark.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use crate::State;
+use crate::tasks::shorten;
+use rscaler_command::{MachineSeen, MachineState, Outcome, Reply};
+use rscaler_model::{
+    Actor, Elapsed, EventKind, FailureKind, Machine, MachineStage, Name, RemovePart, ReplaceReason, Scaling,
+    ScalingPolicy,
+};
+
+impl State {
+    /// Whether the checks of a node show that it answers.
+    pub fn is_reached(&self, node: &Name) -> bool {
+        !self.has_unreachable_check(node)
+            && self.checks_of(node).any(|(_, check)| is_answer(check.failure.as_ref().map(|(kind, _)| *kind)))
+    }
+
+    /// Notes since when a node can't be reached and by whom, if the control plane has made its machine.
+    pub(crate) fn note_reachability(&mut self, node: &Name, failure: Option<FailureKind>) {
+        let Some(machine) = self.machines.get(node) else { return };
+        let now = self.globals.clock.wall;
+        let answers = is_answer(failure);
+        let since = machine.unreachable.filter(|_| !answers).unwrap_or(now);
+        let since = self.has_unreachable_check(node).then_some(since);
+        let mut peers = machine.unreached_by.clone();
+        if since.is_none() || answers {
+            peers.clear();
+        } else if failure == Some(FailureKind::Unreachable) && peers.len() < Machine::WITNESSES {
+            peers.extend(self.assignment(node).map(|assignment| assignment.peer));
+        }
+        if (since, &peers) != (machine.unreachable, &machine.unreached_by) {
+            self.change_machine(node, |machine| (machine.unreachable, machine.unreached_by) = (since, peers));
+        }
+    }
+
+    /// Marks machines that fail: at most a quarter of a cluster at once, because many failures usually have one cause that passes.
+    pub(crate) fn mark_failing(&mut self, cluster: &Name, policy: &ScalingPolicy) {
+        let now = self.globals.clock.wall;
+        let size = self.size_of(cluster);
+        let machines =
+            self.machines_of(cluster).filter(|(_, machine)| machine.stage == MachineStage::InService);
+        let machines: Vec<_> = machines.map(|(node, machine)| (node.clone(), Arc::clone(machine))).collect();
+        let marks = machines.iter().filter_map(|(_, machine)| machine.replace);
+        let marked = marks
+            .filter(|reason| {
+                matches!(
+                    reason,
+                    ReplaceReason::Unreachable | ReplaceReason::Impaired | ReplaceReason::Unhealthy
+                )
+            })
+            .count();
+        let in_service = (size.serving + size.replaced) as usize;
+        let mut left = (in_service / 4).max(1).saturating_sub(marked);
+        // If none of several nodes answers, it is probably the control plane that is cut off.
+        let is_blind = in_service > 1 && !self.nodes_of(cluster).any(|node| self.is_reached(node));
+        // If all are unhealthy, the cause is probably something that they share, or the health check.
+        let is_all_unhealthy = machines.len() > 1 && machines.iter().all(|(node, _)| self.is_unhealthy(node));
+        let mut kept = Vec::new();
+        for (node, machine) in machines {
+            if let Some(reason) = machine.replace {
+                let stays = match reason {
+                    ReplaceReason::Unreachable => machine.unreached_by.is_empty(),
+                    ReplaceReason::Impaired => !machine.impaired,
+                    ReplaceReason::Unhealthy => !self.is_unhealthy(&node),
+                    ReplaceReason::Renewed | ReplaceReason::Surplus | ReplaceReason::Interrupted => false,
+                };
+                if stays || self.is_protected(&node) {
+                    kept.push(node);
+                }
+            } else if left > 0 && !self.is_protected(&node) {
+                let lost = machine.unreachable.zip(policy.replace_unreachable);
+                let is_lost = lost.is_some_and(|(since, after)| now.since(since) >= after);
+                if machine.impaired {
+                    left -= 1;
+                    self.replace(&node, ReplaceReason::Impaired, "is replaced: it does not work");
+                } else if self.is_unhealthy(&node) && !is_all_unhealthy {
+                    left -= 1;
+                    self.replace(&node, ReplaceReason::Unhealthy, "is replaced: it is unhealthy");
+                } else if is_blind {
+                    // This time does not count, so that all nodes can answer before one is replaced when the network is back.
+                    if lost.is_some_and(|(since, after)| now.since(since) >= after / 4) {
+                        self.change_machine(&node, |machine| machine.unreachable = Some(now));
+                    }
+                } else if is_lost && self.confirm_silence(&node, &machine) {
+                    left -= 1;
+                    self.replace(&node, ReplaceReason::Unreachable, "is replaced: no peer can reach it");
+                }
+            }
+        }
+        self.keep_machines(cluster, &kept);
+    }
+
+    /// Whether enough peers got no answer from a node. If only one has tried, that one may be cut off: the node goes to another.
+    fn confirm_silence(&mut self, node: &Name, machine: &Machine) -> bool {
+        let has_tried = |peer| machine.unreached_by.contains(&peer);
+        machine.unreached_by.len() >= Machine::WITNESSES
+            || self.assignment(node).is_some_and(|assignment| has_tried(assignment.peer))
+                && !self.assign_to_another_peer(node)
+    }
+
+    /// Takes the marks from these machines. Those that were made to replace them, which are the newest, leave instead.
+    pub(crate) fn keep_machines(&mut self, cluster: &Name, nodes: &[Name]) {
+        if nodes.is_empty() {
+            return;
+        }
+        let others = self.machines_of(cluster).filter(|(node, machine)| {
+            machine.replace.is_none() && machine.stage != MachineStage::Leaving && !self.is_protected(node)
+        });
+        let mut others: Vec<_> = others.map(|(node, machine)| (machine.made_by, node.clone())).collect();
+        others.sort();
+        for node in nodes {
+            self.change_machine(node, |machine| machine.replace = None);
+        }
+        let desired = self.scaling.get(cluster).map_or(u32::MAX, |row| row.desired);
+        let surplus = self.size_of(cluster).staying().saturating_sub(desired) as usize;
+        for (_, node) in others.iter().rev().take(surplus.min(nodes.len())) {
+            self.replace(node, ReplaceReason::Surplus, "leaves again: the node that it was to replace stays");
+        }
+    }
+
+    /// Keeps machines that were to leave again if the cluster lacks some, instead of launching further ones.
+    pub(crate) fn use_surplus(&mut self, cluster: &Name, desired: u32) {
+        let missing = desired.saturating_sub(self.size_of(cluster).staying());
+        let surplus = self.machines_of(cluster).filter(|(_, machine)| {
+            machine.replace == Some(ReplaceReason::Surplus) && machine.stage != MachineStage::Leaving
+        });
+        for node in surplus.take(missing as usize).map(|(node, _)| node.clone()).collect::<Vec<_>>() {
+            self.change_machine(&node, |machine| machine.replace = None);
+        }
+    }
+
+    pub(crate) fn replace(&mut self, node: &Name, reason: ReplaceReason, what: &str) {
+        self.change_machine(node, |machine| machine.replace = Some(reason));
+        self.record(Actor::System, EventKind::Machine(node.clone()), format!("node `{node}` {what}"));
+    }
+
+    /// Removes nodes whose place others have taken.
+    pub(crate) fn remove_replaced(&mut self, cluster: &Name) -> bool {
+        let replaced = self.machines_of(cluster).filter_map(|(node, machine)| {
+            (machine.stage == MachineStage::InService).then_some((node.clone(), machine.replace?))
+        });
+        let renewal = self.scaling.get(cluster).and_then(|row| row.renewal);
+        let is_gated =
+            renewal.is_some_and(|renewal| renewal.paused) || self.renewal_waits_for(cluster).is_some();
+        let mut begun = false;
+        for (node, reason) in replaced.collect::<Vec<_>>() {
+            let part = match reason {
+                ReplaceReason::Renewed if is_gated => continue,
+                ReplaceReason::Renewed
+                | ReplaceReason::Surplus
+                | ReplaceReason::Unhealthy
+                | ReplaceReason::Interrupted => RemovePart::LeaveService,
+                // Nothing can be run there any more.
+                ReplaceReason::Unreachable | ReplaceReason::Impaired => RemovePart::Terminate,
+            };
+            if part == RemovePart::Terminate {
+                let now = self.globals.clock.wall;
+                self.change_machine(&node, |machine| {
+                    (machine.stage, machine.since) = (MachineStage::Leaving, now);
+                });
+            }
+            begun |= self.begin_removal(&node, part, "another node has taken its place").is_some();
+        }
+        begun
+    }
+
+    /// Takes over what providers say about machines.
+    pub(crate) fn see_machines(&mut self, index: u64, seen: &[MachineSeen]) -> Outcome {
+        let mut clusters = BTreeSet::new();
+        for seen in seen.iter().take(MachineSeen::MACHINES_MAX) {
+            if seen.state == MachineState::Orphaned {
+                let reason = shorten(&seen.reason, Scaling::REASON_BYTES_MAX);
+                let message = format!("machine {} of node `{}`: {reason}", seen.instance, seen.node);
+                self.record(Actor::System, EventKind::Machine(seen.node.clone()), message);
+                continue;
+            }
+            let Some(machine) = self.machine(&seen.node).map(Arc::clone) else { continue };
+            let is_it = machine.instance.as_ref() == Some(&seen.instance) && machine.run.is_none();
+            if !is_it || machine.stage != MachineStage::InService {
+                continue;
+            }
+            let reason = shorten(&seen.reason, Scaling::REASON_BYTES_MAX);
+            let node = &seen.node;
+            match seen.state {
+                MachineState::Gone if self.is_registered_by_address(node, &seen.instance) => {
+                    self.tell_of_machine(node, &format!("is gone: {reason}"));
+                    let now = self.globals.clock;
+                    // The next tick begins its removal, which takes the address out of the target groups.
+                    self.change_machine(node, |machine| {
+                        (machine.stage, machine.since) = (MachineStage::Leaving, now.wall);
+                        machine.not_before = now.elapsed;
+                    });
+                }
+                MachineState::Gone => self.forget_machine(node, &format!("is gone: {reason}")),
+                MachineState::Impaired | MachineState::Recovered => {
+                    let impaired = seen.state == MachineState::Impaired;
+                    if impaired != machine.impaired {
+                        self.change_machine(node, |machine| machine.impaired = impaired);
+                        let what = if impaired { &format!("does not work: {reason}") } else { "works again" };
+                        self.tell_of_machine(node, what);
+                    }
+                }
+                MachineState::Unhealthy | MachineState::Healthy => {
+                    let unhealthy = seen.state == MachineState::Unhealthy;
+                    if unhealthy != self.is_unhealthy(node) {
+                        self.change_facts(node, |facts| facts.unhealthy = unhealthy);
+                        let what =
+                            if unhealthy { &format!("is unhealthy: {reason}") } else { "is healthy again" };
+                        self.tell_of_machine(node, what);
+                    }
+                }
+                MachineState::Interrupted => self.interrupt(node, &machine.cluster, &reason),
+                MachineState::Moved => self.move_node(index, node, &seen.reason),
+                MachineState::Orphaned => {}
+            }
+            clusters.insert(machine.cluster.clone());
+        }
+        for cluster in &clusters {
+            self.scale(cluster);
+        }
+        self.dispatch();
+        Ok(Reply::Done)
+    }
+
+    /// Drains and removes a machine that has only two minutes left. No brake applies: it goes in any case.
+    fn interrupt(&mut self, node: &Name, cluster: &Name, reason: &str) {
+        self.tell_of_machine(node, &format!("is taken back by its provider: {reason}"));
+        if self.is_protected(node) || self.policy_of(cluster).is_some_and(|(_, policy)| policy.dry_run) {
+            return;
+        }
+        self.change_machine(node, |machine| machine.replace = Some(ReplaceReason::Interrupted));
+        self.begin_removal(node, RemovePart::LeaveService, "its provider takes it back");
+        self.change_scaling(cluster, |row| row.not_before = Elapsed(0));
+    }
+
+    fn tell_of_machine(&mut self, node: &Name, what: &str) {
+        let message = format!("the machine of node `{node}` {what}");
+        self.record(Actor::System, EventKind::Machine(node.clone()), message);
+    }
+}
+
+/// Whether this result of a check has come from the host. A refused login has: the profile is probably wrong, and a new machine
+/// would not help.
+fn is_answer(failure: Option<FailureKind>) -> bool {
+    use FailureKind::{Authentication, Exit, HostKey, Parse, Partly, TooMuchOutput};
+    matches!(failure, None | Some(Authentication | HostKey | Exit | Parse | Partly | TooMuchOutput))
+}

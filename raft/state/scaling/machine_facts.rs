@@ -1,0 +1,190 @@
+//! The second row of a machine ([`MachineFacts`]), and the reports and findings that need it.
+
+use std::sync::Arc;
+
+use crate::State;
+use crate::tasks::shorten;
+use rscaler_command::{Change, Expect};
+use rscaler_model::level::MACHINE_FACTS;
+use rscaler_model::{
+    Actor, Balancer, Ec2Profile, EventKind, Kind, Machine, MachineChoice, MachineFacts, MachineSource,
+    MachineWait, Name, Node, Object, Registration, RemoveNodeAction, Scaling, Spec,
+};
+
+impl State {
+    /// Whether all peers know [`MachineFacts`], so that the reports and findings about them may be sent.
+    pub fn keeps_machine_facts(&self) -> bool {
+        self.level_in_log() >= MACHINE_FACTS
+    }
+
+    /// The second row of a node's machine.
+    pub fn machine_facts(&self, node: &Name) -> Option<&Arc<MachineFacts>> {
+        self.machine_facts.get(node)
+    }
+
+    /// The EC2 profile of a machine, as it is now.
+    pub fn profile_of(&self, machine: &Machine) -> Option<&Ec2Profile> {
+        match &machine.source {
+            MachineSource::Ec2(profile) => self.ec2_profile(profile),
+            MachineSource::Demo => None,
+        }
+    }
+
+    pub(crate) fn change_facts(&mut self, node: &Name, change: impl FnOnce(&mut MachineFacts)) {
+        if !self.keeps_machine_facts() || !self.machines.contains(node) {
+            return;
+        }
+        let before = self.machine_facts.get(node).map(|facts| (**facts).clone()).unwrap_or_default();
+        let mut after = before.clone();
+        change(&mut after);
+        if after != before {
+            self.machine_facts.insert(node.clone(), after);
+            self.notify(crate::Notice::Machine(node.clone()));
+        }
+    }
+
+    pub(crate) fn is_unhealthy(&self, node: &Name) -> bool {
+        self.machine_facts.get(node).is_some_and(|facts| facts.unhealthy)
+    }
+
+    /// Whether its provider, a peer or a load balancer finds that a machine does not work.
+    pub(crate) fn fails(&self, node: &Name, machine: &Machine) -> bool {
+        machine.is_failing() || self.is_unhealthy(node)
+    }
+
+    /// Notes what a machine waits for. The time stays if the reason does.
+    pub(crate) fn set_waiting(&mut self, node: &Name, reason: Option<&str>) {
+        let since = self.globals.clock.wall;
+        let reason = reason.map(|reason| shorten(reason, Scaling::REASON_BYTES_MAX));
+        self.change_facts(node, |facts| {
+            if facts.waiting.as_ref().map(|waiting| &waiting.reason) != reason.as_ref() {
+                facts.waiting = reason.map(|reason| MachineWait { reason, since });
+            }
+        });
+    }
+
+    /// Adds to the registrations of a machine. Returns false if they are too many or too long.
+    pub(crate) fn add_registrations(&mut self, node: &Name, new: &[Registration]) -> bool {
+        let known = self.machine_facts.get(node).and_then(|facts| facts.registered.clone());
+        let mut all = [known.unwrap_or_default().as_slice(), new].concat();
+        all.sort();
+        all.dedup();
+        let fits = |it: &Registration| {
+            let (Balancer::Classic(name) | Balancer::TargetGroup(name)) = &it.balancer;
+            name.len() <= Machine::TEXT_BYTES_MAX && it.target.len() <= Machine::TEXT_BYTES_MAX
+        };
+        if all.len() > MachineFacts::LIST_MAX || !all.iter().all(fits) {
+            return false;
+        }
+        self.change_facts(node, |facts| facts.registered = Some(all));
+        self.take_over_addresses(node, new);
+        true
+    }
+
+    /// A machine can get the address of one that has ended. The removal of that one must then leave the address registered.
+    fn take_over_addresses(&mut self, node: &Name, new: &[Registration]) {
+        let instance = self.machine(node).and_then(|machine| machine.instance.as_ref());
+        if new.iter().all(|it| Some(&it.target) == instance) {
+            return;
+        }
+        let has_one = |facts: &MachineFacts| facts.registered.iter().flatten().any(|it| new.contains(it));
+        let former = self.machine_facts.iter().filter(|(other, facts)| *other != node && has_one(facts));
+        for other in former.map(|(other, _)| other.clone()).collect::<Vec<_>>() {
+            self.change_facts(&other, |facts| {
+                facts.registered.iter_mut().for_each(|all| all.retain(|it| !new.contains(it)));
+            });
+        }
+    }
+
+    /// Whether a load balancer may have to let a machine go before it is deleted.
+    pub(crate) fn may_drain(&self, node: &Name) -> bool {
+        match self.machine_facts.get(node).and_then(|facts| facts.registered.as_ref()) {
+            Some(registered) => !registered.is_empty(),
+            None => {
+                let profile = self.machine(node).and_then(|machine| self.profile_of(machine));
+                self.keeps_machine_facts() && profile.is_some_and(|it| balancers(it).next().is_some())
+            }
+        }
+    }
+
+    /// Whether a load balancer knows a machine by its address. It would keep that after the machine's end, and send requests to
+    /// the next machine that gets it.
+    pub(crate) fn is_registered_by_address(&self, node: &Name, instance: &str) -> bool {
+        let registered = self.machine_facts.get(node).and_then(|facts| facts.registered.as_ref());
+        registered.is_some_and(|all| all.iter().any(|it| it.target != instance))
+    }
+
+    /// Only their profile tells where the machines of earlier releases are registered, and in which market they were bought. So
+    /// that is stored with them when the profile changes.
+    pub(crate) fn ec2_profile_changed(&mut self, name: &Name, before: Option<&Arc<Object>>) {
+        let Some(before) = before.and_then(|object| object.spec.get::<Ec2Profile>()) else { return };
+        let source = MachineSource::Ec2(name.clone());
+        let made = self.machines().filter(|(_, machine)| machine.source == source);
+        let made = made.filter_map(|(node, machine)| Some((node.clone(), machine.instance.clone()?)));
+        for (node, instance) in made.collect::<Vec<_>>() {
+            self.change_facts(&node, |facts| {
+                let registration = |balancer| Registration { balancer, target: instance.clone() };
+                facts.registered.get_or_insert_with(|| balancers(before).map(registration).collect());
+                facts.choice.get_or_insert(MachineChoice { spot: before.spot, ..MachineChoice::default() });
+            });
+        }
+    }
+
+    /// Labels the node of a machine that its provider would refuse to delete. Returns false if that is not possible.
+    pub(crate) fn protect_node(&mut self, index: u64, node: &Name) -> bool {
+        let label = (RemoveNodeAction::PROTECTED.to_string(), "true".to_string());
+        if !self.edit_node(index, node, None, Some(label)) {
+            return false;
+        }
+        let message = format!(
+            "node `{node}` stays, and has got the label `protected: \"true\"`: its instance has termination protection"
+        );
+        self.record(Actor::System, EventKind::Machine(node.clone()), message);
+        true
+    }
+
+    /// Gives a node the new address of its machine. It is the same host, so it has to show the same keys.
+    pub(crate) fn move_node(&mut self, index: u64, node: &Name, hostname: &str) {
+        if self.node(node).is_none_or(|node| node.hostname == hostname) {
+            return;
+        }
+        let keys = self.host_keys(node);
+        if !self.edit_node(index, node, Some(hostname), None) {
+            return;
+        }
+        let message = format!("the machine of node `{node}` has the address {hostname} now");
+        self.record(Actor::System, EventKind::Machine(node.clone()), message);
+        if !keys.is_empty() {
+            // This can't fail: the node exists, and the keys were accepted before.
+            let _ = self.set_host_keys(&Actor::System.into(), node, &keys);
+        }
+    }
+
+    fn edit_node(
+        &mut self,
+        index: u64,
+        name: &Name,
+        hostname: Option<&str>,
+        label: Option<(String, String)>,
+    ) -> bool {
+        let (Some(object), Some(node)) = (self.object(Kind::Node, name), self.node(name)) else {
+            return false;
+        };
+        let mut labels = object.meta.labels.clone();
+        labels.extend(label);
+        let hostname = hostname.unwrap_or(&node.hostname).to_string();
+        let change = Change::Put {
+            name: name.clone(),
+            spec: Spec::Node(Node { hostname, ..node.clone() }),
+            labels,
+            description: object.meta.description.clone(),
+            expect: Expect::Any,
+        };
+        self.configure_untold(index, &[change]).is_ok()
+    }
+}
+
+fn balancers(profile: &Ec2Profile) -> impl Iterator<Item = Balancer> {
+    let classic = profile.load_balancers.iter().cloned().map(Balancer::Classic);
+    classic.chain(profile.target_groups.iter().cloned().map(Balancer::TargetGroup))
+}

@@ -1,0 +1,436 @@
+//! Machines that the control plane makes for nodes. Tasks report how far a machine has come. If the run that makes a machine ends
+//! before the machine is in service, the control plane removes it again, and repeats that until the provider has deleted it.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::places::Places;
+use crate::tasks::shorten;
+use crate::{Notice, State};
+use rscaler_command::{Change, Expect};
+use rscaler_model::{
+    ActionKind, Actor, Cause, Elapsed, EventKind, Kind, Machine, MachineFacts, MachineReport, MachineStage,
+    MaintenanceWindow, Name, Node, OrderMiss, RunId, Scaling, ScalingFailure, Spec, Target, Task, TaskState,
+    WindowScope,
+};
+
+/// How many nodes a cluster has.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct ClusterSize {
+    /// In service, without those that are being replaced.
+    pub serving: u32,
+    /// On their way into service.
+    pub coming: u32,
+    /// The part of `coming` that will leave again, because the machines that they were to replace stay.
+    pub surplus: u32,
+    /// Still in service, but another machine is to take their place.
+    pub replaced: u32,
+    /// On their way out.
+    pub leaving: u32,
+    /// The part of `leaving` whose removal has failed.
+    pub stuck: u32,
+}
+
+impl ClusterSize {
+    /// The nodes that the cluster has, or will have soon.
+    pub fn staying(self) -> u32 {
+        self.serving + self.coming - self.surplus
+    }
+}
+
+impl State {
+    /// The machine of a node, if the control plane has made it.
+    pub fn machine(&self, node: &Name) -> Option<&Arc<Machine>> {
+        self.machines.get(node)
+    }
+
+    /// All machines, by the names of their nodes.
+    pub fn machines(&self) -> impl Iterator<Item = (&Name, &Arc<Machine>)> {
+        self.machines.iter()
+    }
+
+    /// The machines of a cluster.
+    pub fn machines_of(&self, cluster: &Name) -> impl Iterator<Item = (&Name, &Arc<Machine>)> {
+        let nodes = self.indexes.machines_of.get(cluster).into_iter().flatten();
+        nodes.filter_map(|node| self.machines.get(node).map(|machine| (node, machine)))
+    }
+
+    /// How many nodes a cluster has.
+    pub fn size_of(&self, cluster: &Name) -> ClusterSize {
+        let mut size = ClusterSize::default();
+        let nodes = self.indexes.nodes.get(cluster).map_or(0, |nodes| nodes.len());
+        let mut with_machine = 0;
+        for (node, machine) in self.machines_of(cluster) {
+            with_machine += usize::from(self.node(node).is_some_and(|node| node.cluster == *cluster));
+            match machine.stage {
+                MachineStage::InService if machine.replace.is_some() => size.replaced += 1,
+                MachineStage::InService => size.serving += 1,
+                MachineStage::Leaving => {
+                    size.leaving += 1;
+                    size.stuck += u32::from(machine.failures > 0);
+                }
+                _ => {
+                    size.coming += 1;
+                    size.surplus += u32::from(machine.replace.is_some());
+                }
+            }
+        }
+        size.serving += u32::try_from(nodes.saturating_sub(with_machine)).unwrap_or(u32::MAX);
+        size
+    }
+
+    /// Whether a node takes part in the work of its cluster. Only machines that are being made or removed do not.
+    pub fn is_in_service(&self, node: &Name) -> bool {
+        self.machines.get(node).is_none_or(|machine| machine.stage == MachineStage::InService)
+    }
+
+    /// Whether peers should collect the counters of a node.
+    pub(crate) fn is_up(&self, node: &Name) -> bool {
+        self.machines.get(node).is_none_or(|machine| machine.stage >= MachineStage::Reachable)
+    }
+
+    /// Replaces the row of a machine, or deletes it.
+    fn put_machine(&mut self, node: &Name, after: Option<Machine>) {
+        let before = match after {
+            Some(machine) => {
+                self.index_machine(node, &machine);
+                self.machines.insert(node.clone(), machine)
+            }
+            None => {
+                self.machine_facts.remove(node);
+                self.machines.remove(node)
+            }
+        };
+        let now = self.machines.get(node).map(Arc::clone);
+        if let Some(before) = before {
+            self.unindex_machine(node, &before, now.as_deref());
+        }
+        self.notify(Notice::Machine(node.clone()));
+    }
+
+    pub(crate) fn change_machine(&mut self, node: &Name, change: impl FnOnce(&mut Machine)) {
+        let Some(mut machine) = self.machines.get(node).map(|machine| (**machine).clone()) else { return };
+        change(&mut machine);
+        self.put_machine(node, Some(machine));
+    }
+
+    fn index_machine(&mut self, node: &Name, machine: &Machine) {
+        self.indexes.machines_of.entry(machine.cluster.clone()).or_default().insert(node.clone());
+        match machine.run {
+            Some(run) => drop(self.indexes.machines_in.entry(run).or_default().insert(node.clone())),
+            None if machine.stage == MachineStage::Leaving => {
+                self.indexes.removals.insert((machine.not_before, node.clone()));
+            }
+            None => {}
+        }
+    }
+
+    fn unindex_machine(&mut self, node: &Name, before: &Machine, now: Option<&Machine>) {
+        if now.is_none_or(|now| now.cluster != before.cluster) {
+            remove_from(&mut self.indexes.machines_of, &before.cluster, node);
+        }
+        if let Some(run) = before.run
+            && now.is_none_or(|now| now.run != before.run)
+        {
+            remove_from(&mut self.indexes.machines_in, &run, node);
+        }
+        let place = |machine: &Machine| {
+            (machine.run.is_none() && machine.stage == MachineStage::Leaving).then_some(machine.not_before)
+        };
+        if let Some(at) = place(before).filter(|at| now.and_then(place) != Some(*at)) {
+            self.indexes.removals.remove(&(at, node.clone()));
+        }
+    }
+
+    pub(crate) fn index_machines(&mut self) {
+        let machines: Vec<_> =
+            self.machines.iter().map(|(node, row)| (node.clone(), Arc::clone(row))).collect();
+        for (node, machine) in machines {
+            self.index_machine(&node, &machine);
+        }
+    }
+
+    /// Takes the places of a run that begins.
+    pub(crate) fn take_places(&mut self, run: RunId, cause: &Cause, places: Places) {
+        if !matches!(cause, Cause::Scaling { .. }) {
+            let of = |node: &Name| self.machines.get(node).map(|machine| machine.cluster.clone());
+            for cluster in places.leaving.iter().filter_map(of).collect::<Vec<_>>() {
+                self.people_changed(&cluster, -1);
+            }
+        }
+        let now = self.globals.clock.wall;
+        for (node, cluster, source) in places.new {
+            let machine = Machine {
+                cluster,
+                source,
+                stage: MachineStage::Reserved,
+                since: now,
+                created: now,
+                made_by: run,
+                run: Some(run),
+                token: None,
+                instance: None,
+                details: String::new(),
+                failures: 0,
+                not_before: Elapsed(0),
+                unreachable: None,
+                unreached_by: Default::default(),
+                impaired: false,
+                replace: None,
+            };
+            self.put_machine(&node, Some(machine));
+        }
+        for node in places.leaving {
+            self.change_machine(&node, |machine| {
+                (machine.stage, machine.since, machine.run) = (MachineStage::Leaving, now, Some(run));
+            });
+        }
+    }
+
+    /// Takes the report of a task about the machine of its node. Returns false if the machine is no longer the task's.
+    pub(crate) fn take_machine_report(&mut self, index: u64, task: &Task, report: &MachineReport) -> bool {
+        let now = self.globals.clock.wall;
+        let text = |text: &String| shorten(text, Machine::TEXT_BYTES_MAX);
+        let Some(node) = &task.node else { return false };
+        let machine = self.machines.get(node).filter(|machine| machine.run == Some(task.run));
+        let Some(mut machine) = machine.map(|machine| (**machine).clone()) else { return false };
+        let reached = |stage: MachineStage, machine: &mut Machine| {
+            if machine.stage < stage {
+                (machine.stage, machine.since) = (stage, now);
+            }
+        };
+        let stage = machine.stage;
+        match report {
+            MachineReport::Requested { token } => {
+                // The token changes if the provider has refused the last order, but not once it has made a machine.
+                if machine.instance.is_some() && machine.token.as_ref() != Some(token) {
+                    return false;
+                }
+                machine.token = Some(text(token));
+                reached(MachineStage::Requested, &mut machine);
+            }
+            MachineReport::Made { instance, details } => {
+                machine.instance = Some(text(instance));
+                machine.details = text(details);
+            }
+            MachineReport::Started { hostname, port } => {
+                if !self.create_node_of(index, task, &machine.cluster, hostname, *port) {
+                    return false;
+                }
+                reached(MachineStage::Started, &mut machine);
+            }
+            MachineReport::Reached(stage) => reached(*stage, &mut machine),
+            MachineReport::Gone => {
+                self.forget_machine(node, "was deleted");
+                return true;
+            }
+            MachineReport::Ordering { token, zones, missed } => {
+                // A machine that was made is given up only if the provider has ended it before it ever ran.
+                let is_unmade = machine.instance.is_none() || *missed == Some(OrderMiss::Capacity);
+                if stage > MachineStage::Requested || !is_unmade || zones.len() > MachineFacts::LIST_MAX {
+                    return false;
+                }
+                (machine.token, machine.instance, machine.details) = (Some(text(token)), None, String::new());
+                reached(MachineStage::Requested, &mut machine);
+                self.choose_next(node, zones, *missed);
+            }
+            MachineReport::Registering(new) => return self.add_registrations(node, new),
+            MachineReport::Waits(reason) => {
+                self.set_waiting(node, reason.as_deref());
+                return true;
+            }
+            MachineReport::Protected => {
+                return stage == MachineStage::Leaving && self.stay(index, task, node);
+            }
+        }
+        if machine.stage != stage {
+            self.set_waiting(node, None);
+        }
+        let is_new = machine.stage == MachineStage::InService;
+        let is_own = self.run(task.run).is_some_and(|run| matches!(run.cause, Cause::Scaling { .. }));
+        let starts_collection = machine.stage == MachineStage::Reachable;
+        let cluster = machine.cluster.clone();
+        self.put_machine(node, Some(machine));
+        if starts_collection {
+            self.rebalance();
+        }
+        if is_new {
+            self.record(
+                Actor::System,
+                EventKind::Machine(node.clone()),
+                format!("node `{node}` is in service"),
+            );
+            self.node_came(&cluster);
+            self.subnet_works(node, &cluster);
+            self.change_facts(node, |facts| facts.never_served = false);
+            if !is_own {
+                self.people_changed(&cluster, 1);
+            }
+        }
+        true
+    }
+
+    /// Keeps a machine in service that a task was to remove, and protects it from further removals.
+    fn stay(&mut self, index: u64, task: &Task, node: &Name) -> bool {
+        if !self.protect_node(index, node) {
+            return false;
+        }
+        // Without a run, it is out of the reach of this run's further steps.
+        self.change_machine(node, |machine| (machine.stage, machine.run) = (MachineStage::InService, None));
+        let is_own = self.run(task.run).is_some_and(|run| matches!(run.cause, Cause::Scaling { .. }));
+        if let Some(cluster) = self.machine(node).map(|machine| machine.cluster.clone()).filter(|_| !is_own) {
+            self.people_changed(&cluster, 1);
+        }
+        true
+    }
+
+    /// Creates the node of a new machine. Returns false if that is not possible any more.
+    fn create_node_of(
+        &mut self,
+        index: u64,
+        task: &Task,
+        cluster: &Name,
+        hostname: &str,
+        port: Option<u16>,
+    ) -> bool {
+        let Some(action) = self.action_of(task.id) else { return false };
+        let (ActionKind::DeployNode(deploy), Some(name)) = (&action.kind, &task.node) else { return false };
+        let node = Node {
+            cluster: cluster.clone(),
+            hostname: hostname.to_string(),
+            port,
+            ssh_profile: Some(deploy.ssh_profile.clone()),
+            jvms: deploy.jvms.clone(),
+            peer_labels: action.peer_labels.clone(),
+        };
+        if self.node(name) == Some(&node) {
+            return true;
+        }
+        let change = Change::Put {
+            name: name.clone(),
+            spec: Spec::Node(node),
+            labels: deploy.labels.clone(),
+            description: String::new(),
+            expect: Expect::Any,
+        };
+        self.configure_untold(index, &[change]).is_ok()
+    }
+
+    /// Deletes a machine's row and its node, because the machine no longer exists.
+    pub(crate) fn forget_machine(&mut self, node: &Name, why: &str) {
+        self.put_machine(node, None);
+        let mut message = format!("the machine of node `{node}` {why}");
+        if self.node(node).is_some() {
+            // Its maintenance windows would keep the node from being deleted.
+            let scope = WindowScope::Node(node.clone());
+            let windows = self.objects_of(Kind::MaintenanceWindow).filter(|(_, object)| {
+                object.spec.get::<MaintenanceWindow>().is_some_and(|window| window.scope == scope)
+            });
+            let objects =
+                windows.map(|(name, _)| (Kind::MaintenanceWindow, name)).chain([(Kind::Node, node)]);
+            let changes: Vec<_> = objects
+                .map(|(kind, name)| Change::Delete { kind, name: name.clone(), expect: Expect::Any })
+                .collect();
+            if let Err(refused) = self.configure_untold(0, &changes) {
+                message.push_str(&format!("; the node stays: {}", refused.message));
+            }
+        }
+        self.record(Actor::System, EventKind::Machine(node.clone()), message);
+    }
+
+    /// Called when a run has ended: its machines are in service, or have to be removed.
+    pub(crate) fn leave_machines(&mut self, run: RunId) {
+        let nodes = self.indexes.machines_in.get(&run).cloned().unwrap_or_default();
+        if nodes.is_empty() {
+            return;
+        }
+        let now = self.globals.clock;
+        let failure = ScalingFailure { run: Some(run), reason: self.failure_of(run) };
+        let is_cancelled = self.run(run).is_some_and(|run| run.cancel_requested);
+        for node in nodes {
+            let Some(machine) = self.machines.get(&node).map(Arc::clone) else { continue };
+            self.set_waiting(&node, None);
+            match machine.stage {
+                MachineStage::InService => self.change_machine(&node, |machine| machine.run = None),
+                MachineStage::Leaving if self.has_skipped(run, &node) => {
+                    self.change_machine(&node, |machine| {
+                        (machine.stage, machine.run) = (MachineStage::InService, None)
+                    });
+                    self.people_changed(&machine.cluster, 1);
+                }
+                MachineStage::Leaving => self.removal_failed(run, &node, &failure.reason),
+                MachineStage::Reserved if self.has_skipped(run, &node) => self.put_machine(&node, None),
+                // Nothing was ordered.
+                MachineStage::Reserved => {
+                    self.put_machine(&node, None);
+                    self.node_failed(&machine.cluster, failure.clone());
+                }
+                _ => {
+                    self.change_machine(&node, |machine| {
+                        (machine.stage, machine.since, machine.run) = (MachineStage::Leaving, now.wall, None);
+                        machine.not_before = now.elapsed;
+                    });
+                    self.node_failed(&machine.cluster, failure.clone());
+                    if !is_cancelled {
+                        self.subnet_failed(&node, &machine);
+                    }
+                }
+            }
+        }
+    }
+
+    /// Whether a run ended without its step that deploys or removes a node, for example because a backup failed or nobody approved it. The control
+    /// plane's own runs have no other steps, and it still wants the change.
+    fn has_skipped(&self, run: RunId, node: &Name) -> bool {
+        let Some(run) = self.run(run).filter(|run| !matches!(run.cause, Cause::Scaling { .. })) else {
+            return false;
+        };
+        let mut steps =
+            run.steps.iter().filter(|step| matches!(&step.target, Target::Named(name) if name == node));
+        !steps.any(|step| {
+            self.tasks.get(&step.tasks.first).is_some_and(|task| step.tasks.count > 0 && task.has_begun())
+                && self.plan(&step.plan).is_some_and(|action| {
+                    matches!(action.kind, ActionKind::DeployNode(_) | ActionKind::RemoveNode(_))
+                })
+        })
+    }
+
+    /// Whether a node is a target of a run's steps. If the run is going to remove it, it is one until then.
+    pub(crate) fn serves_in(&self, run: RunId, node: &Name) -> bool {
+        let is_held =
+            |machine: &Arc<Machine>| machine.stage == MachineStage::Leaving && machine.run == Some(run);
+        self.is_in_service(node)
+            || self.machines.get(node).is_some_and(is_held) && self.has_skipped(run, node)
+    }
+
+    /// What went wrong in a run, in words: the first task that did not succeed, and the reason.
+    fn failure_of(&self, run: RunId) -> String {
+        let tasks = self.tasks_of(run).into_iter().filter_map(|id| self.task(id));
+        let mut ended = tasks.filter(|task| task.finished.is_some() && task.state != TaskState::Succeeded);
+        let Some(task) = ended.next() else { return "it was cancelled, or could not begin".to_string() };
+        let what = self.action_of(task.id).map_or_else(String::new, |action| action.summary());
+        let why = match (&task.reason, task.exit_code) {
+            (Some(reason), _) => reason.clone(),
+            (None, Some(code)) => format!("exit code {code}"),
+            (None, None) => "no reason is known".to_string(),
+        };
+        shorten(&format!("{what}: {why}"), Scaling::REASON_BYTES_MAX)
+    }
+
+    /// Keeps the nodes of all machines, as if people had made the machines. They belong to the control plane from which this
+    /// state was restored, which may still use them.
+    pub(crate) fn disown_machines(&mut self) {
+        for node in self.machines.iter().map(|(node, _)| node.clone()).collect::<Vec<_>>() {
+            self.put_machine(&node, None);
+        }
+    }
+}
+
+fn remove_from<K: Ord>(index: &mut BTreeMap<K, std::collections::BTreeSet<Name>>, key: &K, node: &Name) {
+    if let Some(nodes) = index.get_mut(key) {
+        nodes.remove(node);
+        if nodes.is_empty() {
+            index.remove(key);
+        }
+    }
+}

@@ -1,0 +1,507 @@
+//! Clusters that have a scaling policy. [`rscaler_decide::scale`] decides how many nodes a cluster should have, whenever samples of
+//! its counters or a new second come. The same entry begins the runs that add or remove nodes. So a change of leader can't make
+//! the cluster scale twice, and no two decisions overlap.
+//!
+//! Each time, the actual nodes are compared with the desired number. So a node that failed to start, or whose machine is gone, is
+//! replaced in the same way as the cluster grows.
+
+pub(super) mod healing;
+pub(super) mod machine_facts;
+pub(super) mod machines;
+pub(super) mod places;
+pub(super) mod removals;
+pub(super) mod renewal;
+pub(super) mod scaling_history;
+pub(super) mod zones;
+
+#[cfg(test)]
+mod scaling_simulation_test;
+#[cfg(test)]
+mod scaling_test;
+#[cfg(test)]
+mod zones_test;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::tasks::shorten;
+use super::{Notice, State};
+use rscaler_command::{Outcome, Rejection, RejectionKind, Reply};
+use rscaler_decide::hold;
+use rscaler_decide::scale;
+use rscaler_decide::scale::{Reason, Situation, Verdict};
+use rscaler_model::{
+    ActionKind, Actor, Aggregate, Cause, Choose, Elapsed, EventKind, Kind, MachineStage, Name, Object,
+    OnFailure, Origin, RemovePart, RuleInput, Scaling, ScalingDecision, ScalingFailure, ScalingMeasure,
+    ScalingPolicy, ScalingRule, Scope, SeriesId, Spec, Target, Timestamp,
+};
+use rscaler_util::backoff;
+
+/// Up to this number of nodes, a cluster is looked at with each of its samples, otherwise once a second.
+const PROMPT_NODES_MAX: usize = 256;
+/// The most runs that one look at a cluster begins.
+const RUNS_MAX: u32 = 50;
+/// The pause before a node is added again after the last one failed. It doubles each time.
+const FAILURE_PAUSE: Duration = Duration::from_secs(30);
+const FAILURE_PAUSE_MAX: Duration = Duration::from_secs(900);
+/// After this time, a dry run records again what it has recorded before.
+const REPEATED_AFTER: Duration = Duration::from_secs(3600);
+
+impl State {
+    /// The scaling policy of a cluster.
+    pub fn policy_of(&self, cluster: &Name) -> Option<(&Name, &ScalingPolicy)> {
+        let name = self.indexes.policies.get(cluster)?;
+        Some((name, self.scaling_policy(name)?))
+    }
+
+    /// The scaling state of a cluster that has a policy.
+    pub fn scaling(&self, cluster: &Name) -> Option<&Arc<Scaling>> {
+        self.scaling.get(cluster)
+    }
+
+    /// What the scaling policy of a cluster would decide now, and what each of its rules has measured.
+    pub fn scaling_verdict(&self, cluster: &Name) -> Option<(Verdict, Vec<RuleInput>)> {
+        let (_, policy) = self.policy_of(cluster)?;
+        let situation = self.situation(cluster, policy, self.scaling.get(cluster)?);
+        let verdict = scale::decide(&situation);
+        let inputs = verdict.inputs(&situation);
+        Some((verdict, inputs))
+    }
+
+    pub(super) fn situation<'a>(
+        &self,
+        cluster: &Name,
+        policy: &'a ScalingPolicy,
+        row: &'a Scaling,
+    ) -> Situation<'a> {
+        let now = self.globals.clock.wall;
+        let size = self.size_of(cluster);
+        let warm: Vec<&Name> = self.nodes_of(cluster).filter(|node| self.is_warm(node, policy)).collect();
+        let removable = self.machines_of(cluster).filter(|(node, machine)| {
+            machine.stage == MachineStage::InService && machine.replace.is_none() && !self.is_protected(node)
+        });
+        // Such a node takes load from the others already, so their readings are too low for the whole cluster.
+        let is_warming = self
+            .machines_of(cluster)
+            .any(|(node, machine)| machine.stage == MachineStage::InService && !self.is_warm(node, policy));
+        Situation {
+            policy,
+            row,
+            now,
+            serving: u32::try_from(warm.len()).unwrap_or(u32::MAX),
+            is_changing: size.coming + size.leaving > 0 || is_warming,
+            removable: u32::try_from(removable.count()).unwrap_or(u32::MAX),
+            readings: policy.rules.iter().map(|rule| self.read_for(&warm, rule.measure()?)).collect(),
+        }
+    }
+
+    /// Whether the samples of a node count.
+    pub(super) fn is_warm(&self, node: &Name, policy: &ScalingPolicy) -> bool {
+        self.machines.get(node).is_none_or(|machine| {
+            machine.stage == MachineStage::InService
+                && self.globals.clock.wall.since(machine.since) >= policy.warm_up
+        })
+    }
+
+    /// One value for the cluster; `None` if fewer than half of the nodes have fresh samples.
+    fn read_for(&self, nodes: &[&Name], measure: &ScalingMeasure) -> Option<f64> {
+        let values: Vec<f64> = nodes.iter().filter_map(|node| self.value_on(measure, node)).collect();
+        if values.is_empty() || values.len() * 2 < nodes.len() {
+            return (measure.aggregate == Aggregate::Count).then_some(values.len() as f64);
+        }
+        let value = fold(&values, measure.aggregate);
+        // Nodes without samples have their share of the whole, too.
+        let is_sum = measure.aggregate == Aggregate::Sum;
+        Some(if is_sum { value * nodes.len() as f64 / values.len() as f64 } else { value })
+    }
+
+    /// The value of a counter on a node, over all its series there that have fresh samples.
+    pub(super) fn value_on(&self, measure: &ScalingMeasure, node: &Name) -> Option<f64> {
+        let now = self.globals.clock.wall;
+        let interval = self.counter(&measure.counter)?.interval;
+        let is_meant = |id: &SeriesId| match &measure.instance {
+            None => true,
+            Some(instance) => {
+                self.series.key(*id).is_some_and(|key| key.instance.as_deref() == Some(instance.as_str()))
+            }
+        };
+        let series = self.series.of_counter_on(measure.counter.as_str(), node.as_str());
+        let fresh = series.into_iter().filter(is_meant).filter_map(|id| {
+            let (at, value) = self.series.latest(id)?;
+            hold::is_fresh(Timestamp(at), now, interval).then_some(value)
+        });
+        let values: Vec<f64> = fresh.collect();
+        (!values.is_empty()).then(|| fold(&values, measure.aggregate))
+    }
+
+    /// The last value of a counter on a node.
+    pub(super) fn latest_on(&self, counter: &Name, node: &Name) -> Option<f64> {
+        let measure = ScalingMeasure { counter: counter.clone(), instance: None, aggregate: Aggregate::Avg };
+        self.value_on(&measure, node)
+    }
+
+    /// Looks at the clusters whose policies read these samples. Returns whether any run has begun.
+    pub(super) fn scale_by_samples(&mut self, accepted: &[(SeriesId, i64, f64)]) -> bool {
+        if self.indexes.scaled_by.is_empty() {
+            return false;
+        }
+        let mut clusters = BTreeSet::new();
+        for (id, ..) in accepted {
+            let Some(key) = self.series.key(*id) else { continue };
+            let Some(readers) = self.indexes.scaled_by.get(&*key.counter) else { continue };
+            let Some(cluster) =
+                Name::new(&key.node).ok().and_then(|node| Some(self.node(&node)?.cluster.clone()))
+            else {
+                continue;
+            };
+            let is_small =
+                || self.indexes.nodes.get(&cluster).is_none_or(|nodes| nodes.len() <= PROMPT_NODES_MAX);
+            if readers.contains(&cluster) && !clusters.contains(&cluster) && is_small() {
+                clusters.insert(cluster);
+            }
+        }
+        let mut begun = false;
+        for cluster in &clusters {
+            begun |= self.scale(cluster);
+        }
+        begun
+    }
+
+    /// Looks at all clusters with policies if a new second has begun since `before`.
+    pub(super) fn scale_by_time(&mut self, before: Timestamp) {
+        if before.0.div_euclid(1000) == self.globals.clock.wall.0.div_euclid(1000) {
+            return;
+        }
+        for cluster in self.indexes.policies.keys().cloned().collect::<Vec<_>>() {
+            self.scale(&cluster);
+        }
+    }
+
+    /// Decides how many nodes a cluster should have, and begins what is missing for that. Returns whether any run has begun.
+    pub(super) fn scale(&mut self, cluster: &Name) -> bool {
+        let Some(name) = self.indexes.policies.get(cluster).cloned() else { return false };
+        let Some(object) = self.object(Kind::ScalingPolicy, &name).map(Arc::clone) else { return false };
+        let Some(policy) = object.spec.get::<ScalingPolicy>() else { return false };
+        let Some(before) = self.scaling.get(cluster).map(Arc::clone) else { return false };
+        let situation = self.situation(cluster, policy, &before);
+        let verdict = scale::decide(&situation);
+        // Most looks change nothing, and the row is too large to copy for each.
+        if verdict.reason.is_some() || verdict.has_news(&before, situation.now) {
+            let mut row = (*before).clone();
+            verdict.remember(&mut row, situation.now);
+            if let Some(decision) = verdict.decision(&situation) {
+                self.decide_on(cluster, &mut row, decision);
+            }
+            if verdict.reason == Some(Reason::Bounds) {
+                // The next rule need not wait because of this.
+                (row.grown, row.shrunk) = (before.grown, before.shrunk);
+            }
+            self.scaling.insert(cluster.clone(), row);
+        }
+        !policy.dry_run && self.meet(cluster, policy)
+    }
+
+    /// Records a decision of a person or a schedule.
+    fn decide_without_rules(
+        &mut self,
+        cluster: &Name,
+        row: &mut Scaling,
+        to: u32,
+        reason: String,
+        dry_run: bool,
+    ) {
+        let (at, from) = (self.globals.clock.wall, row.desired);
+        self.decide_on(cluster, row, ScalingDecision { at, from, to, reason, inputs: Vec::new(), dry_run });
+    }
+
+    /// Records a decision. In a dry run, the desired number stays as it is.
+    fn decide_on(&mut self, cluster: &Name, row: &mut Scaling, decision: ScalingDecision) {
+        let ScalingDecision { at: now, from, to, ref reason, dry_run, .. } = decision;
+        if to == from {
+            return;
+        }
+        let changed = if to > from { &mut row.grown } else { &mut row.shrunk };
+        *changed = Some(now);
+        if dry_run {
+            let is_known = row.decisions.back().is_some_and(|last| {
+                last.dry_run && (last.from, last.to) == (from, to) && now.since(last.at) < REPEATED_AFTER
+            });
+            if is_known {
+                return;
+            }
+        } else {
+            row.desired = to;
+        }
+        let would = if dry_run { "would go" } else { "goes" };
+        let message = format!("cluster `{cluster}` {would} from {from} to {to} nodes: {reason}");
+        self.record(Actor::System, EventKind::Scaled(cluster.clone()), message);
+        let reason = shorten(reason, Scaling::REASON_BYTES_MAX);
+        row.decisions.push_back(ScalingDecision { reason, ..decision });
+        while row.decisions.len() > Scaling::DECISIONS_MAX {
+            row.decisions.pop_front();
+        }
+        self.notify(Notice::Scaling(cluster.clone()));
+    }
+
+    /// Begins runs until the cluster has, or will have, the nodes that it should have.
+    fn meet(&mut self, cluster: &Name, policy: &ScalingPolicy) -> bool {
+        self.mark_failing(cluster, policy);
+        self.renew_some(cluster);
+        let Some(row) = self.scaling.get(cluster).map(Arc::clone) else { return false };
+        self.use_surplus(cluster, row.desired);
+        let size = self.size_of(cluster);
+        let now = self.globals.clock.elapsed;
+        let missing = row.desired.saturating_sub(size.staying());
+        let mut begun = false;
+        if missing > 0 && row.not_before <= now {
+            let reason =
+                row.decisions.back().filter(|last| last.to > last.from).map(|last| last.reason.clone());
+            let reason = reason.filter(|_| size.replaced == 0 && row.failures == 0);
+            let reason = reason.unwrap_or_else(|| {
+                format!("{} nodes are there, and {} should be", size.staying(), row.desired)
+            });
+            for _ in 0..missing.min(RUNS_MAX) {
+                if let Err(refused) = self.begin_deployment(cluster, &policy.deploy, &reason) {
+                    self.put_off(cluster, &refused.message);
+                    break;
+                }
+                begun = true;
+            }
+        }
+        // Nodes that are still on their way leave once they serve, so that the present ones stay until then.
+        for _ in 0..size.serving.saturating_sub(row.desired).min(RUNS_MAX) {
+            let choose = self.choose_of(policy);
+            let Some(node) = self.choose_leaving(cluster, Some(&choose), &[]) else { break };
+            begun |= self.begin_removal(&node, RemovePart::LeaveService, "the cluster shrinks").is_some();
+        }
+        if size.replaced > 0 && size.serving >= row.desired {
+            begun |= self.remove_replaced(cluster);
+        }
+        begun
+    }
+
+    /// How a policy chooses the node that leaves.
+    fn choose_of(&self, policy: &ScalingPolicy) -> Choose {
+        let action = policy.remove.as_ref().and_then(|action| self.spec(Kind::Action, action));
+        match action {
+            Some(Spec::Action(action)) => match &action.kind {
+                ActionKind::RemoveNode(remove) => remove.choose.clone(),
+                _ => Choose::Oldest,
+            },
+            _ => Choose::Oldest,
+        }
+    }
+
+    fn begin_deployment(&mut self, cluster: &Name, action: &Name, reason: &str) -> Result<(), Rejection> {
+        let step = self.plan_named(action, &Target::Nowhere, OnFailure::Stop)?;
+        if !matches!(step.action().kind, ActionKind::DeployNode(_)) {
+            return Err(Rejection::conflict(format!(
+                "action `{action}` is not of type deploy-node any more"
+            )));
+        }
+        let cause = Cause::Scaling { cluster: cluster.clone(), reason: reason.to_string() };
+        let scope = Scope { cluster: Some(cluster.clone()), node: None };
+        self.create_run(cause, scope, vec![step], None).map(|_| ())
+    }
+
+    pub(super) fn change_scaling(&mut self, cluster: &Name, change: impl FnOnce(&mut Scaling)) {
+        if let Some(row) = self.scaling.get_mut(cluster) {
+            change(row);
+            self.notify(Notice::Scaling(cluster.clone()));
+        }
+    }
+
+    /// A new node of the cluster is in service.
+    pub(super) fn node_came(&mut self, cluster: &Name) {
+        if self.scaling.get(cluster).is_some_and(|row| row.failures > 0) {
+            self.change_scaling(cluster, |row| {
+                (row.failures, row.not_before, row.failure) = (0, Elapsed(0), None);
+            });
+        }
+    }
+
+    /// A new node of the cluster did not come into service.
+    pub(super) fn node_failed(&mut self, cluster: &Name, failure: ScalingFailure) {
+        let now = self.globals.clock.elapsed;
+        self.change_scaling(cluster, |row| {
+            row.failure = Some(failure);
+            // Those that fail together count as one.
+            if row.not_before > now {
+                return;
+            }
+            row.failures = row.failures.saturating_add(1);
+            row.not_before = now + backoff::pause(row.failures, FAILURE_PAUSE, FAILURE_PAUSE_MAX);
+        });
+    }
+
+    /// Records an event and a failure, because the run that should add a node could not begin.
+    fn put_off(&mut self, cluster: &Name, why: &str) {
+        let message = format!("cluster `{cluster}` could not grow: {why}");
+        self.record(Actor::System, EventKind::Scaled(cluster.clone()), message);
+        let reason = shorten(why, Scaling::REASON_BYTES_MAX);
+        self.node_failed(cluster, ScalingFailure { run: None, reason });
+    }
+
+    /// People have added a node or removed one: the cluster keeps its new size.
+    pub(super) fn people_changed(&mut self, cluster: &Name, by: i32) {
+        self.change_scaling(cluster, |row| row.desired = row.desired.saturating_add_signed(by));
+    }
+
+    pub(super) fn set_desired(&mut self, origin: &Origin, cluster: &Name, nodes: u32) -> Outcome {
+        let (name, policy) = self.acting_policy(cluster)?;
+        let row = self.scaling.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
+        let (min, max) = scale::bounds(policy, &row);
+        if !(min..=max).contains(&nodes) {
+            let message = format!("scaling-policy `{name}` allows {min} to {max} nodes");
+            return Err(Rejection::new(RejectionKind::Invalid, message));
+        }
+        // The person may have mended why new nodes failed, and should not have to wait for the next try.
+        let mut row = Scaling { low: None, not_before: Elapsed(0), ..row };
+        let by = format!("{} asked for it", origin.actor.in_words());
+        let policy = policy.clone();
+        let message = format!("cluster `{cluster}` was asked to have {nodes} nodes");
+        self.record(origin.clone(), EventKind::Scaled(cluster.clone()), message);
+        self.decide_without_rules(cluster, &mut row, nodes, by, false);
+        self.scaling.insert(cluster.clone(), row);
+        self.meet(cluster, &policy);
+        self.dispatch();
+        Ok(Reply::Done)
+    }
+
+    fn policy_or_reject(&self, cluster: &Name) -> Result<(&Name, &ScalingPolicy), Rejection> {
+        if self.object(Kind::Cluster, cluster).is_none() {
+            return Err(Rejection::not_found("cluster", cluster));
+        }
+        let none =
+            || Rejection::conflict(format!("cluster `{cluster}` has no scaling-policy: create one first"));
+        self.policy_of(cluster).ok_or_else(none)
+    }
+
+    /// The policy of a cluster, unless it only records what it would do.
+    pub(super) fn acting_policy(&self, cluster: &Name) -> Result<(&Name, &ScalingPolicy), Rejection> {
+        let (name, policy) = self.policy_or_reject(cluster)?;
+        if policy.dry_run {
+            let message = format!("scaling-policy `{name}` has `dry_run: true`: set it to false first");
+            return Err(Rejection::conflict(message));
+        }
+        Ok((name, policy))
+    }
+
+    /// Applies a time of a schedule that has come. Refused if the policy has changed since the leader computed it.
+    pub(super) fn apply_schedule(
+        &mut self,
+        cluster: &Name,
+        version: u64,
+        rule: u8,
+        at: Timestamp,
+    ) -> Outcome {
+        let (name, _) = self.policy_or_reject(cluster)?;
+        let object = self.object(Kind::ScalingPolicy, name).map(Arc::clone);
+        let object = object.filter(|object| object.meta.version == version);
+        let Some(object) = object else { return Err(Rejection::stale("the policy has changed")) };
+        let Some(policy) = object.spec.get::<ScalingPolicy>() else { return Ok(Reply::Done) };
+        let Some(ScalingRule::Schedule { cron, min, max, desired, .. }) = policy.rules.get(usize::from(rule))
+        else {
+            return Err(Rejection::stale("the policy has no such schedule"));
+        };
+        let Some(mut row) = self.scaling.get(cluster).map(|row| (**row).clone()) else {
+            return Ok(Reply::Done);
+        };
+        row.scheduled.resize(policy.rules.len(), None);
+        let last = &mut row.scheduled[usize::from(rule)];
+        if last.is_some_and(|last| last >= at) {
+            return Ok(Reply::Done);
+        }
+        *last = Some(at);
+        (row.min, row.max) = (min.or(row.min), max.or(row.max));
+        let bounds = scale::bounds(policy, &row);
+        if let Some(desired) = desired {
+            let reason = format!("the schedule `{cron}` wants {desired}");
+            self.decide_without_rules(
+                cluster,
+                &mut row,
+                (*desired).clamp(bounds.0, bounds.1),
+                reason,
+                policy.dry_run,
+            );
+        }
+        self.scaling.insert(cluster.clone(), row);
+        self.notify(Notice::Scaling(cluster.clone()));
+        self.scale(cluster);
+        self.dispatch();
+        Ok(Reply::Done)
+    }
+
+    /// Begins or ends to scale a cluster after its policy has changed.
+    pub(super) fn policy_changed(
+        &mut self,
+        name: &Name,
+        before: Option<&Arc<Object>>,
+        after: Option<&Arc<Object>>,
+    ) {
+        let policy = |object: Option<&Arc<Object>>| {
+            object.and_then(|object| object.spec.get::<ScalingPolicy>().cloned())
+        };
+        let (before, after) = (policy(before), policy(after));
+        if let Some(before) = &before
+            && after.as_ref().is_none_or(|after| after.cluster != before.cluster)
+            && self.scaling.get(&before.cluster).is_some_and(|row| row.policy.as_ref() == Some(name))
+        {
+            self.scaling.remove(&before.cluster);
+        }
+        let Some(after) = after else { return };
+        let row = self.scaling.get(&after.cluster).map(|row| (**row).clone());
+        let mut row = row.unwrap_or_else(|| Scaling {
+            desired: self.size_of(&after.cluster).staying(),
+            ..Scaling::default()
+        });
+        row.policy = Some(name.clone());
+        let old = before.map(|before| before.rules).unwrap_or_default();
+        if old != after.rules {
+            // The times of a new schedule count from now on.
+            let last = |rule| *row.scheduled.get(old.iter().position(|old| old == rule)?)?;
+            let now = self.globals.clock.wall;
+            row.scheduled = after.rules.iter().map(|rule| last(rule).or(Some(now))).collect();
+            (row.holding, row.low) = (Vec::new(), None);
+        }
+        row.min = edited_bound(row.min, &old, &after.rules, |(min, _)| min);
+        row.max = edited_bound(row.max, &old, &after.rules, |(_, max)| max);
+        self.scaling.insert(after.cluster.clone(), row);
+    }
+}
+
+/// What becomes of a bound that a schedule has set when the rules are edited. It stays as long as any schedule has it, and else
+/// follows the schedule with the same times. `pick` takes the bound from a schedule's `min` and `max`.
+fn edited_bound(
+    set: Option<u32>,
+    old: &[ScalingRule],
+    new: &[ScalingRule],
+    pick: impl Fn((Option<u32>, Option<u32>)) -> Option<u32>,
+) -> Option<u32> {
+    let bound = |rule: &ScalingRule| match rule {
+        ScalingRule::Schedule { cron, time_zone, min, max, .. } => {
+            Some(((cron.clone(), time_zone.clone()), pick((*min, *max))?))
+        }
+        _ => None,
+    };
+    let new = || new.iter().filter_map(bound);
+    if new().any(|(_, bound)| Some(bound) == set) {
+        return set;
+    }
+    let setters: Vec<_> = old.iter().filter_map(bound).filter(|(_, bound)| Some(*bound) == set).collect();
+    // If several could have set it, the greatest one removes no node by mistake.
+    new().filter(|(times, _)| setters.iter().any(|(old, _)| old == times)).map(|(_, bound)| bound).max()
+}
+
+/// Combines values in their order.
+fn fold(values: &[f64], aggregate: Aggregate) -> f64 {
+    let sum = || values.iter().fold(0.0, |sum, value| sum + value);
+    match aggregate {
+        Aggregate::Each | Aggregate::Avg => sum() / values.len() as f64,
+        Aggregate::Sum => sum(),
+        Aggregate::Min => values.iter().copied().fold(f64::INFINITY, f64::min),
+        Aggregate::Max => values.iter().copied().fold(f64::NEG_INFINITY, f64::max),
+        Aggregate::Count => values.len() as f64,
+    }
+}

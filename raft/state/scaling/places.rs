@@ -1,0 +1,310 @@
+//! Places in clusters for machines. Some actions consist of several steps: to deploy a node, a machine is made, actions set it up,
+//! and it enters service. When a run begins, these steps are put into it, and the places of new and leaving nodes are taken by
+//! the same entry. So runs that begin at the same time can't exceed the bounds of a cluster together.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use crate::State;
+use crate::limits::STEPS_MAX;
+use crate::runs::plans::Planned;
+use rscaler_command::{Rejection, RejectionKind};
+use rscaler_decide::scale;
+use rscaler_model::{
+    Action, ActionKind, Cause, Choose, DeployNodeAction, DeployPart, Kind, Machine, MachineFacts,
+    MachineSource, MachineStage, Name, OnExecutorLoss, OnFailure, RemoveNodeAction, RemovePart, Scope,
+    Target, Timestamp,
+};
+
+/// An hour in ms, for [`Choose::BillingHour`].
+const HOUR_MS: i64 = 3_600_000;
+
+/// The places that a run takes when it begins.
+#[derive(Default)]
+pub(crate) struct Places {
+    /// New nodes, each with its cluster and the source of its machine.
+    pub(crate) new: Vec<(Name, Name, MachineSource)>,
+    pub(crate) leaving: Vec<Name>,
+}
+
+impl State {
+    /// Replaces actions that consist of several steps by these steps.
+    pub(crate) fn unfold(
+        &self,
+        cause: &Cause,
+        scope: &Scope,
+        steps: Vec<Planned>,
+    ) -> Result<(Vec<Planned>, Places), Rejection> {
+        let mut places = Places::default();
+        let mut unfolded = Vec::with_capacity(steps.len());
+        for step in steps {
+            let action = Arc::clone(step.action());
+            match &action.kind {
+                ActionKind::DeployNode(deploy) => {
+                    let node = self.take_new_place(cause, deploy, scope, &mut places)?;
+                    self.push_deployment(&step, deploy, &node, &mut unfolded)?;
+                }
+                ActionKind::RemoveNode(remove) => {
+                    for node in self.take_leaving_places(cause, step.target(), remove, scope, &mut places)? {
+                        self.push_removal(&step, remove, &node, &mut unfolded)?;
+                    }
+                }
+                _ => unfolded.push(step),
+            }
+        }
+        if unfolded.len() > STEPS_MAX {
+            let message = format!(
+                "a run has up to {STEPS_MAX} steps, and this one has {}, with those of its deploy-node and remove-node actions",
+                unfolded.len()
+            );
+            return Err(Rejection::new(RejectionKind::Invalid, message));
+        }
+        Ok((unfolded, places))
+    }
+
+    fn push_deployment(
+        &self,
+        step: &Planned,
+        deploy: &DeployNodeAction,
+        node: &Name,
+        steps: &mut Vec<Planned>,
+    ) -> Result<(), Rejection> {
+        let at = Target::Named(node.clone());
+        let part = |part| {
+            let kind = ActionKind::DeployNode(DeployNodeAction { part, ..deploy.clone() });
+            Arc::new(Action { kind, ..(**step.action()).clone() })
+        };
+        steps.push(step.part(part(DeployPart::Launch), &at, false));
+        for action in &deploy.steps {
+            let named = self.plan_named(action, &at, OnFailure::Stop)?;
+            // The machine does not serve yet. If the step can't be run twice, it fails, and only then the machine is deleted.
+            let repeated = Action { on_executor_loss: OnExecutorLoss::Retry, ..(**named.action()).clone() };
+            steps.push(named.part(Arc::new(repeated), &at, false).inside(step));
+        }
+        steps.push(step.part(part(DeployPart::EnterService), &at, true));
+        Ok(())
+    }
+
+    fn push_removal(
+        &self,
+        step: &Planned,
+        remove: &RemoveNodeAction,
+        node: &Name,
+        steps: &mut Vec<Planned>,
+    ) -> Result<(), Rejection> {
+        let at = Target::Named(node.clone());
+        let source = self.machine(node).map(|machine| machine.source.clone());
+        let part = |part| {
+            let kind =
+                ActionKind::RemoveNode(RemoveNodeAction { part, source: source.clone(), ..remove.clone() });
+            let mut action = Action { kind, ..(**step.action()).clone() };
+            // The first part waits for the load balancers. Their delay does not count against the action's timeout.
+            if part == remove.part && self.may_drain(node) {
+                action.timeout += MachineFacts::DRAIN_MAX;
+            }
+            Arc::new(action)
+        };
+        if remove.part == RemovePart::LeaveService {
+            steps.push(step.part(part(RemovePart::LeaveService), &at, false));
+            for action in &remove.steps {
+                // The node goes in any case.
+                steps.push(self.plan_named(action, &at, OnFailure::Continue)?.inside(step));
+            }
+        }
+        let is_inner = remove.part == RemovePart::LeaveService;
+        steps.push(step.part(part(RemovePart::Terminate), &at, is_inner));
+        Ok(())
+    }
+
+    /// Finds a name for a new node, and checks that its cluster may have one more.
+    fn take_new_place(
+        &self,
+        cause: &Cause,
+        deploy: &DeployNodeAction,
+        scope: &Scope,
+        places: &mut Places,
+    ) -> Result<Name, Rejection> {
+        // A trigger may fire for a node, and then help its cluster.
+        let is_for_node = scope.node.is_some() && matches!(cause, Cause::Person(_));
+        let Some(cluster) = scope.cluster.as_ref().filter(|_| !is_for_node) else {
+            let message = "this makes a new node: name the cluster that gets it, and no node";
+            return Err(Rejection::new(RejectionKind::Invalid, message));
+        };
+        let taken = places.new.iter().filter(|(_, of, _)| of == cluster).count();
+        if let Some((name, policy)) = self.policy_of(cluster) {
+            let max = self.scaling(cluster).map_or(policy.max, |row| scale::bounds(policy, row).1);
+            let size = self.size_of(cluster);
+            if size.staying() as usize + taken >= max as usize {
+                return Err(Rejection::conflict(format!(
+                    "cluster `{cluster}` has {} nodes, and scaling-policy `{name}` allows {max}",
+                    size.staying() as usize + taken
+                )));
+            }
+            // These still run and cost. Without this limit, each new try would add one.
+            if (size.staying() + size.stuck) as usize + taken >= max as usize {
+                return Err(Rejection::conflict(format!(
+                    "scaling-policy `{name}` allows {max} machines, and {} of them could not be deleted: see the failed runs of cluster `{cluster}`",
+                    size.stuck
+                )));
+            }
+        }
+        let is_free = |name: &Name| {
+            self.object(Kind::Node, name).is_none()
+                && self.machine(name).is_none()
+                && !places.new.iter().any(|(new, ..)| new == name)
+        };
+        let mut names = (1..).map(|number| Name::new(&format!("{cluster}-{number}")));
+        let free = names.find(|name| name.as_ref().map_or(true, is_free));
+        let name = free.ok_or_else(|| Rejection::conflict("there is no free name"))?.map_err(|_| {
+            let message = format!("the name of cluster `{cluster}` is too long for names of nodes");
+            Rejection::new(RejectionKind::Invalid, message)
+        })?;
+        places.new.push((name.clone(), cluster.clone(), deploy.source.clone()));
+        Ok(name)
+    }
+
+    /// The nodes that a step removes.
+    fn take_leaving_places(
+        &self,
+        cause: &Cause,
+        target: &Target,
+        remove: &RemoveNodeAction,
+        scope: &Scope,
+        places: &mut Places,
+    ) -> Result<Vec<Name>, Rejection> {
+        let is_own = matches!(cause, Cause::Scaling { .. });
+        if remove.part == RemovePart::Terminate {
+            // Only the control plane itself plans this part alone. If a person repeats its run, the node may be another one.
+            return match target {
+                Target::Named(node) if is_own => Ok(vec![node.clone()]),
+                _ => Err(Rejection::conflict("the control plane repeats this itself if that is necessary")),
+            };
+        }
+        let named: Vec<Name> = match target {
+            Target::Named(node) => vec![node.clone()],
+            Target::These(nodes) => nodes.iter().collect::<BTreeSet<_>>().into_iter().cloned().collect(),
+            Target::Node | Target::FiringNode => scope.node.iter().cloned().collect(),
+            Target::LastNode | Target::Cluster | Target::Nowhere => Vec::new(),
+            Target::Selected(_) | Target::OtherNodes => {
+                return Err(Rejection::new(
+                    RejectionKind::Invalid,
+                    "name the nodes to remove, or their cluster",
+                ));
+            }
+        };
+        let nodes = if named.is_empty() {
+            let Some(cluster) = &scope.cluster else {
+                return Err(Rejection::new(
+                    RejectionKind::Invalid,
+                    "name the node to remove, or its cluster",
+                ));
+            };
+            let choose = (*target != Target::LastNode).then_some(&remove.choose);
+            let chosen = self.choose_leaving(cluster, choose, &places.leaving);
+            vec![chosen.ok_or_else(|| {
+                Rejection::conflict(format!(
+                    "cluster `{cluster}` has no node to remove: only nodes whose machine rscaler has made, and that have no label `protected: \"true\"`"
+                ))
+            })?]
+        } else {
+            named
+        };
+        for node in &nodes {
+            self.check_may_leave(node, is_own, places)?;
+            places.leaving.push(node.clone());
+        }
+        Ok(nodes)
+    }
+
+    fn check_may_leave(&self, node: &Name, is_own: bool, places: &Places) -> Result<(), Rejection> {
+        let Some(machine) = self.machine(node) else {
+            return Err(match self.node(node) {
+                Some(_) => Rejection::conflict(format!(
+                    "rscaler has not made the machine of node `{node}`: `rscaler delete node {node}` deletes only the node"
+                )),
+                None => Rejection::not_found("node", node),
+            });
+        };
+        if is_own && self.machine_facts(node).is_some_and(|facts| facts.unfinished.is_some()) {
+            // It was allowed to leave before, and its removal is repeated.
+            return Ok(());
+        }
+        if machine.stage != MachineStage::InService || places.leaving.contains(node) {
+            return Err(Rejection::conflict(format!("node `{node}` is not in service")));
+        }
+        if self.is_protected(node) {
+            return Err(Rejection::conflict(format!("node `{node}` has the label `protected: \"true\"`")));
+        }
+        let cluster = &machine.cluster;
+        if let Some((name, policy)) = self.policy_of(cluster)
+            && !is_own
+        {
+            let min = self.scaling(cluster).map_or(policy.min, |row| scale::bounds(policy, row).0);
+            let of_cluster =
+                |other: &&Name| self.machine(other).is_some_and(|machine| machine.cluster == *cluster);
+            let leaving = places.leaving.iter().filter(of_cluster).count();
+            if self.size_of(cluster).serving as usize <= min as usize + leaving {
+                return Err(Rejection::conflict(format!(
+                    "scaling-policy `{name}` wants at least {min} nodes in service in cluster `{cluster}`"
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// The node of a cluster that leaves next. Machines that fail come first. Those that are being replaced leave anyway.
+    ///
+    /// `choose` decides among the machines of the fullest zones that the base of on-demand machines does not need. Without it,
+    /// the newest machine leaves, wherever it is.
+    pub(crate) fn choose_leaving(
+        &self,
+        cluster: &Name,
+        choose: Option<&Choose>,
+        without: &[Name],
+    ) -> Option<Name> {
+        let zones = BTreeMap::new();
+        let census =
+            (choose.is_some() && self.keeps_machine_facts()).then(|| self.census(cluster, &zones, without));
+        let machines = self.machines_of(cluster).filter(|(node, machine)| {
+            machine.stage == MachineStage::InService
+                && machine.replace.is_none()
+                && !self.is_protected(node)
+                && !without.contains(*node)
+        });
+        let now = self.globals.clock.wall;
+        // The smallest key leaves first. Equal ones leave in the order of their age and then of their names.
+        let key = |(node, machine): &(&Name, &Arc<Machine>)| {
+            let age = machine.created.0;
+            let order = match choose.unwrap_or(&Choose::Newest) {
+                Choose::Oldest => age as f64,
+                Choose::Newest => -(age as f64),
+                // Without data, a node may be idle or broken.
+                Choose::Lowest(counter) => self.latest_on(counter, node).unwrap_or(f64::NEG_INFINITY),
+                Choose::BillingHour => {
+                    let Timestamp(now) = now;
+                    -((now - age).rem_euclid(HOUR_MS) as f64)
+                }
+            };
+            let place = census.as_ref().map(|census| {
+                (self.is_of_base(node, machine, census), std::cmp::Reverse(census.beside(node)))
+            });
+            ((!self.fails(node, machine), place), order, age)
+        };
+        let first = machines.min_by(|one, other| {
+            let ((one_stays, one_order, one_age), (stays, order, age)) = (key(one), key(other));
+            one_stays
+                .cmp(&stays)
+                .then(one_order.total_cmp(&order))
+                .then(one_age.cmp(&age))
+                .then(one.0.cmp(other.0))
+        });
+        first.map(|(node, _)| node.clone())
+    }
+
+    pub(crate) fn is_protected(&self, node: &Name) -> bool {
+        let object = self.object(Kind::Node, node);
+        object.is_some_and(|object| {
+            object.meta.labels.get(RemoveNodeAction::PROTECTED).is_some_and(|value| value == "true")
+        })
+    }
+}

@@ -1,0 +1,128 @@
+//! The runs with which the control plane removes machines by itself, and repeats removals that have failed.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::State;
+use crate::runs::plans::Planned;
+use rscaler_model::{
+    Action, ActionKind, Actor, Argument, Arguments, Cause, Choose, EventKind, Name, OnExecutorLoss,
+    OnFailure, RemoveNodeAction, RemovePart, Retry, RetryOn, RunId, RunStep, Scope, Spread, StepState,
+    Target,
+};
+use rscaler_util::backoff;
+
+/// The pause before a failed removal is repeated. It doubles each time.
+const REMOVAL_PAUSE: Duration = Duration::from_secs(10);
+const REMOVAL_PAUSE_MAX: Duration = Duration::from_secs(900);
+/// The most removals that one tick begins.
+const REMOVALS_MAX: usize = 100;
+
+impl State {
+    /// Notes that a run has ended without deleting the machine that it was to remove.
+    pub(crate) fn removal_failed(&mut self, run: RunId, node: &Name, reason: &str) {
+        let now = self.globals.clock.elapsed;
+        self.change_machine(node, |machine| {
+            machine.run = None;
+            machine.failures += 1;
+            machine.not_before = now + backoff::pause(machine.failures, REMOVAL_PAUSE, REMOVAL_PAUSE_MAX);
+        });
+        let unfinished = self.unreached_steps(run, node);
+        self.change_facts(node, |facts| facts.unfinished = unfinished);
+        self.set_waiting(node, Some(&format!("its removal failed and will be repeated: {reason}")));
+    }
+
+    /// The `remove-node` action of a run and its arguments, if it has steps and the run has not come as far as these.
+    fn unreached_steps(&self, run: RunId, node: &Name) -> Option<(Name, Arguments)> {
+        let is_it = |step: &&RunStep| {
+            matches!(&step.target, Target::Named(name) if name == node)
+                && self.plan(&step.plan).is_some_and(|action| has_steps_to_come(action))
+        };
+        let step =
+            self.run(run)?.steps.iter().find(is_it).filter(|step| step.state != StepState::Succeeded)?;
+        Some((step.action.clone()?, step.with.clone()))
+    }
+
+    /// Begins to remove machines that never came into service, and those whose removal has failed before.
+    pub(crate) fn begin_removals(&mut self) {
+        let now = self.globals.clock.elapsed;
+        for _ in 0..REMOVALS_MAX {
+            let Some((at, node)) = self.indexes.removals.first().cloned() else { return };
+            if at > now {
+                return;
+            }
+            if self.repeat_removal(&node).is_none() {
+                self.change_machine(&node, |machine| machine.not_before = now + REMOVAL_PAUSE);
+            }
+        }
+    }
+
+    /// Steps that were not reached may save what is on the disks, so they run before the machine is deleted.
+    fn repeat_removal(&mut self, node: &Name) -> Option<RunId> {
+        const WHY: &str = "its removal is not finished";
+        if let Some((name, arguments)) = self.machine_facts(node).and_then(|facts| facts.unfinished.clone()) {
+            let step = self.plan_named(&name, &Target::Named(node.clone()), OnFailure::Stop).ok();
+            let lost = match step.filter(|step| has_steps_to_come(step.action())) {
+                None => "that action was changed or deleted",
+                Some(_) if arguments.values().any(|it| *it == Argument::Erased) => {
+                    "its secret values ended with the first run"
+                }
+                Some(step) => return self.run_removal(node, step.with(arguments), WHY),
+            };
+            self.change_facts(node, |facts| facts.unfinished = None);
+            let message = format!("node `{node}` is removed without the steps of `{name}`: {lost}");
+            self.record(Actor::System, EventKind::Machine(node.clone()), message);
+        }
+        self.begin_removal(node, RemovePart::Terminate, WHY)
+    }
+
+    /// Begins a run that removes the machine of a node, from this part on.
+    pub(crate) fn begin_removal(&mut self, node: &Name, part: RemovePart, why: &str) -> Option<RunId> {
+        let policy = self.policy_of(&self.machine(node)?.cluster);
+        let named = policy.and_then(|(_, policy)| policy.remove.clone());
+        let at = Target::Named(node.clone());
+        let step = match named.filter(|_| part == RemovePart::LeaveService) {
+            Some(action) => self.plan_named(&action, &at, OnFailure::Stop).ok()?,
+            None => Planned::inline(&Arc::new(removal(part)), &at, OnFailure::Stop),
+        };
+        self.run_removal(node, step, why)
+    }
+
+    fn run_removal(&mut self, node: &Name, step: Planned, why: &str) -> Option<RunId> {
+        let cluster = self.machine(node)?.cluster.clone();
+        let scope = Scope { cluster: Some(cluster.clone()), node: None };
+        let cause = Cause::Scaling { cluster, reason: format!("`{node}`: {why}") };
+        let run = self.create_run(cause, scope, vec![step], None).ok()?;
+        // If only the machine is left to delete, the run takes no place.
+        self.change_machine(node, |machine| machine.run = Some(run));
+        Some(run)
+    }
+}
+
+/// Whether an action takes a node out of service, and then runs steps on it.
+fn has_steps_to_come(action: &Action) -> bool {
+    matches!(&action.kind, ActionKind::RemoveNode(it) if it.part == RemovePart::LeaveService && !it.steps.is_empty())
+}
+
+/// The action with which the control plane removes machines by itself.
+fn removal(part: RemovePart) -> Action {
+    Action {
+        kind: ActionKind::RemoveNode(RemoveNodeAction {
+            choose: Choose::Oldest,
+            steps: Vec::new(),
+            part,
+            source: None,
+        }),
+        timeout: Duration::from_secs(900),
+        retry: Retry {
+            attempts: 3,
+            backoff: Duration::from_secs(5),
+            on: vec![RetryOn::Failed, RetryOn::TimedOut],
+        },
+        on_executor_loss: OnExecutorLoss::Retry,
+        spread: Spread::default(),
+        result: None,
+        peer_labels: Default::default(),
+        parameters: Vec::new(),
+    }
+}

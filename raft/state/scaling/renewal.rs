@@ -1,0 +1,126 @@
+//! Replaces all machines of a cluster, some at a time, because a person has asked for it.
+
+use std::sync::Arc;
+
+use crate::State;
+use rscaler_command::{Outcome, Rejection, RenewalChange, Reply};
+use rscaler_model::{
+    Actor, EventKind, Machine, MachineStage, Name, Origin, Renewal, ReplaceReason, RunId, ScalingRule,
+};
+
+impl State {
+    /// The machines that the renewal of a cluster has still to replace, oldest first.
+    pub fn left_to_renew(&self, cluster: &Name) -> Vec<&Name> {
+        let Some(renewal) = self.scaling.get(cluster).and_then(|row| row.renewal) else { return Vec::new() };
+        let old = self.machines_of(cluster).filter(|(node, machine)| {
+            renewal.means(machine) && machine.stage != MachineStage::Leaving && !self.is_protected(node)
+        });
+        let mut old: Vec<_> = old.collect();
+        old.sort_by_key(|(_, machine)| machine.made_by);
+        old.into_iter().map(|(node, _)| node).collect()
+    }
+
+    /// The health gate of a renewal: a new machine that has not served for the policy's `warm_up` yet, that fails, or that has no
+    /// samples for a rule. While there is one, no old machine is removed.
+    pub fn renewal_waits_for(&self, cluster: &Name) -> Option<&Name> {
+        let renewal = self.scaling.get(cluster)?.renewal?;
+        let (_, policy) = self.policy_of(cluster)?;
+        let mut new = self.machines_of(cluster).filter(|(_, machine)| {
+            machine.made_by >= renewal.before && machine.stage == MachineStage::InService
+        });
+        // A counter that no old machine has, such as one that is pushed for another node, says nothing about the new ones.
+        let old = self.left_to_renew(cluster);
+        let mut measures: Vec<_> = policy.rules.iter().filter_map(ScalingRule::measure).collect();
+        measures.retain(|measure| {
+            old.iter()
+                .any(|node| !self.series.of_counter_on(measure.counter.as_str(), node.as_str()).is_empty())
+        });
+        let unproven = new.find(|(node, machine)| {
+            !self.is_warm(node, policy)
+                || self.fails(node, machine)
+                || measures.iter().any(|measure| self.value_on(measure, node).is_none())
+        });
+        unproven.map(|(node, _)| node)
+    }
+
+    /// Continues the renewal of a cluster once the last machines have been replaced.
+    pub(crate) fn renew_some(&mut self, cluster: &Name) {
+        let Some(renewal) = self.scaling.get(cluster).and_then(|row| row.renewal) else { return };
+        let size = self.size_of(cluster);
+        // A machine that can't be deleted, for example while its zone is down, does not hold up the others.
+        let holds_up = |(node, machine): (&Name, &Arc<Machine>)| {
+            let is_stuck = || machine.failures > 0 || self.is_in_avoided_subnet(node, cluster);
+            machine.stage == MachineStage::Leaving && !(self.keeps_machine_facts() && is_stuck())
+        };
+        if renewal.paused || size.replaced + size.coming > 0 || self.machines_of(cluster).any(holds_up) {
+            return;
+        }
+        let old: Vec<Name> = self.left_to_renew(cluster).into_iter().cloned().collect();
+        if old.is_empty() {
+            self.change_scaling(cluster, |row| row.renewal = None);
+            let message = format!(
+                "the renewal of cluster `{cluster}` is {}",
+                if renewal.undoes.is_some() { "undone" } else { "finished" }
+            );
+            self.record(Actor::System, EventKind::Scaled(cluster.clone()), message);
+        }
+        for node in old.into_iter().take(renewal.batch as usize) {
+            self.replace(&node, ReplaceReason::Renewed, "is being replaced by a new one");
+        }
+    }
+
+    pub(crate) fn change_renewal(
+        &mut self,
+        origin: &Origin,
+        cluster: &Name,
+        change: RenewalChange,
+    ) -> Outcome {
+        self.acting_policy(cluster)?;
+        let newest = self.machines_of(cluster).map(|(_, machine)| machine.made_by.0).max();
+        let before = RunId(newest.unwrap_or_default() + 1);
+        let current = self.scaling.get(cluster).and_then(|row| row.renewal);
+        let renewal = match (change, current) {
+            (RenewalChange::Start { .. }, Some(_)) => {
+                return Err(Rejection::conflict(format!(
+                    "the machines of cluster `{cluster}` are being renewed already: cancel that first"
+                )));
+            }
+            (RenewalChange::Start { batch }, None) => {
+                Some(Renewal { before, undoes: None, batch: batch.max(1), paused: false })
+            }
+            (_, None) => {
+                return Err(Rejection::conflict(format!(
+                    "the machines of cluster `{cluster}` are not being renewed"
+                )));
+            }
+            (RenewalChange::Pause, Some(renewal)) => Some(Renewal { paused: true, ..renewal }),
+            (RenewalChange::Resume, Some(renewal)) => Some(Renewal { paused: false, ..renewal }),
+            (RenewalChange::Cancel, Some(_)) => None,
+            // A second request must not replace the machines that the first one has made.
+            (RenewalChange::Undo, Some(renewal)) if renewal.undoes.is_some() => return Ok(Reply::Done),
+            (RenewalChange::Undo, Some(renewal)) => {
+                Some(Renewal { before, undoes: Some(renewal.before), paused: false, ..renewal })
+            }
+        };
+        self.change_scaling(cluster, |row| row.renewal = renewal);
+        let what = match change {
+            RenewalChange::Start { .. } => "was started",
+            RenewalChange::Pause => "was paused",
+            RenewalChange::Resume => "was resumed",
+            RenewalChange::Cancel => "was cancelled",
+            RenewalChange::Undo => "is being undone",
+        };
+        let message = format!("the renewal of cluster `{cluster}` {what}");
+        self.record(origin.clone(), EventKind::Scaled(cluster.clone()), message);
+        if matches!(change, RenewalChange::Cancel | RenewalChange::Undo) {
+            let marked = self.machines_of(cluster).filter(|(_, machine)| {
+                machine.replace == Some(ReplaceReason::Renewed) && machine.stage == MachineStage::InService
+            });
+            let marked: Vec<Name> = marked.map(|(node, _)| node.clone()).collect();
+            self.keep_machines(cluster, &marked);
+        }
+        self.scale(cluster);
+        self.dispatch();
+        Ok(Reply::Done)
+    }
+}

@@ -1,0 +1,78 @@
+//! Records the size of each cluster that has a scaling policy, and what its rules measure. The samples of nodes do not tell which of
+//! them were in service, so without this nobody could tell later what the policy saw, nor test another policy with it.
+//!
+//! These are series like all others. Neither their counter nor their node has a valid [`Name`], so they never clash with others.
+
+use std::collections::BTreeMap;
+
+use crate::State;
+use rscaler_model::{Name, ScalingMeasure, Timestamp};
+use rscaler_series::{At, KeyRef};
+
+/// The counter of these series.
+pub const SCALING_COUNTER: &str = "~scaling";
+/// The instance of the series with the number of nodes in service.
+pub const ACTUAL: &str = "actual";
+/// The instance of the series with the number of nodes that the cluster should have.
+pub const DESIRED: &str = "desired";
+const EVERY_MS: i64 = 10_000;
+
+/// What takes the place of the node in the series of a cluster.
+pub fn scaling_place(cluster: &Name) -> String {
+    format!("~{cluster}")
+}
+
+/// The instance of the series with what a rule measures, such as `avg(load1)` or `max(queue{mail})`.
+pub fn measure_instance(measure: &ScalingMeasure) -> String {
+    let ScalingMeasure { counter, instance, aggregate } = measure;
+    let aggregate = aggregate.as_str();
+    match instance {
+        Some(instance) => format!("{aggregate}({counter}{{{instance}}})"),
+        None => format!("{aggregate}({counter})"),
+    }
+}
+
+impl State {
+    /// Records the sizes and readings of all clusters with policies, if ten seconds have passed since `before`.
+    pub(crate) fn record_scaling(&mut self, index: u64, before: Timestamp) {
+        let now = self.globals.clock.wall.0;
+        let at = now - now.rem_euclid(EVERY_MS);
+        if at <= before.0 {
+            return;
+        }
+        for cluster in self.indexes.policies.keys().cloned().collect::<Vec<_>>() {
+            for (instance, value) in self.scaling_readings(&cluster) {
+                let place = scaling_place(&cluster);
+                let key =
+                    KeyRef { counter: SCALING_COUNTER, node: &place, jvm: None, instance: Some(&instance) };
+                let made = At { index, now_ms: now };
+                if let Ok(id) = self.series.intern(made, key) {
+                    // Refused only if the clock has gone back: then the values of these times are known.
+                    let _ = self.series.push(made, id, at, value);
+                }
+            }
+        }
+    }
+
+    /// What there is to record about a cluster, by the instance of its series. Rules may share a measure.
+    fn scaling_readings(&self, cluster: &Name) -> BTreeMap<String, f64> {
+        let (Some((_, policy)), Some(row)) = (self.policy_of(cluster), self.scaling.get(cluster)) else {
+            return BTreeMap::new();
+        };
+        let size = self.size_of(cluster);
+        let mut values = BTreeMap::from([
+            (ACTUAL.to_string(), f64::from(size.serving + size.replaced)),
+            (DESIRED.to_string(), f64::from(row.desired)),
+        ]);
+        let measured = policy.rules.iter().zip(self.situation(cluster, policy, row).readings);
+        values.extend(measured.filter_map(|(rule, value)| Some((measure_instance(rule.measure()?), value?))));
+        values
+    }
+
+    /// Deletes what was recorded about a deleted cluster.
+    pub(crate) fn forget_scaling_history(&mut self, cluster: &Name) {
+        for id in self.series.of_counter_on(SCALING_COUNTER, &scaling_place(cluster)) {
+            self.series.remove(id);
+        }
+    }
+}

@@ -1,0 +1,254 @@
+//! In which zone and market a new machine is ordered. The choice is made when the order's token is stored, so machines that are
+//! launched at the same time see each other's choices.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::State;
+use crate::tasks::shorten;
+use rscaler_model::{
+    Actor, Ec2Profile, Elapsed, EventKind, Machine, MachineChoice, MachineFacts, MachineStage, Name,
+    OrderMiss,
+};
+use rscaler_util::backoff;
+
+/// How long after the cluster's next try a subnet is avoided in which a machine has failed. It doubles each time.
+const AVOIDED: Duration = Duration::from_secs(120);
+const AVOIDED_MAX: Duration = Duration::from_secs(3600);
+/// After this time, the failures of a subnet no longer count.
+const FORGOTTEN_AFTER: Duration = Duration::from_secs(24 * 3600);
+
+/// Where the machines of a cluster are.
+#[derive(Default)]
+pub(crate) struct Census<'a> {
+    /// The zones of subnets, as far as they are known.
+    zones: BTreeMap<&'a str, &'a str>,
+    /// The zone of each machine.
+    zone_of_node: BTreeMap<&'a Name, &'a str>,
+    /// Machines that stay, by zone and by subnet.
+    in_zone: BTreeMap<&'a str, u32>,
+    in_subnet: BTreeMap<&'a str, u32>,
+    /// How many machines in service work and how many fail, by zone.
+    health: BTreeMap<&'a str, (u32, u32)>,
+    /// How many machines that stay are on demand, and how many of these are in service.
+    on_demand: u32,
+    on_demand_serving: u32,
+}
+
+impl<'a> Census<'a> {
+    /// A subnet whose zone is unknown counts as a zone of its own.
+    fn zone_of(&self, subnet: &'a str) -> &'a str {
+        self.zones.get(subnet).copied().unwrap_or(subnet)
+    }
+
+    /// How many machines stay in the zone of this node's machine.
+    pub(crate) fn beside(&self, node: &Name) -> u32 {
+        self.zone_of_node.get(node).and_then(|zone| self.in_zone.get(zone)).copied().unwrap_or_default()
+    }
+
+    /// Whether several machines of a zone fail, and more than work there.
+    fn is_down(&self, zone: &str) -> bool {
+        self.health.get(zone).is_some_and(|&(working, failing)| failing > working.max(1))
+    }
+}
+
+impl State {
+    /// The subnets that new machines of a cluster avoid now, and until when.
+    pub fn avoided_subnets(&self, cluster: &Name) -> Vec<(&str, Elapsed)> {
+        let failed = self.failed_subnets.get(cluster).into_iter().flat_map(|failed| failed.iter());
+        let until = failed.map(|(subnet, failed)| (subnet.as_str(), failed.avoided_until));
+        until.filter(|(_, until)| *until > self.globals.clock.elapsed).collect()
+    }
+
+    pub(crate) fn is_in_avoided_subnet(&self, node: &Name, cluster: &Name) -> bool {
+        let subnet = self.choice_of(node).and_then(|choice| choice.subnet.as_deref());
+        self.avoided_subnets(cluster).iter().any(|(avoided, _)| Some(*avoided) == subnet)
+    }
+
+    /// Counts the machines of a cluster, except those `without`. `zones` has the zones of subnets; the machines in a subnet tell it, too.
+    pub(crate) fn census<'a>(
+        &'a self,
+        cluster: &'a Name,
+        zones: &'a BTreeMap<String, String>,
+        without: &[Name],
+    ) -> Census<'a> {
+        let mut census = Census::default();
+        let machines = self.machines_of(cluster);
+        let machines: Vec<_> =
+            machines.map(|(node, machine)| (node, machine, self.choice_of(node))).collect();
+        for (_, machine, choice) in &machines {
+            let Some(MachineChoice { subnet: Some(subnet), zone, .. }) = choice else { continue };
+            census.zones.extend(machine.zone().or(zone.as_deref()).map(|zone| (subnet.as_str(), zone)));
+        }
+        census.zones.extend(zones.iter().map(|(subnet, zone)| (subnet.as_str(), zone.as_str())));
+        for (node, machine, choice) in machines {
+            if without.contains(node) || machine.stage == MachineStage::Leaving {
+                continue;
+            }
+            let (stays, serves) = (machine.replace.is_none(), machine.stage == MachineStage::InService);
+            let is_on_demand = stays && choice.is_some_and(|choice| !choice.spot);
+            census.on_demand += u32::from(is_on_demand);
+            census.on_demand_serving += u32::from(is_on_demand && serves);
+            let subnet = choice.and_then(|choice| choice.subnet.as_deref());
+            if let Some(subnet) = subnet {
+                *census.in_subnet.entry(subnet).or_default() += u32::from(stays);
+            }
+            let Some(zone) = machine.zone().or(subnet.map(|subnet| census.zone_of(subnet))) else { continue };
+            census.zone_of_node.insert(node, zone);
+            *census.in_zone.entry(zone).or_default() += u32::from(stays);
+            if serves {
+                let (working, failing) = census.health.entry(zone).or_default();
+                *(if self.fails(node, machine) { failing } else { working }) += 1;
+            }
+        }
+        census
+    }
+
+    fn choice_of(&self, node: &Name) -> Option<&MachineChoice> {
+        self.machine_facts.get(node)?.choice.as_ref()
+    }
+
+    /// Whether the cluster would have fewer machines on demand than its profile wants if this one left.
+    pub(crate) fn is_of_base(&self, node: &Name, machine: &Machine, census: &Census<'_>) -> bool {
+        let base = self.profile_of(machine).map_or(0, |profile| profile.options.on_demand_base);
+        self.choice_of(node).is_some_and(|choice| !choice.spot) && census.on_demand_serving <= base
+    }
+
+    /// Chooses what the next order of a machine asks for. `missed` says why there is none from the last order.
+    pub(crate) fn choose_next(
+        &mut self,
+        node: &Name,
+        zones: &BTreeMap<String, String>,
+        missed: Option<OrderMiss>,
+    ) {
+        let Some(machine) = self.machine(node) else { return };
+        let cluster = machine.cluster.clone();
+        let mut facts = self.machine_facts.get(node).map(|facts| (**facts).clone()).unwrap_or_default();
+        let mut down = Vec::new();
+        let mut choice = None;
+        if let Some(profile) = self.profile_of(machine) {
+            let census = self.census(&cluster, zones, std::slice::from_ref(node));
+            match (missed, facts.choice.take()) {
+                (Some(OrderMiss::Capacity), Some(last)) => {
+                    let tried = facts.tried.entry((last.subnet, last.spot)).or_default();
+                    *tried = tried.saturating_add(1);
+                }
+                (Some(OrderMiss::Zone), Some(MachineChoice { subnet: Some(last), .. })) => {
+                    let in_zone = |subnet: &&String| census.zone_of(subnet) == census.zone_of(&last);
+                    down = profile.subnets.iter().filter(in_zone).cloned().collect();
+                    for subnet in &down {
+                        facts
+                            .tried
+                            .extend([false, true].map(|spot| ((Some(subnet.clone()), spot), u32::MAX)));
+                    }
+                }
+                _ => {}
+            }
+            choice = self.best_choice(&cluster, profile, &census, &facts);
+            if choice.is_none() {
+                facts.tried.clear();
+                facts.rounds = facts.rounds.saturating_add(1);
+                choice = self.best_choice(&cluster, profile, &census, &facts);
+            }
+        }
+        facts.choice = Some(choice.unwrap_or_default());
+        facts.registered.get_or_insert_default();
+        facts.never_served = true;
+        self.change_facts(node, |stored| *stored = facts);
+        for subnet in down {
+            self.avoid_subnet(&cluster, subnet, "EC2 keeps failing in its zone");
+        }
+    }
+
+    /// The best choice that was not tried in this round: in a subnet without recent trouble, in the cheaper market, in the zone
+    /// and then the subnet with the fewest machines.
+    fn best_choice(
+        &self,
+        cluster: &Name,
+        profile: &Ec2Profile,
+        census: &Census<'_>,
+        facts: &MachineFacts,
+    ) -> Option<MachineChoice> {
+        let options = &profile.options;
+        let markets: &[bool] = if !profile.spot || census.on_demand < options.on_demand_base {
+            &[false]
+        } else if options.on_demand_fallback {
+            &[true, false]
+        } else {
+            &[true]
+        };
+        let mut subnets: Vec<Option<&String>> = profile.subnets.iter().map(Some).collect();
+        if subnets.is_empty() {
+            subnets.push(None);
+        }
+        let avoided = self.avoided_subnets(cluster);
+        let mut best = None;
+        for &spot in markets {
+            for &subnet in &subnets {
+                let tried = facts.tried.get(&(subnet.cloned(), spot)).copied().unwrap_or_default() as usize;
+                if tried >= profile.instance_types.len().max(1) {
+                    continue;
+                }
+                let id = subnet.map_or("", String::as_str);
+                let zone = census.zones.get(id).copied();
+                let until = avoided.iter().find(|(avoided, _)| *avoided == id).map(|(_, until)| *until);
+                let key = (
+                    until.is_some() || census.is_down(zone.unwrap_or(id)),
+                    !spot,
+                    census.in_zone.get(zone.unwrap_or(id)).copied().unwrap_or_default(),
+                    census.in_subnet.get(id).copied().unwrap_or_default(),
+                    until,
+                );
+                if best.as_ref().is_none_or(|(best, _)| key < *best) {
+                    let choice = MachineChoice {
+                        instance_type: profile.instance_types.get(tried).cloned(),
+                        subnet: subnet.cloned(),
+                        zone: zone.map(|zone| shorten(zone, Machine::TEXT_BYTES_MAX)),
+                        spot,
+                    };
+                    best = Some((key, choice));
+                }
+            }
+        }
+        best.map(|(_, choice)| choice)
+    }
+
+    /// A new machine has not come into service. If there are other subnets, the next ones go there.
+    pub(crate) fn subnet_failed(&mut self, node: &Name, machine: &Machine) {
+        let has_others = self.profile_of(machine).is_some_and(|profile| profile.subnets.len() > 1);
+        if let Some(subnet) = self.choice_of(node).and_then(|choice| choice.subnet.clone())
+            && has_others
+        {
+            self.avoid_subnet(&machine.cluster, subnet, &format!("`{node}` has failed there"));
+        }
+    }
+
+    fn avoid_subnet(&mut self, cluster: &Name, subnet: String, why: &str) {
+        let now = self.globals.clock.elapsed;
+        let next_try = self.scaling.get(cluster).map_or(now, |row| row.not_before.max(now));
+        let mut all = self.failed_subnets.get(cluster).map(|all| (**all).clone()).unwrap_or_default();
+        all.retain(|_, failed| failed.avoided_until + FORGOTTEN_AFTER > now);
+        if all.len() >= MachineFacts::LIST_MAX {
+            all.pop_first();
+        }
+        let message = format!("new machines of cluster `{cluster}` avoid {subnet} for a while: {why}");
+        let failed = all.entry(subnet).or_default();
+        let is_news = failed.avoided_until <= now;
+        failed.failures = failed.failures.saturating_add(u32::from(is_news));
+        failed.avoided_until = next_try + backoff::pause(failed.failures, AVOIDED, AVOIDED_MAX);
+        self.failed_subnets.insert(cluster.clone(), all);
+        if is_news {
+            self.record(Actor::System, EventKind::Scaled(cluster.clone()), message);
+        }
+    }
+
+    /// A new machine has come into service, so its subnet works.
+    pub(crate) fn subnet_works(&mut self, node: &Name, cluster: &Name) {
+        let Some(subnet) = self.choice_of(node).and_then(|choice| choice.subnet.clone()) else { return };
+        if self.failed_subnets.get(cluster).is_some_and(|all| all.contains_key(&subnet))
+            && let Some(all) = self.failed_subnets.get_mut(cluster)
+        {
+            all.remove(&subnet);
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! A digest of the state, by which peers find out whether their states are the same. It is updated with what has changed, so
+//! that its cost does not depend on the size of the state. If two states differ, it says which rows do.
+//!
+//! The digest is the sum of one hash for each row, so rows can be added and removed in any order. Rows are encoded by the
+//! thread that keeps the digest, not by the one that applies commands.
+
+use std::collections::BTreeMap;
+use std::ops::Bound;
+
+use rscaler_series::{RowChange, SeriesId};
+
+/// The version of the digest's format, which is its first byte. Digests of different versions can't be compared.
+const SCHEME: u8 = 3;
+/// The first byte of the key of a series in the digest. No stored row begins with it.
+const SERIES_PREFIX: u8 = b's';
+
+/// What changed in a state since the last digest.
+pub struct Undigested {
+    pub(crate) rows: Vec<RowChange>,
+    /// Series that changed, each with a hash of its samples; `None` if the series is gone.
+    pub(crate) series: Vec<(SeriesId, Option<u64>)>,
+    /// A hash of the data in the series store that belongs to no single series, such as the list of all names.
+    pub(crate) samples: u64,
+}
+
+/// The digest of a state, with the hash of each row. Takes about 100 bytes a row.
+#[derive(Default)]
+pub struct StateDigest {
+    rows: BTreeMap<Vec<u8>, u128>,
+    sum: u128,
+    samples: u64,
+}
+
+impl StateDigest {
+    /// Updates the digest with what has changed. Takes about a microsecond a row.
+    pub fn absorb(&mut self, changes: Undigested) {
+        for RowChange { key, value } in changes.rows {
+            let hash = value.map(|make| row_hash(&key, &make()));
+            self.put(key, hash);
+        }
+        for (id, hash) in changes.series {
+            let mut key = vec![SERIES_PREFIX];
+            key.extend_from_slice(&id.0.to_be_bytes());
+            let hash = hash.map(|hash| row_hash(&key, &hash.to_be_bytes()));
+            self.put(key, hash);
+        }
+        self.samples = changes.samples;
+    }
+
+    fn put(&mut self, key: Vec<u8>, hash: Option<u128>) {
+        let before = match hash {
+            Some(hash) => self.rows.insert(key, hash),
+            None => self.rows.remove(&key),
+        };
+        self.sum = self.sum.wrapping_sub(before.unwrap_or(0)).wrapping_add(hash.unwrap_or(0));
+    }
+
+    /// The digest, equal for equal states.
+    pub fn finish(&self) -> [u8; 32] {
+        let mut context = ring::digest::Context::new(&ring::digest::SHA256);
+        context.update(&self.sum.to_be_bytes());
+        context.update(&(self.rows.len() as u64).to_be_bytes());
+        context.update(&self.samples.to_be_bytes());
+        let mut digest = [0; 32];
+        digest.copy_from_slice(context.finish().as_ref());
+        digest[0] = SCHEME;
+        digest
+    }
+
+    /// Keys and hashes of the next rows after the key `after`, in key order; at most `max`.
+    pub fn page(&self, after: &[u8], max: usize) -> Vec<(Vec<u8>, u128)> {
+        let behind = (Bound::Excluded(after), Bound::Unbounded);
+        self.rows.range::<[u8], _>(behind).take(max).map(|(key, hash)| (key.clone(), *hash)).collect()
+    }
+}
+
+/// Whether two digests, taken at the same index, show that the states differ.
+pub fn digests_differ(ours: &[u8; 32], theirs: &[u8; 32]) -> bool {
+    ours[0] == theirs[0] && ours != theirs
+}
+
+fn row_hash(key: &[u8], value: &[u8]) -> u128 {
+    let mut context = ring::digest::Context::new(&ring::digest::SHA256);
+    context.update(&(key.len() as u64).to_be_bytes());
+    context.update(key);
+    context.update(value);
+    let mut hash = [0; 16];
+    hash.copy_from_slice(&context.finish().as_ref()[..16]);
+    u128::from_be_bytes(hash)
+}

@@ -1,0 +1,248 @@
+//! Assigns tasks to peers.
+//!
+//! A task is assigned by the same entry that makes this possible, for example one that starts a run or that reports the end
+//! of another task. So no further round trip is needed between the commit of that entry and the start of the task.
+//!
+//! Once its step has released a task, the task waits until its back-off has passed, then for its turn in the `queue`, and
+//! then gets a peer that has room.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::needs::able;
+use super::queue::{Line, TASKS_PER_NODE_MAX};
+use crate::{Notice, Preview, State};
+use rscaler_command::Effect;
+use rscaler_decide::place;
+use rscaler_decide::place::Candidate;
+use rscaler_model::{Elapsed, Executor, Kind, Name, Needs, Object, Session, Spec, TaskId, TaskState};
+
+/// How long a peer may take to begin a task before the task is assigned again.
+const START_GRACE: Duration = Duration::from_secs(30);
+
+/// A peer that could take tasks.
+struct Taker {
+    candidate: Candidate,
+    session: Arc<Session>,
+}
+
+fn able_takers(takers: &[Taker], needs: &Needs) -> impl Iterator<Item = Candidate> {
+    able(takers, |taker| &taker.session.capabilities, needs).into_iter().map(|taker| taker.candidate)
+}
+
+/// With a smaller capacity than this, nothing is kept free for other owners: the peers would do much less than they could.
+const SHARED_CAPACITY_MIN: u32 = 8;
+
+/// Whether an owner that already has `given` tasks at the peers may get another one. It may have at most three times as
+/// many tasks as peers can still take from others afterwards. So one owner alone uses at most three quarters of the
+/// capacity, and a task of another owner begins at once. Tasks that only some of the peers can do are not limited.
+fn has_share(takers: &[Taker], given: u32) -> bool {
+    let sum = |of: fn(&Candidate) -> u32| {
+        takers.iter().map(|taker| of(&taker.candidate)).fold(0, u32::saturating_add)
+    };
+    let left = sum(|peer| peer.tasks_max.saturating_sub(peer.tasks)).saturating_sub(1);
+    sum(|peer| peer.tasks_max) < SHARED_CAPACITY_MIN || given == 0 || given < left.saturating_mul(3)
+}
+
+/// What a peer needs to speak to the JVMs of a profile; `None` if the object is not a JVM profile.
+fn needs_of_profile(object: &Option<Arc<Object>>) -> Option<&'static [&'static str]> {
+    match object.as_ref().map(|object| &object.spec) {
+        Some(Spec::JvmProfile(profile)) => Some(profile.transport.needs()),
+        _ => None,
+    }
+}
+
+impl State {
+    /// Assigns waiting tasks to peers that have room, in the order of the queue.
+    pub(crate) fn dispatch(&mut self) {
+        let now = self.globals.clock.elapsed;
+        while let Some((at, id)) = self.indexes.waiting_tasks.first().copied() {
+            if at > now {
+                break;
+            }
+            self.indexes.waiting_tasks.pop_first();
+            self.enqueue(id, at);
+        }
+        if self.indexes.queue.next(&BTreeSet::new()).is_none() {
+            return;
+        }
+        let mut takers = self.takers();
+        // What tasks need whose owners have used up their share.
+        let mut used_up: BTreeSet<Needs> = BTreeSet::new();
+        while takers.iter().any(|taker| taker.candidate.has_room()) {
+            let is_full = |needs: &&Needs| {
+                used_up.contains(*needs) || !able_takers(&takers, needs).any(|candidate| candidate.has_room())
+            };
+            let full: BTreeSet<Needs> = self.indexes.queue.needs().filter(is_full).cloned().collect();
+            let Some(id) = self.indexes.queue.next(&full) else { break };
+            let Some((line, needs)) = self.line_of(id) else { break };
+            let able: Vec<Candidate> = able_takers(&takers, &needs).collect();
+            // It is the turn of the owner with the fewest tasks, so the other owners have used up their share as well.
+            if able.len() == takers.len() && !has_share(&takers, self.indexes.queue.given(&line.owner)) {
+                used_up.insert(needs);
+                continue;
+            }
+            let home = line.node.as_ref().and_then(|node| self.assignments.get(node)).map(|a| a.peer);
+            let Some(peer) = place::choose(&able, home) else { break };
+            let Some(taker) = takers.iter_mut().find(|taker| taker.candidate.peer == peer) else { break };
+            taker.candidate.tasks += 1;
+            let executor = Executor { peer, session: taker.session.epoch };
+            self.indexes.queue.remove(&line, id);
+            self.assign(id, executor);
+        }
+    }
+
+    /// A peer that can do a task, whether it has room or not.
+    pub(crate) fn any_taker(&self, id: TaskId) -> Option<Executor> {
+        let (_, needs) = self.line_of(id)?;
+        let takers = self.takers();
+        let taker = *able(&takers, |taker| &taker.session.capabilities, &needs).first()?;
+        Some(Executor { peer: taker.candidate.peer, session: taker.session.epoch })
+    }
+
+    fn takers(&self) -> Vec<Taker> {
+        self.working_sessions()
+            .into_iter()
+            .map(|(peer, session)| {
+                let tasks = self.indexes.tasks_by_peer.get(&peer).copied().unwrap_or(0);
+                let tasks_max = session.capabilities.tasks_max;
+                Taker { candidate: Candidate { peer, tasks, tasks_max }, session: Arc::clone(session) }
+            })
+            .collect()
+    }
+
+    /// Why a task has no peer yet, in words. Looks at all peers, and is not for use in apply.
+    pub fn why_queued(&self, id: TaskId) -> Option<String> {
+        let task = self.tasks.get(&id).filter(|task| task.state == TaskState::Queued)?;
+        let now = self.globals.clock.elapsed;
+        if let Some(first) = self.followed_by(task) {
+            return Some(format!("the script runs for all hosts in task {first}, whose result it will get"));
+        }
+        if self.is_paused(id) {
+            return Some("its run is paused".to_string());
+        }
+        if task.not_before > now {
+            let what = if task.attempt == 0 { "its batch begins" } else { "it is tried again" };
+            return Some(format!("{what} in {} s", task.not_before.since(now).as_secs() + 1));
+        }
+        if !self.is_released(task) {
+            return Some(
+                "other tasks of its step come first, because of the action's `parallelism` or `batch`"
+                    .to_string(),
+            );
+        }
+        let (line, needs) = self.line_of(id)?;
+        if let Some(node) = line.node.as_ref().filter(|node| self.indexes.queue.is_full(node, &line.owner)) {
+            return Some(format!(
+                "`{node}` has as many tasks as it may have at once: {TASKS_PER_NODE_MAX} in all, and one less of a single caller or trigger"
+            ));
+        }
+        let takers = self.takers();
+        if takers.is_empty() {
+            return Some("no peer takes work".to_string());
+        }
+        let able: Vec<Candidate> = able_takers(&takers, &needs).collect();
+        if able.is_empty() {
+            let labels: Vec<&str> =
+                needs.iter().map(String::as_str).filter(|need| need.contains('=')).collect();
+            return Some(format!("no peer that takes work has the label `{}`", labels.join("`, `")));
+        }
+        let why = if !able.iter().any(Candidate::has_room) {
+            "all peers that can do it have as many tasks as they take at once"
+        } else if able.len() == takers.len() && !has_share(&takers, self.indexes.queue.given(&line.owner)) {
+            "its caller or trigger has used up its share of what the peers can do at once"
+        } else {
+            "it is about to begin"
+        };
+        Some(why.to_string())
+    }
+
+    /// The line of the queue in which a task waits, and what the task needs of a peer according to the current
+    /// configuration. `None` for the tasks of people's terminals, which do not wait.
+    fn line_of(&self, id: TaskId) -> Option<(Line, Needs)> {
+        let task = self.tasks.get(&id)?;
+        let run = self.runs.get(&task.run)?;
+        let action = run.steps.get(task.step as usize).and_then(|step| self.plan(&step.plan))?;
+        let content = action.kind.content();
+        if content.is_interactive() {
+            return None;
+        }
+        let joint = (content.is_joint() || task.node.is_none() && action.is_one_fab()).then_some(id);
+        let line = Line { node: task.node.clone(), owner: run.cause.owner(), needs: action.needs(), joint };
+        let needs = self.needs_of_line(&line);
+        Some((line, needs))
+    }
+
+    /// Gives a task to a peer.
+    pub(crate) fn assign(&mut self, id: TaskId, executor: Executor) {
+        let deadline = self.globals.clock.elapsed + START_GRACE;
+        self.count_held(id, executor);
+        let Some(task) = self.tasks.get_mut(&id) else { return };
+        task.state = TaskState::Assigned;
+        task.executor = Some(executor);
+        task.attempt += 1;
+        task.deadline = Some(deadline);
+        task.started = None;
+        task.exit_code = None;
+        task.reason = None;
+        self.indexes.deadlines.insert((deadline, id));
+        self.notify(Notice::Task(id));
+    }
+
+    /// Puts a task that its step has released into the queue: at once, or when its back-off has passed.
+    pub(crate) fn enqueue(&mut self, id: TaskId, not_before: Elapsed) {
+        if self.is_paused(id) || self.tasks.get(&id).is_some_and(|task| self.followed_by(task).is_some()) {
+            return;
+        }
+        if not_before > self.globals.clock.elapsed {
+            self.indexes.waiting_tasks.insert((not_before, id));
+        } else if let Some((line, needs)) = self.line_of(id) {
+            self.indexes.queue.push(&line, needs, id);
+        }
+    }
+
+    /// Removes a task that has ended from the queue.
+    pub(crate) fn unqueue(&mut self, id: TaskId) {
+        let Some(not_before) = self.tasks.get(&id).map(|task| task.not_before) else { return };
+        self.indexes.waiting_tasks.remove(&(not_before, id));
+        if let Some((line, _)) = self.line_of(id) {
+            self.indexes.queue.remove(&line, id);
+        }
+    }
+
+    /// Counts a task that a peer has got.
+    pub(crate) fn count_held(&mut self, id: TaskId, executor: Executor) {
+        if let Some((line, _)) = self.line_of(id) {
+            *self.indexes.tasks_by_peer.entry(executor.peer).or_default() += 1;
+            self.indexes.queue.begin(&line);
+        }
+    }
+
+    /// Stops counting a task that the peer no longer has.
+    pub(crate) fn count_released(&mut self, id: TaskId, executor: Executor) {
+        let Some((line, _)) = self.line_of(id) else { return };
+        self.indexes.queue.end(&line);
+        if let Some(count) = self.indexes.tasks_by_peer.get_mut(&executor.peer) {
+            *count = count.saturating_sub(1);
+        }
+    }
+
+    /// Updates what waiting tasks need of a peer, after nodes or JVM profiles have changed.
+    pub(crate) fn reconsider_needs(&mut self, made: &Preview) {
+        let changed =
+            made.changed.iter().filter(|one| one.kind == Kind::Node && one.effect != Effect::Unchanged);
+        let nodes: Vec<&Name> = changed.map(|one| &one.name).collect();
+        let mut lines: Vec<Line> = nodes.iter().flat_map(|node| self.indexes.queue.lines_on(node)).collect();
+        if !nodes.is_empty() {
+            lines.extend(self.indexes.queue.joint_lines());
+        }
+        if made.objects.iter().any(|(before, after)| needs_of_profile(before) != needs_of_profile(after)) {
+            lines.extend(self.indexes.queue.lines_with_needs());
+        }
+        for line in lines {
+            let needs = self.needs_of_line(&line);
+            self.indexes.queue.set_needs(&line, needs);
+        }
+    }
+}

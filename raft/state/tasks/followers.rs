@@ -1,0 +1,107 @@
+//! Tasks whose work the first task of their step does, as when one `fab` runs a script for all nodes.
+//!
+//! Such a task waits without a peer, so that it takes no room from the first one. It succeeds only if that does.
+
+use crate::{Notice, State};
+use rscaler_model::level;
+use rscaler_model::{Task, TaskId, TaskState};
+
+/// The `stage` of a task that waits.
+const FOLLOWING: &str = "following";
+
+impl State {
+    /// Whether executors may end with [`rscaler_command::EndingResult::Follows`].
+    pub fn lets_tasks_follow(&self) -> bool {
+        self.level_in_log() >= level::FOLLOWERS
+    }
+
+    /// The task for whose end `task` waits.
+    pub(crate) fn followed_by(&self, task: &Task) -> Option<TaskId> {
+        let is_waiting = task.state == TaskState::Queued && task.stage.as_deref() == Some(FOLLOWING);
+        let first = is_waiting.then(|| self.first_of_step(task))??;
+        // Other types of action have names of nodes as their stages.
+        self.action_of(task.id).filter(|action| action.kind.content().type_name() == "fabric").map(|_| first)
+    }
+
+    /// Makes a task whose attempt has ended wait for the first one of its step.
+    pub(crate) fn follow(&mut self, id: TaskId) {
+        let Some(task) = self.tasks.get_mut(&id) else { return };
+        (task.state, task.stage) = (TaskState::Queued, Some(FOLLOWING.to_string()));
+        match self.tasks.get(&id).and_then(|task| self.followed_by(task)) {
+            Some(first) if first != id => {
+                self.notify(Notice::Task(id));
+                self.end_like(id, first);
+            }
+            _ => self.end_task(id, TaskState::Failed),
+        }
+    }
+
+    /// Ends the tasks that wait for `ended`.
+    pub(crate) fn end_followers(&mut self, ended: TaskId) {
+        let step =
+            self.tasks.get(&ended).and_then(|task| self.runs.get(&task.run)?.steps.get(task.step as usize));
+        let Some(step) = step.filter(|step| step.tasks.first == ended) else { return };
+        let follows = |id: &TaskId| self.tasks.get(id).is_some_and(|task| self.followed_by(task).is_some());
+        let followers: Vec<TaskId> = step.tasks.iter().filter(follows).collect();
+        for id in followers {
+            self.end_like(id, ended);
+        }
+    }
+
+    fn first_of_step(&self, task: &Task) -> Option<TaskId> {
+        Some(self.runs.get(&task.run)?.steps.get(task.step as usize)?.tasks.first)
+    }
+
+    /// Ends a task with the result of `first`, if that has one.
+    fn end_like(&mut self, id: TaskId, first: TaskId) {
+        let Some(first) = self.tasks.get(&first).filter(|first| first.state.is_final()) else { return };
+        let state = match first.state {
+            TaskState::Succeeded | TaskState::Cancelled => first.state,
+            _ => TaskState::Failed,
+        };
+        let reason = (state != TaskState::Succeeded).then(|| {
+            format!("the script ran for all hosts in task {}, which did not succeed: it may not have reached this one", first.id)
+        });
+        let exit_code = first.exit_code;
+        if let Some(task) = self.tasks.get_mut(&id) {
+            (task.stage, task.exit_code, task.reason) = (None, exit_code, reason);
+        }
+        self.end_task(id, state);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use crate::testing::*;
+    use rscaler_command::EndingResult;
+    use rscaler_model::TaskState::{Assigned, Failed, Queued, Succeeded};
+    use rscaler_model::*;
+
+    #[test]
+    fn a_task_that_follows_waits_without_a_peer_and_ends_as_the_first_one_does() {
+        for (result, state) in [(EndingResult::Succeeded, Succeeded), (EndingResult::TimedOut, Failed)] {
+            let mut driver = Driver::with_peers(1);
+            let work = [Capabilities::SSH, Capabilities::PYTHON].map(String::from).into();
+            driver.open_with(1, 2, Capabilities { work, tasks_max: 2, version: String::new() });
+            driver.use_level();
+            driver.fleet(&["web01", "web02", "web03"]);
+            let (fabfile, tasks) = (Value::Inline("import fabric".to_string()), vec!["deploy".to_string()]);
+            let fabric = FabricAction { fabfile, tasks, files: Vec::new(), network: false };
+            let run = driver.run_on_web(command(|action| action.kind = ActionKind::Fabric(fabric)));
+            assert_eq!(driver.task_states(), [Assigned, Assigned, Queued], "the peer has room for two");
+
+            driver.carry_out(2, EndingResult::Follows);
+            driver.restart();
+            driver.pass(1000);
+            assert_eq!(driver.task_states(), [Assigned, Queued, Assigned]);
+            assert!(driver.state.why_queued(TaskId(2)).unwrap().contains("in task 1"));
+
+            driver.carry_out(1, result);
+            assert_eq!(driver.task(2).state, state);
+            driver.carry_out(3, EndingResult::Follows);
+            assert_eq!(driver.task(3).state, state, "it comes after the first one has ended");
+            assert_ne!(driver.run_state(run), RunState::Running);
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! What work needs of a peer, and which peers may do it. A peer must have all labels that are asked for, because labels say
+//! which peers can reach a node. Of these peers, those are chosen that have most of the other things that are needed. If no
+//! peer has Java, for example, any peer may take the task; it then fails with that reason.
+
+use super::queue::Line;
+use crate::State;
+use rscaler_model::{Capabilities, Name, Need, Needs, Node};
+
+/// Those of `peers` that may do work with these `needs`.
+pub(crate) fn able<'a, Peer>(
+    peers: &'a [Peer],
+    capabilities: impl Fn(&Peer) -> &Capabilities,
+    needs: &Needs,
+) -> Vec<&'a Peer> {
+    let labels = || needs.iter().filter(|need| Capabilities::is_label(need));
+    let reach = |peer: &&Peer| labels().all(|label| capabilities(peer).takes(label));
+    let most = peers.iter().filter(reach).map(|peer| capabilities(peer).count(needs)).max();
+    peers.iter().filter(reach).filter(|peer| Some(capabilities(peer).count(needs)) == most).collect()
+}
+
+impl State {
+    /// What a peer needs to read all counters of a node.
+    pub(crate) fn needs_of_node(&self, node: &Node) -> Needs {
+        let jvms = node.jvms.iter().flat_map(|jvm| self.needs_of_jvm(jvm));
+        jvms.chain(node.peer_labels.iter().cloned()).collect()
+    }
+
+    /// What a peer needs to carry out the tasks of a line, by the current configuration of their nodes.
+    pub(crate) fn needs_of_line(&self, line: &Line) -> Needs {
+        let node = line.node.as_ref().and_then(|node| self.node(node));
+        let of = |need: &Need| match need {
+            Need::Label(label) => Needs::from([label.clone()]),
+            Need::Jvm(Some(jvm)) => self.needs_of_jvm(jvm),
+            Need::Jvm(None) => {
+                let jvm = node.and_then(|node| node.jvms.first());
+                jvm.map_or_else(Needs::new, |jvm| self.needs_of_jvm(jvm))
+            }
+        };
+        let joint = line.joint.and_then(|task| self.tasks.get(&task));
+        // Without nodes the task fails, and says why.
+        let joint = joint.and_then(|task| self.nodes_of_task(task).ok()).unwrap_or_default();
+        let nodes = node.into_iter().chain(joint.iter().filter_map(|node| self.node(node)));
+        let labels = nodes.flat_map(|node| node.peer_labels.iter().cloned());
+        line.needs.iter().flat_map(of).chain(labels).collect()
+    }
+
+    /// What a peer needs to speak to the JVMs of a profile.
+    pub fn needs_of_jvm(&self, jvm: &Name) -> Needs {
+        let profile = self.jvm_profile(jvm);
+        profile
+            .into_iter()
+            .flat_map(|profile| profile.transport.needs())
+            .map(|need| (*need).to_string())
+            .collect()
+    }
+
+    /// Whether a live peer has everything in `needs`.
+    pub fn is_offered(&self, needs: &Needs) -> bool {
+        self.sessions().any(|(_, session)| session.capabilities.count(needs) == needs.len())
+    }
+}

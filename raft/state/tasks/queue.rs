@@ -1,0 +1,272 @@
+//! The queue of tasks that wait for a peer.
+//!
+//! Each task has an owner: the caller or the trigger that started its run. Tasks of one owner on one node wait in a line. A
+//! task is *active* while a peer has it. On a node that has room, the owners with the fewest active tasks there may be next.
+//! Among these, over all nodes, the next one is the owner with the fewest active tasks in all, and then the oldest task. So
+//! even if an owner has a thousand waiting tasks, another owner's task has to wait only for those that are active already.
+//!
+//! The order depends on the stored rows alone, not on what happened before. So a peer that has just restarted assigns the
+//! same tasks to the same peers.
+
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+
+use rscaler_model::{Actor, Name, Need, Needs, RunOwner, TaskId};
+
+/// The most active tasks on one node: they all use its SSH connection.
+pub(crate) const TASKS_PER_NODE_MAX: u32 = 4;
+/// The most of these that belong to one owner. Even if its tasks run for a day, there is room for other callers and for
+/// triggers.
+const TASKS_OF_OWNER_MAX: u32 = TASKS_PER_NODE_MAX - 1;
+/// The most entries in `TaskQueue::turns`.
+const TURNS_MAX: usize = 8;
+
+/// The key of the line in which a task waits.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Line {
+    pub(crate) node: Option<Name>,
+    pub(crate) owner: RunOwner,
+    pub(crate) needs: BTreeSet<Need>,
+    /// The task, if it acts on all nodes of its step. It has a line for itself, because it also needs what these nodes ask for.
+    pub(crate) joint: Option<TaskId>,
+}
+
+/// Lines that compete with each other: all lines of a node or, if the tasks need no node, all lines of an owner.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Place {
+    Node(Name),
+    Nowhere(RunOwner),
+}
+
+struct Waiting {
+    tasks: BTreeSet<TaskId>,
+    needs: Needs,
+}
+
+#[derive(Default)]
+pub(crate) struct TaskQueue {
+    lines: BTreeMap<Line, Waiting>,
+    /// How many tasks are active on each node, by owner.
+    acting: BTreeMap<Name, BTreeMap<RunOwner, u32>>,
+    /// How many tasks are active in all, by owner.
+    given: BTreeMap<RunOwner, u32>,
+    /// What lines need of a peer, and how many lines need the same.
+    needs: BTreeMap<Needs, u32>,
+    /// Which tasks may be next. The key is a set of needs for which no peer has room now: tasks with these needs are left
+    /// out.
+    turns: BTreeMap<BTreeSet<Needs>, Turns>,
+}
+
+/// Which tasks may be next, without those whose needs no peer has room for.
+#[derive(Default)]
+struct Turns {
+    /// The tasks that may be next at each place. Outdated for places in `changed`.
+    heads: BTreeMap<Place, Vec<(RunOwner, TaskId)>>,
+    /// The same by owner.
+    heads_of: BTreeMap<RunOwner, BTreeSet<TaskId>>,
+    /// Places for which `heads` has to be found out again.
+    changed: BTreeSet<Place>,
+}
+
+/// The owner that sorts before all others.
+const FIRST_OWNER: RunOwner = RunOwner::Actor(Actor::System);
+
+impl Line {
+    /// A key that sorts before all lines of a node or, without a node, before all lines of an owner.
+    fn first_on(node: Option<Name>, owner: RunOwner) -> Line {
+        Line { node, owner, needs: BTreeSet::new(), joint: None }
+    }
+
+    fn place(&self) -> Place {
+        match &self.node {
+            Some(node) => Place::Node(node.clone()),
+            None => Place::Nowhere(self.owner.clone()),
+        }
+    }
+}
+
+impl TaskQueue {
+    pub(crate) fn push(&mut self, line: &Line, needs: Needs, task: TaskId) {
+        match self.lines.entry(line.clone()) {
+            Entry::Vacant(place) => {
+                *self.needs.entry(needs.clone()).or_default() += 1;
+                place.insert(Waiting { tasks: BTreeSet::from([task]), needs });
+            }
+            Entry::Occupied(mut place) => _ = place.get_mut().tasks.insert(task),
+        }
+        self.look_again(line);
+    }
+
+    pub(crate) fn remove(&mut self, line: &Line, task: TaskId) {
+        let Some(waiting) = self.lines.get_mut(line) else { return };
+        if waiting.tasks.remove(&task) {
+            if waiting.tasks.is_empty()
+                && let Some(waiting) = self.lines.remove(line)
+            {
+                count_down(&mut self.needs, &waiting.needs);
+            }
+            self.look_again(line);
+        }
+    }
+
+    /// Counts a task of the line that a peer has got.
+    pub(crate) fn begin(&mut self, line: &Line) {
+        *self.given.entry(line.owner.clone()).or_default() += 1;
+        let Some(node) = &line.node else { return };
+        *self.acting.entry(node.clone()).or_default().entry(line.owner.clone()).or_default() += 1;
+        self.look_again(line);
+    }
+
+    /// Stops counting a task of the line that the peer no longer has.
+    pub(crate) fn end(&mut self, line: &Line) {
+        count_down(&mut self.given, &line.owner);
+        let Some(node) = &line.node else { return };
+        if let Some(owners) = self.acting.get_mut(node) {
+            count_down(owners, &line.owner);
+            if owners.is_empty() {
+                self.acting.remove(node);
+            }
+        }
+        self.look_again(line);
+    }
+
+    /// The next task, without those whose needs are in `full`.
+    pub(crate) fn next(&mut self, full: &BTreeSet<Needs>) -> Option<TaskId> {
+        if !self.turns.contains_key(full) {
+            if self.turns.len() >= TURNS_MAX {
+                self.turns.clear();
+            }
+            let changed = self.lines.keys().map(Line::place).collect();
+            self.turns.insert(full.clone(), Turns { changed, ..Turns::default() });
+        }
+        let turns = self.turns.get_mut(full)?;
+        turns.settle(|place| next_at(&self.lines, &self.acting, place, full));
+        let given = &self.given;
+        let turn = |(owner, tasks): (&RunOwner, &BTreeSet<TaskId>)| {
+            Some((given.get(owner).copied().unwrap_or(0), *tasks.first()?))
+        };
+        turns.heads_of.iter().filter_map(turn).min().map(|(_, task)| task)
+    }
+
+    /// Whether a node has as many active tasks as it may have, of all owners together or of this one.
+    pub(crate) fn is_full(&self, node: &Name, owner: &RunOwner) -> bool {
+        self.acting.get(node).is_some_and(|owners| {
+            owners.values().sum::<u32>() >= TASKS_PER_NODE_MAX
+                || owners.get(owner).is_some_and(|acts| *acts >= TASKS_OF_OWNER_MAX)
+        })
+    }
+
+    /// How many tasks of an owner peers have.
+    pub(crate) fn given(&self, owner: &RunOwner) -> u32 {
+        self.given.get(owner).copied().unwrap_or(0)
+    }
+
+    /// What waiting tasks need of a peer, each combination once.
+    pub(crate) fn needs(&self) -> impl Iterator<Item = &Needs> {
+        self.needs.keys()
+    }
+
+    /// The lines of tasks that wait for a node.
+    pub(crate) fn lines_on(&self, node: &Name) -> Vec<Line> {
+        let lines = self.lines.range(Line::first_on(Some(node.clone()), FIRST_OWNER)..).map(|(line, _)| line);
+        lines.take_while(|line| line.node.as_ref() == Some(node)).cloned().collect()
+    }
+
+    /// The lines of tasks that act on all nodes of their step.
+    pub(crate) fn joint_lines(&self) -> Vec<Line> {
+        let nowhere = self.lines.keys().take_while(|line| line.node.is_none());
+        nowhere.filter(|line| line.joint.is_some()).cloned().collect()
+    }
+
+    /// The lines of tasks whose actions need something of a peer.
+    pub(crate) fn lines_with_needs(&self) -> Vec<Line> {
+        self.lines.keys().filter(|line| !line.needs.is_empty()).cloned().collect()
+    }
+
+    pub(crate) fn set_needs(&mut self, line: &Line, needs: Needs) {
+        let Some(waiting) = self.lines.get_mut(line).filter(|waiting| waiting.needs != needs) else { return };
+        *self.needs.entry(needs.clone()).or_default() += 1;
+        let before = std::mem::replace(&mut waiting.needs, needs);
+        count_down(&mut self.needs, &before);
+        self.look_again(line);
+    }
+
+    fn look_again(&mut self, line: &Line) {
+        for turns in self.turns.values_mut() {
+            turns.changed.insert(line.place());
+        }
+    }
+}
+
+impl Turns {
+    /// Finds out which tasks may be next at the places that have changed. Looks at each place once, however often it has
+    /// changed.
+    fn settle(&mut self, next_at: impl Fn(&Place) -> Vec<(RunOwner, TaskId)>) {
+        for place in std::mem::take(&mut self.changed) {
+            for (owner, task) in self.heads.remove(&place).unwrap_or_default() {
+                if let Some(tasks) = self.heads_of.get_mut(&owner) {
+                    tasks.remove(&task);
+                    if tasks.is_empty() {
+                        self.heads_of.remove(&owner);
+                    }
+                }
+            }
+            let heads = next_at(&place);
+            for (owner, task) in &heads {
+                self.heads_of.entry(owner.clone()).or_default().insert(*task);
+            }
+            if !heads.is_empty() {
+                self.heads.insert(place, heads);
+            }
+        }
+    }
+}
+
+/// The tasks that may be next at a place. On a node that has room, these are the oldest tasks of the owners with the fewest
+/// active tasks there. If no node is needed, it is the owner's oldest task.
+fn next_at(
+    lines: &BTreeMap<Line, Waiting>,
+    acting: &BTreeMap<Name, BTreeMap<RunOwner, u32>>,
+    place: &Place,
+    full: &BTreeSet<Needs>,
+) -> Vec<(RunOwner, TaskId)> {
+    let (node, owner) = match place {
+        Place::Node(node) => (Some(node), FIRST_OWNER),
+        Place::Nowhere(owner) => (None, owner.clone()),
+    };
+    let acting = node.and_then(|node| acting.get(node));
+    if acting.is_some_and(|owners| owners.values().sum::<u32>() >= TASKS_PER_NODE_MAX) {
+        return Vec::new();
+    }
+    let beside =
+        lines.range(Line::first_on(node.cloned(), owner)..).take_while(|(other, _)| other.place() == *place);
+    let mut next: Vec<(RunOwner, TaskId)> = Vec::new();
+    let mut fewest = u32::MAX;
+    for (other, waiting) in beside.filter(|(_, waiting)| !full.contains(&waiting.needs)) {
+        let Some(oldest) = waiting.tasks.first().copied() else { continue };
+        let acts = acting.and_then(|owners| owners.get(&other.owner)).copied().unwrap_or(0);
+        if acts >= TASKS_OF_OWNER_MAX {
+            continue;
+        }
+        if acts < fewest {
+            next.clear();
+            fewest = acts;
+        }
+        match next.last_mut().filter(|(owner, _)| *owner == other.owner) {
+            Some((_, task)) => *task = oldest.min(*task),
+            None if acts == fewest => next.push((other.owner.clone(), oldest)),
+            None => {}
+        }
+    }
+    next
+}
+
+/// Subtracts one, and removes the entry at 0.
+fn count_down<Key: Ord>(counts: &mut BTreeMap<Key, u32>, owner: &Key) {
+    if let Some(count) = counts.get_mut(owner) {
+        *count -= 1;
+        if *count == 0 {
+            counts.remove(owner);
+        }
+    }
+}

@@ -1,0 +1,174 @@
+//! Triggers that fired when there was no room for another run. Their runs begin at later ticks, the oldest firing first.
+//!
+//! If an alarm fires again before its run has begun, only the latest firing gets a run. The cooldown is counted from the start
+//! of the run. No run begins during a maintenance window: the trigger is then held back as if it fired now, and fires when
+//! the window ends, if its condition still holds.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::Around;
+use crate::limits::DUE_RUNS_BYTES;
+use crate::{Notice, State};
+use rscaler_command::{Rejection, RejectionKind};
+use rscaler_decide::watch::{Environment, Unit};
+use rscaler_model::{Actor, Cause, EventId, Evidence, Name, RunId, RunOwner, Scope};
+
+/// The most runs that one tick begins, or tries to begin.
+const BEGUN_MAX: usize = if cfg!(test) { 32 } else { 500 };
+
+/// A firing whose run waits for room.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub(crate) struct DueRun {
+    pub(crate) trigger: Name,
+    /// The alarm that fired.
+    pub(crate) unit: Unit,
+    /// The node whose subject fired.
+    pub(crate) node: Option<Name>,
+    pub(crate) evidence: Vec<Evidence>,
+}
+
+impl State {
+    /// Begins the run of a firing.
+    pub(crate) fn begin_run_of(&mut self, due: &DueRun) -> Result<RunId, Rejection> {
+        let Some(trigger) = self.trigger(&due.trigger) else {
+            return Err(Rejection::not_found("trigger", &due.trigger));
+        };
+        let scope = Scope { cluster: Some(trigger.cluster.clone()), node: due.node.clone() };
+        let steps = self.plan_steps(&trigger.steps)?;
+        let cause = Cause::Trigger { trigger: due.trigger.clone(), evidence: due.evidence.clone() };
+        let run = self.create_run(cause, scope, steps, None)?;
+        self.forget_due_run(&(due.trigger.clone(), due.unit.clone()));
+        Ok(run)
+    }
+
+    /// The maintenance window, if any, in which the run of a firing may not begin.
+    pub(crate) fn window_of_steps(&self, due: &DueRun) -> Option<Name> {
+        let cluster = &self.trigger(&due.trigger)?.cluster;
+        Around::new(self).steps_silenced(Some(&due.trigger), cluster, due.node.as_ref())
+    }
+
+    /// Begins the run of a firing whose steps a maintenance window has held back until now.
+    pub(crate) fn begin_held_run(&mut self, due: DueRun) {
+        if self.trigger(&due.trigger).is_none_or(|trigger| trigger.steps.is_empty()) {
+            return;
+        }
+        let (run, now) = (self.begin_run_of(&due), self.globals.clock.wall);
+        if run.as_ref().is_err_and(|why| why.kind == RejectionKind::TooMany) {
+            self.keep_due_run(due.clone());
+        }
+        let Some(watch) = self.watching.watches.get_mut(&due.trigger) else { return };
+        match run {
+            Ok(run) => watch.record_late_run(&due.unit, run, now),
+            Err(why) => watch.record_run(&due.unit, Err(why.message)),
+        }
+    }
+
+    /// Keeps a firing until there is room for its run. Returns false if too many firings wait already.
+    pub(crate) fn keep_due_run(&mut self, due: DueRun) -> bool {
+        let alarm = (due.trigger.clone(), due.unit.clone());
+        if !self.indexes.due_runs.contains_key(&alarm) && self.due_runs.settle() >= DUE_RUNS_BYTES {
+            return false;
+        }
+        // This is the number of the event that will record the firing, so the rows are in the order of the firings.
+        let next = EventId(self.globals.next_event + 1);
+        let id = *self.indexes.due_runs.entry(alarm).or_insert(next);
+        self.indexes.due_of.entry(due.trigger.clone()).or_default().insert(id);
+        self.due_runs.insert(id, due);
+        true
+    }
+
+    pub(crate) fn forget_due_run(&mut self, alarm: &(Name, Unit)) {
+        let Some(id) = self.indexes.due_runs.remove(alarm) else { return };
+        self.due_runs.remove(&id);
+        if let Some(due) = self.indexes.due_of.get_mut(&alarm.0) {
+            due.remove(&id);
+            if due.is_empty() {
+                self.indexes.due_of.remove(&alarm.0);
+            }
+        }
+    }
+
+    /// Deletes up to `max` waiting runs of a trigger that was deleted or that watches something else now. Returns how many.
+    pub(crate) fn forget_due_runs(&mut self, trigger: &Name, max: usize) -> usize {
+        let of_trigger = self.indexes.due_runs.range((trigger.clone(), None)..);
+        let alarms = of_trigger.map(|(alarm, _)| alarm).take_while(|(name, _)| name == trigger);
+        let alarms: Vec<_> = alarms.take(max).cloned().collect();
+        alarms.iter().for_each(|alarm| self.forget_due_run(alarm));
+        alarms.len()
+    }
+
+    /// Begins waiting runs if there is room now: the oldest firing first, except those of triggers that have used up their
+    /// share.
+    pub(crate) fn begin_due_runs(&mut self) {
+        // If there is no room for an owner without any runs, there is none for any trigger.
+        let without_runs = RunOwner::Actor(Actor::System);
+        if self.due_runs.is_empty() || self.indexes.shares.check_run(&without_runs, 0).is_err() {
+            return;
+        }
+        let triggers = self.indexes.due_of.iter();
+        let mut next: BTreeSet<(EventId, Name)> =
+            triggers.filter_map(|(trigger, due)| Some((*due.first()?, trigger.clone()))).collect();
+        let mut looked_at = 0;
+        while looked_at < BEGUN_MAX
+            && let Some((id, trigger)) = next.pop_first()
+        {
+            looked_at += 1;
+            if self.begin_due_run(id) {
+                let oldest = self.indexes.due_of.get(&trigger).and_then(|due| due.first());
+                next.extend(oldest.map(|id| (*id, trigger)));
+            }
+        }
+    }
+
+    /// Begins a waiting run, or drops it if its node is gone or in maintenance. Returns false if it has to wait longer. Then
+    /// all other runs of its trigger have to wait, too.
+    fn begin_due_run(&mut self, id: EventId) -> bool {
+        let Some(due) = self.due_runs.get(&id).map(Arc::clone) else { return false };
+        let waits = self.watched.get(&due.trigger).is_none_or(|row| row.waits);
+        let owner = RunOwner::Trigger(due.trigger.clone());
+        if waits || self.indexes.shares.check_run(&owner, 0).is_err() {
+            return false;
+        }
+        let alarm = (due.trigger.clone(), due.unit.clone());
+        let has_steps = self.trigger(&due.trigger).is_some_and(|trigger| !trigger.steps.is_empty());
+        if !has_steps || due.node.as_ref().is_some_and(|node| self.node(node).is_none()) {
+            self.forget_due_run(&alarm);
+            return true;
+        }
+        let cluster = self.trigger(&due.trigger).map(|trigger| trigger.cluster.clone());
+        let window = cluster
+            .and_then(|cluster| Around::new(self).silenced(Some(&due.trigger), &cluster, due.node.as_ref()));
+        if let Some(window) = window {
+            self.forget_due_run(&alarm);
+            let mut found = Vec::new();
+            if let Some(watch) = self.watching.watches.get_mut(&due.trigger) {
+                watch.hold_due(&due.unit, due.node.as_ref(), window, &mut found);
+            }
+            self.carry_out(found.into_iter().map(|found| (due.trigger.clone(), found)).collect());
+        } else if let Some(window) = self.window_of_steps(&due) {
+            self.forget_due_run(&alarm);
+            if let Some(watch) = self.watching.watches.get_mut(&due.trigger) {
+                watch.hold_steps(&due.unit, window);
+            }
+        } else {
+            let Ok(run) = self.begin_run_of(&due) else { return false };
+            let now = self.globals.clock.wall;
+            if let Some(watch) = self.watching.watches.get_mut(&due.trigger) {
+                watch.record_late_run(&due.unit, run, now);
+            }
+        }
+        self.notify(Notice::Trigger(due.trigger.clone()));
+        self.store_changes([due.trigger.clone()]);
+        true
+    }
+
+    pub(crate) fn index_due_runs(&mut self) {
+        for (id, due) in self.due_runs.iter() {
+            self.indexes.due_runs.insert((due.trigger.clone(), due.unit.clone()), *id);
+            self.indexes.due_of.entry(due.trigger.clone()).or_default().insert(*id);
+        }
+    }
+}

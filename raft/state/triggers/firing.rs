@@ -1,0 +1,77 @@
+//! The message of the event that records a firing. It has the values that were compared, and their thresholds.
+
+use crate::tasks::shorten;
+use rscaler_model::{Aggregate, Condition, Detail, Evidence, Matching, Name, RunId, Timestamp, Trigger};
+
+/// Says that a trigger fired, why, and what followed: a run, or the reason why there is none.
+pub(crate) fn message(
+    name: &Name,
+    trigger: &Trigger,
+    node: Option<&Name>,
+    evidence: &[Evidence],
+    followed: &str,
+) -> String {
+    let on = node.map_or_else(String::new, |node| format!(" on node `{node}`"));
+    let why = Some(why(trigger, node, evidence)).filter(|why| !why.is_empty()).map(|why| format!(": {why}"));
+    format!("trigger `{name}` fired{on}{}; {followed}", why.unwrap_or_default())
+}
+
+/// What a notification says about a firing.
+pub(crate) fn detail(
+    trigger: &Trigger,
+    node: Option<Name>,
+    evidence: &[Evidence],
+    at: Timestamp,
+    run: Option<RunId>,
+) -> Detail {
+    let text = shorten(&why(trigger, node.as_ref(), evidence), 500);
+    Detail { node, text, at, series: evidence.first().map(|sample| sample.series.clone()), run }
+}
+
+fn why(trigger: &Trigger, node: Option<&Name>, evidence: &[Evidence]) -> String {
+    let told =
+        compared(trigger, evidence).into_iter().map(|(one, condition)| tell(trigger, node, one, condition));
+    told.collect::<Vec<_>>().join(" and ")
+}
+
+/// The samples that were compared, each with its condition. With `match: all` one for each condition, otherwise only the one
+/// that fired.
+pub(crate) fn compared<'a>(
+    trigger: &'a Trigger,
+    evidence: &'a [Evidence],
+) -> Vec<(&'a Evidence, Option<&'a Condition>)> {
+    if trigger.matching == Matching::All && trigger.conditions.len() > 1 {
+        let met = |condition| Some((evidence.iter().find(|one| is_met(condition, one))?, Some(condition)));
+        let all: Vec<_> = trigger.conditions.iter().filter_map(met).collect();
+        if !all.is_empty() {
+            return all;
+        }
+    }
+    // The samples of the series that fired come first, and the newest of them last.
+    let telling = evidence.iter().take_while(|one| one.series == evidence[0].series).last();
+    let with_condition = |one| (one, trigger.conditions.iter().find(|condition| is_met(condition, one)));
+    telling.into_iter().map(with_condition).collect()
+}
+
+fn is_met(condition: &Condition, one: &Evidence) -> bool {
+    condition.counter.as_str() == &*one.series.counter
+        && condition.instance.as_ref().is_none_or(|name| one.series.instance.as_deref() == Some(name))
+        && one.value.is_some_and(|value| condition.op.holds(value, condition.threshold))
+}
+
+fn tell(trigger: &Trigger, node: Option<&Name>, one: &Evidence, condition: Option<&Condition>) -> String {
+    let series = &one.series;
+    let place = match (&series.instance, node) {
+        (Some(instance), _) => format!(" `{instance}`"),
+        (None, None) if !series.node.is_empty() => format!(" of `{}`", series.node),
+        _ => String::new(),
+    };
+    let Some(value) = one.value else { return format!("{}{place} has no data", series.counter) };
+    let how = match trigger.aggregate {
+        Aggregate::Each => String::new(),
+        _ if !series.node.is_empty() => String::new(),
+        aggregate => format!("{} of ", aggregate.as_str()),
+    };
+    let bound = condition.map_or_else(String::new, |c| format!(", {} {}", c.op.as_str(), c.threshold));
+    format!("{how}{}{place} is {value}{bound}", series.counter)
+}

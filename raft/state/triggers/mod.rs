@@ -1,0 +1,424 @@
+//! Triggers are evaluated when samples and ticks are applied. If a trigger fires, the same entry creates the event and the
+//! run.
+//!
+//! The rules are in [`rscaler_decide::watch`]. This module stores the state of watches in rows, and turns what they find into
+//! events and runs. The watches themselves live in memory and are built from rows, objects and series (see `watches`), so a
+//! peer that restarts continues exactly where the others are. A sample changes a row only if its subject enters another
+//! phase or, if several series are evaluated together, a new second begins.
+
+pub(super) mod due;
+pub(super) mod firing;
+pub(super) mod forget;
+pub(super) mod trigger_keys;
+pub(super) mod watches;
+pub(super) mod windows;
+
+#[cfg(test)]
+mod due_test;
+#[cfg(test)]
+mod triggers_test;
+#[cfg(test)]
+mod windows_test;
+
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::{Notice, State};
+use due::DueRun;
+use forget::{ALL_CONDITIONS, AlarmsLeft};
+use rscaler_command::RejectionKind;
+use rscaler_decide::watch::{Environment, Sample, TriggerEvent, Unit, Watch};
+use rscaler_model::{
+    Actor, CounterSource, EventKind, Evidence, Kind, Name, Object, SeriesId, Spec, Subject, Timestamp,
+    Trigger, TriggerReport, Watched, WindowPart,
+};
+use watches::ChangedNodes;
+use windows::{About, OpenWindows};
+
+/// Once triggers have caused this many events in a tick, the other triggers wait for the next tick.
+const TRIGGER_EVENTS_MAX: usize = if cfg!(test) { 1 } else { 1_000 };
+
+/// The watches, derived from rows and objects.
+#[derive(Default)]
+pub(crate) struct Watching {
+    pub(super) watches: BTreeMap<Name, Watch>,
+    /// A cache of the triggers that read a series, each with the generation in which it was filled.
+    pub(super) readers: BTreeMap<SeriesId, (u64, Arc<[Name]>)>,
+    /// Increases whenever watches may read other series than before. Older entries in `readers` are then outdated.
+    pub(super) generation: u64,
+    /// Nodes that the current entry has changed.
+    pub(super) nodes: ChangedNodes,
+    /// Triggers whose watches have to be built again at the end of the entry.
+    pub(super) stale: BTreeSet<Name>,
+    /// Triggers whose watch is not complete yet.
+    pub(super) waiting: BTreeSet<Name>,
+    pub(super) windows_changed: bool,
+    /// Watches that are no longer used. It takes milliseconds to free a large one, so each tick frees one.
+    pub(super) discarded: Vec<Watch>,
+}
+
+/// The state as the [`Environment`] of watches.
+pub(super) struct Around<'a> {
+    state: &'a State,
+    /// Filled when it is first needed.
+    windows: OnceCell<OpenWindows<'a>>,
+}
+
+impl<'a> Around<'a> {
+    pub(super) fn new(state: &'a State) -> Around<'a> {
+        Around { state, windows: OnceCell::new() }
+    }
+
+    pub(super) fn windows(&self) -> &OpenWindows<'a> {
+        self.windows.get_or_init(|| OpenWindows::new(self.state))
+    }
+}
+
+impl Environment for Around<'_> {
+    fn wall(&self) -> Timestamp {
+        self.state.globals.clock.wall
+    }
+
+    fn resumed(&self) -> Timestamp {
+        self.state.globals.resumed
+    }
+
+    fn silenced(&self, trigger: Option<&Name>, cluster: &Name, node: Option<&Name>) -> Option<Name> {
+        self.windows().of_firing(About { trigger, cluster, node }).cloned()
+    }
+
+    fn steps_silenced(&self, trigger: Option<&Name>, cluster: &Name, node: Option<&Name>) -> Option<Name> {
+        self.windows().of_part(WindowPart::Steps, About { trigger, cluster, node }).cloned()
+    }
+
+    fn windows_change(&self) -> Timestamp {
+        self.windows().change
+    }
+
+    fn is_measured(&self, counter: &Name, node: &Name) -> bool {
+        self.state.is_measured(node, counter)
+    }
+
+    fn is_read(&self, counter: &Name, node: &Name) -> bool {
+        let (counter, node) = (self.state.counter(counter), self.state.node(node));
+        counter.zip(node).is_some_and(|(counter, node)| counter.is_read_on(node))
+    }
+
+    fn window(&self, series: SeriesId, from: Timestamp, to: Timestamp) -> Vec<Sample> {
+        let samples = self.state.series.window(series, from.0, to.0.saturating_add(1));
+        samples.into_iter().map(|(at, value)| Sample { at: Timestamp(at), value }).collect()
+    }
+}
+
+impl State {
+    /// Evaluates triggers with samples that were just accepted. They are evaluated in the order of their times, not in
+    /// the order in which they arrived.
+    pub(super) fn observe(&mut self, mut accepted: Vec<(SeriesId, i64, f64)>) {
+        if self.watching.watches.is_empty() {
+            return;
+        }
+        accepted.sort_by_key(|(_, at, _)| *at);
+        let mut watching = std::mem::take(&mut self.watching);
+        let mut found = Vec::new();
+        let mut changed = BTreeSet::new();
+        let mut out = Vec::new();
+        let around = Around::new(self);
+        for (id, at, value) in &accepted {
+            let readers = self.readers_of(&mut watching, *id);
+            // This turns a negative zero into zero, as the series store does.
+            let sample = Sample { at: Timestamp(*at), value: value + 0.0 };
+            for name in readers.iter() {
+                let Some(watch) = watching.watches.get_mut(name) else { continue };
+                watch.sample(*id, sample, &around, &mut out);
+                if watch.has_changes() {
+                    changed.insert(name.clone());
+                }
+                found.extend(out.drain(..).map(|event| (name.clone(), event)));
+            }
+        }
+        self.watching = watching;
+        let acted = !found.is_empty();
+        self.carry_out(found);
+        self.store_changes(changed);
+        if acted {
+            self.dispatch();
+        }
+    }
+
+    /// Evaluates triggers by time alone: missing data, the end of cooldowns and of maintenance windows.
+    pub(super) fn tick_triggers(&mut self) {
+        self.watching.discarded.pop();
+        self.settle_triggers();
+        let mut watching = std::mem::take(&mut self.watching);
+        let mut found = Vec::new();
+        let mut changed = BTreeSet::new();
+        let mut out = Vec::new();
+        let around = Around::new(self);
+        for (name, watch) in &mut watching.watches {
+            if found.len() >= TRIGGER_EVENTS_MAX {
+                break;
+            }
+            if watch.next_tick() > around.wall() {
+                continue;
+            }
+            watch.tick(&around, &mut out);
+            if watch.has_changes() {
+                changed.insert(name.clone());
+            }
+            found.extend(out.drain(..).map(|event| (name.clone(), event)));
+        }
+        self.watching = watching;
+        self.carry_out(found);
+        self.store_changes(changed);
+    }
+
+    /// Called when the wall clock was set back, so that no trigger waits for a time in the future.
+    /// [`State::settle_triggers`] then builds the watches again, as many as one entry may build, and corrects the times that
+    /// they track.
+    pub(super) fn turn_triggers_back(&mut self) {
+        let wall = self.globals.clock.wall;
+        for name in self.watched.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>() {
+            if let Some(row) = self.watched.get_mut(&name) {
+                *row = row.not_after(wall);
+            }
+            // The old watch must not write its wrong times into the rows again.
+            let discarded = self.watching.watches.remove(&name);
+            self.watching.discarded.extend(discarded);
+            self.watching.stale.insert(name);
+        }
+    }
+
+    /// Notes which triggers a changed object affects. [`State::settle_triggers`] updates them later in the same entry.
+    pub(super) fn object_changed(
+        &mut self,
+        key: &(Kind, Name),
+        before: Option<&Arc<Object>>,
+        after: Option<&Arc<Object>>,
+    ) {
+        let (before, after) = (before.map(|object| &object.spec), after.map(|object| &object.spec));
+        match key.0 {
+            Kind::Trigger => {
+                let watched = |spec: Option<&Spec>| match spec {
+                    Some(Spec::Trigger(trigger)) if trigger.enabled => Some((**trigger).clone()),
+                    _ => None,
+                };
+                self.trigger_changed(&key.1, watched(before), watched(after));
+                self.receivers_changed(&key.1);
+            }
+            Kind::Counter => self.counter_changed(&key.1, before, after),
+            Kind::Node => {
+                let cluster = match before {
+                    Some(Spec::Node(node)) => Some(node.cluster.clone()),
+                    _ => None,
+                };
+                self.watching.nodes.insert(key.1.clone(), cluster);
+            }
+            Kind::MaintenanceWindow => self.watching.windows_changed = true,
+            _ => {}
+        }
+    }
+
+    /// If a trigger watches something else than before, it starts from the beginning. Only the cooldown of its last firing
+    /// continues.
+    fn trigger_changed(&mut self, name: &Name, before: Option<Trigger>, after: Option<Trigger>) {
+        self.watching.stale.insert(name.clone());
+        if let (Some(before), Some(after)) = (&before, &after)
+            && watches_the_same(before, after)
+        {
+            return;
+        }
+        if before.is_some() {
+            let alarms = if after.is_some() { AlarmsLeft::Silenced(None) } else { AlarmsLeft::Deleted };
+            self.start_forgetting(name, ALL_CONDITIONS, alarms);
+        }
+        if after.is_some() {
+            let from = self.globals.clock.wall;
+            self.watched.insert(name.clone(), Watched { from, ..Watched::default() });
+        } else {
+            self.watched.remove(name);
+        }
+        self.notify(Notice::Trigger(name.clone()));
+    }
+
+    /// If a counter measures something else than before, triggers forget what they have tracked of it.
+    fn counter_changed(&mut self, name: &Name, before: Option<&Spec>, after: Option<&Spec>) {
+        let anew = source(before) != source(after);
+        if !anew && interval(before) == interval(after) {
+            return;
+        }
+        let readers: Vec<Name> = self.triggers_on(name).cloned().collect();
+        for trigger in readers {
+            if anew
+                && before.is_some()
+                && let Some(Trigger { conditions, .. }) = self.trigger(&trigger)
+            {
+                let reads = conditions.iter().enumerate().filter(|(_, c)| c.counter == *name);
+                let conditions = reads.fold(0, |conditions, (position, _)| conditions | (1 << position));
+                self.start_forgetting(&trigger, conditions, AlarmsLeft::Stay);
+            }
+            self.watching.stale.insert(trigger);
+        }
+    }
+
+    /// What a trigger tracks, beginning with the subject `from`.
+    pub(super) fn tracked_of(
+        &self,
+        trigger: &Name,
+        from: Subject,
+    ) -> impl Iterator<Item = (&Subject, &Arc<rscaler_model::SubjectState>)> + use<'_> {
+        let trigger = trigger.clone();
+        self.tracked
+            .range((trigger.clone(), from)..)
+            .take_while(move |((name, _), _)| *name == trigger)
+            .map(|((_, subject), tracked)| (subject, tracked))
+    }
+
+    pub(super) fn units_of(&self, trigger: &Name) -> Vec<Unit> {
+        self.alarms
+            .range((trigger.clone(), None)..)
+            .take_while(|((name, _), _)| name == trigger)
+            .map(|((_, unit), _)| unit.clone())
+            .collect()
+    }
+
+    /// Writes the changes of watches to their rows.
+    pub(super) fn store_changes(&mut self, names: impl IntoIterator<Item = Name>) {
+        for name in names {
+            let Some(watch) = self.watching.watches.get_mut(&name) else { continue };
+            let changes = watch.drain_changes();
+            if !changes.subjects.is_empty() || !changes.alarms.is_empty() {
+                self.notify(Notice::Trigger(name.clone()));
+            }
+            if let Some(row) = changes.row {
+                self.watched.insert(name.clone(), row);
+            }
+            for (subject, tracked) in changes.subjects {
+                let key = (name.clone(), subject);
+                match tracked {
+                    Some(tracked) => drop(self.tracked.insert(key, tracked)),
+                    None => drop(self.tracked.remove(&key)),
+                }
+            }
+            for (unit, alarm) in changes.alarms {
+                let key = (name.clone(), unit);
+                match alarm {
+                    Some(alarm) => drop(self.alarms.insert(key, alarm)),
+                    None => drop(self.alarms.remove(&key)),
+                }
+            }
+        }
+    }
+
+    /// Creates the events and runs that follow from what watches have found. The caller then has to call
+    /// [`State::store_changes`] and [`State::dispatch`].
+    pub(super) fn carry_out(&mut self, found: Vec<(Name, TriggerEvent)>) {
+        for (name, event) in found {
+            match event {
+                TriggerEvent::Fired { unit, node, at: _, evidence } => {
+                    self.fire(&name, &unit, node, evidence)
+                }
+                TriggerEvent::Silenced { unit: _, node, window } => {
+                    let on = node.map_or_else(String::new, |node| format!(" on node `{node}`"));
+                    let message = format!(
+                        "trigger `{name}` would fire{on}, but maintenance window `{window}` holds it back"
+                    );
+                    self.record(Actor::System, EventKind::TriggerSilenced(name), message);
+                }
+                TriggerEvent::StepsDue { unit, node, evidence } => {
+                    self.begin_held_run(DueRun { trigger: name, unit, node, evidence })
+                }
+                TriggerEvent::Recovered { unit, at: _ } => {
+                    self.lower_alert(&name, &unit);
+                    let on = unit.map_or_else(String::new, |node| format!(" on node `{node}`"));
+                    let message = format!("trigger `{name}` recovered{on}");
+                    self.record(Actor::System, EventKind::TriggerRecovered(name), message);
+                }
+            }
+        }
+    }
+
+    fn fire(&mut self, name: &Name, unit: &Unit, node: Option<Name>, evidence: Vec<Evidence>) {
+        let Some(trigger) = self.trigger(name).cloned() else { return };
+        let due = DueRun { trigger: name.clone(), unit: unit.clone(), node, evidence };
+        let has_steps = !trigger.steps.is_empty();
+        let window = has_steps.then(|| self.window_of_steps(&due)).flatten();
+        let run = (has_steps && window.is_none()).then(|| self.begin_run_of(&due));
+        let followed = match &run {
+            None => match &window {
+                Some(window) => format!("maintenance window `{window}` holds back its steps"),
+                None => "it has no steps".to_string(),
+            },
+            Some(Ok(run)) => format!("run {run}"),
+            Some(Err(why)) if why.kind == RejectionKind::TooMany && self.keep_due_run(due.clone()) => {
+                format!("its run begins as soon as there is room: {}", why.message)
+            }
+            Some(Err(why)) => format!("no run was started: {}", why.message),
+        };
+        let message = firing::message(name, &trigger, due.node.as_ref(), &due.evidence, &followed);
+        let started = run.clone().and_then(Result::ok);
+        self.raise_alert(
+            name,
+            unit,
+            firing::detail(&trigger, due.node, &due.evidence, self.globals.clock.wall, started),
+        );
+        let fired = EventKind::TriggerFired { trigger: name.clone(), run: started, evidence: due.evidence };
+        self.record(Actor::System, fired, message);
+        self.notify(Notice::Trigger(name.clone()));
+        if let Some((watch, run)) = self.watching.watches.get_mut(name).zip(run) {
+            watch.record_run(unit, run.map_err(|why| why.message));
+        }
+        if let Some((watch, window)) = self.watching.watches.get_mut(name).zip(window) {
+            watch.hold_steps(unit, window);
+        }
+    }
+
+    /// The state of a trigger and of everything that it watches. Has to look at all of it.
+    pub fn trigger_state(&self, name: &Name) -> Option<TriggerReport> {
+        self.trigger_report(name, |watch, around| watch.report(around))
+    }
+
+    /// The state of a trigger, with only those of its subjects that are not ok.
+    pub fn trigger_summary(&self, name: &Name) -> Option<TriggerReport> {
+        self.trigger_report(name, |watch, around| watch.summary(around))
+    }
+
+    fn trigger_report(
+        &self,
+        name: &Name,
+        report: impl Fn(&Watch, &Around<'_>) -> TriggerReport,
+    ) -> Option<TriggerReport> {
+        let trigger = self.trigger(name)?;
+        let waits = self.watched.get(name).is_some_and(|row| row.waits);
+        Some(match self.watching.watches.get(name).filter(|_| !waits) {
+            Some(watch) => report(watch, &Around::new(self)),
+            None => TriggerReport::unwatched(trigger.enabled),
+        })
+    }
+}
+
+fn source(counter: Option<&Spec>) -> Option<&CounterSource> {
+    match counter {
+        Some(Spec::Counter(counter)) => Some(&counter.source),
+        _ => None,
+    }
+}
+
+fn interval(counter: Option<&Spec>) -> Option<Duration> {
+    match counter {
+        Some(Spec::Counter(counter)) => Some(counter.interval),
+        _ => None,
+    }
+}
+
+/// Whether what was tracked for one version of a trigger is still valid for the other.
+fn watches_the_same(one: &Trigger, other: &Trigger) -> bool {
+    one.cluster == other.cluster
+        && one.conditions == other.conditions
+        && one.matching == other.matching
+        && one.hold == other.hold
+        && one.aggregate == other.aggregate
+        && one.per == other.per
+        && one.no_data == other.no_data
+}

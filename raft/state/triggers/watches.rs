@@ -1,0 +1,567 @@
+//! Builds watches from rows, objects and series, and updates them when these change. See `triggers` for what watches do.
+//!
+//! A watch has every node of its cluster and every series of its counters. So if a node changes, it is updated in place. If
+//! a trigger is new or changed, an entry may build only a part of its watch, and the next ticks continue. Before that,
+//! everything that a changed trigger has tracked is deleted (see `forget`). While a trigger waits for any of this, its row
+//! says so, and it evaluates nothing.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::Watching;
+use crate::State;
+use rscaler_decide::watch::{Plan, Sample, TriggerEvent, Watch};
+use rscaler_model::{Kind, Name, SeriesId, SeriesKey, Subject, Timestamp, Watched};
+
+/// The most nodes, series and subjects that one entry adds to watches. Takes about 10 ms.
+const ROWS_MAX: usize = if cfg!(test) { 64 } else { 8_000 };
+/// The interval of an unknown counter. Never used, since the counters of a trigger exist.
+const INTERVAL_UNKNOWN: std::time::Duration = std::time::Duration::from_secs(10);
+
+/// Where to continue with a watch that is built in parts.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum NextPart {
+    /// With this node and its series.
+    Node(Name),
+    /// With this subject. All nodes are in the watch already.
+    Subject(Subject),
+}
+
+/// The subject that sorts before all others.
+const FIRST_SUBJECT: Subject = Subject::Series { condition: 0, series: SeriesId(0) };
+
+impl NextPart {
+    fn is_after_node(&self, node: &Name) -> bool {
+        match self {
+            NextPart::Node(next) => node < next,
+            NextPart::Subject(_) => true,
+        }
+    }
+
+    fn is_after_subject(&self, subject: &Subject) -> bool {
+        match self {
+            NextPart::Node(_) => false,
+            NextPart::Subject(next) => subject < next,
+        }
+    }
+}
+
+/// What watches have found in an entry, and which of them have changes to store.
+#[derive(Default)]
+struct Found {
+    events: Vec<(Name, TriggerEvent)>,
+    changed: BTreeSet<Name>,
+}
+
+impl State {
+    /// Updates watches after an entry has changed objects.
+    pub(crate) fn settle_triggers(&mut self) {
+        let mut found = Found::default();
+        self.settle_nodes(&mut found);
+        for name in std::mem::take(&mut self.watching.stale) {
+            let discarded = self.watching.watches.remove(&name);
+            self.watching.discarded.extend(discarded);
+            self.partly_watched.remove(&name);
+            if self.watched.contains(&name) {
+                self.watching.waiting.insert(name);
+            } else {
+                self.watching.waiting.remove(&name);
+            }
+        }
+        self.make_watches(&mut found);
+        self.carry_out(found.events);
+        self.store_changes(found.changed);
+        if std::mem::take(&mut self.watching.windows_changed) {
+            self.watching.watches.values_mut().for_each(Watch::windows_changed);
+        }
+    }
+
+    /// Updates changed nodes in their watches. If these are too many, the watches are built again.
+    fn settle_nodes(&mut self, found: &mut Found) {
+        let nodes = std::mem::take(&mut self.watching.nodes);
+        if nodes.is_empty() {
+            return;
+        }
+        let mut clusters: BTreeMap<Name, usize> = BTreeMap::new();
+        for (node, before) in &nodes {
+            let after = self.node(node).map(|node| &node.cluster);
+            for cluster in after.into_iter().chain(before.as_ref().filter(|before| after != Some(*before))) {
+                match clusters.get_mut(cluster) {
+                    Some(count) => *count += 1,
+                    None => drop(clusters.insert(cluster.clone(), 1)),
+                }
+            }
+        }
+        let triggers_of = |cluster: &Name| self.indexes.triggers_of.get(cluster).into_iter().flatten();
+        let work: usize = clusters.iter().map(|(cluster, nodes)| nodes * triggers_of(cluster).count()).sum();
+        if work > ROWS_MAX {
+            let triggers = clusters.keys().flat_map(triggers_of).cloned().collect::<Vec<_>>();
+            self.watching.stale.extend(triggers);
+            return;
+        }
+        let mut watching = std::mem::take(&mut self.watching);
+        for (node, before) in &nodes {
+            let after = self.node(node).map(|node| &node.cluster);
+            for cluster in after.into_iter().chain(before.as_ref().filter(|before| after != Some(*before))) {
+                for name in self.indexes.triggers_of.get(cluster).into_iter().flatten() {
+                    // A watch that is built in parts gets its other nodes when their turn comes.
+                    let has_had_turn =
+                        self.partly_watched.get(name).is_none_or(|next| next.is_after_node(node));
+                    if has_had_turn && let Some(watch) = watching.watches.get_mut(name) {
+                        self.node_changed(watch, name, node, cluster, found);
+                    }
+                }
+            }
+        }
+        watching.generation += 1;
+        self.watching = watching;
+    }
+
+    fn node_changed(
+        &self,
+        watch: &mut Watch,
+        trigger: &Name,
+        node: &Name,
+        cluster: &Name,
+        found: &mut Found,
+    ) {
+        let object =
+            self.object(Kind::Node, node).filter(|_| self.node(node).is_some_and(|n| n.cluster == *cluster));
+        let mut out = Vec::new();
+        match object {
+            None => watch.remove_node(node, self.globals.clock.wall, &mut out),
+            Some(object) => {
+                self.put_node(watch, trigger, node, object.meta.updated);
+            }
+        }
+        found.events.extend(out.into_iter().map(|event| (trigger.clone(), event)));
+        if watch.has_changes() {
+            found.changed.insert(trigger.clone());
+        }
+    }
+
+    /// Adds a node with its series to a watch, or updates the node. Returns how many series were added.
+    fn put_node(&self, watch: &mut Watch, trigger: &Name, node: &Name, since: Timestamp) -> usize {
+        if !watch.put_node(node, since) {
+            return 0;
+        }
+        let counters = self.counters_read_by(trigger).into_iter();
+        let series = counters.flat_map(|counter| self.series.of_counter_on(counter.as_str(), node.as_str()));
+        series.map(|id| self.add_to(watch, id)).count()
+    }
+
+    fn counters_read_by(&self, trigger: &Name) -> BTreeSet<&Name> {
+        self.trigger(trigger).into_iter().flat_map(|t| &t.conditions).map(|c| &c.counter).collect()
+    }
+
+    fn add_to(&self, watch: &mut Watch, id: SeriesId) {
+        let Some(key) = self.series.key(id) else { return };
+        let latest = self.series.latest(id).map(|(at, value)| Sample { at: Timestamp(at), value });
+        watch.add_series(id, key, latest);
+    }
+
+    /// Builds watches that wait, as much as one entry may do.
+    fn make_watches(&mut self, found: &mut Found) {
+        let waiting = std::mem::take(&mut self.watching.waiting);
+        if waiting.is_empty() {
+            return;
+        }
+        // An entry that has changed thousands of objects has taken long enough.
+        let mut left = if self.changes_made > ROWS_MAX / 8 { 0 } else { ROWS_MAX };
+        for name in waiting {
+            if left > 0 && !self.forgetting.contains(&name) {
+                found.changed.insert(name.clone());
+                if self.make_parts(&name, &mut left) {
+                    self.begin_watch(&name, found);
+                    continue;
+                }
+            }
+            if self.watched.get(&name).is_some_and(|row| !row.waits)
+                && let Some(row) = self.watched.get_mut(&name)
+            {
+                row.waits = true;
+            }
+            self.watching.waiting.insert(name);
+        }
+        self.watching.generation += 1;
+    }
+
+    /// Builds the next parts of a watch. Returns whether it is complete.
+    fn make_parts(&mut self, name: &Name, left: &mut usize) -> bool {
+        let made = self.watching.watches.remove(name);
+        let Some(mut watch) = made.or_else(|| self.empty_watch(name)) else { return true };
+        let (node, subject) = match self.partly_watched.get(name).map(|next| (**next).clone()) {
+            None => (Some(Name::first()), FIRST_SUBJECT),
+            Some(NextPart::Node(next)) => (Some(next), FIRST_SUBJECT),
+            Some(NextPart::Subject(next)) => (None, next),
+        };
+        let node = node.and_then(|node| self.put_nodes(&mut watch, name, node, left));
+        let next = match node {
+            Some(node) => Some(NextPart::Node(node)),
+            None => self.restore_tracked(&mut watch, name, subject, left).map(NextPart::Subject),
+        };
+        self.watching.watches.insert(name.clone(), watch);
+        let is_whole = next.is_none();
+        match next {
+            Some(next) => drop(self.partly_watched.insert(name.clone(), next)),
+            None => drop(self.partly_watched.remove(name)),
+        }
+        is_whole
+    }
+
+    /// Adds nodes to a watch, beginning with `from`. If `left` is used up before the end, returns the next node.
+    fn put_nodes(&self, watch: &mut Watch, trigger: &Name, from: Name, left: &mut usize) -> Option<Name> {
+        for (node, since) in self.nodes_watched_by(trigger, from) {
+            if *left == 0 {
+                return Some(node.clone());
+            }
+            *left = left.saturating_sub(1 + self.put_node(watch, trigger, node, since));
+        }
+        None
+    }
+
+    /// Gives a watch what the trigger tracks, beginning with `from`. If `left` is used up before the end, returns the next
+    /// subject.
+    fn restore_tracked(
+        &mut self,
+        watch: &mut Watch,
+        trigger: &Name,
+        from: Subject,
+        left: &mut usize,
+    ) -> Option<Subject> {
+        let some = self.tracked_of(trigger, from).take(*left + 1);
+        let mut some: Vec<_> = some.map(|(subject, tracked)| (subject.clone(), **tracked)).collect();
+        let next = if some.len() > *left { some.pop() } else { None };
+        *left -= some.len();
+        for (subject, before) in some {
+            // The wall clock may have been set back.
+            let tracked = before.not_after(self.globals.clock.wall);
+            if tracked != before {
+                self.tracked.insert((trigger.clone(), subject.clone()), tracked);
+            }
+            watch.restore(subject, tracked);
+        }
+        next.map(|(subject, _)| subject)
+    }
+
+    /// Lets a complete watch begin to evaluate.
+    fn begin_watch(&mut self, name: &Name, found: &mut Found) {
+        let now = self.globals.clock.wall;
+        // Samples that came while it waited are not evaluated.
+        if self.watched.get(name).is_some_and(|row| row.waits)
+            && let Some(row) = self.watched.get_mut(name)
+        {
+            (row.waits, row.from) = (false, now);
+        }
+        for unit in self.units_of(name) {
+            let key = (name.clone(), unit);
+            if self.alarms.get(&key).is_some_and(|alarm| alarm.fired > Some(now))
+                && let Some(alarm) = self.alarms.get_mut(&key)
+            {
+                alarm.fired = Some(now);
+            }
+        }
+        let Some(mut watch) = self.watching.watches.remove(name) else { return };
+        self.complete(&mut watch, name);
+        let mut out = Vec::new();
+        watch.settle(now, &mut out);
+        found.events.extend(out.into_iter().map(|event| (name.clone(), event)));
+        self.watching.watches.insert(name.clone(), watch);
+    }
+
+    pub(crate) fn has_waiting_triggers(&self) -> bool {
+        !self.watching.waiting.is_empty()
+    }
+
+    /// Builds all watches again after the state was loaded, each as far as it was built before.
+    pub(crate) fn rebuild_watches(&mut self) {
+        self.watching = Watching::default();
+        let names: Vec<(Name, bool)> =
+            self.watched.iter().map(|(name, row)| (name.clone(), row.waits)).collect();
+        for (name, waits) in names {
+            let next = self.partly_watched.get(&name).map(Arc::clone);
+            if (next.is_some() || !waits)
+                && let Some(watch) = self.load_watch(&name, next.as_deref())
+            {
+                self.watching.watches.insert(name.clone(), watch);
+            }
+            if waits {
+                self.watching.waiting.insert(name);
+            }
+        }
+    }
+
+    /// A watch with everything that comes before `next`.
+    fn load_watch(&self, name: &Name, next: Option<&NextPart>) -> Option<Watch> {
+        let mut watch = self.empty_watch(name)?;
+        let nodes = self.nodes_watched_by(name, Name::first());
+        for (node, since) in nodes.take_while(|(node, _)| next.is_none_or(|next| next.is_after_node(node))) {
+            self.put_node(&mut watch, name, node, since);
+        }
+        let tracked = self.tracked_of(name, FIRST_SUBJECT);
+        for (subject, tracked) in
+            tracked.take_while(|(subject, _)| next.is_none_or(|next| next.is_after_subject(subject)))
+        {
+            watch.restore(subject.clone(), **tracked);
+        }
+        if next.is_none() {
+            self.complete(&mut watch, name);
+        }
+        Some(watch)
+    }
+
+    /// A watch without nodes, which evaluates nothing.
+    fn empty_watch(&self, name: &Name) -> Option<Watch> {
+        let row = Watched { waits: true, ..**self.watched.get(name)? };
+        Some(Watch::new(self.plan_of_watch(name)?, row, []))
+    }
+
+    fn plan_of_watch(&self, name: &Name) -> Option<Plan> {
+        let interval = |c: &Name| self.counter(c).map_or(INTERVAL_UNKNOWN, |counter| counter.interval);
+        Some(Plan::new(self.trigger(name)?, interval).named(name))
+    }
+
+    /// The nodes of a trigger's cluster from `from` on, each with when it was last changed.
+    fn nodes_watched_by(&self, name: &Name, from: Name) -> impl Iterator<Item = (&Name, Timestamp)> {
+        let nodes = self.trigger(name).and_then(|trigger| self.indexes.nodes.get(&trigger.cluster));
+        let nodes = nodes.into_iter().flat_map(move |nodes| nodes.range(from.clone()..));
+        nodes.map(|node| {
+            let updated = self.object(Kind::Node, node).map(|object| object.meta.updated);
+            (node, updated.unwrap_or_default())
+        })
+    }
+
+    /// Adds the last part of a watch, its alarms, and lets it begin.
+    fn complete(&self, watch: &mut Watch, name: &Name) {
+        if let Some(row) = self.watched.get(name) {
+            watch.begin(**row);
+        }
+        for unit in self.units_of(name) {
+            if let Some(alarm) = self.alarms.get(&(name.clone(), unit.clone())) {
+                watch.restore_alarm(unit, (**alarm).clone());
+            }
+        }
+    }
+
+    /// The triggers that read a series. If the series is new, adds it to their watches.
+    pub(crate) fn readers_of(&self, watching: &mut Watching, id: SeriesId) -> Arc<[Name]> {
+        if let Some((generation, readers)) = watching.readers.get(&id)
+            && *generation == watching.generation
+        {
+            return Arc::clone(readers);
+        }
+        let mut readers = Vec::new();
+        if let Some(key) = self.series.key(id)
+            && let Some(names) = self.indexes.triggers.get(&*key.counter)
+        {
+            for name in names {
+                if let Some(watch) = watching.watches.get_mut(name)
+                    && (watch.reads(id) || watch.add_series(id, key, None))
+                {
+                    readers.push(name.clone());
+                }
+            }
+        }
+        let readers: Arc<[Name]> = readers.into();
+        watching.readers.insert(id, (watching.generation, Arc::clone(&readers)));
+        readers
+    }
+
+    /// Moves what triggers have tracked of a series to the series that replaces it.
+    pub(crate) fn series_replaced(&mut self, old: SeriesId, new: SeriesId, key: &SeriesKey) {
+        self.watching.readers.remove(&old);
+        let triggers: Vec<Name> =
+            self.indexes.triggers.get(&*key.counter).into_iter().flatten().cloned().collect();
+        for name in triggers {
+            if let Some(watch) = self.watching.watches.get_mut(&name) {
+                watch.replace_series(old, new);
+            }
+            let conditions = self.trigger(&name).map_or(0, |trigger| trigger.conditions.len());
+            for condition in (0..conditions).filter_map(|position| u8::try_from(position).ok()) {
+                let row = |series| (name.clone(), Subject::Series { condition, series });
+                if let Some(tracked) = self.tracked.remove(&row(old)) {
+                    self.tracked.insert_shared(row(new), tracked);
+                }
+            }
+        }
+    }
+
+    /// Removes series from watches. They were deleted by the control plane itself, not together with a node or a counter.
+    pub(crate) fn series_forgotten(&mut self, gone: &[(SeriesId, Arc<SeriesKey>)]) {
+        let now = self.globals.clock.wall;
+        let mut found = Found::default();
+        for (id, key) in gone {
+            self.watching.readers.remove(id);
+            for name in self.indexes.triggers.get(&*key.counter).into_iter().flatten() {
+                let Some(watch) = self.watching.watches.get_mut(name) else { continue };
+                let mut out = Vec::new();
+                watch.remove_series(*id, now, &mut out);
+                found.events.extend(out.into_iter().map(|event| (name.clone(), event)));
+                if watch.has_changes() {
+                    found.changed.insert(name.clone());
+                }
+            }
+        }
+        self.carry_out(found.events);
+        self.store_changes(found.changed);
+    }
+
+    /// Removes the series of deleted nodes and counters from the cache of readers. Watches know already that they are gone.
+    pub(crate) fn forget_readers(&mut self, gone: &[SeriesId]) {
+        for id in gone {
+            self.watching.readers.remove(id);
+        }
+    }
+}
+
+/// Nodes that an entry has changed, each with the cluster that it was in before.
+pub(crate) type ChangedNodes = BTreeMap<Name, Option<Name>>;
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::testing::*;
+    use rscaler_model::{EventKind, Phase};
+
+    #[test]
+    fn triggers_that_are_too_much_for_one_entry_begin_with_the_next_ticks() {
+        let mut driver = Driver::with_peers(1);
+        let nodes: Vec<String> = (0..ROWS_MAX).map(|number| format!("web{number:02}")).collect();
+        driver.fleet(&nodes.iter().map(String::as_str).collect::<Vec<_>>());
+        let triggers = ["a", "b", "c"];
+        driver.configure(triggers.iter().map(|name| put(name, trigger(|_| ()))).collect()).unwrap();
+        assert!(driver.state.has_work_left());
+        let fired =
+            |driver: &Driver| driver.events(|kind| matches!(kind, EventKind::TriggerFired { .. })).len();
+        driver.push(&[("web01", 0, 9.0)]);
+        assert_eq!(fired(&driver), 1, "one is made whatever it takes");
+        driver.restart();
+        while driver.state.has_work_left() {
+            driver.pass(100);
+            driver.restart();
+        }
+        driver.push(&[("web01", 2, 9.0)]);
+        assert_eq!(fired(&driver), 3, "the others judge what comes once they are made");
+        let phase = |name_: &str| driver.state.trigger_state(&name(name_)).unwrap().phase;
+        assert!(triggers.iter().all(|name| matches!(phase(name), Phase::Firing { .. })));
+    }
+
+    #[test]
+    fn a_watch_that_is_too_large_for_one_entry_is_made_some_nodes_at_a_time() {
+        let mut driver = Driver::with_peers(1);
+        let nodes: Vec<String> = (0..ROWS_MAX * 3).map(|number| format!("web{number:03}")).collect();
+        driver.fleet(&nodes.iter().map(String::as_str).collect::<Vec<_>>());
+        let samples = |at: i64| nodes.iter().map(move |node| (node.as_str(), at, 1.0)).collect::<Vec<_>>();
+        driver.push(&samples(0));
+        let sum = trigger(|trigger| {
+            trigger.aggregate = rscaler_model::Aggregate::Sum;
+            trigger.conditions[0].threshold = (nodes.len() * 2 - 1) as f64;
+            trigger.steps[0].target = rscaler_model::Target::LastNode;
+        });
+        let (made, rows) = rscaler_util::work::count_rows(|| driver.try_put("large", sum));
+        made.unwrap();
+        assert!(rows < ROWS_MAX as u64 * 20, "{rows}");
+        let (mut entries, mut at) = (0, 0);
+        while driver.state.has_work_left() {
+            (entries, at) = (entries + 1, at + 1);
+            driver.restart();
+            driver.pass(1_000);
+            // Samples that come meanwhile count once the watch is complete. Nodes are added and deleted, too.
+            driver.push(&[(&nodes[entries * 20], at, 2.0), ("web191", at, 2.0)]);
+            driver.put(&format!("new{entries}"), node("web"));
+            driver.try_delete(Kind::Node, &format!("web10{entries}")).unwrap();
+        }
+        assert!((2..=9).contains(&entries), "{entries}");
+        assert!(driver.state.partly_watched.is_empty());
+        driver.restart();
+        let all: Vec<_> = nodes.iter().map(|node| (node.as_str(), at + 2, 3.0)).collect();
+        driver.push(&all);
+        driver.pass(3_000);
+        let fired = driver.events(|kind| matches!(kind, EventKind::TriggerFired { .. }));
+        assert_eq!(fired.len(), 1, "{fired:?}");
+    }
+
+    /// What happens while large watches are built. Nodes are given by their position.
+    #[derive(Clone, Debug)]
+    enum Event {
+        Tick,
+        Restart,
+        /// Samples of this node and of some that follow it.
+        Samples(usize),
+        Change(usize),
+        Delete(usize),
+        /// The trigger with `per: node` is changed or disabled.
+        Trigger(u8),
+    }
+
+    const NODES: usize = ROWS_MAX * 4;
+
+    fn event() -> impl Strategy<Value = Event> {
+        prop_oneof![
+            3 => Just(Event::Tick),
+            3 => Just(Event::Restart),
+            3 => (0..NODES).prop_map(Event::Samples),
+            3 => (0..NODES).prop_map(Event::Change),
+            1 => (0..NODES).prop_map(Event::Delete),
+            2 => any::<u8>().prop_map(Event::Trigger),
+        ]
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(64))]
+
+        #[test]
+        fn a_peer_that_restarts_makes_and_forgets_the_same_parts_of_large_watches(
+            events in prop::collection::vec(event(), 1..20),
+        ) {
+            let mut driver = Driver::with_peers(1);
+            let nodes: Vec<String> = (0..NODES).map(|number| format!("web{number:03}")).collect();
+            driver.fleet(&nodes.iter().map(String::as_str).collect::<Vec<_>>());
+            driver.push(&nodes.iter().map(|node| (node.as_str(), 0, 1.0)).collect::<Vec<_>>());
+            driver.put("large", trigger(|trigger| {
+                trigger.aggregate = rscaler_model::Aggregate::Max;
+                trigger.steps[0].target = rscaler_model::Target::LastNode;
+            }));
+            let on_each = |change: u8| {
+                trigger(|trigger| {
+                    trigger.per = rscaler_model::Per::Node;
+                    trigger.cooldown = secs(20);
+                    trigger.conditions[0].threshold = f64::from(change % 4);
+                    trigger.enabled = !change.is_multiple_of(3);
+                })
+            };
+            driver.put("each", on_each(1));
+            let seconds = |driver: &Driver| driver.state.clock().wall.0 / 1000 - BEGIN;
+            for (position, event) in events.iter().enumerate() {
+                match event {
+                    Event::Tick => driver.pass(1_000),
+                    // Compares with a peer that went on when this one restarted last.
+                    Event::Restart => driver.restart(),
+                    Event::Samples(first) => {
+                        let at = seconds(&driver);
+                        let some = nodes[*first..].iter().take(20).map(|node| (node.as_str(), at, 9.0));
+                        driver.push(&some.collect::<Vec<_>>());
+                    }
+                    Event::Trigger(change) => driver.put("each", on_each(*change)),
+                    Event::Change(node) => {
+                        // Refused if it was deleted a moment ago.
+                        let profile = (position % 2 == 0).then_some("ops");
+                        let _ = driver.try_put(&nodes[*node], node_with("web", profile));
+                    }
+                    Event::Delete(node) => drop(driver.try_delete(Kind::Node, &nodes[*node])),
+                }
+            }
+            while driver.state.has_work_left() {
+                driver.pass(1_000);
+            }
+            driver.push(&[(&nodes[0], seconds(&driver), 9.0)]);
+            driver.pass(2_000);
+            driver.restart();
+        }
+    }
+}

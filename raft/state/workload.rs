@@ -1,0 +1,680 @@
+//! Applies every command in its most expensive form, to a fleet of any size. The benchmark uses this to find the slowest
+//! command, and a test to check that each command keeps to its bound.
+
+#![allow(clippy::unwrap_used)]
+
+use std::sync::Arc;
+
+use super::testing::*;
+use crate::limits;
+use rscaler_command::*;
+use rscaler_model::level::FEATURE_LEVEL;
+use rscaler_model::*;
+
+/// How large the fleet is.
+#[derive(Clone, Copy, Debug)]
+pub struct Fleet {
+    /// Nodes, all of one cluster; at most 10,000.
+    pub nodes: usize,
+    /// Counters on each of them, each with a trigger.
+    pub counters: usize,
+}
+
+/// After how many entries the changes are read, as a peer does for its checkpoints. Otherwise they would be collected for ever.
+const CHECKPOINT_EVERY: u64 = 64;
+
+/// Called for each command with a description, the command, and a function that applies it.
+pub type Measure<'a> = dyn FnMut(&str, &Command, &mut dyn FnMut()) + 'a;
+
+struct Workload<'a> {
+    driver: Driver,
+    fleet: Fleet,
+    measure: &'a mut Measure<'a>,
+}
+
+/// The most rows that a command may read or change. A fleet has as many series as nodes times counters, and as many checks.
+/// No bound may grow with that product.
+pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
+    let nodes = fleet.nodes as u64;
+    // Work that earlier entries have left for later ones: see `pending_deletions`, `watches`, `runs`, and
+    // `rscaler_series::LOOKED_AT_MAX`.
+    let left_work = if cfg!(test) { 3_000 } else { 120_000 };
+    // Tasks that peers have not begun may all come back at once.
+    let held_tasks = 3 * 64;
+    match command {
+        Command::Tick { .. } => left_work + 20 * nodes + 60 * held_tasks,
+        Command::Configure(changes) | Command::ChangeLogins { changes, .. } => {
+            left_work + 12 * nodes + 40 * changes.len() as u64
+        }
+        Command::Samples(batch) => left_work + 100 * (batch.rows.len() + batch.keys.len()) as u64,
+        Command::Checks(batch) => 20 + (20 + 2 * fleet.counters as u64) * batch.reports.len() as u64,
+        Command::Collected(Collected { samples, checks }) => {
+            let rows: usize = samples.iter().map(|batch| batch.rows.len() + batch.keys.len()).sum();
+            let reports: usize = checks.iter().map(|batch| batch.reports.len()).sum();
+            left_work + 100 * rows as u64 + (40 + 2 * fleet.counters as u64) * reports as u64
+        }
+        Command::Packed(packed) => rows_max(&packed.readings().clone().into(), fleet),
+        // All nodes may move to other peers.
+        Command::OpenSession { .. }
+        | Command::CloseSession { .. }
+        | Command::DrainPeer { .. }
+        | Command::RemovePeer(_) => left_work + 20 * nodes,
+        // A step has a task for each node.
+        Command::StartRun(_)
+        | Command::ExecuteTrigger { .. }
+        | Command::RetryRun(_)
+        | Command::CancelRun(_)
+        | Command::DecideStep { .. }
+        | Command::PauseRun { .. }
+        | Command::Acknowledge { .. }
+        // All nodes of a cluster are read.
+        | Command::SetDesired { .. }
+        | Command::Renew { .. }
+        | Command::ScheduleScaling { .. }
+        | Command::SeeMachines(_) => left_work + 30 * nodes,
+        Command::TaskReports(reports) => {
+            let pieces = reports.iter().map(|report| match &report.progress {
+                Progress::Output { chunks, .. } => chunks.len() as u64,
+                _ => 0,
+            });
+            left_work + 60 * reports.len() as u64 + 4 * pieces.sum::<u64>()
+        }
+        Command::RunSchedules(due) => left_work + 30 * nodes + 100 * due.len() as u64,
+        Command::CancelTask(_) => left_work,
+        Command::DeleteSamples { series, .. } => left_work + series.len() as u64 / 8,
+        Command::Project(_) => 50 + 5 * rscaler_model::ProjectVersion::PIECES_MAX as u64,
+        Command::PutFiles(puts) => 20 + 40 * puts.len() as u64,
+        Command::Reseal(objects) => 20 + 4 * objects.len() as u64,
+        Command::RecordRefusals(all) => 20 + 4 * all.len() as u64,
+        Command::RecordAcknowledged(peers) => 20 + 4 * peers.len() as u64,
+        // If the node was another host before, the keys of that host may move to any node with the same address.
+        Command::RecordHostKey { .. } | Command::SetHostKeys { .. } => 50 + 20 * nodes,
+        // A run with one task.
+        Command::OpenTerminal { .. } => left_work,
+        Command::RenewSession { .. }
+        | Command::CreateJoinToken { .. }
+        | Command::AdmitPeer { .. }
+        | Command::SetPeerRole { .. }
+        | Command::AnnouncePeer { .. }
+        | Command::ChangeSettings { .. }
+        | Command::ChangeSettingsAndLimit { .. }
+        | Command::CutSamples { .. }
+        | Command::Resent { .. }
+        | Command::RotateKeys
+        | Command::UseLevel(_)
+        | Command::HoldKey { .. }
+        | Command::GoOnAlone { .. }
+        | Command::RecordFailedLogins(_)
+        | Command::RecordActivity(_)
+        | Command::VerifyDigest { .. } => 50,
+    }
+}
+
+/// Applies every command in its most expensive form.
+pub fn apply_all<'a>(fleet: Fleet, measure: &'a mut Measure<'a>) {
+    let mut work = Workload { driver: Driver::with_peers(3), fleet, measure };
+    work.build();
+    work.measure_samples();
+    work.act();
+    work.schedule();
+    work.scale();
+    work.turn_clock_back();
+    work.change_peers();
+    work.change_little();
+    work.push_project();
+    work.put_files();
+    work.change_all();
+    work.delete_all();
+}
+
+impl Workload<'_> {
+    fn apply(&mut self, what: &str, command: Command) -> Outcome {
+        // Runs of the control plane itself count like those of triggers, which may have used up their share.
+        let is_of_people = matches!(
+            command,
+            Command::StartRun(_)
+                | Command::ExecuteTrigger { .. }
+                | Command::RetryRun(_)
+                | Command::OpenTerminal { .. }
+        );
+        let actor = if is_of_people { Actor::User(name("ada")) } else { Actor::System };
+        let proposal = Proposal { request: None, origin: actor.into(), command };
+        self.driver.index += 1;
+        let (index, state) = (self.driver.index, &mut self.driver.state);
+        let mut outcome = None;
+        (self.measure)(what, &proposal.command, &mut || outcome = Some(state.apply(index, &proposal)));
+        state.take_notices();
+        if index.is_multiple_of(CHECKPOINT_EVERY) {
+            drop((state.drain(), state.undigested()));
+        }
+        outcome.unwrap()
+    }
+
+    fn configure(&mut self, what: &str, changes: Vec<Change>) {
+        self.apply(what, Command::Configure(changes)).unwrap();
+        self.settle(what);
+    }
+
+    /// Ticks until no work is left that was too much for one entry.
+    fn settle(&mut self, after: &str) {
+        let what = format!("a tick after: {after}");
+        self.tick(&what, 100);
+        while self.driver.state.has_work_left() {
+            self.tick(&what, 100);
+        }
+    }
+
+    fn tick(&mut self, what: &str, ms: u32) {
+        for (peer, epoch) in self.driver.alive.clone() {
+            let wall = self.driver.state.clock().wall;
+            self.apply("a session is renewed", Command::RenewSession { peer, epoch, wall }).unwrap();
+        }
+        let wall = Timestamp(self.driver.state.clock().wall.0 + i64::from(ms));
+        self.apply(what, Command::Tick { term: 1, first: false, delta_ms: ms, wall }).unwrap();
+    }
+
+    fn node(&self, number: usize) -> String {
+        format!("node{number:05}")
+    }
+
+    fn counter(&self, number: usize) -> String {
+        format!("counter{number:03}")
+    }
+
+    fn nodes(&self, change: impl Fn(&str) -> Change) -> Vec<Change> {
+        (0..self.fleet.nodes).map(|number| change(&self.node(number))).collect()
+    }
+
+    fn counters(&self, change: impl Fn(&str) -> Change) -> Vec<Change> {
+        (0..self.fleet.counters).map(|number| change(&self.counter(number))).collect()
+    }
+
+    fn trigger_on(counter: &str, threshold: f64) -> Spec {
+        Self::trigger_with(counter, threshold, true)
+    }
+
+    fn trigger_with(counter: &str, threshold: f64, enabled: bool) -> Spec {
+        trigger(|trigger| {
+            trigger.enabled = enabled;
+            trigger.conditions[0].counter = name(counter);
+            trigger.conditions[0].threshold = threshold;
+            trigger.per = Per::Node;
+        })
+    }
+
+    fn build(&mut self) {
+        self.configure(
+            "a cluster",
+            vec![put("web", cluster()), put("ops", profile(None)), put("tidy", action())],
+        );
+        self.configure("all nodes are created", self.nodes(|node_name| put(node_name, node("web"))));
+        self.configure("all counters are created", self.counters(|name| put(name, counter(10))));
+        self.configure("a trigger for each counter is created", self.triggers(4.0, true));
+    }
+
+    /// Pushes samples of a counter on some nodes, in the largest batches that are allowed.
+    fn push(&mut self, what: &str, counter: usize, nodes: usize, value: f64) {
+        let at = self.driver.state.clock().wall.0;
+        let all: Vec<usize> = (0..nodes).collect();
+        for nodes in all.chunks(SampleBatch::ROWS_MAX) {
+            let key = |number: &usize| SeriesKey {
+                counter: self.counter(counter).into(),
+                node: self.node(*number).into(),
+                jvm: None,
+                instance: None,
+            };
+            let keys: Vec<SeriesKey> = nodes.iter().map(key).collect();
+            let rows = (0..keys.len() as u32).map(|row| SampleRow { series: RowSeries::New(row), at, value });
+            let batch = SampleBatch { source: SampleSource::Push, rows: rows.collect(), keys };
+            let command = Command::Samples(batch);
+            self.apply(what, if counter.is_multiple_of(2) { command } else { command.packed() }).unwrap();
+        }
+    }
+
+    fn measure_samples(&mut self) {
+        for counter in 0..self.fleet.counters {
+            self.push("samples of new series", counter, self.fleet.nodes, 1.0);
+        }
+        for number in 0..self.fleet.nodes {
+            let node = name(&self.node(number));
+            let epoch = self.driver.state.assignment(&node).unwrap().epoch;
+            let at = self.driver.state.clock().wall;
+            let reports = (0..self.fleet.counters).map(|counter| CheckReport {
+                counter: name(&self.counter(counter)),
+                at,
+                failure: (number % 2 == 0).then(|| (FailureKind::Unreachable, "no route to it".to_string())),
+                failures: 1,
+                output: None,
+            });
+            let batch = CheckBatch { node, epoch, reports: reports.collect() };
+            let collected = Collected { samples: Vec::new(), checks: vec![batch.clone()] };
+            let command = if number % 4 < 2 { Command::Checks(batch) } else { Command::Collected(collected) };
+            self.apply("checks of a node", command).unwrap();
+        }
+        self.tick("a tick", 1000);
+        self.push("samples of known series", 0, self.fleet.nodes, 1.0);
+        self.tick("a tick", 1000);
+        self.push("samples that fire", 0, self.fleet.nodes.min(SampleBatch::ROWS_MAX), 9.0);
+        self.settle("samples that fire");
+        // The control plane looks for old samples every ten seconds.
+        for _ in 0..20 {
+            self.tick("a tick", 1000);
+        }
+    }
+
+    /// Lets all triggers fire on all nodes. That is more than there may be runs at once.
+    fn fire_all(&mut self) {
+        for counter in 0..self.fleet.counters {
+            self.tick("a tick", 1000);
+            self.push("samples that fire without room for runs", counter, self.fleet.nodes, 9.0);
+        }
+    }
+
+    /// Lets all triggers fire, and then sets back a clock that was ahead.
+    fn turn_clock_back(&mut self) {
+        self.fire_all();
+        let before = self.driver.state.clock().wall.0;
+        let ahead = Timestamp(before + 3_600_000);
+        for (peer, _) in self.driver.alive.clone() {
+            let capabilities =
+                Capabilities { work: ["ssh".to_string()].into(), tasks_max: 64, version: "0".to_string() };
+            let api_url = format!("http://127.0.0.{peer}:8000");
+            let boot = u128::from(peer.0) << 64;
+            let open = Command::OpenSession { peer, boot, capabilities, api_url, wall: ahead };
+            let opened = self.apply("a peer begins anew with a wrong clock", open).unwrap();
+            let Reply::Session { epoch, .. } = opened else { panic!("{opened:?}") };
+            self.driver.alive.insert(peer, epoch);
+        }
+        self.tick("a tick", 1000);
+        assert!(self.driver.state.clock().wall >= ahead);
+        for second in 0..120 {
+            let wall = Timestamp(before + second * 1000);
+            for (peer, epoch) in self.driver.alive.clone() {
+                self.apply("a session is renewed", Command::RenewSession { peer, epoch, wall }).unwrap();
+            }
+            let tick = Command::Tick { term: 1, first: false, delta_ms: 1000, wall };
+            self.apply("a tick: the clock goes back", tick).unwrap();
+        }
+        assert!(self.driver.state.clock().wall < ahead);
+        self.settle("the clock went back");
+    }
+
+    fn start(&mut self, what: &str) -> RunId {
+        let step = StartStep {
+            what: What::Named(name("tidy")),
+            target: Target::Cluster,
+            on_failure: OnFailure::Stop,
+            with: Default::default(),
+        };
+        let scope = Scope { cluster: Some(name("web")), node: None };
+        let started = self.apply(what, Command::StartRun(StartRun { scope, steps: vec![step] })).unwrap();
+        self.settle(what);
+        let Reply::Run(run) = started else { panic!("{started:?}") };
+        run
+    }
+
+    fn act(&mut self) {
+        let run = self.start("a run on all nodes");
+        let held = || {
+            self.driver.state.open_tasks().filter_map(|task| Some((task.id, task.attempt, task.executor?)))
+        };
+        let report = |progress: Progress| {
+            let reports = held().map(|(task, attempt, executor)| TaskReport {
+                task,
+                attempt,
+                session: executor.session,
+                progress: progress.clone(),
+            });
+            Command::TaskReports(reports.collect())
+        };
+        // As many of the smallest pieces as one entry accepts.
+        let tasks = held().count();
+        let piece = OutputChunk { attempt: 1, stream: Stream::Stdout, bytes: b"x"[..].into() };
+        let output = Progress::Output { chunks: vec![piece; 5_400 / tasks], missed_bytes: 0 };
+        let (begun, output, ended) =
+            (report(Progress::Started), report(output), report(finished(EndingResult::Failed)));
+        self.apply("tasks begin", begun).unwrap();
+        // Each piece takes more than 100 bytes, so the last ones exceed the budget.
+        for _ in 0..limits::OUTPUT_BYTES / (5_000 * 100) {
+            self.apply("the output of tasks", output.clone()).unwrap();
+        }
+        self.apply("tasks end", ended).unwrap();
+        for paused in [true, false] {
+            self.apply("a run on all nodes is paused or resumed", Command::PauseRun { run, paused }).unwrap();
+        }
+        let last = self.driver.state.open_tasks().last().unwrap().id;
+        self.apply("a task is cancelled", Command::CancelTask(last)).unwrap();
+        self.apply("a run on all nodes is cancelled", Command::CancelRun(run)).unwrap();
+        self.settle("a run on all nodes is cancelled");
+        let cancelled: Vec<RunId> = self.driver.state.runs_before(None).map(|run| run.id).collect();
+        for run in cancelled {
+            let _ = self.apply("a run is cancelled", Command::CancelRun(run));
+        }
+        // Tasks that peers have begun time out by themselves.
+        for _ in 0..80 {
+            self.tick("a tick", 1000);
+        }
+        self.apply("a run on all nodes is tried again", retry(run)).unwrap();
+        self.settle("a run on all nodes is tried again");
+        let (trigger, node) = (name(&self.counter(0)), Some(name(&self.node(0))));
+        // It has sent no message.
+        self.apply(
+            "a trigger is acknowledged",
+            Command::Acknowledge { trigger: trigger.clone(), note: String::new() },
+        )
+        .unwrap_err();
+        self.apply("a trigger is executed", Command::ExecuteTrigger { trigger, node }).unwrap();
+    }
+
+    /// As many schedules as one command has. Each searches all nodes, and then waits for approval of a step on all of them.
+    fn schedule(&mut self) {
+        let one = NodeSelector { names: vec![format!("{}*", self.node(0))], ..NodeSelector::default() };
+        let approval = Some(Approval { role: Role::Operator, within: secs(5) });
+        let schedule = |number: usize| {
+            let first = match number {
+                0 => step("tidy", Target::Cluster, |options| options.approval = approval),
+                _ => step("tidy", Target::Selected(Box::new(one.clone())), |_| ()),
+            };
+            put(&format!("s{number}"), schedule(|schedule| schedule.steps = vec![first]))
+        };
+        self.configure("schedules", (0..DueTimes::SCHEDULES_MAX).map(schedule).collect());
+        self.tick("a tick", 1000);
+        let state = &self.driver.state;
+        let times = vec![state.clock().wall];
+        let due = state.objects_of(Kind::Schedule).map(|(name, object)| DueTimes {
+            schedule: name.clone(),
+            version: (object.meta.uid, object.meta.version),
+            times: times.clone(),
+        });
+        self.apply("the times of schedules", Command::RunSchedules(due.collect())).unwrap();
+        let run = self.driver.state.schedule_progress(&name("s0")).unwrap().run.unwrap();
+        self.apply("a step on all nodes is approved", Command::DecideStep { run, step: 0, approved: true })
+            .unwrap();
+        self.settle("the times of schedules");
+        let scheduled =
+            self.driver.state.runs_before(None).filter(|run| matches!(run.cause, Cause::Schedule { .. }));
+        for run in scheduled.map(|run| run.id).collect::<Vec<_>>() {
+            self.apply("a run is cancelled", Command::CancelRun(run)).unwrap();
+        }
+        let all = (0..DueTimes::SCHEDULES_MAX).map(|number| delete(Kind::Schedule, &format!("s{number}")));
+        self.configure("schedules are deleted", all.collect());
+    }
+
+    /// Commands about a large cluster with a scaling policy. Each reads all of its nodes. People have made them, so none is removed.
+    fn scale(&mut self) {
+        let deploy = DeployNodeAction {
+            source: MachineSource::Demo,
+            ssh_profile: name("ops"),
+            jvms: Vec::new(),
+            labels: Default::default(),
+            steps: Vec::new(),
+            part: DeployPart::Launch,
+        };
+        let deploy = command(|action| action.kind = ActionKind::DeployNode(deploy));
+        let counter = name(&self.counter(0));
+        let measure = ScalingMeasure { counter, instance: None, aggregate: Aggregate::Avg };
+        let nodes = self.fleet.nodes as u32;
+        let schedule = ScalingRule::Schedule {
+            cron: "0 7 * * *".to_string(),
+            time_zone: "UTC".to_string(),
+            min: Some(1),
+            max: None,
+            desired: None,
+        };
+        let policy = ScalingPolicy {
+            cluster: name("web"),
+            min: 0,
+            max: nodes,
+            deploy: name("add"),
+            remove: None,
+            rules: vec![ScalingRule::Target { measure, value: 1000.0 }, schedule],
+            cooldown_out: secs(60),
+            cooldown_in: secs(60),
+            warm_up: secs(0),
+            replace_unreachable: None,
+            dry_run: false,
+        };
+        let policy = Spec::ScalingPolicy(Box::new(policy));
+        self.configure(
+            "a scaling policy",
+            vec![put("add", Spec::Action(Arc::new(deploy))), put("web", policy)],
+        );
+        let (cluster, wall) = (name("web"), self.driver.state.clock().wall);
+        let version = self.driver.state.object(Kind::ScalingPolicy, &cluster).unwrap().meta.version;
+        let at = Timestamp(wall.0 + 1);
+        let schedule = Command::ScheduleScaling { cluster: cluster.clone(), version, rule: 1, at };
+        self.apply("a schedule", schedule).unwrap();
+        let desired = Command::SetDesired { cluster: cluster.clone(), nodes: nodes - 1 };
+        self.apply("another size", desired).unwrap();
+        let renewal = Command::Renew { cluster, change: RenewalChange::Start { batch: 1 } };
+        self.apply("a renewal", renewal).unwrap();
+        let seen = |number| MachineSeen {
+            node: name(&self.node(number)),
+            instance: "i-1".to_string(),
+            state: MachineState::Gone,
+            reason: String::new(),
+        };
+        let seen = (0..MachineSeen::MACHINES_MAX.min(self.fleet.nodes)).map(seen).collect();
+        self.apply("what a provider says", Command::SeeMachines(seen)).unwrap();
+        for _ in 0..10 {
+            self.tick("a tick with a scaling policy", 1000);
+        }
+        self.configure("a scaling policy is deleted", vec![delete(Kind::ScalingPolicy, "web")]);
+    }
+
+    fn change_peers(&mut self) {
+        let (peer, hash) = (PeerId(4), [4; 32]);
+        let token = Command::CreateJoinToken { hash, ttl_ms: 60_000, role: PeerRole::Voter, proof: sealed() };
+        self.apply("a join token", token).unwrap();
+        let (peer_addr, api_url) = ("127.0.0.4:7000".to_string(), "http://127.0.0.4:8000".to_string());
+        let admit = Command::AdmitPeer {
+            token: Some(hash),
+            name: "peer4".to_string(),
+            peer_addr,
+            api_url: api_url.clone(),
+            key: Fingerprint([4; 32]),
+            feature_level: FEATURE_LEVEL,
+        };
+        self.apply("a peer is admitted", admit).unwrap();
+        self.apply("a peer's role", Command::SetPeerRole { peer, role: PeerRole::Learner }).unwrap();
+        self.apply(
+            "a peer moves",
+            Command::AnnouncePeer {
+                peer,
+                peer_addr: "127.0.0.5:7000".to_string(),
+                feature_level: FEATURE_LEVEL,
+            },
+        )
+        .unwrap();
+        let work = ["ssh".to_string()].into();
+        let capabilities = Capabilities { work, tasks_max: 1000, version: "0".to_string() };
+        let wall = self.driver.state.clock().wall;
+        let open = Command::OpenSession { peer, boot: 4, capabilities, api_url, wall };
+        let opened = self.apply("a peer takes its share of nodes and tasks", open).unwrap();
+        let Reply::Session { epoch, .. } = opened else { panic!("{opened:?}") };
+        self.driver.alive.insert(peer, epoch);
+        self.settle("a peer takes its share of nodes and tasks");
+        // The first peer no longer renews its session.
+        self.driver.alive.remove(&PeerId(1));
+        for _ in 0..4 {
+            self.tick("a tick: a peer falls silent", 1000);
+        }
+        self.apply("a peer is drained", Command::DrainPeer { peer: PeerId(2), drain: true }).unwrap();
+        self.apply("a peer is removed", Command::RemovePeer(PeerId(2))).unwrap();
+        self.driver.alive.remove(&PeerId(2));
+        let close =
+            Command::CloseSession { peer: PeerId(3), epoch: self.driver.alive[&PeerId(3)], draining: false };
+        self.driver.alive.remove(&PeerId(3));
+        self.apply("a peer stops", close).unwrap();
+    }
+
+    fn change_little(&mut self) {
+        let (first, counter_name) = (self.node(0), self.counter(0));
+        let key = "ssh-ed25519 AAAA".to_string();
+        let (node_name, keys) = (name(&first), vec![key.clone()]);
+        let (peer, session) =
+            self.driver.state.sessions().map(|(peer, own)| (peer, own.epoch)).next().unwrap();
+        let terminal = Command::OpenTerminal { node: node_name.clone(), command: None, peer, session };
+        self.apply("a terminal", terminal).unwrap();
+        let path = self.driver.state.host_path(&node_name).unwrap();
+        self.apply("a host key", Command::RecordHostKey { node: node_name.clone(), path, key }).unwrap();
+        self.apply("host keys", Command::SetHostKeys { node: node_name, keys }).unwrap();
+        let settings = Settings { keep_raw: secs(86_400), ..Settings::default() };
+        self.apply("settings", Command::ChangeSettings { settings: settings.clone(), version: None })
+            .unwrap();
+        let limit = Command::ChangeSettingsAndLimit { settings, keep_bytes: Some(1 << 20), version: None };
+        self.apply("a limit for samples", limit).unwrap();
+        let before = self.driver.state.clock().wall;
+        self.apply("samples are cut", Command::CutSamples { before, keep_bytes: 1 << 20 }).unwrap();
+        let series = self.driver.state.series().of_counter(&counter_name);
+        self.apply("samples are deleted", Command::DeleteSamples { series, what: String::new() }).unwrap();
+        self.settle("samples are deleted");
+        self.apply("a level is used", Command::UseLevel(rscaler_model::level::FEATURE_LEVEL)).unwrap();
+        let resent = Command::Resent { action: name("tidy"), failure: Some("why".to_string()) };
+        self.apply("alerts are not taken", resent).unwrap();
+        self.apply("a digest", Command::VerifyDigest { index: 1, digest: [0; 32] }).unwrap();
+        self.configure("a node is changed", vec![put(&first, node_with("web", None))]);
+        self.configure("a node is deleted", vec![delete(Kind::Node, &first)]);
+        self.configure("a node is created", vec![put(&first, node("web"))]);
+        self.configure("a counter is changed", vec![put(&counter_name, counter(20))]);
+        self.configure(
+            "a trigger is changed",
+            vec![put(&counter_name, Self::trigger_on(&counter_name, 5.0))],
+        );
+        let to = self.driver.state.clock().wall.0 / 1000 - BEGIN + 100;
+        let window = window(WindowScope::Cluster(name("web")), 0, to);
+        self.configure("a maintenance window", vec![put("upgrade", window)]);
+        self.configure("an administrator", vec![put("ada", user(Role::Admin))]);
+        self.apply("keys are replaced", Command::RotateKeys).unwrap();
+        let key = self.driver.state.keys().wanted;
+        self.apply("a peer has a key", Command::HoldKey { peer: PeerId(1), key, digest: [1; 32] }).unwrap();
+        let ada = name("ada");
+        let object = Arc::clone(self.driver.state.object(Kind::User, &ada).unwrap());
+        let values = object.spec.sealed(&ada).into_iter().map(|(_, value)| value.clone()).collect();
+        let resealed = Resealed { kind: Kind::User, name: ada, version: object.meta.version, values };
+        let objects = vec![resealed; Resealed::OBJECTS_MAX];
+        self.apply("sealed values are sealed anew", Command::Reseal(objects)).unwrap();
+        let failed = FailedLogins { address: None, count: 9, users: vec![name("ada"); 3], more_users: true };
+        let failed = Command::RecordFailedLogins(vec![failed; FailedLogins::PLACES_MAX]);
+        self.apply("failed log-ins", failed).unwrap();
+        let refusals =
+            Refusals { origin: Actor::User(name("ada")).into(), count: 2, text: Some("x".repeat(600)) };
+        self.apply("refusals", Command::RecordRefusals(vec![refusals; Refusals::ITEMS_MAX])).unwrap();
+        self.apply("a backup", Command::RecordActivity(Activity::Backup)).unwrap();
+        let last = LogPosition { term: 1, index: self.driver.index };
+        let peers = self.driver.state.peers().map(|(peer, _)| (peer, last)).collect();
+        self.apply("what peers have acknowledged", Command::RecordAcknowledged(peers)).unwrap();
+        let token = Box::new(Token::new(Role::Viewer, TokenHash { key_id: 1, mac: [7; 32] }, None));
+        let changes = vec![put("login", Spec::Token(token))];
+        let login = Command::ChangeLogins { event: LoginEvent::LoggedIn, changes };
+        self.apply("a login", login).unwrap();
+        self.apply("a survivor goes on alone", Command::GoOnAlone { newest_key: key, wall: Timestamp(0) })
+            .unwrap();
+    }
+
+    fn push_project(&mut self) {
+        self.configure("a project", vec![put("shop", Spec::Project(Box::default()))]);
+        let add = |content: &[u8]| Command::Project(ProjectChange::AddPiece(content.into()));
+        let largest = vec![7; Piece::BYTES_MAX];
+        self.apply("a piece of a project", add(&largest)).unwrap();
+        let mut pieces = vec![Piece::digest(&largest)];
+        for number in 1..ProjectVersion::PIECES_MAX {
+            self.driver.apply(add(&number.to_be_bytes())).unwrap();
+            pieces.push(Piece::digest(&number.to_be_bytes()));
+        }
+        let version = NewVersion { project: name("shop"), pieces, files: 1, bytes: 1, commit: None };
+        self.apply("a version of a project", Command::Project(ProjectChange::AddVersion(version))).unwrap();
+    }
+
+    /// Writes files until there is no room even for the smallest one.
+    fn put_files(&mut self) {
+        let put = |number: usize, bytes: usize| FilePut {
+            name: name(&format!("file{number}")),
+            file: File { content: vec![0u8; bytes].into() },
+            expect: Expect::Any,
+        };
+        let many = |from: usize| {
+            Command::PutFiles((from..from + FilePut::PUTS_MAX).map(|number| put(number, 7)).collect())
+        };
+        self.apply("files", many(0)).unwrap();
+        self.configure("a file is deleted", vec![delete(Kind::File, "file0")]);
+        let (mut bytes, mut count) = (File::BYTES_MAX, FilePut::PUTS_MAX);
+        while bytes > 0 {
+            let stored = self.apply("a large file", Command::PutFiles(vec![put(count, bytes)])).unwrap();
+            match stored {
+                Reply::Files(stored) if stored[0].is_ok() => count += 1,
+                _ => bytes /= 2,
+            }
+        }
+        self.apply("files for which there is no room", many(count)).unwrap();
+        let large = (FilePut::PUTS_MAX..count).map(|number| delete(Kind::File, &format!("file{number}")));
+        self.configure("large files are deleted", large.collect());
+    }
+
+    fn change_all(&mut self) {
+        self.configure(
+            "all nodes are changed",
+            self.nodes(|node_name| put(node_name, node_with("web", None))),
+        );
+        self.configure("all nodes are changed back", self.nodes(|node_name| put(node_name, node("web"))));
+        self.configure("all counters are changed", self.counters(|name| put(name, counter(30))));
+        // Each trigger forgets what it tracks on all nodes.
+        self.configure("all triggers are changed", self.triggers(5.0, true));
+        self.fire_all();
+        self.configure("all triggers are disabled", self.triggers(5.0, false));
+        self.configure("all triggers are enabled", self.triggers(5.0, true));
+        self.fire_all();
+        let script = SshCounter { script: Value::Inline("nproc".to_string()), parse: Parse::Number };
+        let others = self.counters(|name| {
+            let Spec::Counter(mut other) = counter(30) else { unreachable!() };
+            Arc::make_mut(&mut other).source = CounterSource::Ssh(script.clone());
+            put(name, Spec::Counter(other))
+        });
+        self.configure("all counters measure something else", others);
+        self.fire_all();
+    }
+
+    fn triggers(&self, threshold: f64, enabled: bool) -> Vec<Change> {
+        self.counters(|name| put(name, Self::trigger_with(name, threshold, enabled)))
+    }
+
+    fn delete_all(&mut self) {
+        self.configure("all triggers are deleted", self.counters(|name| delete(Kind::Trigger, name)));
+        let half = self.fleet.counters / 2;
+        let mut counters = self.counters(|name| delete(Kind::Counter, name));
+        let rest = counters.split_off(half);
+        self.configure("half of the counters are deleted", counters);
+        self.configure("all nodes are deleted", self.nodes(|node_name| delete(Kind::Node, node_name)));
+        self.configure("the other counters are deleted", rest);
+        let window = delete(Kind::MaintenanceWindow, "upgrade");
+        self.configure("the cluster is deleted", vec![window, delete(Kind::Cluster, "web")]);
+        assert_eq!(self.driver.state.series().status().series, 0);
+        assert_eq!(self.driver.state.checks.len(), 0);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+    use std::mem::discriminant;
+
+    use super::*;
+    use rscaler_util::work::count_rows;
+
+    #[test]
+    fn no_command_touches_more_rows_than_its_bound() {
+        let fleet = Fleet { nodes: 200, counters: 40 };
+        let mut missing: Vec<Command> = rscaler_command::testing::commands();
+        let mut over = BTreeSet::new();
+        apply_all(fleet, &mut |what, command, apply| {
+            missing.retain(|other| discriminant(other) != discriminant(command));
+            let ((), rows) = count_rows(apply);
+            let max = rows_max(command, fleet);
+            if rows > max {
+                over.insert(format!("{what}: {rows} rows, and {max} are allowed"));
+            }
+        });
+        assert_eq!(over, BTreeSet::new());
+        assert_eq!(missing, [], "every command is applied at its worst");
+    }
+}

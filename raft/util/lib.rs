@@ -1,0 +1,8 @@
+//! Small parts that know nothing of rscaler's data: pauses between retries, durable files, and hooks for tests.
+//!
+//! Of our crates it uses none.
+
+pub mod backoff;
+pub mod durable;
+pub mod planted;
+pub mod work;

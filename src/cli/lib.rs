@@ -1,0 +1,50 @@
+//! The commands that work through the public API, and what all commands share: contexts, output, failures and completion.
+//!
+//! Of our crates it uses `archive`, `client`, `documents`, `gateway`, `model`, `types` and `util`.
+//!
+//! Start reading at [`FleetCommand`].
+#![allow(missing_docs, reason = "clap would show the documentation of commands as their help")]
+
+mod access;
+mod commands;
+pub mod complete;
+pub mod connection;
+pub mod context;
+pub mod failure;
+mod fleet;
+mod monitoring;
+mod objects;
+pub mod output;
+pub mod plane;
+pub mod prompt;
+mod runs;
+mod values;
+
+pub use commands::{AdminCommand, FleetCommand};
+use failure::{Done, Failure};
+
+/// Fails if a confirmation is needed and nobody can give it. Long work calls this before it begins.
+pub fn check_can_ask(yes: bool, what: &str) -> Done {
+    if !yes && !std::io::IsTerminal::is_terminal(&std::io::stdin()) {
+        return Err(Failure::Usage(format!("{what}: say --yes to do it without being asked")));
+    }
+    Ok(())
+}
+
+/// Asks on the terminal before something is destroyed. With `--yes`, it does not ask.
+pub fn confirm(yes: bool, what: &str) -> Done {
+    use std::io::Write;
+    if yes {
+        return Ok(());
+    }
+    check_can_ask(yes, what)?;
+    eprint!("{what}? [y/N] ");
+    std::io::stderr().flush()?;
+    let mut answer = String::new();
+    std::io::stdin().read_line(&mut answer)?;
+    if matches!(answer.trim(), "y" | "Y" | "yes") {
+        Ok(())
+    } else {
+        Err(Failure::Failed("nothing done".to_string()))
+    }
+}

@@ -1,0 +1,175 @@
+//! What rscaler asks of a cloud.
+//!
+//! Of our crates it uses `model`.
+
+pub mod survey;
+
+use std::collections::BTreeMap;
+
+use async_trait::async_trait;
+use rscaler_model::{MachineChoice, Name, Registration};
+
+use crate::survey::{Sight, Survey, Watched};
+
+/// The tag of instances that a control plane has launched.
+pub const LAUNCHED: &str = "rscaler:control-plane";
+
+/// A cloud, as one profile describes it.
+#[async_trait]
+pub trait Provider: Send + Sync {
+    /// The availability zones of the profile's subnets, as far as the provider tells them.
+    async fn zones(&self) -> BTreeMap<String, String>;
+
+    /// Orders a machine. If one was ordered with this token before, returns that one. The order is complete: the machine has
+    /// its tags from the beginning. After repeated [`ProviderError::Unknown`], the caller tries another zone.
+    async fn launch(&self, order: &Order) -> Result<LaunchResult, ProviderError>;
+
+    /// The machine that was ordered with this token, if the provider knows one. `None` may also mean that it does not know
+    /// it yet.
+    async fn find(&self, token: &str) -> Result<Option<Launched>, ProviderError>;
+
+    /// What has become of a machine.
+    async fn describe(&self, instance: &str) -> Result<InstanceState, ProviderError>;
+
+    /// What the machine's console shows, if the provider keeps that.
+    async fn console(&self, instance: &str) -> Result<Option<String>, ProviderError>;
+
+    /// Deletes a machine. Succeeds if it is deleted already.
+    async fn terminate(&self, instance: &str) -> Result<(), ProviderError>;
+
+    /// Whether the provider says that it would refuse to delete a machine.
+    async fn is_protected(&self, instance: &str) -> bool;
+
+    /// Where the profile, as it is now, wants a machine to be registered.
+    async fn registrations(&self, instance: &str) -> Result<Vec<Registration>, ProviderError>;
+
+    /// Registers a machine with these load balancers, and marks it as in service. Harmless if repeated.
+    async fn enter_service(&self, instance: &str, at: &[Registration]) -> Result<(), ProviderError>;
+
+    /// What keeps a registered machine from getting requests; `None` if all these load balancers find it healthy.
+    async fn why_unhealthy(
+        &self,
+        instance: &str,
+        at: &[Registration],
+    ) -> Result<Option<String>, ProviderError>;
+
+    /// Takes a machine out of these load balancers. Harmless if repeated.
+    async fn leave_service(&self, instance: &str, at: &[Registration]) -> Result<(), ProviderError>;
+
+    /// What a machine is still needed for after [`Provider::leave_service`]; `None` once each of them has let it go.
+    async fn why_draining(
+        &self,
+        instance: &str,
+        at: &[Registration],
+    ) -> Result<Option<String>, ProviderError>;
+
+    /// All machines that this control plane has ordered through this profile and that are not deleted.
+    async fn own_instances(&self) -> Result<Vec<OwnInstance>, ProviderError>;
+
+    /// Lists its own machines, and says what has become of those in service. A provider that limits requests does it with fewer.
+    async fn survey(&self, machines: &[Watched]) -> Survey {
+        let (own, mut sights) = (self.own_instances().await, BTreeMap::new());
+        for Watched { instance, .. } in machines {
+            sights.insert(instance.clone(), self.describe(instance).await.map(Sight::of));
+        }
+        Survey { own, sights, replace_unhealthy: None, is_throttled: false }
+    }
+
+    /// The machines that it is about to take back, each with the reason. Some may be those of others.
+    async fn interrupted(&self) -> Result<BTreeMap<String, String>, ProviderError> {
+        Ok(BTreeMap::new())
+    }
+}
+
+/// An order of one machine.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Order {
+    /// The node that it is for.
+    pub node: Name,
+    /// The cluster of the node.
+    pub cluster: Name,
+    /// Identifies the order; at most 64 ASCII characters.
+    pub token: String,
+    /// The type, the subnet and the market. It is stored with the token, and never changes for it.
+    pub choice: MachineChoice,
+    /// Whether it may have been sent before.
+    pub is_repeated: bool,
+}
+
+/// The answer to an order.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum LaunchResult {
+    /// The provider makes the machine, or has made it before.
+    Made(Launched),
+    /// It has no capacity for the order's choice, and made nothing.
+    NoCapacity {
+        /// What was asked for, and the provider's answer.
+        reason: String,
+    },
+}
+
+/// A machine that was ordered.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Launched {
+    /// The provider's id of the machine.
+    pub instance: String,
+    /// Its kind and place, such as `t3.small, eu-west-1a`.
+    pub details: String,
+}
+
+/// What a provider says about a machine.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum InstanceState {
+    /// It is being made, or the provider does not know it yet.
+    Starting,
+    /// It runs.
+    Running {
+        /// The host name or address at which peers reach it.
+        hostname: String,
+        /// The SSH port, if it is not that of the SSH profile.
+        port: Option<u16>,
+        /// Why the provider finds that it does not work, if it does.
+        impaired: Option<String>,
+    },
+    /// The provider does not know it, although it is not new: it was deleted long ago, or belongs to another account.
+    Missing,
+    /// It does not run, but still has its disks and may be started again. With the reason.
+    Stopped(String),
+    /// It does not run and will not run again, with the reason.
+    Gone(String),
+    /// As `Gone`, because the provider found no capacity for it after it had accepted the order.
+    NoCapacity(String),
+}
+
+/// A machine that this control plane has ordered.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct OwnInstance {
+    /// The provider's id of the machine.
+    pub instance: String,
+    /// The token of its order.
+    pub token: String,
+    /// The node that it was ordered for.
+    pub node: String,
+    /// The cluster of the node.
+    pub cluster: String,
+    /// Whether it was ever in service.
+    pub served: bool,
+    /// When it was started, in ms since the Unix epoch.
+    pub started: i64,
+    /// Its tags at the provider.
+    pub tags: BTreeMap<String, String>,
+}
+
+/// Why a provider did not do what it was asked to do.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum ProviderError {
+    /// It refuses the request, and would refuse it again: a missing permission, a wrong parameter, a quota.
+    #[error("{0}")]
+    Refused(String),
+    /// It can't do it now: no capacity, too many requests, an error of its own.
+    #[error("{0}")]
+    Busy(String),
+    /// It did not answer, so it may have done it.
+    #[error("{0}")]
+    Unknown(String),
+}

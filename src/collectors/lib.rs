@@ -1,0 +1,105 @@
+//! Reads the counters of the nodes that are assigned to this peer, and turns what they print into samples.
+//!
+//! Of our crates it uses `command`, `handle`, `inventory`, `jvm`, `lease`, `metrics`, `model`, `scheduler`, `series`, `ssh` and
+//! `state`.
+//!
+//! ```text
+//!  assignments, counters ---> [fleet]: schedules ---> [round]: one node ---> [ssh]: one reading ---> parse ---> [outbox] ---> the log
+//!                                ^                                                                                 |
+//!                                +---------------------- fewer readings while many samples wait -------------------+
+//! ```
+//!
+//! A slow or broken node affects only itself: each reading is limited in time and output, each node has one connection and a
+//! limited number of readings at once, and the reason of a failure is recorded for each counter. Counters of a JVM that are due
+//! at the same time are read with one request ([jmx]).
+//!
+//! A peer reads a node only while it holds a lease and the node is assigned to it. If the assignment changes during a reading,
+//! the control plane refuses the samples because of their old epoch.
+
+mod clock;
+mod fleet;
+mod jmx;
+mod outbox;
+pub mod parse;
+mod plan;
+mod read_result;
+mod round;
+mod schedule;
+mod ssh;
+mod status;
+
+use std::sync::Arc;
+
+use rscaler_handle::Handle;
+use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
+
+use self::fleet::Fleet;
+use self::jmx::JmxReader;
+use self::outbox::Outbox;
+use self::ssh::Reader;
+use rscaler_inventory::{JvmTargets, Targets};
+use rscaler_jvm::Jvms;
+use rscaler_lease::Lease;
+use rscaler_metrics::Metrics;
+use rscaler_ssh::Pool;
+
+/// Capacity of the channel from [`Fleet`] to [`Outbox`].
+const PARCELS_MAX: usize = 16 * 1024;
+
+/// Limits for the [`Collectors`].
+#[derive(Clone, Debug)]
+pub struct Options {
+    /// How many readings of one node run at once. This is more than the shells that are kept for a node, so that slow scripts
+    /// don't delay fast ones.
+    pub readings_per_node: usize,
+}
+
+impl Default for Options {
+    fn default() -> Self {
+        Options { readings_per_node: 8 }
+    }
+}
+
+/// Reads the counters of the nodes that are assigned to this peer.
+pub struct Collectors {
+    fleet: Fleet,
+    outbox: Outbox,
+}
+
+impl Collectors {
+    /// Creates collectors that read nodes through `pool` and JVMs through `jvms`, while this peer holds `lease`.
+    pub fn new(
+        handle: Handle,
+        lease: Lease,
+        targets: Arc<Targets>,
+        pool: Pool,
+        jvms: (Arc<JvmTargets>, Arc<Jvms>),
+        options: Options,
+        metrics: Arc<Metrics>,
+    ) -> Collectors {
+        let (parcels, receive) = mpsc::channel(PARCELS_MAX);
+        let outbox = Outbox::new(handle.clone(), Arc::clone(&metrics), receive);
+        let reader = Arc::new(Reader {
+            handle: handle.clone(),
+            targets,
+            pool,
+            jmx: JmxReader { targets: jvms.0, jvms: jvms.1 },
+        });
+        let fleet = Fleet::new(handle, lease, reader, options, metrics, parcels, outbox.backlog());
+        Collectors { fleet, outbox }
+    }
+
+    /// Collects until `stop`. Then it starts no more readings, and has two seconds to send the samples that are left.
+    pub async fn run(self, stop: CancellationToken) {
+        let sent = CancellationToken::new();
+        let read = async {
+            self.fleet.run(stop).await;
+            sent.cancel();
+        };
+        tokio::join!(read, self.outbox.run(sent.clone()));
+    }
+}
+
+#[cfg(test)]
+mod collectors_test;

@@ -1,0 +1,82 @@
+//! This machine, if no peer answers: its service, its settings, and all that a peer would examine itself.
+
+use std::path::Path;
+
+use rscaler_raft::engine::identity::is_taken;
+use rscaler_types::DiagnosisFinding as Finding;
+
+use crate::commands::setup::{DATA_LOST, MARK_FILE, SETTINGS_FILE, service};
+use crate::config::Config;
+use crate::diagnosis::Machine;
+
+/// `given` is a file with the settings of a peer that does not come from the package.
+pub(super) async fn check(given: Option<&Path>) -> Vec<Finding> {
+    let file = given.unwrap_or(Path::new(SETTINGS_FILE));
+    let mut findings =
+        vec![check_clock().await, Finding::ok("versions", format!("this program is {}", crate::VERSION))];
+    if given.is_none() && !file.exists() {
+        let skipped =
+            Finding::skipped("settings", format!("no peer is installed here: there is no {SETTINGS_FILE}"));
+        findings.push(
+            skipped.advise("if a peer of this machine has its settings elsewhere, name them with --config"),
+        );
+        return findings;
+    }
+    if given.is_none() {
+        findings.push(check_service().await);
+    }
+    let config = match Config::of_file(file) {
+        Ok(config) => config,
+        Err(mistakes) => {
+            let advice = format!("correct {}, and restart the peer", file.display());
+            findings.extend(mistakes.0.iter().map(|mistake| Finding::failed("settings", mistake, &advice)));
+            return findings;
+        }
+    };
+    let is_hidden =
+        config.data_dir.read_dir().is_err_and(|error| error.kind() == std::io::ErrorKind::PermissionDenied);
+    findings.push(if is_hidden || is_taken(&config.data_dir) {
+        Finding::ok("settings", format!("{} is valid", file.display()))
+    } else {
+        let message = format!("{} has no data of a peer", config.data_dir.display());
+        let advice = match given {
+            Some(_) => "correct `data_dir`. A new peer needs `bootstrap` or `join`",
+            None if Path::new(MARK_FILE).exists() => DATA_LOST,
+            None => "run `sudo rscaler init` on the first machine, `sudo rscaler join` on others",
+        };
+        Finding::failed("settings", message, advice)
+    });
+    findings.extend(Machine::new(&config).diagnose().await.findings);
+    findings
+}
+
+async fn check_service() -> Finding {
+    const CHECK: &str = "service";
+    let (state, status) =
+        match tokio::try_join!(service::property("ActiveState"), service::property("StatusText")) {
+            Ok(answers) => answers,
+            Err(why) => return Finding::skipped(CHECK, format!("not checked: {why}")),
+        };
+    if state == "active" {
+        return Finding::ok(CHECK, format!("rscaler.service runs: {status}"));
+    }
+    let message = format!("rscaler.service is {state}\n{}", service::last_log_lines().await);
+    Finding::failed(
+        CHECK,
+        message,
+        "`sudo systemctl start rscaler` starts it, `sudo journalctl -u rscaler` shows its log",
+    )
+}
+
+async fn check_clock() -> Finding {
+    const CHECK: &str = "clocks";
+    match service::run("timedatectl", &["show", "--property=NTPSynchronized", "--value"]).await {
+        Ok(answer) if answer == "yes" => Finding::ok(CHECK, "this machine's clock is synchronised"),
+        Ok(_) => Finding::warning(
+            CHECK,
+            "this machine's clock is not synchronised",
+            "`sudo timedatectl set-ntp true`",
+        ),
+        Err(why) => Finding::skipped(CHECK, format!("not checked: {why}")),
+    }
+}

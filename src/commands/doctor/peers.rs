@@ -1,0 +1,330 @@
+//! The peers: whether they work together, how clients reach each of them, and what each finds on its own machine.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use base64::Engine as _;
+use futures::future::join_all;
+use jiff::{SignedDuration, Timestamp};
+use rscaler_api::server::{Certificate, Issuer};
+use rscaler_client::{Client, Error, Trust};
+use rscaler_types::{Diagnosis, DiagnosisFinding as Finding, Peer, PeerRole};
+use tokio::time::timeout;
+
+use super::unanswered;
+use crate::diagnosis::check_expiry;
+use rscaler_cli::connection;
+use rscaler_cli::context::{Context, Where};
+use rscaler_cli::output::age;
+use rscaler_cli::plane::{peers, status};
+
+/// How long a peer may take to say whether it is ready.
+const READY_TIMEOUT: Duration = Duration::from_secs(10);
+/// A clock that differs by more than this from that of this machine is reported.
+const CLOCK_TOLERANCE: SignedDuration = SignedDuration::from_secs(2);
+const SET_CLOCK: &str = "synchronise its clock: `sudo timedatectl set-ntp true`";
+
+/// What the control plane can do now.
+#[derive(Clone, Copy)]
+pub(super) struct Abilities {
+    /// Without a leader, nothing is read or run, and what is known about work is old.
+    pub has_leader: bool,
+    /// Whether a live peer has Java.
+    pub java: bool,
+    /// Whether a live peer runs scripts, if that is known.
+    pub scripts: Option<bool>,
+}
+
+/// What one peer has said, and between which times of this machine.
+struct Answer {
+    diagnosis: Diagnosis,
+    sent: Timestamp,
+    received: Timestamp,
+}
+
+pub(super) async fn check(at: &Where, client: &Client, mut all: Vec<Peer>) -> (Vec<Finding>, Abilities) {
+    let mut of_apis = check_apis(at, &all).await;
+    // A peer that has just frozen still counts as alive for a moment. The wait for its API is longer than that.
+    let alive = |peers: &[Peer]| peers.iter().map(|peer| peer.alive).collect::<Vec<_>>();
+    if let Some(now) = client.peers().await.ok().filter(|now| alive(now) != alive(&all)) {
+        of_apis = check_apis(at, &now).await;
+        all = now;
+    }
+    let all = &all[..];
+    let has_leader = status::check_leader(all).is_ok();
+    let (mut findings, mut running) = (Vec::new(), Vec::new());
+    for (peer, (found, answers)) in all.iter().zip(of_apis) {
+        // A peer counts as alive only with a session, and it gets one only from a leader.
+        let runs = peer.alive || answers || peer.as_of.is_some();
+        running.extend(runs.then_some(peer));
+        let found = check_member(peer, runs, has_leader).into_iter().chain(found);
+        findings.extend(found.map(|finding| finding.of(&peer.name)));
+    }
+    findings.insert(0, check_quorum(all, &running, has_leader));
+    findings.extend(check_steadiness(client).await);
+    let answers = join_all(running.iter().map(|peer| ask(client, peer))).await;
+    let mut builds: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (peer, answer) in running.iter().zip(&answers) {
+        let build = answer.as_ref().map_or(&peer.version, |answer| &answer.diagnosis.build);
+        if !build.is_empty() {
+            builds.entry(build).or_default().push(&peer.name);
+        }
+        let mut found = vec![check_clock(peer, answer.as_ref().ok())];
+        match answer {
+            Ok(answer) => found.extend(answer.diagnosis.findings.clone()),
+            Err(error) => {
+                found
+                    .extend(["disks", "java", "python", "confinement"].map(|check| unanswered(check, error)));
+            }
+        }
+        findings.extend(found.into_iter().map(|finding| finding.of(&peer.name)));
+    }
+    let is_complete = answers.iter().all(Result::is_ok);
+    findings.extend(check_versions(all, &builds, is_complete));
+    let scripts = is_complete.then(|| answers.iter().flatten().any(|answer| answer.diagnosis.runs_scripts));
+    (findings, Abilities { has_leader, java: running.iter().any(|peer| peer.jmx), scripts })
+}
+
+async fn ask(client: &Client, peer: &Peer) -> Result<Answer, Error> {
+    let sent = Timestamp::now();
+    let diagnosis = client.diagnose_peer(peer.id).await?;
+    Ok(Answer { diagnosis, sent, received: Timestamp::now() })
+}
+
+fn check_quorum(all: &[Peer], running: &[&Peer], has_leader: bool) -> Finding {
+    const CHECK: &str = "peers";
+    let voters = all.iter().filter(|peer| peer.role != PeerRole::Learner).count();
+    if !has_leader {
+        let up = running.iter().filter(|peer| peer.role != PeerRole::Learner).count();
+        Finding::failed(
+            CHECK,
+            format!("no leader, so nothing is read, run or changed; voters that run: {up} of {voters}"),
+            "start the other peers, and let them reach each other. If most are lost for good, see `rscaler recover --help`",
+        )
+    } else if voters < 3 {
+        let message = format!("with {voters} of at least 3 voters, the control plane stops if one fails");
+        Finding::warning(CHECK, message, "add peers: `rscaler peers token`")
+    } else {
+        let alive = all.iter().filter(|peer| peer.alive).count();
+        Finding::ok(CHECK, format!("{alive} of {} are alive, and there is a leader", all.len()))
+    }
+}
+
+async fn check_steadiness(client: &Client) -> Vec<Finding> {
+    const CHECK: &str = "steadiness";
+    let steadiness = match client.steadiness().await {
+        Ok(steadiness) => steadiness,
+        Err(error) if error.status() == Some(404) => {
+            return vec![Finding::skipped(CHECK, "not checked: the peer is of an earlier release")];
+        }
+        Err(error) => return vec![unanswered(CHECK, &error)],
+    };
+    let what = &steadiness.message;
+    match &steadiness.causes[..] {
+        [] => vec![Finding::ok(CHECK, what)],
+        [first, others @ ..] => {
+            let message = format!("{what}; likely cause: {}", first.message);
+            if !steadiness.unsteady {
+                return vec![Finding::ok(CHECK, message)];
+            }
+            let others = others.iter().map(|other| Finding::warning(CHECK, &other.message, &other.advice));
+            [Finding::warning(CHECK, message, &first.advice)].into_iter().chain(others).collect()
+        }
+    }
+}
+
+fn check_member(peer: &Peer, runs: bool, has_leader: bool) -> Vec<Finding> {
+    const CHECK: &str = "peers";
+    let Peer { name, peer: address, .. } = peer;
+    let mut findings = Vec::new();
+    if !runs {
+        let mut advice = "run `sudo rscaler doctor` on its machine".to_string();
+        if has_leader {
+            advice += &format!(". If it is gone for good: `rscaler peers remove {name}`");
+        }
+        findings.push(Finding::failed(CHECK, "is down or out of reach", advice));
+    } else if !peer.alive && has_leader {
+        let advice =
+            format!("unless it is just starting, let the other peers reach {address}, and let it reach them");
+        findings.push(Finding::failed(CHECK, "runs, but takes no part in the control plane", advice));
+    } else if peer.draining {
+        findings.push(Finding::warning(
+            CHECK,
+            "is drained and gets no work",
+            format!("`rscaler peers resume {name}`"),
+        ));
+    }
+    if peer.alive && !peer.has_keys {
+        findings.push(Finding::warning(
+            CHECK,
+            "has not received the new keys yet",
+            "if that lasts, read its log",
+        ));
+    }
+    if let Some(why) = &peer.refuses {
+        findings.push(Finding::failed("disks", format!("takes no writes: {why}"), "free space on its disk"));
+    }
+    findings
+}
+
+async fn check_apis(at: &Where, all: &[Peer]) -> Vec<(Vec<Finding>, bool)> {
+    let has_leader = status::check_leader(all).is_ok();
+    join_all(all.iter().map(|peer| check_api(at, peer, has_leader))).await
+}
+
+/// Connects to a peer as a client would, but without the token. Also returns whether the peer has answered.
+async fn check_api(at: &Where, peer: &Peer, has_leader: bool) -> (Vec<Finding>, bool) {
+    let place = at.resolve().map(|place| Context { api: peer.api.clone(), token: None, ..place });
+    let Ok(client) = place.and_then(connection::connect_hurried) else {
+        let message = format!("its address `{}` is not a URL", peer.api);
+        return (vec![Finding::failed("peers", message, "correct its setting `api_url`")], false);
+    };
+    let (ready, served) = tokio::join!(timeout(READY_TIMEOUT, client.ready()), served_certificate(&peer.api));
+    let out_of_reach = |why: String| {
+        let advice = "open its port in the firewall, or set `api_url` to the address that clients use";
+        peer.alive
+            .then(|| Finding::warning("peers", format!("its API can't be reached from here: {why}"), advice))
+    };
+    let answers = matches!(ready, Ok(Ok(()) | Err(Error::Problem(_))));
+    let is_about_leader =
+        |problem: &rscaler_types::Problem| problem.errors.iter().all(|error| error.pointer == "/leader");
+    let problem = match ready {
+        Ok(Ok(())) => None,
+        // That is said once for all peers.
+        Ok(Err(Error::Problem(problem))) if !has_leader && is_about_leader(&problem) => None,
+        Ok(Err(Error::Problem(problem))) => {
+            Some(Finding::failed("peers", problem.detail, "read its log: `journalctl -u rscaler`"))
+        }
+        Ok(Err(error @ Error::Untrusted(_))) => Some(Finding::failed(
+            "certificates",
+            error.to_string(),
+            "give --ca the authority's certificate: `ca.crt` in a peer's data directory, unless you have set `api_cert`",
+        )),
+        Ok(Err(error)) => out_of_reach(error.to_string()),
+        Err(_) => out_of_reach(format!("{} does not answer in time", peer.api)),
+    };
+    let certificate = match served {
+        Some(certificate) => check_certificate(&certificate),
+        None if peer.api.starts_with("http://") => Finding::ok("certificates", "none: its API is plain HTTP"),
+        None => Finding::skipped("certificates", "not checked: its API does not answer"),
+    };
+    (problem.into_iter().chain([certificate]).collect(), answers)
+}
+
+fn check_certificate(certificate: &Certificate) -> Finding {
+    match certificate.issuer() {
+        Ok(Issuer::Authority) => Finding::ok("certificates", "signed by the control plane's authority"),
+        Ok(Issuer::Itself) => Finding::warning(
+            "certificates",
+            "self-signed by an earlier release, so curl and others need a file just for this peer",
+            "give its clients `ca.crt` from its data directory; then delete `api.crt` there, and restart the peer",
+        ),
+        _ => check_expiry("the API's certificate", certificate),
+    }
+}
+
+/// The certificate that an API shows, trusted or not. Nothing secret is sent.
+async fn served_certificate(api: &str) -> Option<Certificate> {
+    let http = reqwest::Client::builder().tls_backend_preconfigured(Trust::Insecure.client_config().ok()?);
+    let http = http.tls_info(true).no_proxy().redirect(reqwest::redirect::Policy::none());
+    let answer = http.timeout(READY_TIMEOUT).build().ok()?.get(format!("{api}/healthz")).send().await.ok()?;
+    let der = answer.extensions().get::<reqwest::tls::TlsInfo>()?.peer_certificate()?;
+    let text = base64::engine::general_purpose::STANDARD.encode(der);
+    let certificate_pem = format!("-----BEGIN CERTIFICATE-----\n{text}\n-----END CERTIFICATE-----\n");
+    Some(Certificate { certificate_pem, key_pem: String::new() })
+}
+
+fn check_clock(peer: &Peer, answer: Option<&Answer>) -> Finding {
+    const CHECK: &str = "clocks";
+    let differs = |by: SignedDuration, from: &str| {
+        let side = if by.is_negative() { "behind" } else { "ahead of" };
+        format!("its clock is {} {side} {from}", age(by.as_secs().abs()))
+    };
+    if let Some(ahead) = peer.clock_ahead_ms {
+        return Finding::failed(
+            CHECK,
+            differs(SignedDuration::from_millis(ahead), "the control plane's"),
+            SET_CLOCK,
+        );
+    }
+    let Some(Answer { diagnosis, sent, received }) = answer else {
+        return Finding::ok(CHECK, "agrees with the control plane's");
+    };
+    // A right clock shows a time between the question and the answer, however long these took.
+    let time = diagnosis.time.to_jiff();
+    let ahead = time.duration_since(time.clamp(*sent, *received.max(sent)));
+    if ahead.abs() > CLOCK_TOLERANCE {
+        let advice = "synchronise the clocks of both machines: `sudo timedatectl set-ntp true`";
+        return Finding::warning(CHECK, differs(ahead, "this machine's"), advice);
+    }
+    Finding::ok(CHECK, "agrees with the control plane's and with this machine's")
+}
+
+/// `builds` has the names of the live peers by version. If it is not `complete`, some versions lack their commit.
+fn check_versions(all: &[Peer], builds: &BTreeMap<&str, Vec<&str>>, is_complete: bool) -> Vec<Finding> {
+    const CHECK: &str = "versions";
+    let upgrade = "install the same package everywhere, one peer after the other";
+    let listed: Vec<String> =
+        builds.iter().map(|(build, names)| format!("{build} on {}", names.join(", "))).collect();
+    let numbers: BTreeSet<_> = builds.keys().map(|build| build.split(' ').next()).collect();
+    let mut findings = vec![match peers::upgrade_notice(all) {
+        Some(notice) => Finding::warning(CHECK, notice, upgrade),
+        None if numbers.len() > 1 || is_complete && builds.len() > 1 => {
+            Finding::warning(CHECK, format!("the peers differ: {}", listed.join("; ")), upgrade)
+        }
+        None if builds.is_empty() => Finding::skipped(CHECK, "not checked: no peer has told its version"),
+        None => Finding::ok(CHECK, listed.join("; ")),
+    }];
+    if is_complete && !builds.is_empty() && !builds.contains_key(crate::VERSION) {
+        let message = format!("this command line is {}, unlike the peers", crate::VERSION);
+        findings.push(Finding::warning(
+            CHECK,
+            message,
+            "upgrade the older one. A peer needs a restart after that",
+        ));
+    }
+    findings
+}
+
+#[cfg(test)]
+mod tests {
+    use rscaler_types::{DiagnosisStatus, Time};
+
+    use super::*;
+
+    fn peer(id: u64) -> Peer {
+        let peer = serde_json::json!({
+            "id": id, "name": format!("p{id}"), "api": "", "peer": "", "role": "voter", "wanted_role": "voter", "term": 1,
+            "version": "", "feature_level": 1, "tasks": 0, "nodes": 0, "alive": true, "draining": false, "jmx": false,
+            "has_keys": true, "joined": "2026-01-01T00:00:00Z",
+        });
+        serde_json::from_value(peer).unwrap()
+    }
+
+    #[test]
+    fn a_slow_answer_is_not_taken_for_a_wrong_clock() {
+        let checked = |second: i64| {
+            let time = Time(rscaler_model::Timestamp(second * 1000));
+            let diagnosis =
+                Diagnosis { build: String::new(), time, runs_scripts: false, findings: Vec::new() };
+            let (sent, received) = (Timestamp::constant(100, 0), Timestamp::constant(120, 0));
+            check_clock(&peer(1), Some(&Answer { diagnosis, sent, received }))
+        };
+        assert_eq!([98, 110, 122].map(|second| checked(second).status), [DiagnosisStatus::Ok; 3]);
+        assert_eq!(checked(90).message, "its clock is 10s behind this machine's");
+        assert_eq!(checked(125).message, "its clock is 5s ahead of this machine's");
+        let outvoted = check_clock(&Peer { clock_ahead_ms: Some(-60_000), ..peer(1) }, None);
+        assert_eq!(
+            (outvoted.status, &*outvoted.message),
+            (DiagnosisStatus::Failed, "its clock is 60s behind the control plane's")
+        );
+    }
+
+    #[test]
+    fn peers_of_different_commits_are_named() {
+        let builds = BTreeMap::from([(crate::VERSION, vec!["p1"]), ("0.0.9 (0123abcd)", vec!["p2"])]);
+        let findings = check_versions(&[peer(1), peer(2)], &builds, true);
+        assert_eq!((findings.len(), findings[0].status), (1, DiagnosisStatus::Warning));
+        assert!(findings[0].message.contains("0.0.9 (0123abcd) on p2"), "{findings:?}");
+    }
+}

@@ -1,0 +1,318 @@
+//! The command line of the program. One program is the peer, the client and the demo. Here are the commands that work on this
+//! machine; those that need only the API are in `rscaler-cli`.
+//!
+//! Exit status: 0 done, 1 failed, 2 wrong usage, 3 no peer answered. `run` exits with the status of its worst task.
+
+mod backup;
+mod doctor;
+mod man;
+mod recover;
+mod server;
+mod setup;
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{CommandFactory, Parser, Subcommand};
+use clap_complete::Shell;
+use rscaler_cli::{AdminCommand, FleetCommand, complete, connection, output};
+
+use rscaler_cli::context::Where;
+use rscaler_cli::failure::Done;
+use rscaler_cli::output::Format;
+use rscaler_executors::messages::template;
+
+/// The control plane for your fleet: monitor, decide, act
+#[derive(Parser, Debug)]
+#[command(name = "rscaler", version = crate::VERSION, propagate_version = true, arg_required_else_help = true)]
+pub(crate) struct Cli {
+    #[command(flatten)]
+    at: Where,
+    /// The output format: table, json or yaml
+    #[arg(
+        short = 'o',
+        long = "output",
+        global = true,
+        value_enum,
+        default_value_t,
+        value_name = "FORMAT",
+        hide_possible_values = true,
+        help_heading = "Output"
+    )]
+    format: Format,
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Subcommand, Debug)]
+enum Command {
+    /// Make this machine the first peer of a new control plane, as a service
+    Init(setup::InitArgs),
+    /// Make this machine another peer of a control plane, as a service
+    Join(setup::JoinArgs),
+    /// Run a peer
+    Server(Box<server::ServerArgs>),
+    /// Start a demo in this terminal: three peers and simulated hosts
+    Demo(DemoArgs),
+    #[command(flatten)]
+    Fleet(Box<FleetCommand>),
+    /// Look for problems of the peers and their work, and say what to do about them
+    Doctor(doctor::DoctorArgs),
+    /// Write a backup to a file
+    Backup(backup::BackupArgs),
+    /// Start a new control plane from a backup
+    Restore(backup::RestoreArgs),
+    /// Continue with one peer after most peers are permanently lost
+    Recover(recover::RecoverArgs),
+    #[command(flatten)]
+    Admin(AdminCommand),
+    /// Run the child process that talks to JVMs. Started by a peer
+    #[command(name = rscaler_jvm::WORKER_COMMAND, hide = true)]
+    JvmWorker {
+        /// Java's library
+        libjvm: PathBuf,
+    },
+    /// Fill in the template of a message. Started by a peer
+    #[command(name = template::COMMAND, hide = true)]
+    FillIn,
+    /// Run a program with restricted rights. Started by a peer
+    #[command(name = rscaler_sandbox::COMMAND, hide = true)]
+    Confined {
+        #[command(flatten)]
+        confinement: rscaler_sandbox::Confinement,
+        /// Run it as a script: it ends with all its processes when the standard input is closed
+        #[arg(long)]
+        level: Option<rscaler_sandbox::Level>,
+        #[command(flatten)]
+        limits: rscaler_sandbox::Limits,
+        /// The program and its arguments
+        #[arg(last = true, required = true)]
+        command: Vec<std::ffi::OsString>,
+    },
+    /// Run the JVM that the demo monitors. Started by the demo
+    #[command(name = rscaler_jvm::SHOP_COMMAND, hide = true)]
+    JvmShop {
+        /// Java's library
+        libjvm: PathBuf,
+        /// Port of its JMX agent
+        port: u16,
+    },
+    /// Print a completion script for your shell, to be loaded each time that the shell starts
+    Completions {
+        /// The shell
+        shell: Shell,
+    },
+    /// Write the manual pages. Started by `scripts/package`
+    #[command(hide = true)]
+    ManPages {
+        /// Where they go
+        directory: PathBuf,
+    },
+}
+
+/// Options of a new demo, and commands for a running one.
+#[derive(clap::Args, Debug)]
+struct DemoArgs {
+    /// Keep the demo's data in this directory, to continue later. Default: a temporary directory
+    #[arg(long, value_name = "DIR")]
+    dir: Option<PathBuf>,
+    /// The number of simulated hosts
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u16).range(1..=200))]
+    nodes: u16,
+    #[command(subcommand)]
+    command: Option<DemoCommand>,
+}
+
+#[derive(Subcommand, Debug)]
+enum DemoCommand {
+    /// Set the load of a simulated host
+    Load {
+        /// The host, such as web01
+        host: String,
+        /// 0 (idle) to 1 (all cores busy)
+        #[arg(value_parser = load_level)]
+        level: f64,
+    },
+    /// Show the peers and hosts of the running demo, and their state
+    Status,
+    /// Restart a peer that was killed
+    Restart {
+        /// The peer, such as p2
+        peer: String,
+    },
+}
+
+/// Runs the command line of this process.
+pub fn main() -> ExitCode {
+    complete::answer_shell(Cli::command);
+    let cli = Cli::try_parse().unwrap_or_else(|error| with_hint(error).exit());
+    if let Command::Confined { confinement, level, limits, command } = &cli.command {
+        return rscaler_sandbox::run(confinement, *level, *limits, command);
+    }
+    if let Command::FillIn = &cli.command {
+        return template::run();
+    }
+    if let Command::JvmWorker { libjvm } = &cli.command {
+        return rscaler_jvm::run_worker(libjvm);
+    }
+    if let Command::JvmShop { libjvm, port } = &cli.command {
+        return rscaler_jvm::run_shop(libjvm, *port);
+    }
+    if matches!(cli.command, Command::Server(_) | Command::Demo(_) | Command::Restore(_)) {
+        keep_files_private();
+    }
+    if matches!(&cli.command, Command::Fleet(command) if matches!(**command, FleetCommand::Ssh(_) | FleetCommand::Cp(_)))
+    {
+        // OpenSSH replaces this process, which should have no other threads then. So there is no runtime.
+        return exit(futures::executor::block_on(dispatch(cli)));
+    }
+    let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
+        Ok(runtime) => runtime,
+        Err(error) => {
+            eprintln!("rscaler: cannot start: {error}");
+            return ExitCode::from(1);
+        }
+    };
+    let done = runtime.block_on(dispatch(cli));
+    // A thread that still reads standard input must not delay the exit.
+    runtime.shutdown_background();
+    exit(done)
+}
+
+/// Says what went wrong, and returns the exit status.
+fn exit(done: Done) -> ExitCode {
+    match done {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(failure) => {
+            if let Some(message) = failure.message() {
+                eprintln!("rscaler: {}", output::printable(&message));
+            }
+            ExitCode::from(failure.exit_status())
+        }
+    }
+}
+
+/// Adds a hint to the error for `rscaler run --node web01 uptime` and `rscaler ssh web01 uptime`, which lack the `--` before the
+/// command.
+fn with_hint(mut error: clap::Error) -> clap::Error {
+    let word = match error.get(ContextKind::InvalidArg) {
+        Some(ContextValue::String(word)) if !word.starts_with('-') => word.clone(),
+        _ => return error,
+    };
+    let usage = match error.get(ContextKind::Usage) {
+        Some(ContextValue::StyledStr(usage)) => usage.to_string(),
+        _ => return error,
+    };
+    let example = ["rscaler run --node web01", "rscaler ssh web01"].into_iter().find(|example| {
+        let command = example.split_whitespace().take(2).collect::<Vec<_>>().join(" ");
+        usage.contains(&format!("{command} "))
+    });
+    if let (ErrorKind::UnknownArgument, Some(example)) = (error.kind(), example) {
+        let hint = format!("a command comes last, after `--`: {example} -- {word}");
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![hint.into()]));
+    }
+    error
+}
+
+/// Sets the umask, so that only the user can read the files that this process and its children create. Some are created
+/// by libraries and by Java.
+fn keep_files_private() {
+    rustix::process::umask(rustix::fs::Mode::RWXG | rustix::fs::Mode::RWXO);
+}
+
+async fn dispatch(cli: Cli) -> Done {
+    let Cli { at, format, command } = cli;
+    match command {
+        Command::Confined { .. } | Command::FillIn | Command::JvmWorker { .. } | Command::JvmShop { .. } => {
+            Ok(())
+        }
+        Command::Fleet(command) => command.run(at, format).await,
+        Command::Admin(command) => command.run(at, format).await,
+        Command::Init(args) => setup::init(&at, format, args).await,
+        Command::Join(args) => setup::join(&at, format, args).await,
+        Command::Doctor(args) => doctor::run(&at, format, args).await,
+        Command::ManPages { directory } => man::write(&directory),
+        Command::Server(args) => server::run(*args).await,
+        Command::Demo(args) => run_demo(args, format).await,
+        Command::Restore(args) => backup::restore(args).await,
+        Command::Recover(args) => recover::recover(format, args).await,
+        Command::Completions { shell } => output::say(&complete::script(shell)?),
+        Command::Backup(args) => backup::backup(&connection::open(&at)?, args).await,
+    }
+}
+
+/// Reads the load of a simulated host from the command line.
+fn load_level(text: &str) -> Result<f64, String> {
+    match text.parse::<f64>() {
+        Ok(level) if (0.0..=1.0).contains(&level) => Ok(level),
+        _ => Err("a load goes from 0 (idle) to 1 (all cores busy), such as 0.9".to_string()),
+    }
+}
+
+async fn run_demo(args: DemoArgs, format: Format) -> Done {
+    match args.command {
+        None => {
+            rscaler_demo::run(rscaler_demo::Options {
+                dir: args.dir,
+                nodes: usize::from(args.nodes),
+                ..rscaler_demo::Options::default()
+            })
+            .await?
+        }
+        Some(DemoCommand::Load { host, level }) => {
+            output::say(&rscaler_demo::set_load(args.dir.as_deref(), &host, level).await?)?;
+        }
+        Some(DemoCommand::Status) => {
+            let status = rscaler_demo::status(args.dir.as_deref()).await?;
+            match format {
+                Format::Table => output::say(status.to_string().trim_end())?,
+                _ => output::object(format, &serde_json::to_value(&status).unwrap_or_default())?,
+            }
+        }
+        Some(DemoCommand::Restart { peer }) => {
+            output::say(&rscaler_demo::restart_peer(args.dir.as_deref(), &peer).await?)?
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn the_tree_of_commands_is_sound() {
+        Cli::command().debug_assert();
+    }
+
+    #[test]
+    fn usage_names_no_option_that_a_variable_gave() {
+        // clap counts an argument with a variable as typed, and shows it in the usage.
+        let cli = Cli::command();
+        let from_variables: Vec<_> =
+            cli.get_arguments().filter(|option| option.get_env().is_some()).collect();
+        assert!(from_variables.is_empty(), "read these by hand: {from_variables:?}");
+    }
+
+    #[test]
+    fn a_command_among_the_options_of_run_is_told_where_it_belongs() {
+        let said = |line: &str| with_hint(Cli::try_parse_from(line.split(' ')).unwrap_err()).to_string();
+        assert!(
+            said("rscaler run --node web01 uptime -p")
+                .contains("after `--`: rscaler run --node web01 -- uptime")
+        );
+        for other in ["rscaler run --nod web01 -- uptime", "rscaler status now"] {
+            assert!(!said(other).contains("after `--`"), "{other}");
+        }
+    }
+
+    #[test]
+    fn a_load_is_a_share_of_the_cores() {
+        assert_eq!(load_level("0.9"), Ok(0.9));
+        for wrong in ["-0.1", "1.1", "NaN", "inf", "much"] {
+            assert!(load_level(wrong).is_err(), "{wrong}");
+        }
+    }
+}

@@ -1,0 +1,63 @@
+//! `server`: runs one peer until it is told to stop.
+
+use std::net::SocketAddr;
+
+use clap::Args;
+use rscaler_raft::engine::identity::DataDir;
+
+use crate::config::{Config, Flags, Start};
+use crate::server::{peer, systemd};
+use crate::telemetry;
+use rscaler_cli::failure::{Done, Failure};
+
+/// Log filters know this module by this path.
+const LOG_TARGET: &str = "rscaler_cli::server";
+
+#[derive(Args, Debug)]
+pub(crate) struct ServerArgs {
+    #[command(flatten)]
+    flags: Flags,
+    /// Stop when standard input ends, because the program that started this peer has ended
+    #[arg(long, hide = true)]
+    exit_on_stdin_eof: bool,
+}
+
+pub(crate) async fn run(args: ServerArgs) -> Done {
+    let config = Config::read(&args.flags).map_err(|mistakes| Failure::Usage(mistakes.to_string()))?;
+    telemetry::init(config.log_format, &config.log).map_err(Failure::Usage)?;
+    if args.flags.join_token.is_some() {
+        tracing::warn!(target: LOG_TARGET,
+            "everybody on this machine can read --join-token in the list of processes: --join-token-file keeps it secret"
+        );
+    }
+    if args.exit_on_stdin_eof {
+        peer::stop_when_stdin_ends();
+    }
+    refuse_lost_address(&config)?;
+    systemd::status(match config.start {
+        Start::Open => "opening its data",
+        Start::Bootstrap => "creating a control plane",
+        Start::Join { .. } => "joining the control plane",
+    });
+    peer::run(config, args.flags.resume).await.map_err(|error| Failure::Failed(format!("{error:#}")))
+}
+
+/// A peer whose settings were lost would tell peers on other machines to look for it on their own loopback.
+fn refuse_lost_address(config: &Config) -> Done {
+    if config.has_address || config.start != Start::Open {
+        return Ok(());
+    }
+    // The start reports a directory that can't be read.
+    let neighbours = DataDir::open(&config.data_dir).and_then(|data| data.neighbours()).unwrap_or_default();
+    let is_local = |addr: &str| {
+        addr.parse::<SocketAddr>().map_or(addr.starts_with("localhost:"), |addr| addr.ip().is_loopback())
+    };
+    match neighbours.iter().find(|neighbour| !is_local(&neighbour.addr)) {
+        None => Ok(()),
+        Some(remote) => Err(Failure::Usage(format!(
+            "`peer` is not set, and the peer at {} could not reach this one at {}: set `peer` and `api` to this machine's \
+             address. With the package: `sudo rscaler init --address HOST`",
+            remote.addr, config.peer
+        ))),
+    }
+}

@@ -1,0 +1,395 @@
+//! `init` and `join`: the first start of an installed peer.
+//!
+//! ```text
+//!  complete the settings ---> start the unit ---> wait until the API is ready ---> first user, contexts ---> say how to log in
+//! ```
+//!
+//! The peer does the rest itself, as the unit's user. What only its first start needs, such as the join token, reaches it
+//! through a file in `/run`. So a peer that has lost its data never creates a new control plane by itself.
+
+pub(super) mod contexts;
+pub(crate) mod service;
+mod settings;
+mod welcome;
+
+use std::fs::{self, OpenOptions, Permissions};
+use std::io::{self, Read};
+use std::net::IpAddr;
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Context as _;
+use clap::Args;
+use rand::distr::{Alphanumeric, SampleString};
+use rscaler_client::{Client, Error};
+use rscaler_model::secrets::join_token::JoinToken;
+use rscaler_raft::engine::identity::is_taken;
+use rscaler_types::Kind;
+use rscaler_util::durable;
+use serde_json::{Value, json};
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::time::{Instant, sleep};
+
+use self::welcome::Welcome;
+use crate::config::{Config, ENV_PREFIX, Layers, join_token_in};
+use rscaler_cli::connection;
+use rscaler_cli::context::{Context, Where};
+use rscaler_cli::failure::{Done, Failure};
+use rscaler_cli::output;
+use rscaler_cli::output::Format;
+
+pub(crate) const SETTINGS_FILE: &str = "/etc/rscaler/rscaler.yaml";
+/// A copy of the authority's certificate that every user can read.
+const AUTHORITY_FILE: &str = "/etc/rscaler/ca.crt";
+/// Exists once this machine has had a peer, and outlasts the loss of its data.
+pub(crate) const MARK_FILE: &str = "/etc/rscaler/initialized";
+/// What to do if the mark is there and the data is not.
+pub(crate) const DATA_LOST: &str = "if its disk is only not mounted, mount it. Otherwise run `rscaler peers remove` and \
+    `rscaler peers token` at another peer, and `sudo rscaler join` here. To begin an empty control plane instead: \
+    `sudo rscaler init --new`";
+/// The `EnvironmentFile` of the unit.
+const FIRST_START_FILE: &str = "/run/rscaler-first-start";
+const FIRST_USER: &str = "admin";
+const PASSWORD_CHARS: usize = 20;
+/// How long to wait for the peer. It may have to receive or convert all data.
+const READY_TIMEOUT: Duration = Duration::from_secs(30 * 60);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
+
+#[derive(Args, Debug)]
+pub(crate) struct InitArgs {
+    /// Create a control plane although this machine had a peer, whose data is gone
+    #[arg(long)]
+    new: bool,
+    #[command(flatten)]
+    own: MachineArgs,
+}
+
+#[derive(Args, Debug)]
+struct MachineArgs {
+    /// IP address or host name at which peers and people reach this machine [default: its address on the default route, or
+    /// on the route to the peer that it joins]
+    #[arg(long, value_name = "HOST")]
+    address: Option<String>,
+    /// Name of this peer in the control plane [default: the machine's name]
+    #[arg(long)]
+    name: Option<String>,
+    /// Look for /etc and /run below this directory
+    #[arg(long, value_name = "DIR", default_value = "/", hide = true)]
+    root: PathBuf,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct JoinArgs {
+    /// A peer of the control plane, as `rscaler peers token` prints it [default port: 7701]
+    #[arg(value_name = "HOST[:PORT]")]
+    peer: String,
+    /// File with the token from `rscaler peers token`; `-`: ask for it, or read it from standard input
+    #[arg(long, value_name = "FILE", default_value = "-")]
+    join_token_file: String,
+    #[command(flatten)]
+    own: MachineArgs,
+}
+
+/// Creates a control plane. On a machine that has the data of a peer, it starts that peer instead.
+pub(crate) async fn init(at: &Where, format: Format, args: InitArgs) -> Done {
+    let InitArgs { new, own } = args;
+    let installation = Installation::open(&own.root).await?;
+    let data_dir = installation.data_dir()?;
+    let (is_new, shown) = (!is_taken(&data_dir), data_dir.display());
+    if is_new && !new && installation.path(MARK_FILE).exists() {
+        return Err(Failure::Failed(format!(
+            "this machine had a peer, but {shown} has no data: {DATA_LOST}"
+        )));
+    }
+    if new && !is_new {
+        return Err(Failure::Failed(format!(
+            "{shown} has the data of a peer: to give it up, stop the service and empty it"
+        )));
+    }
+    let text = settings::complete(&installation.text, own.name.as_deref(), own.address.as_deref(), || {
+        if is_new {
+            return settings::default_address();
+        }
+        Err(Failure::Usage(
+            "this machine has the data of a peer, but its address is not in the settings: give --address"
+                .into(),
+        ))
+    })?;
+    if !is_new {
+        eprintln!(
+            "this machine has a peer already, which keeps its data. It may wait for the other peers, so start them, too. Ctrl-C \
+             leaves it running; `journalctl -u rscaler` shows what it does"
+        );
+    }
+    let first_start = if is_new { vec![("BOOTSTRAP", "true".to_string())] } else { Vec::new() };
+    let outcome = if is_new { "Created a new control plane." } else { "Started the peer of this machine." };
+    installation.set_up(at, &text, &first_start).await?.show(format, outcome)
+}
+
+/// Joins a control plane.
+pub(crate) async fn join(at: &Where, format: Format, args: JoinArgs) -> Done {
+    let JoinArgs { peer, join_token_file, own } = args;
+    let installation = Installation::open(&own.root).await?;
+    let data_dir = installation.data_dir()?;
+    if is_taken(&data_dir) {
+        return Err(Failure::Failed(format!(
+            "this machine has a peer already, which `sudo rscaler init` starts. To give up its data and join as a new peer, \
+             stop the service and empty {}",
+            data_dir.display()
+        )));
+    }
+    let peer = with_port(&peer);
+    let source = settings::address_towards(&peer).map_err(|error| {
+        Failure::Usage(format!(
+            "cannot reach `{peer}`: {error}. Give the address of a peer, such as 10.0.0.1:7701"
+        ))
+    })?;
+    let text =
+        settings::complete(&installation.text, own.name.as_deref(), own.address.as_deref(), || Ok(source))?;
+    let token = join_token_in(&join_token_file).map_err(Failure::Usage)?;
+    let token = token.expose().parse::<JoinToken>().map_err(|error| Failure::Usage(error.to_string()))?;
+    let first_start = [("JOIN", peer), ("JOIN_TOKEN", token.to_string())];
+    installation.set_up(at, &text, &first_start).await?.show(format, "Joined the control plane.")
+}
+
+fn with_port(peer: &str) -> String {
+    match peer.trim_matches(['[', ']']).parse::<IpAddr>() {
+        Ok(ip) => std::net::SocketAddr::new(ip, settings::PEER_PORT).to_string(),
+        Err(_) if peer.contains(':') => peer.to_string(),
+        Err(_) => format!("{peer}:{}", settings::PEER_PORT),
+    }
+}
+
+/// The files of the package.
+struct Installation {
+    root: PathBuf,
+    /// The settings as they were found.
+    text: String,
+}
+
+impl Installation {
+    async fn open(root: &Path) -> Result<Installation, Failure> {
+        if root == Path::new("/") && !rustix::process::geteuid().is_root() {
+            return Err(Failure::Usage("this sets up a system service: run it with sudo".to_string()));
+        }
+        let by_hand = "Without the package and systemd, start a peer with `rscaler server`";
+        match service::property("LoadState").await {
+            Ok(state) if state == "loaded" => {}
+            Ok(state) => return Err(Failure::Failed(format!("{} is {state}. {by_hand}", service::UNIT))),
+            Err(why) => return Err(Failure::Failed(format!("{why}\n  {by_hand}"))),
+        }
+        let mut installation = Installation { root: root.to_path_buf(), text: String::new() };
+        installation.text = match fs::read_to_string(installation.path(SETTINGS_FILE)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
+            read => read.with_context(|| format!("cannot read {SETTINGS_FILE}"))?,
+        };
+        Ok(installation)
+    }
+
+    fn path(&self, file: &str) -> PathBuf {
+        self.root.join(file.trim_start_matches('/'))
+    }
+
+    fn data_dir(&self) -> Result<PathBuf, Failure> {
+        let text = settings::complete(&self.text, None, None, || Ok([127, 0, 0, 1].into()))?;
+        Ok(parse(&text)?.data_dir)
+    }
+
+    /// Writes a file that every user can read. One that exists keeps its owner and its mode.
+    fn write(&self, file: &str, text: &str) -> anyhow::Result<()> {
+        let path = self.path(file);
+        let write = || {
+            let is_new = !path.exists();
+            path.parent().map_or(Ok(()), rscaler_sandbox::python::create_readable)?;
+            fs::write(&path, text)?;
+            if is_new { fs::set_permissions(&path, Permissions::from_mode(0o644)) } else { Ok(()) }
+        };
+        write().with_context(|| format!("cannot write {}", path.display()))
+    }
+
+    /// Runs the peer with the settings in `text`. `first_start` is empty if it has data.
+    async fn set_up(
+        &self,
+        at: &Where,
+        text: &str,
+        first_start: &[(&str, String)],
+    ) -> Result<Welcome, Failure> {
+        let config = parse(text)?;
+        let (mut hangup, mut interrupt, mut terminate) = (
+            signal(SignalKind::hangup())?,
+            signal(SignalKind::interrupt())?,
+            signal(SignalKind::terminate())?,
+        );
+        self.write(SETTINGS_FILE, text)?;
+        let work = async {
+            self.start(first_start).await?;
+            self.connect(at, &config, !first_start.is_empty()).await
+        };
+        let interrupted = || Err(Failure::Failed("interrupted".to_string()));
+        let done = tokio::select! {
+            done = work => done,
+            _ = hangup.recv() => interrupted(),
+            _ = interrupt.recv() => interrupted(),
+            _ = terminate.recv() => interrupted(),
+        };
+        let _ = fs::remove_file(self.path(FIRST_START_FILE));
+        // A peer with data runs on, because others may wait for it.
+        if !is_taken(&config.data_dir) {
+            service::systemctl(&["stop"]).await.map_err(Failure::Failed)?;
+        }
+        // It may have got its data just before the stop.
+        if is_taken(&config.data_dir) {
+            self.write(MARK_FILE, "This machine has had a peer, so `rscaler init` does not create another control plane unasked.\n")?;
+            return done.map_err(|failure| {
+                failure.and("\n  the peer keeps its data: `sudo rscaler init` continues its set-up")
+            });
+        }
+        self.write(SETTINGS_FILE, &self.text)?;
+        service::systemctl(&["disable"]).await.map_err(Failure::Failed)?;
+        done
+    }
+
+    /// Enables the unit, and waits until it has started.
+    async fn start(&self, first_start: &[(&str, String)]) -> Done {
+        let file = self.path(FIRST_START_FILE);
+        let variables: String =
+            first_start.iter().map(|(name, value)| format!("{ENV_PREFIX}{name}={value}\n")).collect();
+        durable::write(&file, variables.as_bytes())
+            .with_context(|| format!("cannot write {}", file.display()))?;
+        service::systemctl(&["enable"]).await.map_err(Failure::Failed)?;
+        // A peer without data may be between two failed starts.
+        let verb = if first_start.is_empty() { "start" } else { "restart" };
+        service::systemctl(&[verb, "--no-block"]).await.map_err(Failure::Failed)?;
+        wait_for("the service to start", has_started).await??;
+        Ok(fs::remove_file(&file)?)
+    }
+
+    /// Waits until the peer is ready, and lets people in. It uses the address on which the peer listens, because the one for
+    /// clients may not be reachable from here.
+    async fn connect(&self, at: &Where, config: &Config, is_new: bool) -> Result<Welcome, Failure> {
+        let url = crate::server::api_url(config);
+        let ready = wait_for("the peer to be ready", async || {
+            if let Err(ended) = has_started().await? {
+                return Ok(Err(ended));
+            }
+            let local = self.local_context(config)?;
+            match connection::connect_hurried(local.clone())?.ready().await {
+                Err(error @ Error::Untrusted(_)) => Ok(Err(error.into())),
+                Err(error) => Err(error.into()),
+                Ok(()) => Ok(Ok(local)),
+            }
+        });
+        let local = ready.await??;
+        let admin = as_admin(&local, config).await?;
+        // A configured certificate is renewed, may be readable only by the peer, and is valid only for the clients' address.
+        let place = match config.api_tls {
+            Some(_) => Context { api: url.clone(), ca: at.ca(), ..Context::default() },
+            None => local,
+        };
+        let token = admin.as_ref().map(|(token, _)| token.clone());
+        contexts::save(&Context { token, ..place.clone() }, admin.is_some() || is_new).await;
+        let password = match &admin {
+            Some((_, client)) => create_first_user(client).await?,
+            None => None,
+        };
+        Ok(Welcome { url, ca: place.ca, password, has_token: admin.is_some() })
+    }
+
+    /// How this machine reaches its peer. Fails while the peer has not written its certificates yet.
+    fn local_context(&self, config: &Config) -> Result<Context, Failure> {
+        let ca = match &config.api_tls {
+            Some(files) => Some(files.cert.clone()),
+            None if config.api.ip().is_loopback() => None,
+            None => {
+                // There is no `ca.crt` if somebody has put a certificate of their own into the data directory.
+                let trusted = read_of_peer(config, "ca.crt").or_else(|_| read_of_peer(config, "api.crt"))?;
+                self.write(AUTHORITY_FILE, &trusted)?;
+                Some(self.path(AUTHORITY_FILE))
+            }
+        };
+        let mut address = config.api;
+        if address.ip().is_unspecified() {
+            address.set_ip([127, 0, 0, 1].into());
+        }
+        let api = format!("{}://{address}", if ca.is_some() { "https" } else { "http" });
+        Ok(Context { api, ca: ca.map(|file| file.display().to_string()), ..Context::default() })
+    }
+}
+
+fn parse(text: &str) -> Result<Config, Failure> {
+    let mut layers = Layers::default();
+    layers.add_yaml(text, SETTINGS_FILE);
+    layers.forget_start();
+    layers.read().map_err(|mistakes| Failure::Usage(mistakes.to_string()))
+}
+
+/// Fails while the start goes on. Then returns its result.
+async fn has_started() -> Result<Done, Failure> {
+    let property = async |name| service::property(name).await.map_err(Failure::Failed);
+    if !property("Job").await?.is_empty() {
+        return Err(Failure::Failed(property("StatusText").await?));
+    }
+    Ok(match property("ActiveState").await?.as_str() {
+        "active" => Ok(()),
+        _ => {
+            let log = service::last_log_lines().await.replace('\n', "\n  ");
+            Err(Failure::Failed(format!(
+                "the peer has stopped. The end of `journalctl -u rscaler`:\n  {log}"
+            )))
+        }
+    })
+}
+
+/// Repeats `look` until it succeeds, and says from time to time why it does not.
+async fn wait_for<T>(what: &str, look: impl AsyncFn() -> Result<T, Failure>) -> Result<T, Failure> {
+    let (deadline, mut next_report) = (Instant::now() + READY_TIMEOUT, Instant::now() + PROGRESS_INTERVAL);
+    loop {
+        let why = match look().await {
+            Ok(seen) => return Ok(seen),
+            Err(failure) => output::printable(&failure.message().unwrap_or_default()),
+        };
+        if Instant::now() > deadline {
+            return Err(Failure::NoAnswer(format!(
+                "gave up waiting for {what}: {why}\n  see `sudo rscaler doctor`"
+            )));
+        }
+        if Instant::now() > next_report {
+            eprintln!("waiting for {what}: {why}");
+            next_report = Instant::now() + PROGRESS_INTERVAL;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+/// Reads a file of the data directory. Its owner must not be able to make root read another file by a link.
+fn read_of_peer(config: &Config, name: &str) -> anyhow::Result<String> {
+    let (path, mut text) = (config.data_dir.join(name), String::new());
+    let file = OpenOptions::new().read(true).custom_flags(libc::O_NOFOLLOW).open(&path);
+    file.and_then(|mut file| file.read_to_string(&mut text))
+        .with_context(|| format!("cannot read {}", path.display()))?;
+    Ok(text)
+}
+
+/// The first token, and a client with it. Only the first peer has it, and it may have been deleted.
+async fn as_admin(place: &Context, config: &Config) -> Result<Option<(String, Client)>, Failure> {
+    let Ok(token) = read_of_peer(config, "admin.token") else { return Ok(None) };
+    let token = token.trim().to_string();
+    let client = connection::connect(Context { token: Some(token.clone()), ..place.clone() })?;
+    match client.whoami().await {
+        Ok(_) => Ok(Some((token, client))),
+        Err(error) if error.status() == Some(401) => Ok(None),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Creates a user if there is none, and returns the password.
+async fn create_first_user(client: &Client) -> Result<Option<String>, Failure> {
+    if !client.list::<Value>(Kind::User, None, 1).await?.is_empty() {
+        return Ok(None);
+    }
+    let password = Alphanumeric.sample_string(&mut rand::rng(), PASSWORD_CHARS);
+    client.create(Kind::User, &json!({"name": FIRST_USER, "role": "admin", "password": password})).await?;
+    Ok(Some(password))
+}

@@ -1,0 +1,198 @@
+//! Registers instances with load balancers, and takes them out: classic ones by name, all others through their target groups.
+
+use std::collections::BTreeMap;
+
+use aws_sdk_ec2::error::ProvideErrorMetadata;
+use aws_sdk_elasticloadbalancing::types::Instance;
+use aws_sdk_elasticloadbalancingv2::types::{TargetDescription, TargetTypeEnum};
+use parking_lot::Mutex;
+use rscaler_model::{Balancer, Registration};
+
+use super::Ec2;
+use super::error::failure;
+use super::health::Standing;
+use rscaler_cloud::ProviderError;
+
+/// Codes which mean that the load balancer does not exist.
+pub(super) const DELETED: [&str; 2] = ["LoadBalancerNotFound", "TargetGroupNotFound"];
+/// Codes which mean that it does not know one of the targets.
+pub(super) const UNKNOWN_TARGET: [&str; 2] = ["InvalidInstance", "InvalidTarget"];
+
+/// By what each target group knows its targets. A group can't change that.
+#[derive(Default)]
+pub(super) struct TargetKinds(Mutex<BTreeMap<String, TargetKind>>);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum TargetKind {
+    Instance,
+    Address,
+}
+
+impl Ec2 {
+    /// Where the profile wants an instance to be registered.
+    pub(super) async fn wanted_registrations(
+        &self,
+        instance: &str,
+    ) -> Result<Vec<Registration>, ProviderError> {
+        let classic = self.profile.load_balancers.iter().map(|name| Registration {
+            balancer: Balancer::Classic(name.clone()),
+            target: instance.to_string(),
+        });
+        let mut wanted: Vec<Registration> = classic.collect();
+        for group in &self.profile.target_groups {
+            if let Some(target) = self.target_in(group, instance).await? {
+                wanted.push(Registration { balancer: Balancer::TargetGroup(group.clone()), target });
+            }
+        }
+        Ok(wanted)
+    }
+
+    /// What a group calls an instance. `None` if that is an address, and the instance has ended and lost it.
+    async fn target_in(&self, group: &str, instance: &str) -> Result<Option<String>, ProviderError> {
+        if self.target_kind(group).await? == TargetKind::Instance {
+            return Ok(Some(instance.to_string()));
+        }
+        let Some(found) = self.instance(instance).await? else {
+            let unknown = ProviderError::Busy(format!("EC2 does not know {instance} yet"));
+            return if self.missing.is_gone(instance) { Ok(None) } else { Err(unknown) };
+        };
+        Ok(found.private_ip_address)
+    }
+
+    async fn target_kind(&self, group: &str) -> Result<TargetKind, ProviderError> {
+        let known = self.reads.target_kinds.0.lock().get(group).copied();
+        if let Some(kind) = known {
+            return Ok(kind);
+        }
+        let answer = self.clients.groups.describe_target_groups().target_group_arns(group).send().await;
+        let answer = match answer
+            .map_err(|error| failure(&format!("describe target group {}", short(group)), error))
+        {
+            Ok(answer) => answer,
+            // Groups of instances work without the permission to ask this.
+            Err(ProviderError::Refused(_)) => return Ok(TargetKind::Instance),
+            Err(error) => return Err(error),
+        };
+        let kind = match answer.target_groups().first().and_then(|group| group.target_type()) {
+            Some(TargetTypeEnum::Ip) => TargetKind::Address,
+            _ => TargetKind::Instance,
+        };
+        self.reads.target_kinds.0.lock().insert(group.to_string(), kind);
+        Ok(kind)
+    }
+
+    pub(super) async fn register(&self, registrations: &[Registration]) -> Result<(), ProviderError> {
+        for Registration { balancer, target: id } in registrations {
+            let what = format!("register {id} with {}", called(balancer));
+            match balancer {
+                Balancer::Classic(name) => {
+                    let request = self.clients.classic.register_instances_with_load_balancer();
+                    let sent = request.load_balancer_name(name).instances(member(id)).send().await;
+                    sent.map_err(|error| failure(&what, error))?;
+                }
+                Balancer::TargetGroup(group) => {
+                    let request = self.clients.groups.register_targets();
+                    let sent = request.target_group_arn(group).targets(target(id)).send().await;
+                    sent.map_err(|error| failure(&what, error))?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Asks all load balancers, also if one of them refuses. Returns the error that may pass, if there are several.
+    pub(super) async fn deregister(&self, registrations: &[Registration]) -> Result<(), ProviderError> {
+        let mut errors = Vec::new();
+        for Registration { balancer, target: id } in registrations {
+            let what = format!("take {id} out of {}", called(balancer));
+            errors.extend(match balancer {
+                Balancer::Classic(name) => {
+                    let request = self.clients.classic.deregister_instances_from_load_balancer();
+                    let sent = request.load_balancer_name(name).instances(member(id)).send().await;
+                    sent.err().filter(|error| !is_unrelated(error)).map(|error| failure(&what, error))
+                }
+                Balancer::TargetGroup(group) => {
+                    let request = self.clients.groups.deregister_targets();
+                    let sent = request.target_group_arn(group).targets(target(id)).send().await;
+                    sent.err().filter(|error| !is_unrelated(error)).map(|error| failure(&what, error))
+                }
+            });
+        }
+        errors.into_iter().min_by_key(|error| matches!(error, ProviderError::Refused(_))).map_or(Ok(()), Err)
+    }
+
+    /// The first load balancer that sends no requests to its target, with its reason.
+    ///
+    /// # Errors
+    /// [`ProviderError::Refused`] also if it never will.
+    pub(super) async fn unhealthy(
+        &self,
+        registrations: &[Registration],
+    ) -> Result<Option<String>, ProviderError> {
+        for registration in registrations {
+            let balancer = called(&registration.balancer);
+            let why = match self.standing(registration).await? {
+                Standing::Healthy => continue,
+                Standing::Unusable(why) => {
+                    return Err(ProviderError::Refused(format!(
+                        "{balancer} will send it no requests: {why}. A load balancer must use the group, and have the \
+                         zones of all `subnets` enabled"
+                    )));
+                }
+                Standing::Absent => "the instance is not registered yet".to_string(),
+                Standing::Draining => "it is still draining".to_string(),
+                Standing::Failing { why, .. } | Standing::Out(why) | Standing::Undecided(why) => why,
+            };
+            return Ok(Some(format!("{balancer}: {why}")));
+        }
+        Ok(None)
+    }
+
+    /// The first load balancer that has not let go of its target. A read may not show the deregistration yet, so it is not
+    /// enough that a target is not draining.
+    pub(super) async fn draining(
+        &self,
+        registrations: &[Registration],
+    ) -> Result<Option<String>, ProviderError> {
+        for registration in registrations {
+            let balancer = called(&registration.balancer);
+            return Ok(Some(match self.standing(registration).await? {
+                Standing::Absent | Standing::Unusable(_) | Standing::Out(_) => continue,
+                Standing::Failing { is_out: true, .. } => continue,
+                Standing::Draining => format!("{balancer} waits until connections end"),
+                Standing::Healthy | Standing::Failing { .. } => format!("{balancer} still lists it"),
+                Standing::Undecided(why) => format!("{balancer} has not let it go yet: {why}"),
+            }));
+        }
+        Ok(None)
+    }
+}
+
+fn is_unrelated(error: &impl ProvideErrorMetadata) -> bool {
+    error.code().is_some_and(|code| DELETED.contains(&code) || UNKNOWN_TARGET.contains(&code))
+}
+
+pub(super) fn member(instance: &str) -> Instance {
+    Instance::builder().instance_id(instance).build()
+}
+
+pub(super) fn target(id: &str) -> TargetDescription {
+    TargetDescription::builder().id(id).build()
+}
+
+/// What messages call it.
+pub(super) fn called(balancer: &Balancer) -> String {
+    match balancer {
+        Balancer::Classic(name) => format!("load balancer {name}"),
+        Balancer::TargetGroup(group) => format!("target group {}", short(group)),
+    }
+}
+
+/// The name in the ARN of a target group, which is `arn:...:targetgroup/NAME/ID`.
+fn short(group: &str) -> &str {
+    group.split('/').nth(1).unwrap_or(group)
+}
+
+#[cfg(test)]
+#[path = "balancers_test.rs"]
+mod tests;

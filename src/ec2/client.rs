@@ -1,0 +1,173 @@
+//! The SDK's clients for one profile.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use aws_config::sts::AssumeRoleProvider;
+use aws_config::timeout::TimeoutConfig;
+use aws_config::{BehaviorVersion, Region, SdkConfig};
+use aws_sdk_ec2::config::{Credentials, ProvideCredentials, SharedCredentialsProvider};
+use rscaler_model::Ec2Profile;
+use serde::Deserialize;
+
+use super::error::last_cause;
+use super::http;
+use super::launch::NoRetryWithoutCapacity;
+use super::pace::Pace;
+use rscaler_cloud::ProviderError;
+
+/// How long the SDK waits for an answer. Then it asks again, at most twice.
+pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(4);
+/// A `credential_process` may wait for a person, who is not there.
+const CREDENTIALS_TIMEOUT: Duration = Duration::from_secs(20);
+/// What CloudTrail shows as the user of an assumed role.
+const SESSION_NAME: &str = "rscaler";
+
+pub(super) struct Clients {
+    pub(super) ec2: aws_sdk_ec2::Client,
+    /// For classic load balancers.
+    pub(super) classic: aws_sdk_elasticloadbalancing::Client,
+    /// For target groups.
+    pub(super) groups: aws_sdk_elasticloadbalancingv2::Client,
+    /// The clients keep to it by themselves, except for the bucket of launches.
+    pub(super) pace: Arc<Pace>,
+}
+
+impl Clients {
+    pub(super) async fn new(
+        profile: &Ec2Profile,
+        credentials: Option<&str>,
+        answer_timeout: Duration,
+    ) -> Result<Clients, ProviderError> {
+        let http = http::client();
+        // Unlike a timeout for the attempt, that for reading does not count the wait for a token of the pace.
+        let timeouts = TimeoutConfig::builder()
+            .connect_timeout(CONNECT_TIMEOUT)
+            .read_timeout(answer_timeout)
+            .operation_timeout(answer_timeout * 4)
+            .build();
+        let mut config = aws_config::defaults(BehaviorVersion::latest())
+            .region(Region::new(profile.region.clone()))
+            .http_client(http.clone())
+            .timeout_config(timeouts);
+        let other_cloud = profile.endpoint_url.as_deref().filter(|url| !serves_only_ec2(url));
+        if let Some(url) = other_cloud {
+            config = config.endpoint_url(url);
+        }
+        if let Some(credentials) = credentials {
+            config = config.credentials_provider(keys(credentials)?);
+        }
+        let config = config.load().await;
+        try_credentials(&config).await.map_err(|why| {
+            ProviderError::Refused(format!(
+                "this peer finds no credentials for AWS ({why}): give the peer an IAM role, or the EC2 profile `credentials` as {FORM}"
+            ))
+        })?;
+        let config = with_role(config, profile).await?;
+
+        let pace = Pace::of(profile, other_cloud);
+        let mut ec2 = aws_sdk_ec2::config::Builder::from(&config)
+            .http_client(http::paced(&http, &pace, |pace| &pace.ec2))
+            .retry_classifier(NoRetryWithoutCapacity);
+        if let Some(url) = &profile.endpoint_url {
+            ec2 = ec2.endpoint_url(url);
+        }
+        let classic = aws_sdk_elasticloadbalancing::config::Builder::from(&config).http_client(http::paced(
+            &http,
+            &pace,
+            |pace| &pace.classic,
+        ));
+        let groups = aws_sdk_elasticloadbalancingv2::config::Builder::from(&config).http_client(http::paced(
+            &http,
+            &pace,
+            |pace| &pace.groups,
+        ));
+        Ok(Clients {
+            ec2: aws_sdk_ec2::Client::from_conf(ec2.build()),
+            classic: aws_sdk_elasticloadbalancing::Client::from_conf(classic.build()),
+            groups: aws_sdk_elasticloadbalancingv2::Client::from_conf(groups.build()),
+            pace,
+        })
+    }
+}
+
+/// Whether a URL is one of AWS for EC2, such as a FIPS or VPC endpoint. Load balancers and STS don't answer there.
+fn serves_only_ec2(url: &str) -> bool {
+    let Ok(url) = reqwest::Url::parse(url) else { return false };
+    let host = url.host_str().unwrap_or_default().trim_end_matches('.');
+    let domains = [".amazonaws.com", ".amazonaws.com.cn", ".amazonaws.eu", ".api.aws"];
+    domains.iter().any(|domain| host.ends_with(domain))
+        && host.split('.').any(|label| matches!(label, "ec2" | "ec2-fips"))
+}
+
+/// Replaces the credentials by those of the profile's role. The SDK assumes it again before they expire.
+async fn with_role(config: SdkConfig, profile: &Ec2Profile) -> Result<SdkConfig, ProviderError> {
+    let Some(arn) = &profile.options.role_arn else { return Ok(config) };
+    let mut role = AssumeRoleProvider::builder(arn).session_name(SESSION_NAME).configure(&config);
+    if let Some(id) = &profile.options.external_id {
+        role = role.external_id(id);
+    }
+    let role = SharedCredentialsProvider::new(role.build().await);
+    let config = config.into_builder().credentials_provider(role).build();
+    try_credentials(&config).await.map_err(|why| {
+        ProviderError::Refused(format!(
+            "this peer can't assume the role {arn} ({why}): its credentials need sts:AssumeRole, and the role must trust them"
+        ))
+    })?;
+    Ok(config)
+}
+
+/// Fails with the reason if there are no credentials.
+async fn try_credentials(config: &SdkConfig) -> Result<(), String> {
+    let Some(provider) = config.credentials_provider() else { return Ok(()) };
+    match tokio::time::timeout(CREDENTIALS_TIMEOUT, provider.provide_credentials()).await {
+        Ok(provided) => provided.map(drop).map_err(|error| last_cause(&error)),
+        Err(_) => Err(format!("no answer within {} s", CREDENTIALS_TIMEOUT.as_secs())),
+    }
+}
+
+/// How a profile's credentials are written.
+const FORM: &str = r#"JSON: {"access_key_id": "...", "secret_access_key": "..."}"#;
+
+#[derive(Deserialize)]
+struct Keys {
+    access_key_id: String,
+    secret_access_key: String,
+    session_token: Option<String>,
+}
+
+fn keys(text: &str) -> Result<Credentials, ProviderError> {
+    // The parser's own message may quote the text.
+    let keys: Keys = serde_json::from_str(text)
+        .map_err(|_| ProviderError::Refused(format!("the `credentials` of an EC2 profile are {FORM}")))?;
+    Ok(Credentials::new(keys.access_key_id, keys.secret_access_key, keys.session_token, None, "ec2-profile"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_endpoint_of_aws_for_ec2_is_not_used_for_other_services() {
+        for (url, expected) in [
+            ("https://ec2-fips.us-east-1.amazonaws.com", true),
+            ("https://vpce-0a1b-c2d3.ec2.eu-west-1.vpce.amazonaws.com/", true),
+            ("https://ec2.cn-north-1.amazonaws.com.cn", true),
+            ("https://ec2.eu-west-1.api.aws", true),
+            ("https://ec2.example.org", false),
+            ("http://ec2-192-0-2-1.eu-west-1.compute.amazonaws.com:4566", false),
+            ("http://127.0.0.1:5000", false),
+        ] {
+            assert_eq!(serves_only_ec2(url), expected, "{url}");
+        }
+    }
+
+    #[test]
+    fn a_message_about_malformed_credentials_does_not_quote_them() {
+        for text in [r#""hunter2""#, r#"{"access_key_id": "hunter2"}"#, "hunter2", r#"["hunter2"]"#] {
+            let Err(error) = keys(text) else { panic!("{text} is accepted") };
+            assert!(!format!("{error} {error:?}").contains("hunter2"), "{error:?}");
+        }
+    }
+}

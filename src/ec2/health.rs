@@ -1,0 +1,127 @@
+//! How load balancers find their targets.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use aws_sdk_ec2::error::{ProvideErrorMetadata, SdkError};
+use aws_sdk_elasticloadbalancing::types::InstanceState;
+use aws_sdk_elasticloadbalancingv2::types::{TargetHealth, TargetHealthReasonEnum, TargetHealthStateEnum};
+use rscaler_model::{Balancer, Registration};
+
+use super::Ec2;
+use super::balancers::{DELETED, UNKNOWN_TARGET, called, member, target};
+use super::error::failure;
+use rscaler_cloud::ProviderError;
+
+/// What a load balancer says about a target. The texts are its reasons.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum Standing {
+    /// It gets requests.
+    Healthy,
+    /// It fails its health checks. A classic load balancer has then taken it out; the others may still send it requests.
+    Failing {
+        why: String,
+        is_out: bool,
+    },
+    Draining,
+    /// It is not registered, or the load balancer was deleted.
+    Absent,
+    /// It gets no requests now, for example because it is stopped.
+    Out(String),
+    /// It will get none unless somebody changes the load balancer.
+    Unusable(String),
+    /// Its first checks are running, or the load balancer can't tell.
+    Undecided(String),
+}
+
+/// The standing of targets by their ids. `None` if the request was refused because one of them is unknown.
+pub(super) type Standings = Result<Option<BTreeMap<String, Standing>>, ProviderError>;
+
+impl Ec2 {
+    /// Shares its request with other callers.
+    pub(super) async fn standing(&self, registration: &Registration) -> Result<Standing, ProviderError> {
+        let Registration { balancer, target } = registration;
+        let batch = Arc::clone(self.reads.health.lock().entry(balancer.clone()).or_default());
+        let (shared, is_shared) = batch.read(target, |ids| self.standings(balancer, ids)).await;
+        let of_target = |all: &Standings| match all {
+            Ok(all) => Ok(all.as_ref().and_then(|all| all.get(target)).cloned().unwrap_or(Standing::Absent)),
+            Err(error) => Err(error.clone()),
+        };
+        if is_shared && matches!(*shared, Ok(None)) {
+            return of_target(&self.standings(balancer, vec![target.clone()]).await);
+        }
+        of_target(&shared)
+    }
+
+    /// Without `ids`, those of all registered targets.
+    pub(super) async fn standings(&self, balancer: &Balancer, ids: Vec<String>) -> Standings {
+        match balancer {
+            Balancer::Classic(name) => {
+                let members = (!ids.is_empty()).then(|| ids.iter().map(|id| member(id)).collect());
+                let request = self.clients.classic.describe_instance_health().load_balancer_name(name);
+                let answer = match request.set_instances(members).send().await {
+                    Ok(answer) => answer,
+                    Err(error) => return refused(balancer, error),
+                };
+                let states = answer.instance_states().iter();
+                Ok(Some(
+                    states.filter_map(|it| Some((it.instance_id()?.to_string(), of_member(it)))).collect(),
+                ))
+            }
+            Balancer::TargetGroup(group) => {
+                let targets = (!ids.is_empty()).then(|| ids.iter().map(|id| target(id)).collect());
+                let request = self.clients.groups.describe_target_health().target_group_arn(group);
+                let answer = match request.set_targets(targets).send().await {
+                    Ok(answer) => answer,
+                    Err(error) => return refused(balancer, error),
+                };
+                let all = answer.target_health_descriptions().iter();
+                let all = all
+                    .filter_map(|it| Some((it.target()?.id()?.to_string(), of_target(it.target_health()?))));
+                Ok(Some(all.collect()))
+            }
+        }
+    }
+}
+
+fn refused<E>(balancer: &Balancer, error: SdkError<E>) -> Standings
+where
+    E: ProvideErrorMetadata + std::error::Error + 'static,
+{
+    match error.code() {
+        Some(code) if DELETED.contains(&code) => Ok(Some(BTreeMap::new())),
+        Some(code) if UNKNOWN_TARGET.contains(&code) => Ok(None),
+        _ => Err(failure(&format!("tell how {} finds its targets", called(balancer)), error)),
+    }
+}
+
+fn of_target(health: &TargetHealth) -> Standing {
+    use {TargetHealthReasonEnum as Reason, TargetHealthStateEnum as State};
+    let state = health.state().map_or("unknown", State::as_str);
+    let why = health.description().map_or_else(|| state.to_string(), |text| format!("{state}: {text}"));
+    match (health.state(), health.reason()) {
+        (Some(State::Healthy), _) | (_, Some(Reason::HealthCheckDisabled)) => Standing::Healthy,
+        (Some(State::Draining | State::UnhealthyDraining), _) => Standing::Draining,
+        (_, Some(Reason::NotRegistered)) => Standing::Absent,
+        (_, Some(Reason::NotInUse | Reason::IpUnusable)) => Standing::Unusable(why),
+        (Some(State::Unused), _) => Standing::Out(why),
+        (_, Some(Reason::InternalError)) => Standing::Undecided(why),
+        (Some(State::Unhealthy), _) => Standing::Failing { why, is_out: false },
+        _ => Standing::Undecided(why),
+    }
+}
+
+/// Classic load balancers give their reasons only as sentences, which their API lists.
+fn of_member(member: &InstanceState) -> Standing {
+    let why = member.description().unwrap_or_default().to_string();
+    match member.state().unwrap_or_default() {
+        _ if why.contains("deregistration currently in progress") => Standing::Draining,
+        _ if why.contains("transient error") => Standing::Undecided(why),
+        "InService" => Standing::Healthy,
+        _ if why.is_empty() || why.contains("not currently registered") => Standing::Absent,
+        _ if why.contains("not configured to route traffic") => Standing::Unusable(why),
+        "OutOfService" if why.contains("UnhealthyThreshold") => Standing::Failing { why, is_out: true },
+        "OutOfService" => Standing::Out(why),
+        _ => Standing::Undecided(why),
+    }
+}

@@ -1,0 +1,246 @@
+//! Instances of EC2, and of other clouds with the same API.
+//!
+//! Of our crates it uses `cloud`, `model` and `types`.
+//!
+//! - `launch`: launches exactly one instance for each order. `choices`: in which zones it can do that.
+//! - `request` and `template`: what a launch asks for.
+//! - `look`: what has become of an instance. `survey`: of all of them. `reads` and `batch`: with few requests.
+//! - `balancers`: classic load balancers and target groups. `health`: how they find their targets.
+//! - `check`: what is wrong with a profile or its permissions, before anything is launched. `policy`: which
+//!   permissions it needs.
+//! - `client` and `error`: how the SDK is set up, and what its errors mean. `http` and `pace`: how its requests are sent.
+
+mod balancers;
+mod batch;
+mod check;
+mod choices;
+mod client;
+mod error;
+mod health;
+mod http;
+mod launch;
+mod look;
+mod missing;
+mod pace;
+pub mod policy;
+mod reads;
+mod request;
+mod running;
+mod survey;
+mod template;
+#[cfg(any(test, feature = "testing"))]
+#[doc(hidden)]
+pub mod testing;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use aws_sdk_ec2::error::ProvideErrorMetadata;
+use aws_sdk_ec2::types::{Filter, Instance, InstanceAttributeName, Tag};
+use rscaler_model::{Ec2Profile, Name, Registration};
+
+pub use self::check::check;
+use self::client::Clients;
+use self::error::{NOT_FOUND, failure, is_forbidden};
+use self::missing::Missing;
+use self::reads::Reads;
+use rscaler_cloud::survey::{Survey, Watched};
+use rscaler_cloud::{InstanceState, LaunchResult, Launched, Order, OwnInstance, Provider, ProviderError};
+
+/// The tag with the control plane's id.
+const CONTROL_PLANE: &str = rscaler_cloud::LAUNCHED;
+/// The tag with the name of the profile.
+const PROFILE: &str = "rscaler:profile";
+const NODE: &str = "rscaler:node";
+const CLUSTER: &str = "rscaler:cluster";
+/// The tag with the token of the order.
+const TOKEN: &str = "rscaler:token";
+/// The tag of instances that were in service.
+const IN_SERVICE: &str = "rscaler:in-service";
+
+/// The provider for one EC2 profile. It keeps connections, so make it once for each version of the profile.
+pub struct Ec2 {
+    name: Name,
+    profile: Ec2Profile,
+    user_data: Option<String>,
+    control_plane: String,
+    clients: Clients,
+    missing: Missing,
+    reads: Reads,
+    zones: tokio::sync::OnceCell<BTreeMap<String, String>>,
+}
+
+/// The texts that a profile refers to.
+pub struct Texts {
+    /// The content of `user_data`.
+    pub user_data: Option<String>,
+    /// The decrypted `credentials`: JSON with `access_key_id`, `secret_access_key` and perhaps `session_token`.
+    pub credentials: Option<String>,
+}
+
+impl Ec2 {
+    /// Prepares the connection to EC2 for the profile `name`. `control_plane` marks the instances of this control plane.
+    ///
+    /// # Errors
+    /// There are no credentials, or they have the wrong form.
+    pub async fn new(
+        name: Name,
+        profile: Ec2Profile,
+        texts: Texts,
+        control_plane: String,
+    ) -> Result<Ec2, ProviderError> {
+        Ec2::with_timeout(name, profile, texts, control_plane, client::ANSWER_TIMEOUT).await
+    }
+
+    async fn with_timeout(
+        name: Name,
+        profile: Ec2Profile,
+        texts: Texts,
+        control_plane: String,
+        answer_timeout: Duration,
+    ) -> Result<Ec2, ProviderError> {
+        let clients = Clients::new(&profile, texts.credentials.as_deref(), answer_timeout).await?;
+        Ok(Ec2 {
+            name,
+            profile,
+            user_data: texts.user_data,
+            control_plane,
+            clients,
+            missing: Missing::default(),
+            reads: Reads::default(),
+            zones: Default::default(),
+        })
+    }
+
+    /// The instances of this control plane that pass these filters.
+    async fn list(&self, filters: Vec<Filter>) -> Result<Vec<Instance>, ProviderError> {
+        let request = self.clients.ec2.describe_instances();
+        let request =
+            request.set_filters(Some(filters)).filters(tag_filter(CONTROL_PLANE, &self.control_plane));
+        let mut reservations = request.into_paginator().page_size(PAGE_SIZE).items().send();
+        let mut instances = Vec::new();
+        while let Some(reservation) = reservations.next().await {
+            let reservation = reservation.map_err(|error| failure("list instances", error))?;
+            instances.extend(reservation.instances.unwrap_or_default());
+        }
+        Ok(instances)
+    }
+}
+
+/// How many instances EC2 lists at once.
+const PAGE_SIZE: i32 = 100;
+
+fn tag_filter(key: &str, value: &str) -> Filter {
+    Filter::builder().name(format!("tag:{key}")).values(value).build()
+}
+
+/// The value of a tag, or an empty text.
+fn tag<'a>(instance: &'a Instance, key: &str) -> &'a str {
+    let tag = instance.tags().iter().find(|tag| tag.key() == Some(key));
+    tag.and_then(Tag::value).unwrap_or_default()
+}
+
+#[async_trait]
+impl Provider for Ec2 {
+    async fn zones(&self) -> BTreeMap<String, String> {
+        self.subnet_zones().await
+    }
+
+    async fn launch(&self, order: &Order) -> Result<LaunchResult, ProviderError> {
+        self.launch_once(order).await
+    }
+
+    async fn find(&self, token: &str) -> Result<Option<Launched>, ProviderError> {
+        self.ordered(token).await
+    }
+
+    async fn describe(&self, instance: &str) -> Result<InstanceState, ProviderError> {
+        self.sight(instance).await
+    }
+
+    async fn console(&self, instance: &str) -> Result<Option<String>, ProviderError> {
+        self.console_output(instance).await
+    }
+
+    async fn terminate(&self, instance: &str) -> Result<(), ProviderError> {
+        let Err(error) = self.clients.ec2.terminate_instances().instance_ids(instance).send().await else {
+            return Ok(());
+        };
+        // An instance that EC2 does not know has no tags, so a policy that depends on tags refuses it.
+        let is_unknown = error.code() == Some(NOT_FOUND)
+            || (is_forbidden(&error) && self.instance(instance).await == Ok(None));
+        if !is_unknown {
+            return Err(failure(&format!("terminate {instance}"), error));
+        }
+        // If the instance is new, EC2 will know it soon, and it must not be left running.
+        self.missing.is_gone(instance).then_some(()).ok_or_else(|| {
+            ProviderError::Busy(format!(
+                "EC2 does not know {instance}: either it is new, or it was deleted long ago"
+            ))
+        })
+    }
+
+    async fn is_protected(&self, instance: &str) -> bool {
+        let request = self.clients.ec2.describe_instance_attribute().instance_id(instance);
+        // Without an answer, the refusal of the deletion tells it.
+        let answer = request.attribute(InstanceAttributeName::DisableApiTermination).send().await;
+        answer.ok().and_then(|answer| answer.disable_api_termination?.value) == Some(true)
+    }
+
+    async fn registrations(&self, instance: &str) -> Result<Vec<Registration>, ProviderError> {
+        self.wanted_registrations(instance).await
+    }
+
+    async fn enter_service(&self, instance: &str, at: &[Registration]) -> Result<(), ProviderError> {
+        self.register(at).await?;
+        let tag = Tag::builder().key(IN_SERVICE).value("true").build();
+        let tagged = self.clients.ec2.create_tags().resources(instance).tags(tag).send().await;
+        tagged.map(|_| ()).map_err(|error| failure(&format!("tag {instance}"), error))
+    }
+
+    async fn why_unhealthy(&self, _: &str, at: &[Registration]) -> Result<Option<String>, ProviderError> {
+        self.unhealthy(at).await
+    }
+
+    async fn leave_service(&self, _: &str, at: &[Registration]) -> Result<(), ProviderError> {
+        self.deregister(at).await
+    }
+
+    async fn why_draining(&self, _: &str, at: &[Registration]) -> Result<Option<String>, ProviderError> {
+        self.draining(at).await
+    }
+
+    async fn own_instances(&self) -> Result<Vec<OwnInstance>, ProviderError> {
+        Ok(self.existing().await?.iter().map(own_instance).collect())
+    }
+
+    async fn survey(&self, machines: &[Watched]) -> Survey {
+        self.look_at_all(machines).await
+    }
+
+    async fn interrupted(&self) -> Result<BTreeMap<String, String>, ProviderError> {
+        self.spot_notices().await
+    }
+}
+
+fn own_instance(instance: &Instance) -> OwnInstance {
+    OwnInstance {
+        instance: instance.instance_id().unwrap_or_default().to_string(),
+        token: tag(instance, TOKEN).to_string(),
+        node: tag(instance, NODE).to_string(),
+        cluster: tag(instance, CLUSTER).to_string(),
+        served: tag(instance, IN_SERVICE) == "true",
+        started: instance.launch_time().and_then(|time| time.to_millis().ok()).unwrap_or_default(),
+        tags: tags(instance),
+    }
+}
+
+fn tags(instance: &Instance) -> BTreeMap<String, String> {
+    let pair = |tag: &Tag| Some((tag.key()?.to_string(), tag.value()?.to_string()));
+    instance.tags().iter().filter_map(pair).collect()
+}
+
+#[cfg(test)]
+#[path = "ec2_test.rs"]
+pub(crate) mod tests;

@@ -1,0 +1,113 @@
+//! Reads instances by their ids, many in one request.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use aws_sdk_ec2::error::{ProvideErrorMetadata, SdkError};
+use aws_sdk_ec2::types::{Instance, InstanceStatus};
+use parking_lot::Mutex;
+use rscaler_model::Balancer;
+
+use super::Ec2;
+use super::balancers::TargetKinds;
+use super::batch::Batch;
+use super::error::{NOT_FOUND, failure};
+use super::health::Standings;
+use rscaler_cloud::ProviderError;
+
+/// The most ids in one request. DescribeInstanceStatus takes no more.
+pub(super) const IDS_MAX: usize = 100;
+
+/// What the callers of one profile share.
+#[derive(Default)]
+pub(super) struct Reads {
+    instances: Batch<Result<BTreeMap<String, Instance>, Unread>>,
+    pub(super) health: Mutex<BTreeMap<Balancer, Arc<Batch<Standings>>>>,
+    pub(super) target_kinds: TargetKinds,
+}
+
+/// Why instances were not read.
+pub(super) struct Unread {
+    pub(super) error: ProviderError,
+    pub(super) is_throttled: bool,
+}
+
+impl Ec2 {
+    /// `None` if EC2 does not know it. Shares its request with other callers.
+    pub(super) async fn instance(&self, id: &str) -> Result<Option<Instance>, ProviderError> {
+        let (shared, is_shared) = self.reads.instances.read(id, |ids| self.instances_by_id(ids)).await;
+        match &*shared {
+            Ok(found) => Ok(found.get(id).cloned()),
+            // One instance in a zone that fails lets the whole request fail.
+            Err(unread) if is_shared && !unread.is_throttled => {
+                let alone = self.instances_by_id(vec![id.to_string()]).await;
+                alone.map(|mut found| found.remove(id)).map_err(|unread| unread.error)
+            }
+            Err(unread) => Err(unread.error.clone()),
+        }
+    }
+
+    /// Those of the instances that EC2 knows.
+    pub(super) async fn instances_by_id(
+        &self,
+        ids: Vec<String>,
+    ) -> Result<BTreeMap<String, Instance>, Unread> {
+        let send = |ids| self.clients.ec2.describe_instances().set_instance_ids(Some(ids)).send();
+        let answers = of_known("describe", ids, send).await?;
+        let reservations = answers.into_iter().flat_map(|answer| answer.reservations.unwrap_or_default());
+        let instances = reservations.flat_map(|reservation| reservation.instances.unwrap_or_default());
+        Ok(instances.filter_map(|instance| Some((instance.instance_id.clone()?, instance))).collect())
+    }
+
+    /// The results of EC2's own checks, for those of the instances that run.
+    pub(super) async fn statuses(
+        &self,
+        ids: Vec<String>,
+    ) -> Result<BTreeMap<String, InstanceStatus>, Unread> {
+        let send = |ids| self.clients.ec2.describe_instance_status().set_instance_ids(Some(ids)).send();
+        let answers = of_known("describe the status of", ids, send).await?;
+        let statuses = answers.into_iter().flat_map(|answer| answer.instance_statuses.unwrap_or_default());
+        Ok(statuses.filter_map(|status| Some((status.instance_id.clone()?, status))).collect())
+    }
+}
+
+/// Sends requests for all ids that EC2 knows. It refuses a whole request if it does not know one of them, so that one is
+/// repeated without the ids that the refusal names, or in halves if it names none.
+async fn of_known<A, E, F>(
+    verb: &str,
+    ids: Vec<String>,
+    send: impl Fn(Vec<String>) -> F,
+) -> Result<Vec<A>, Unread>
+where
+    F: Future<Output = Result<A, SdkError<E>>>,
+    E: ProvideErrorMetadata + std::error::Error + 'static,
+{
+    let mut parts: Vec<Vec<String>> = ids.chunks(IDS_MAX).map(<[String]>::to_vec).collect();
+    let mut answers = Vec::new();
+    while let Some(mut part) = parts.pop() {
+        let error = match send(part.clone()).await {
+            Ok(answer) => {
+                answers.push(answer);
+                continue;
+            }
+            Err(error) => error,
+        };
+        if !matches!(error.code(), Some(NOT_FOUND | "InvalidInstanceID.Malformed")) {
+            let is_throttled = error.code() == Some("RequestLimitExceeded");
+            let which = if let [id] = &part[..] { id.clone() } else { format!("{} instances", part.len()) };
+            return Err(Unread { error: failure(&format!("{verb} {which}"), error), is_throttled });
+        }
+        let asked = part.len();
+        let message = error.message().unwrap_or_default();
+        let named: Vec<&str> = message.split(|c: char| !c.is_ascii_alphanumeric() && c != '-').collect();
+        part.retain(|id| asked > 1 && !named.contains(&id.as_str()));
+        if part.len() == asked {
+            parts.push(part.split_off(asked / 2));
+        }
+        // A request without ids would be one for all instances.
+        if !part.is_empty() {
+            parts.push(part);
+        }
+    }
+    Ok(answers)
+}

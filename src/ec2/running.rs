@@ -1,0 +1,69 @@
+//! Running instances, whoever launched them.
+
+use std::collections::BTreeMap;
+
+use aws_sdk_ec2::types::{Filter, Instance, InstanceStateName};
+use rscaler_types::Ec2Instance;
+
+use super::error::failure;
+use super::launch::launched;
+use super::look::address;
+use super::{Ec2, PAGE_SIZE, tag_filter, tags};
+use rscaler_cloud::{InstanceState, ProviderError};
+
+/// How many instances are returned at most.
+const INSTANCES_MAX: usize = 2000;
+
+impl Ec2 {
+    /// The running instances that have this tag. One that lacks the kind of address that the profile asks for is an error in the list.
+    ///
+    /// # Errors
+    /// EC2 does not list them, or there are too many.
+    pub async fn running(
+        &self,
+        key: &str,
+        value: &str,
+    ) -> Result<Vec<Result<Ec2Instance, String>>, ProviderError> {
+        let running = InstanceStateName::Running.as_str();
+        let request = self.clients.ec2.describe_instances().filters(tag_filter(key, value));
+        let request = request.filters(Filter::builder().name("instance-state-name").values(running).build());
+        let mut reservations = request.into_paginator().page_size(PAGE_SIZE).items().send();
+        let mut running = Vec::new();
+        while let Some(reservation) = reservations.next().await {
+            let reservation = reservation.map_err(|error| failure("list instances", error))?;
+            for instance in reservation.instances() {
+                running.push(self.show(instance).map_err(|error| error.to_string()));
+            }
+            if running.len() > INSTANCES_MAX {
+                return Err(ProviderError::Refused(format!(
+                    "more than {INSTANCES_MAX} instances have the tag {key}={value}"
+                )));
+            }
+        }
+        Ok(running)
+    }
+
+    /// What has become of these instances, by their ids. Those that run without an address are left out.
+    ///
+    /// # Errors
+    /// EC2 does not tell.
+    pub async fn states(&self, ids: Vec<String>) -> Result<BTreeMap<String, InstanceState>, ProviderError> {
+        let found = self.instances_by_id(ids.clone()).await.map_err(|unread| unread.error)?;
+        Ok(ids
+            .into_iter()
+            .filter_map(|id| self.state_of(&id, found.get(&id)).ok().map(|state| (id, state)))
+            .collect())
+    }
+
+    fn show(&self, instance: &Instance) -> Result<Ec2Instance, ProviderError> {
+        let hostname = address(instance, self.profile.address)?;
+        let launched = launched(instance)
+            .ok_or_else(|| ProviderError::Unknown("EC2 lists an instance without an id".to_string()))?;
+        Ok(Ec2Instance {
+            instance: launched.instance,
+            hostname,
+            details: launched.details,
+            tags: tags(instance),
+        })
+    }
+}

@@ -1,0 +1,204 @@
+//! Looks at all instances of a profile with few requests: one for each 100 to list them, one for each 100 for EC2's checks, and
+//! one for each load balancer.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use aws_sdk_ec2::types::{EventCode, Filter, Instance, InstanceStatus, SummaryStatus};
+use futures::future::join_all;
+use rscaler_model::{Balancer, Registration};
+use tracing::warn;
+
+use super::balancers::called;
+use super::error::failure;
+use super::health::Standing;
+use super::{Ec2, PROFILE, own_instance, tag_filter};
+use rscaler_cloud::survey::{Health, Sight, Survey, Watched};
+use rscaler_cloud::{InstanceState, ProviderError};
+
+/// The codes of a spot request whose instance is interrupted. With the last three, it also runs for two more minutes.
+const INTERRUPTED: [&str; 6] = [
+    "marked-for-termination",
+    "marked-for-stop",
+    "marked-for-stop-by-experiment",
+    "instance-terminated-by-price",
+    "instance-terminated-no-capacity",
+    "instance-terminated-by-experiment",
+];
+/// The most that EC2 lists at once.
+const SPOT_PAGE_SIZE: i32 = 1000;
+
+/// What each load balancer that answers says about its targets.
+type Balanced = BTreeMap<Balancer, BTreeMap<String, Standing>>;
+
+/// The part of a [`Survey`] about one zone.
+struct ZoneLook {
+    sights: Vec<(String, Result<Sight, ProviderError>)>,
+    is_throttled: bool,
+}
+
+impl Ec2 {
+    /// The instances of this profile that are not terminated.
+    pub(super) async fn existing(&self) -> Result<Vec<Instance>, ProviderError> {
+        let states = ["pending", "running", "stopping", "stopped"].map(String::from).to_vec();
+        let exists = Filter::builder().name("instance-state-name").set_values(Some(states)).build();
+        self.list(vec![exists, tag_filter(PROFILE, self.name.as_str())]).await
+    }
+
+    pub(super) async fn look_at_all(&self, machines: &[Watched]) -> Survey {
+        let list = self.existing().await;
+        let listed: BTreeMap<&str, &Instance> =
+            list.iter().flatten().filter_map(|instance| Some((instance.instance_id()?, instance))).collect();
+        let balanced = self.balanced(machines).await;
+        // While a zone fails, EC2 answers only requests that name instances of other zones.
+        let mut zones: BTreeMap<&str, Vec<&Watched>> = BTreeMap::new();
+        for machine in machines {
+            zones.entry(&machine.zone).or_default().push(machine);
+        }
+        let mut looks = Vec::new();
+        for machines in zones.values() {
+            looks.push(self.look_at_zone(machines, &listed, &balanced));
+        }
+        let looks = join_all(looks).await;
+        Survey {
+            own: list.map(|list| list.iter().map(own_instance).collect()),
+            is_throttled: looks.iter().any(|look| look.is_throttled),
+            sights: looks.into_iter().flat_map(|look| look.sights).collect(),
+            replace_unhealthy: self.profile.options.replace_unhealthy,
+        }
+    }
+
+    async fn look_at_zone(
+        &self,
+        machines: &[&Watched],
+        listed: &BTreeMap<&str, &Instance>,
+        balanced: &Balanced,
+    ) -> ZoneLook {
+        let mut unlisted: Vec<String> = machines.iter().map(|machine| machine.instance.clone()).collect();
+        unlisted.retain(|id| !listed.contains_key(id.as_str()));
+        let others = self.instances_by_id(unlisted).await;
+        let mut states = Vec::new();
+        let mut running = Vec::new();
+        for Watched { instance, .. } in machines.iter().copied() {
+            let state = match (listed.get(instance.as_str()), &others) {
+                (Some(found), _) => self.state_of(instance, Some(found)),
+                (None, Ok(others)) => self.state_of(instance, others.get(instance)),
+                (None, Err(unread)) => Err(unread.error.clone()),
+            };
+            if let Ok(InstanceState::Running { .. }) = state {
+                running.push(instance.clone());
+            }
+            states.push(state);
+        }
+        let statuses = self.statuses(running).await;
+        let see = |machine: &Watched, state: Result<InstanceState, ProviderError>| {
+            let mut sight = Sight::of(state?);
+            if let InstanceState::Running { impaired, .. } = &mut sight.state {
+                let status = statuses.as_ref().map_err(|unread| unread.error.clone())?.get(&machine.instance);
+                *impaired = status.and_then(impairment).map(String::from);
+                sight.ends = status.and_then(planned_end);
+                if self.profile.options.replace_unhealthy.is_some() {
+                    sight.health = health(&self.registered(machine), status, balanced);
+                }
+            }
+            Ok(sight)
+        };
+        let sights = machines.iter().zip(states);
+        let unread = [others.as_ref().err(), statuses.as_ref().err()];
+        ZoneLook {
+            sights: sights.map(|(machine, state)| (machine.instance.clone(), see(machine, state))).collect(),
+            is_throttled: unread.into_iter().flatten().any(|unread| unread.is_throttled),
+        }
+    }
+
+    async fn balanced(&self, machines: &[Watched]) -> Balanced {
+        let mut balanced = Balanced::new();
+        if self.profile.options.replace_unhealthy.is_none() {
+            return balanced;
+        }
+        let registered = machines.iter().flat_map(|machine| self.registered(machine));
+        let balancers: BTreeSet<Balancer> = registered.map(|registration| registration.balancer).collect();
+        for balancer in balancers {
+            match self.standings(&balancer, Vec::new()).await {
+                Ok(all) => drop(balanced.insert(balancer, all.unwrap_or_default())),
+                Err(error) => warn!(%error, "the health of machines is not known"),
+            }
+        }
+        balanced
+    }
+
+    fn registered(&self, machine: &Watched) -> Vec<Registration> {
+        machine.registered.clone().unwrap_or_else(|| {
+            // Earlier releases only knew targets that are instances.
+            let classic = self.profile.load_balancers.iter().cloned().map(Balancer::Classic);
+            let all = classic.chain(self.profile.target_groups.iter().cloned().map(Balancer::TargetGroup));
+            all.map(|balancer| Registration { balancer, target: machine.instance.clone() }).collect()
+        })
+    }
+
+    /// The spot instances of the account that have got their notice, each with the reason.
+    pub(super) async fn spot_notices(&self) -> Result<BTreeMap<String, String>, ProviderError> {
+        let codes =
+            Filter::builder().name("status-code").set_values(Some(INTERRUPTED.map(String::from).to_vec()));
+        let request = self.clients.ec2.describe_spot_instance_requests().filters(codes.build());
+        let mut requests = request.into_paginator().page_size(SPOT_PAGE_SIZE).items().send();
+        let mut notices = BTreeMap::new();
+        while let Some(request) = requests.next().await {
+            let request = request.map_err(|error| failure("list spot requests", error))?;
+            let code = request.status().and_then(|status| status.code());
+            // Other clouds may ignore the filter.
+            if let Some((instance, code)) =
+                request.instance_id().zip(code.filter(|code| INTERRUPTED.contains(code)))
+            {
+                notices.insert(instance.to_string(), format!("spot interruption ({code})"));
+            }
+        }
+        Ok(notices)
+    }
+}
+
+/// Which of EC2's own checks fails.
+fn impairment(status: &InstanceStatus) -> Option<&'static str> {
+    let checks = [
+        (
+            status.system_status().and_then(|it| it.status()),
+            "EC2's check of the host below the instance fails",
+        ),
+        (
+            status.instance_status().and_then(|it| it.status()),
+            "EC2's check of the instance fails: its system does not answer",
+        ),
+        (status.attached_ebs_status().and_then(|it| it.status()), "EC2's check of its disks fails"),
+    ];
+    checks.into_iter().find(|(result, _)| *result == Some(&SummaryStatus::Impaired)).map(|(_, why)| why)
+}
+
+/// A scheduled event after which the instance will not run. It survives reboots and maintenance.
+fn planned_end(status: &InstanceStatus) -> Option<String> {
+    status.events().iter().find_map(|event| {
+        let code = event
+            .code()
+            .filter(|code| matches!(code, EventCode::InstanceRetirement | EventCode::InstanceStop))?;
+        let text = event.description().unwrap_or("no reason given");
+        // Past events stay in the list for a week.
+        let is_past = text.starts_with("[Completed]") || text.starts_with("[Canceled]");
+        (!is_past).then(|| format!("EC2 has scheduled its end ({}): {text}", code.as_str()))
+    })
+}
+
+fn health(registered: &[Registration], status: Option<&InstanceStatus>, balanced: &Balanced) -> Health {
+    if status.and_then(|status| status.application_status()?.status()) == Some(&SummaryStatus::Impaired) {
+        return Health::Bad("EC2's check of its application fails".to_string());
+    }
+    let mut health = Health::Good;
+    for registration in registered {
+        match balanced.get(&registration.balancer).map(|all| all.get(&registration.target)) {
+            Some(Some(Standing::Failing { why, .. })) => {
+                return Health::Bad(format!("{}: {why}", called(&registration.balancer)));
+            }
+            // A network load balancer drains an unhealthy target, too.
+            None | Some(Some(Standing::Undecided(_) | Standing::Draining)) => health = Health::Unknown,
+            Some(_) => {}
+        }
+    }
+    health
+}

@@ -1,0 +1,103 @@
+//! Opens the EC2 profiles of the state.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use rscaler_handle::Handle;
+use rscaler_model::{Credential, Ec2Profile, Kind, MachineSource, Name, Value};
+use rscaler_types::Ec2Policy;
+
+use rscaler_cloud::Provider;
+use rscaler_ec2::policy::{InUse, policy};
+use rscaler_ec2::{Ec2, Texts};
+
+/// The providers of all profiles that were used. Each is kept until its profile, its credentials or its user data change.
+pub(crate) struct Profiles {
+    handle: Handle,
+    control_plane: String,
+    open: Mutex<HashMap<Name, (Origin, Arc<Ec2>)>>,
+}
+
+/// The versions of the objects from which a provider was made: (uid, version).
+type Origin = Vec<(u64, u64)>;
+
+impl Profiles {
+    /// Reads the state of `handle`. `control_plane` marks instances as those of this control plane.
+    pub(crate) fn new(handle: Handle, control_plane: String) -> Profiles {
+        Profiles { handle, control_plane, open: Mutex::default() }
+    }
+
+    /// The provider of a profile.
+    ///
+    /// # Errors
+    /// There is no such profile, or one of its values can't be read.
+    pub(crate) async fn open(&self, name: &Name) -> Result<Arc<dyn Provider>, String> {
+        Ok(self.get(name).await? as Arc<dyn Provider>)
+    }
+
+    /// The IAM policy that a profile needs. This takes no credentials.
+    ///
+    /// # Errors
+    /// There is no such profile.
+    pub(crate) fn policy(&self, name: &Name) -> Result<Ec2Policy, String> {
+        let profile = self.handle.read(|state| state.ec2_profile(name).cloned());
+        let profile = profile.ok_or_else(|| format!("there is no ec2-profile `{name}`"))?;
+        let source = MachineSource::Ec2(name.clone());
+        let in_use = self.handle.read(|state| {
+            let machines = state.machines().filter(|(_, machine)| machine.source == source);
+            InUse::of(machines.filter_map(|(node, _)| state.machine_facts(node)).map(Arc::as_ref))
+        });
+        Ok(policy(name, &profile, &in_use, &self.control_plane))
+    }
+
+    /// As [`Profiles::open`], with the functions that only EC2 has.
+    ///
+    /// # Errors
+    /// As for [`Profiles::open`].
+    pub(crate) async fn get(&self, name: &Name) -> Result<Arc<Ec2>, String> {
+        let found = self.handle.read(|state| {
+            let profile = state.ec2_profile(name)?.clone();
+            let objects = [Some((Kind::Ec2Profile, name.clone())), secret_of(&profile), file_of(&profile)];
+            let version = |(kind, name): (Kind, Name)| {
+                state.object(kind, &name).map_or((0, 0), |object| (object.meta.uid, object.meta.version))
+            };
+            let origin: Origin = objects.into_iter().flatten().map(version).collect();
+            Some((profile, origin))
+        });
+        let (profile, origin) = found.ok_or_else(|| format!("there is no ec2-profile `{name}`"))?;
+        if let Some((from, provider)) = self.open.lock().get(name)
+            && *from == origin
+        {
+            return Ok(Arc::clone(provider));
+        }
+        let named = |why: rscaler_inventory::ValueError| format!("ec2-profile `{name}`: {why}");
+        let user_data =
+            profile.user_data.as_ref().map(|value| rscaler_inventory::text(&self.handle, value, |_| ()));
+        let user_data = user_data.transpose().map_err(named)?;
+        let credentials = profile.credentials.as_ref().map(|credential| {
+            rscaler_inventory::credential(&self.handle, Kind::Ec2Profile, name, "credentials", credential)
+        });
+        let credentials = credentials.transpose().map_err(named)?;
+        let texts = Texts { user_data, credentials };
+        let provider = Ec2::new(name.clone(), profile, texts, self.control_plane.clone()).await;
+        let provider = Arc::new(provider.map_err(|why| format!("ec2-profile `{name}`: {why}"))?);
+        self.open.lock().insert(name.clone(), (origin, Arc::clone(&provider)));
+        Ok(provider)
+    }
+}
+
+fn secret_of(profile: &Ec2Profile) -> Option<(Kind, Name)> {
+    match &profile.credentials {
+        Some(Credential::Secret(name)) => Some((Kind::Secret, name.clone())),
+        _ => None,
+    }
+}
+
+fn file_of(profile: &Ec2Profile) -> Option<(Kind, Name)> {
+    match &profile.user_data {
+        Some(Value::File(name)) => Some((Kind::File, name.clone())),
+        Some(Value::Secret(name)) => Some((Kind::Secret, name.clone())),
+        _ => None,
+    }
+}

@@ -1,0 +1,234 @@
+//! How much memory and disk space a script may take. The process that waits for the script measures both, because a peer
+//! usually may not create control groups, and the kernel's other limits count each process and each file alone.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::process::ExitStatus;
+use std::time::{Duration, Instant};
+
+use rustix::fs::statvfs;
+
+/// The disk space of a script if the settings name none.
+const DISK_BYTES: u64 = 8 << 30;
+/// If less than this is free, the peer needs the space more than a script that has more than [`SMALL_BYTES`].
+const FREE_BYTES_MIN: u64 = 1 << 30;
+const SMALL_BYTES: u64 = 64 << 20;
+/// Files are counted at least this often. In between, the free space of their disk tells whether they can have grown too much.
+const COUNT_EVERY: Duration = Duration::from_secs(10);
+/// What an empty file counts for, so that their number has a limit, too.
+const FILE_BYTES_MIN: u64 = 4096;
+
+/// The limits of one script with all its processes, in bytes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, clap::Args)]
+pub struct Limits {
+    /// The memory that a script may use, with its /tmp and home. Default: half of this machine's
+    #[arg(long)]
+    pub memory: Option<u64>,
+    /// The size of a script's files. Default: 8 GiB
+    #[arg(long)]
+    pub disk: Option<u64>,
+}
+
+impl Limits {
+    pub(super) fn memory_bytes(self) -> u64 {
+        self.memory.unwrap_or_else(|| machine_memory().map_or(u64::MAX, |bytes| bytes / 2))
+    }
+
+    pub(super) fn disk_bytes(self) -> u64 {
+        self.disk.unwrap_or(DISK_BYTES)
+    }
+}
+
+/// The limit that a script was ended for. The value is the exit code of its supervisor.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Exceeded {
+    Memory = 121,
+    Disk = 122,
+    FreeSpace = 123,
+}
+
+impl Exceeded {
+    pub(super) fn of_code(code: i32) -> Option<Exceeded> {
+        [Exceeded::Memory, Exceeded::Disk, Exceeded::FreeSpace].into_iter().find(|it| *it as i32 == code)
+    }
+
+    pub(super) fn reason(self) -> &'static str {
+        match self {
+            Exceeded::Memory => {
+                "it was ended because it used more memory than the peer's setting `script_memory` allows"
+            }
+            Exceeded::Disk => {
+                "it was ended because its files were larger than the peer's setting `script_disk` allows"
+            }
+            Exceeded::FreeSpace => {
+                "it was ended because the peer's disk has less than 1 GiB free, and it had written much"
+            }
+        }
+    }
+}
+
+/// Why a script was killed, if its supervisor has ended with this status because of a limit.
+pub fn exceeded(status: ExitStatus) -> Option<&'static str> {
+    status.code().and_then(Exceeded::of_code).map(Exceeded::reason)
+}
+
+/// Measures the descendants of this process, and their files.
+pub(super) struct Meter {
+    memory_max: u64,
+    disk_max: u64,
+    /// Where the script writes to a disk.
+    directories: Vec<PathBuf>,
+    /// File systems in memory that only the script has.
+    in_memory: &'static [&'static str],
+    /// When the files were last counted, their size, and the free space at that time.
+    counted: (Instant, u64, u64),
+}
+
+impl Meter {
+    pub(super) fn new(
+        limits: Limits,
+        directories: Vec<PathBuf>,
+        in_memory: &'static [&'static str],
+    ) -> Meter {
+        let counted = (Instant::now(), 0, free_bytes(&directories));
+        Meter {
+            memory_max: limits.memory_bytes(),
+            disk_max: limits.disk_bytes(),
+            directories,
+            in_memory,
+            counted,
+        }
+    }
+
+    pub(super) fn check(&mut self) -> Result<(), Exceeded> {
+        self.check_memory()?;
+        self.check_disk()
+    }
+
+    fn check_memory(&self) -> Result<(), Exceeded> {
+        let used = |path| statvfs(path).map_or(0, |it| (it.f_blocks - it.f_bfree) * it.f_frsize);
+        let left = self.memory_max.saturating_sub(self.in_memory.iter().copied().map(used).sum());
+        let processes = processes();
+        // Forked processes share most of their pages. It takes long to find out how many, so that is done only if it matters.
+        let exactly =
+            |process: &PathBuf| proportional_bytes(process).unwrap_or_else(|| resident_bytes(process));
+        let resident: u64 = processes.iter().map(|process| resident_bytes(process)).sum();
+        // The same goes for files of `memfd_create`. They are a part of the machine's shared memory.
+        let shared = kilobytes("/proc/meminfo".as_ref(), "Shmem:").unwrap_or(u64::MAX);
+        if resident.saturating_add(shared) <= left {
+            return Ok(());
+        }
+        let is_in_memory = |open: &Path, _: &fs::Metadata| {
+            fs::read_link(open).is_ok_and(|name| name.as_os_str().as_encoded_bytes().starts_with(b"/memfd:"))
+        };
+        let in_files = size_of_unnamed(&processes, is_in_memory);
+        if resident + in_files > left && processes.iter().map(exactly).sum::<u64>() + in_files > left {
+            return Err(Exceeded::Memory);
+        }
+        Ok(())
+    }
+
+    fn check_disk(&mut self) -> Result<(), Exceeded> {
+        let (free, (at, bytes, free_then)) = (free_bytes(&self.directories), self.counted);
+        let (most, why) = match self.disk_max {
+            most if free < FREE_BYTES_MIN && most > SMALL_BYTES => (SMALL_BYTES, Exceeded::FreeSpace),
+            most => (most, Exceeded::Disk),
+        };
+        if bytes + free_then.saturating_sub(free) <= most && at.elapsed() < COUNT_EVERY {
+            return Ok(());
+        }
+        let disks: Vec<u64> =
+            self.directories.iter().filter_map(|it| Some(it.metadata().ok()?.dev())).collect();
+        let bytes = size_of_files(self.directories.clone(), most)
+            + size_of_unnamed(&processes(), |_, file| disks.contains(&file.dev()));
+        self.counted = (Instant::now(), bytes, free);
+        if bytes > most { Err(why) } else { Ok(()) }
+    }
+}
+
+fn free_bytes(directories: &[PathBuf]) -> u64 {
+    let free = |path: &PathBuf| statvfs(path).ok().map(|it| it.f_bavail * it.f_frsize);
+    directories.iter().filter_map(free).min().unwrap_or(u64::MAX)
+}
+
+/// The size of the files that are open but in no directory, such as those of Python's `TemporaryFile`, and that `count`.
+fn size_of_unnamed(processes: &[PathBuf], count: impl Fn(&Path, &fs::Metadata) -> bool) -> u64 {
+    let open =
+        processes.iter().flat_map(|process| fs::read_dir(process.join("fd")).into_iter().flatten().flatten());
+    let unnamed = open.filter_map(|open| {
+        let file = open.path().metadata().ok().filter(|file| file.is_file() && file.nlink() == 0)?;
+        count(&open.path(), &file).then(|| ((file.dev(), file.ino()), file.blocks() * 512))
+    });
+    unnamed.collect::<BTreeMap<_, _>>().values().sum()
+}
+
+/// The disk space of all that is below some directories. Stops counting when the sum is above `most`.
+pub fn size_of_files(mut directories: Vec<PathBuf>, most: u64) -> u64 {
+    let mut bytes = 0;
+    while let Some(directory) = directories.pop() {
+        for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+            let Ok(file) = entry.metadata() else { continue };
+            bytes += (file.blocks() * 512).max(FILE_BYTES_MIN);
+            if bytes > most {
+                return bytes;
+            }
+            if file.is_dir() {
+                directories.push(entry.path());
+            }
+        }
+    }
+    bytes
+}
+
+/// The directories in `/proc` of all processes of the script.
+fn processes() -> Vec<PathBuf> {
+    let entries = |path: &Path| fs::read_dir(path).into_iter().flatten().flatten();
+    if rustix::process::getpid().is_init() {
+        let is_other = |name: &str| name.parse::<u32>().is_ok_and(|id| id != 1);
+        let others =
+            entries("/proc".as_ref()).filter(|entry| entry.file_name().to_str().is_some_and(is_other));
+        return others.map(|entry| entry.path()).collect();
+    }
+    let (mut found, mut next) = (vec![PathBuf::from("/proc/self")], 0);
+    while let Some(parent) = found.get(next) {
+        for thread in entries(&parent.join("task")) {
+            let children = fs::read_to_string(thread.path().join("children")).unwrap_or_default();
+            found.extend(children.split_whitespace().map(|child| Path::new("/proc").join(child)));
+        }
+        next += 1;
+    }
+    found.split_off(1)
+}
+
+fn resident_bytes(process: &Path) -> u64 {
+    let pages = || fs::read_to_string(process.join("statm")).ok()?.split(' ').nth(1)?.parse::<u64>().ok();
+    pages().unwrap_or(0) * rustix::param::page_size() as u64
+}
+
+/// The memory of a process, with its share of the pages that others have, too.
+fn proportional_bytes(process: &Path) -> Option<u64> {
+    kilobytes(&process.join("smaps_rollup"), "Pss:")
+}
+
+/// Reads a line such as `MemTotal: 16 kB`, in bytes.
+fn kilobytes(file: &Path, name: &str) -> Option<u64> {
+    let text = fs::read_to_string(file).ok()?;
+    let value = text.lines().find_map(|line| line.strip_prefix(name))?;
+    Some(value.split_whitespace().next()?.parse::<u64>().ok()? << 10)
+}
+
+/// The memory of this machine, or less if the control group of this process has a limit.
+fn machine_memory() -> Option<u64> {
+    let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
+    let own = groups.lines().find_map(|line| line.strip_prefix("0::/")).unwrap_or_default();
+    let limit = |group: &Path| {
+        fs::read_to_string(Path::new("/sys/fs/cgroup").join(group).join("memory.max"))
+            .ok()?
+            .trim()
+            .parse()
+            .ok()
+    };
+    Path::new(own).ancestors().filter_map(limit).chain(kilobytes("/proc/meminfo".as_ref(), "MemTotal:")).min()
+}

@@ -1,0 +1,327 @@
+//! Finds Python, and prepares environments with the packages that a program needs.
+//!
+//! An environment is made once for each peer, when the first task needs it. Its directory is named after everything that is in
+//! it, so a new version of rscaler makes a new one, and several peers of one machine share it. The packages are pinned, and pip
+//! verifies their hashes. If the operator has named an interpreter that has the tool already, nothing is installed.
+
+use std::io;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use ring::digest::{Context, SHA256};
+use serde::Deserialize;
+use tokio::process::Command;
+use tokio::sync::{Mutex, OnceCell};
+use tokio::time::timeout;
+
+/// How long the installation of packages may take.
+const INSTALL_TIMEOUT: Duration = Duration::from_secs(600);
+/// How many bytes of an error message of pip are shown.
+const SAID_BYTES_MAX: usize = 600;
+/// Interpreters that confined programs can read. One in a home directory may be unreadable for them.
+const INTERPRETERS: [&str; 2] = ["/usr/bin/python3", "/usr/local/bin/python3"];
+
+/// Prints [`Facts`].
+const DESCRIBE: &str = "
+import json, os, sys
+names = [name for path in sys.path if os.path.isdir(path) for name in os.listdir(path)]
+print(json.dumps({
+    'executable': sys.executable,
+    'version': sys.version_info[:2],
+    'prefixes': sorted({sys.prefix, sys.exec_prefix, sys.base_prefix, sys.base_exec_prefix}),
+    'packages': [name.split('-')[0].lower() for name in names if name.endswith(('.dist-info', '.egg-info'))],
+}))";
+/// What an interpreter needs below its prefixes. A prefix such as `/opt/rscaler` may also contain the peer's data.
+const IN_PREFIX: [&str; 4] = ["bin", "lib", "lib64", "pyvenv.cfg"];
+
+/// Which Python interpreter to use.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub enum PythonChoice {
+    /// The system's, or else the first `python3` on the path.
+    #[default]
+    Any,
+    /// This interpreter.
+    Program(PathBuf),
+    /// None, even if there is one.
+    None,
+}
+
+/// The Python interpreter of this peer, if there is one. Only checks files; starts no program.
+pub fn find(choice: &PythonChoice) -> Option<Python> {
+    let program = match choice {
+        PythonChoice::None => None,
+        PythonChoice::Program(program) => Some(program.clone()).filter(|program| program.is_file()),
+        PythonChoice::Any => {
+            let path = std::env::var_os("PATH").unwrap_or_default();
+            let on_path: Vec<PathBuf> = std::env::split_paths(&path).map(|dir| dir.join("python3")).collect();
+            INTERPRETERS.iter().map(PathBuf::from).chain(on_path).find(|program| program.is_file())
+        }
+    };
+    Some(Python { program: program?, is_named: *choice != PythonChoice::Any, facts: Arc::default() })
+}
+
+/// The Python interpreter of a peer.
+#[derive(Clone, Debug)]
+pub struct Python {
+    program: PathBuf,
+    /// Whether the operator chose it. Only then are its own packages used.
+    is_named: bool,
+    facts: Arc<OnceCell<Facts>>,
+}
+
+/// What an interpreter says about itself.
+#[derive(Debug, Deserialize)]
+struct Facts {
+    executable: PathBuf,
+    version: (u8, u8),
+    prefixes: Vec<PathBuf>,
+    packages: Vec<String>,
+}
+
+/// An interpreter for a confined script.
+pub struct Runtime {
+    /// The program to start.
+    pub interpreter: PathBuf,
+    /// The files and directories that it must be able to read.
+    pub read: Vec<PathBuf>,
+}
+
+impl Python {
+    /// The interpreter as it is.
+    ///
+    /// # Errors
+    /// It does not work.
+    pub async fn runtime(&self) -> Result<Runtime, String> {
+        let facts = self.facts().await?;
+        let read = facts.prefixes.iter().flat_map(|prefix| IN_PREFIX.map(|name| prefix.join(name)));
+        Ok(Runtime { interpreter: facts.executable.clone(), read: read.collect() })
+    }
+
+    /// An interpreter that has the packages of `tool`.
+    ///
+    /// # Errors
+    /// Like [`Environment::prepare`].
+    pub async fn runtime_with(&self, tool: &Environment, note: impl FnOnce(&str)) -> Result<Runtime, String> {
+        let mut runtime = self.runtime().await?;
+        let packages = &self.facts().await?.packages;
+        if self.is_named && packages.iter().any(|package| tool.package == Some(package.as_str())) {
+            return Ok(runtime);
+        }
+        let directory = tool.prepare(self, note).await?;
+        runtime.interpreter = interpreter(&directory);
+        runtime.read.push(directory);
+        Ok(runtime)
+    }
+
+    /// Makes sure that the interpreter is new enough for a `tool`.
+    ///
+    /// # Errors
+    /// It is not, with what to do.
+    pub async fn check_version(&self, (major, minor): (u8, u8), tool: &str) -> Result<(), String> {
+        if self.facts().await?.version >= (major, minor) {
+            return Ok(());
+        }
+        Err(format!(
+            "{tool} needs Python {major}.{minor} or newer, which {} is not: set this peer's `python`, or choose other peers with `peer_labels`",
+            self.program.display()
+        ))
+    }
+
+    /// The major and the minor version.
+    ///
+    /// # Errors
+    /// The interpreter does not work.
+    pub async fn version(&self) -> Result<(u8, u8), String> {
+        Ok(self.facts().await?.version)
+    }
+
+    /// Whether it has what it needs to provide Fabric or Ansible: one of them, or the modules that install them.
+    pub async fn can_prepare_environments(&self) -> bool {
+        let is_tool =
+            |package: &String| ["fabric", "fab_classic", "ansible_core"].contains(&package.as_str());
+        self.is_named && self.facts().await.is_ok_and(|facts| facts.packages.iter().any(is_tool))
+            || run(Command::new(&self.program).args(["-Ic", "import ensurepip, venv"])).await.is_ok()
+    }
+
+    async fn facts(&self) -> Result<&Facts, String> {
+        let facts = self.facts.get_or_try_init(|| async {
+            let said = run(Command::new(&self.program).args(["-Ic", DESCRIBE])).await?;
+            serde_json::from_slice::<Facts>(&said).map_err(|error| error.to_string())
+        });
+        facts.await.map_err(|why| format!("{} does not work as Python 3: {why}", self.program.display()))
+    }
+}
+
+/// Packages or modules that programs share.
+pub struct Environment {
+    /// The first part of its directory's name.
+    pub name: &'static str,
+    /// A requirements file of pip, with versions and hashes. If it is not empty, there is an interpreter with these packages:
+    /// [`interpreter`].
+    pub requirements: &'static str,
+    /// The package that needs the other requirements, spelled as in the name of its wheel.
+    pub package: Option<&'static str>,
+    /// Modules of rscaler: path and content.
+    pub modules: &'static [(&'static str, &'static str)],
+    /// Only one task prepares it.
+    pub preparing: Mutex<()>,
+}
+
+impl Environment {
+    /// Returns the directory of the environment, and creates it if it does not exist yet. `note` is called before that, because
+    /// it may take a minute.
+    ///
+    /// # Errors
+    /// A text that says what is missing.
+    pub async fn prepare(&self, python: &Python, note: impl FnOnce(&str)) -> Result<PathBuf, String> {
+        // An environment links to the path that it was made with. Other names of the interpreter share it.
+        let python = &python.facts().await?.executable.canonicalize().map_err(|error| error.to_string())?;
+        let _turn = self.preparing.lock().await;
+        let home = home().map_err(|error| error.to_string())?;
+        let directory = home.join(format!("{}-{}", self.name, self.hash(python)));
+        if directory.is_dir() {
+            return Ok(directory);
+        }
+        if !self.requirements.is_empty() {
+            note(&format!("preparing the packages of {} on this peer, once", self.name));
+        }
+        let failed = |error: io::Error| format!("{} can't be written: {error}", home.display());
+        create_readable(&home).map_err(failed)?;
+        // Other peers may prepare the same environment. The first one that is complete is used.
+        let new = tempfile::Builder::new().prefix(".new-").tempdir_in(&home).map_err(failed)?;
+        self.install(python, new.path()).await?;
+        relocate(new.path(), &directory).map_err(failed)?;
+        match std::fs::rename(new.path(), &directory) {
+            Err(error) if !directory.is_dir() => Err(failed(error)),
+            _ => Ok(directory),
+        }
+    }
+
+    fn hash(&self, python: &Path) -> String {
+        let mut context = Context::new(&SHA256);
+        let modules = self.modules.iter().flat_map(|(path, content)| [*path, *content]);
+        context.update(python.as_os_str().as_encoded_bytes());
+        for part in modules.chain([self.requirements]) {
+            context.update(&(part.len() as u64).to_le_bytes());
+            context.update(part.as_bytes());
+        }
+        hex::encode(&context.finish().as_ref()[..8])
+    }
+
+    async fn install(&self, python: &Path, directory: &Path) -> Result<(), String> {
+        let written = self.modules.iter().try_for_each(|(path, content)| {
+            let path = directory.join(path);
+            std::fs::create_dir_all(path.parent().unwrap_or(directory))?;
+            std::fs::write(path, content)
+        });
+        written.map_err(|error| format!("{} can't be written: {error}", directory.display()))?;
+        if self.requirements.is_empty() {
+            // Confined programs can't store the compiled modules themselves.
+            run(Command::new(python).args(["-m", "compileall", "-q"]).arg(directory)).await?;
+        } else {
+            self.install_packages(python, directory).await?;
+        }
+        // Confined programs have another user.
+        run(Command::new("chmod").args(["-R", "a+rX"]).arg(directory)).await.map(drop)
+    }
+
+    async fn install_packages(&self, python: &Path, directory: &Path) -> Result<(), String> {
+        run(Command::new(python).args(["-m", "venv"]).arg(directory)).await.map_err(|why| {
+            format!(
+                "{} can't create an environment (Debian: apt install python3-venv): {why}",
+                python.display()
+            )
+        })?;
+        let requirements = directory.join("requirements.txt");
+        std::fs::write(&requirements, self.requirements).map_err(|error| error.to_string())?;
+        // Only wheels: the source of a package would run code to be installed.
+        let mut pip = Command::new(interpreter(directory));
+        pip.args(["-m", "pip", "install", "--quiet", "--no-input", "--disable-pip-version-check"]);
+        pip.args(["--require-hashes", "--only-binary", ":all:", "--requirement"]).arg(&requirements);
+        run(&mut pip).await.map(drop).map_err(|why| format!("pip can't install the packages: {why}"))
+    }
+}
+
+/// Prepares an environment for its move. pip writes the interpreter's path into each program that it installs.
+fn relocate(from: &Path, to: &Path) -> io::Result<()> {
+    for entry in std::fs::read_dir(from.join("bin")).into_iter().flatten() {
+        let path = entry?.path();
+        if !path.is_symlink()
+            && let Ok(text) = std::fs::read_to_string(&path)
+        {
+            std::fs::write(&path, text.replace(&*from.to_string_lossy(), &to.to_string_lossy()))?;
+        }
+    }
+    Ok(())
+}
+
+/// The interpreter in the directory of an environment with packages.
+pub fn interpreter(environment: &Path) -> PathBuf {
+    environment.join("bin/python")
+}
+
+/// Runs a program to its end, and returns its output. The error is the end of what it said.
+async fn run(command: &mut Command) -> Result<Vec<u8>, String> {
+    let ended =
+        timeout(INSTALL_TIMEOUT, command.kill_on_drop(true).stdin(std::process::Stdio::null()).output());
+    let output =
+        ended.await.map_err(|_| "it took too long".to_string())?.map_err(|error| error.to_string())?;
+    if output.status.success() {
+        return Ok(output.stdout);
+    }
+    let said =
+        String::from_utf8_lossy(if output.stderr.is_empty() { &output.stdout } else { &output.stderr });
+    let said = said.trim();
+    let start = said.len().saturating_sub(SAID_BYTES_MAX);
+    let start = (start..said.len()).find(|start| said.is_char_boundary(*start)).unwrap_or(said.len());
+    Err(said[start..].to_string())
+}
+
+/// Creates a directory that confined programs can enter, whatever the umask of this peer is.
+pub fn create_readable(directory: &Path) -> io::Result<()> {
+    if !directory.is_dir() {
+        if let Some(parent) = directory.parent() {
+            create_readable(parent)?;
+        }
+        std::fs::create_dir(directory)?;
+        std::fs::set_permissions(directory, std::fs::Permissions::from_mode(0o755))?;
+    }
+    Ok(())
+}
+
+/// The directory for environments. It is not in the data directory, because confined programs must be able to read it.
+///
+/// # Errors
+/// There is no variable that says where it is.
+pub fn home() -> io::Result<PathBuf> {
+    let given = std::env::var_os("CACHE_DIRECTORY");
+    let cache = || match std::env::var_os("XDG_CACHE_HOME") {
+        Some(cache) => Some(PathBuf::from(cache)),
+        None => std::env::var_os("HOME").map(|home| PathBuf::from(home).join(".cache")),
+    };
+    let directory = match given {
+        Some(given) => Some(PathBuf::from(given)),
+        None if rustix::process::geteuid().is_root() => Some(PathBuf::from("/var/cache/rscaler")),
+        None => cache().map(|cache| cache.join("rscaler")),
+    };
+    let missing = "there is no cache directory: set CACHE_DIRECTORY";
+    Ok(directory.ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, missing))?.join("python"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_programs_of_an_environment_name_its_final_place() -> io::Result<()> {
+        let new = tempfile::tempdir()?;
+        let program = new.path().join("bin/fab");
+        std::fs::create_dir(new.path().join("bin"))?;
+        std::fs::write(&program, format!("#!{}\nimport fabric\n", interpreter(new.path()).display()))?;
+        relocate(new.path(), "/cache/fabric".as_ref())?;
+        assert_eq!(std::fs::read_to_string(program)?, "#!/cache/fabric/bin/python\nimport fabric\n");
+        Ok(())
+    }
+}

@@ -1,0 +1,33 @@
+//! The control loops that only the leader runs, during its term.
+//!
+//! Of our crates it uses `command`, `handle`, `model`, `series`, `state` and `types`.
+//!
+//! Decisions are made when entries are applied. The leader only has to advance the replicated clock. The loops here have no
+//! input but the state and their own clock. `rscaler::server::leadership` starts and stops them with the term.
+
+mod dead_peers;
+mod levels;
+pub(crate) mod reseal;
+mod sample_limit;
+pub(crate) mod scaling_times;
+pub(crate) mod schedules;
+pub mod tick;
+
+use rscaler_handle::Handle;
+use rscaler_model::Timestamp;
+
+/// A source of the current wall-clock time: [`rscaler_handle::wall_clock`], or a simulated clock.
+pub type WallClock = fn() -> Timestamp;
+
+/// Runs the leader's loops for `term`. Never returns: the caller drops it when the term ends.
+pub async fn run(handle: Handle, term: u64, wall: WallClock) {
+    tokio::join!(
+        tick::run(handle.clone(), term, wall),
+        levels::run(handle.clone()),
+        dead_peers::run(handle.clone()),
+        reseal::run(handle.clone()),
+        sample_limit::run(handle.clone()),
+        scaling_times::run(handle.clone()),
+        schedules::run(handle)
+    );
+}

@@ -1,0 +1,236 @@
+//! Answers questions of other peers that only this peer can answer, for example because only it can reach a node or a JVM.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use rscaler_handle::{Answerer, Handle};
+use rscaler_model::{Name, TaskId, Value};
+use rscaler_types::{
+    ConnectionQuestion, ConnectionStep, GivenAnswer, JvmAnswer, JvmQuestion, ListedTasks, Mbeans,
+    PeerQuestion, Subject, TaskInput,
+};
+use serde::Deserialize;
+use tokio::runtime::Handle as Runtime;
+
+use crate::diagnosis::Machine;
+use crate::steadiness::Observer;
+use rscaler_executors::{Answer, Prompts, fabric};
+use rscaler_inventory::{JvmTargets, ReplicatedHostKeys, Targets, connection_test};
+use rscaler_jvm::{Fault, FaultKind, Jvms, MbeanList};
+use rscaler_providers::Providers;
+use rscaler_sandbox::python::Python;
+use rscaler_ssh::{Pool, Secret};
+
+/// How many questions are answered at once.
+const ANSWERS_MAX: usize = 8;
+
+/// Answers questions of other peers.
+pub(crate) struct PeerAnswerer(Arc<Inner>);
+
+struct Inner {
+    handle: Handle,
+    prompts: Prompts,
+    /// Lists the tasks of scripts, if this peer has Python.
+    python: Option<Python>,
+    targets: Arc<Targets>,
+    pool: Pool,
+    jvm_targets: Arc<JvmTargets>,
+    jvms: Arc<Jvms>,
+    providers: Arc<Providers>,
+    /// Absent in tests without a data directory.
+    machine: Option<Machine>,
+    observer: Arc<Observer>,
+    places: tokio::sync::Semaphore,
+    /// Allows only one script to be parsed at a time.
+    parser: tokio::sync::Semaphore,
+    /// Answers are computed on this runtime. The threads that receive questions also serve the consensus, and must
+    /// not be delayed.
+    runtime: Runtime,
+}
+
+/// The answer of the JVM child process.
+#[derive(Deserialize)]
+struct Told {
+    matched: u64,
+    mbeans: Vec<rscaler_types::Mbean>,
+    next: Option<String>,
+}
+
+impl PeerAnswerer {
+    /// Creates an answerer that uses `jvms` and opens its own connections to nodes. Call this within the runtime that should
+    /// compute the answers.
+    pub(crate) fn new(
+        handle: Handle,
+        prompts: Prompts,
+        python: Option<Python>,
+        (targets, pool): (Arc<Targets>, Pool),
+        (jvm_targets, jvms): (Arc<JvmTargets>, Arc<Jvms>),
+        providers: Arc<Providers>,
+        (machine, observer): (Option<Machine>, Arc<Observer>),
+    ) -> Arc<PeerAnswerer> {
+        let places = tokio::sync::Semaphore::new(ANSWERS_MAX);
+        let inner = Inner {
+            handle,
+            prompts,
+            python,
+            targets,
+            pool,
+            jvm_targets,
+            jvms,
+            providers,
+            machine,
+            observer,
+            places,
+            parser: tokio::sync::Semaphore::new(1),
+            runtime: Runtime::current(),
+        };
+        Arc::new(PeerAnswerer(Arc::new(inner)))
+    }
+}
+
+impl Inner {
+    async fn mbeans(&self, question: JvmQuestion) -> Result<Mbeans, Fault> {
+        let invalid = |text: String| Fault::new(FaultKind::Invalid, text);
+        let name = |text: &str| Name::new(text).map_err(|error| invalid(error.to_string()));
+        let (node, jvm) = (name(&question.node)?, name(&question.jvm)?);
+        let address = self.jvm_targets.address(&node, &jvm).map_err(|error| invalid(error.to_string()))?;
+        let list = MbeanList {
+            pattern: question.pattern,
+            limit: question.limit,
+            after: question.after,
+            values: question.values,
+        };
+        let limit = Duration::from_millis(u64::from(question.limit_ms)).min(Duration::from_secs(60));
+        let told = self.jvms.browse((node.as_str(), jvm.as_str()), &address, &list, limit).await?;
+        let told: Told = serde_json::from_value(told)
+            .map_err(|error| Fault::new(FaultKind::Unavailable, format!("invalid answer: {error}")))?;
+        Ok(Mbeans { items: told.mbeans, matched: told.matched, next: told.next })
+    }
+}
+
+impl Inner {
+    async fn connection(&self, question: &ConnectionQuestion) -> Result<Vec<ConnectionStep>, String> {
+        // The profile may have just been saved through another peer.
+        self.handle.linearize().await.map_err(|error| error.to_string())?;
+        let record = Arc::new(ReplicatedHostKeys::new(self.handle.clone()));
+        Ok(connection_test::run(&self.targets, record, question).await)
+    }
+
+    async fn fabric_tasks(&self, file: &Name) -> ListedTasks {
+        let python = self.python.as_ref().ok_or("this peer has no Python")?;
+        let script = rscaler_inventory::bytes(&self.handle, &Value::File(file.clone()), |_| ());
+        let script = script.map_err(|error| error.to_string())?;
+        let listed = fabric::list_text(python, file.as_str(), &script).await?;
+        serde_json::from_value(listed).map_err(|error| error.to_string())
+    }
+
+    async fn project_tasks(&self, project: &Name, path: &str) -> ListedTasks {
+        let python = self.python.as_ref().ok_or("this peer has no Python")?;
+        let pieces = self
+            .handle
+            .read(|state| state.project_pieces(&state.project_history(project)?.versions.last()?.content));
+        let pieces = pieces.ok_or_else(|| format!("project `{project}` has no files yet"))?;
+        serde_json::from_value(fabric::list_in_project(python, pieces, path).await?)
+            .map_err(|error| error.to_string())
+    }
+
+    fn pass_on(&self, input: TaskInput) -> GivenAnswer {
+        let answer = Answer { text: Secret::new(input.text), by: input.by };
+        self.prompts.answer(TaskId(input.task), input.question, answer)
+    }
+
+    async fn answer(&self, about: Subject) -> Result<Vec<u8>, String> {
+        // A person has answered a task, which must not wait for other work.
+        if let Subject::Input(input) = about {
+            return serde_json::to_vec(&self.pass_on(input)).map_err(|error| error.to_string());
+        }
+        if let Subject::Reconnect(node) = about {
+            self.pool.reconnect(node.as_str());
+            return serde_json::to_vec(&()).map_err(|error| error.to_string());
+        }
+        // These are cheap, and needed most when the peer is busy.
+        if let Subject::Incidents = about {
+            return serde_json::to_vec(&self.observer.record()).map_err(|error| error.to_string());
+        }
+        if let Subject::Steadiness = about {
+            return serde_json::to_vec(&self.observer.judge().await).map_err(|error| error.to_string());
+        }
+        // Nobody waits for the parser, and so keeps a place from other questions.
+        let _parser = match about {
+            Subject::FabricTasks(_) | Subject::ProjectTasks { .. } => Some(
+                self.parser
+                    .try_acquire()
+                    .map_err(|_| "this peer is reading another script: try again in a moment")?,
+            ),
+            _ => None,
+        };
+        let _place = self
+            .places
+            .try_acquire()
+            .map_err(|_| "this peer answers too many questions already: try again in a moment")?;
+        let answer = match about {
+            Subject::Mbeans(question) => serde_json::to_vec(&match self.mbeans(question).await {
+                Ok(mbeans) => JvmAnswer::Mbeans(mbeans),
+                Err(fault) => JvmAnswer::Fault { kind: word(fault.kind).to_string(), text: fault.text },
+            }),
+            Subject::FabricTasks(file) => {
+                // The file may have just been saved through another peer.
+                self.handle.linearize().await.map_err(|error| error.to_string())?;
+                serde_json::to_vec(&self.fabric_tasks(&file).await)
+            }
+            Subject::Input(_) | Subject::Reconnect(_) | Subject::Incidents | Subject::Steadiness => {
+                return Err("it was answered above".to_string());
+            }
+            Subject::ProjectTasks { project, path } => {
+                self.handle.linearize().await.map_err(|error| error.to_string())?;
+                serde_json::to_vec(&self.project_tasks(&project, &path).await)
+            }
+            Subject::Connection(question) => serde_json::to_vec(&self.connection(&question).await?),
+            Subject::Diagnosis => serde_json::to_vec(
+                &self.machine.as_ref().ok_or("this peer has no settings")?.diagnose().await,
+            ),
+            Subject::Ec2Check(profile) => {
+                self.handle.linearize().await.map_err(|error| error.to_string())?;
+                serde_json::to_vec(&self.providers.check(&profile).await)
+            }
+            Subject::Ec2Policy(profile) => {
+                self.handle.linearize().await.map_err(|error| error.to_string())?;
+                serde_json::to_vec(&self.providers.policy(&profile)?)
+            }
+            Subject::Ec2Instances { profile, key, value } => {
+                serde_json::to_vec(&self.providers.instances(&profile, &key, &value).await)
+            }
+        };
+        answer.map_err(|error| error.to_string())
+    }
+}
+
+#[async_trait]
+impl Answerer for PeerAnswerer {
+    async fn answer(&self, question: Vec<u8>) -> Result<Vec<u8>, String> {
+        let question: PeerQuestion =
+            serde_json::from_slice(&question).map_err(|error| format!("invalid question: {error}"))?;
+        if question.version != PeerQuestion::VERSION {
+            return Err("the question is of a newer version: upgrade this peer".to_string());
+        }
+        let inner = Arc::clone(&self.0);
+        let answered = self.0.runtime.spawn(async move { inner.answer(question.about).await });
+        answered.await.map_err(|error| error.to_string())?
+    }
+}
+
+fn word(kind: FaultKind) -> &'static str {
+    match kind {
+        FaultKind::Unreachable => "unreachable",
+        FaultKind::Authentication => "authentication",
+        FaultKind::Missing => "missing",
+        FaultKind::Threw => "threw",
+        FaultKind::NotANumber => "not-a-number",
+        FaultKind::TooLarge => "too-large",
+        FaultKind::TimedOut => "timed-out",
+        FaultKind::Invalid => "invalid",
+        FaultKind::NoJava => "no-java",
+        FaultKind::Unavailable => "unavailable",
+    }
+}

@@ -1,0 +1,13 @@
+//! An EC2 API for tests. [`Cloud`] is the one to use.
+
+mod balancers;
+mod buckets;
+mod cloud;
+mod crowd;
+mod moto;
+mod resources;
+mod rules;
+mod xml;
+
+pub use cloud::{Cloud, Faults};
+pub use moto::values;

@@ -1,0 +1,21 @@
+//! What tests and benchmarks start and talk to: control planes of real peers, hosts with a real sshd, JVMs and an EC2 API.
+//!
+//! Of our crates it uses none.
+#![allow(clippy::unwrap_used, clippy::should_implement_trait, missing_docs)]
+
+pub mod check;
+pub mod ec2;
+pub mod fleet_data;
+pub mod hosts;
+pub mod jolokia;
+pub mod jvms;
+pub mod plane;
+pub mod sshd;
+pub mod wait;
+
+use std::path::{Path, PathBuf};
+
+/// A path in the repository.
+pub fn in_repository(path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)
+}
