@@ -12,7 +12,7 @@ use rscaler_model::{Actor, Name, RequestId};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
-use crate::auth::network;
+use crate::limits::rates::network;
 
 /// How long failures are collected before they are recorded together.
 const WINDOW: Duration = Duration::from_secs(60);

@@ -1,6 +1,6 @@
 //! The HTTP API of rscaler.
 //!
-//! Of our crates it uses `archive`, `client`, `command`, `decide`, `documents`, `handle`, `model`, `access`, `series`, `state`,
+//! Of our crates it uses `access`, `archive`, `client`, `command`, `decide`, `documents`, `handle`, `model`, `series`, `state`,
 //! `trust`, `types` and `ui`.
 //!
 //! Request handlers read the replicated state or submit commands to it. They never run anything on hosts, and they make
@@ -15,27 +15,26 @@ pub mod context;
 pub mod fuzz;
 pub mod metrics;
 pub mod node_access;
-pub mod openapi;
 pub mod server;
 
 mod auth;
-mod bodies;
 mod changes;
 mod failed_logins;
-mod fair;
+mod limits;
 mod oidc;
 mod puts;
 mod query;
 mod refusals;
 mod request;
 mod routes;
+mod sample_usage;
 mod shared;
-mod streams;
-mod untaken;
+mod upgrade;
 
 pub use context::Context;
 #[allow(deprecated)]
 pub use routes::hash_password;
+pub use routes::openapi;
 
 // Paths for other programs. Our own code names each module where its folder is.
 pub use rscaler_access::may_operate;

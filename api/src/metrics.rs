@@ -246,7 +246,7 @@ impl Metrics {
         inner.series_blocks.set(level(series.blocks));
         inner.series_block_bytes.set(count(series.block_bytes));
         inner.series_open_samples.set(count(series.open_samples));
-        let usage = crate::routes::sample_usage(handle);
+        let usage = crate::sample_usage::sample_usage(handle);
         inner.series_former.set(level(usage.former_series));
         inner.series_given_way.set(count(usage.given_way));
         inner.samples_bytes.set(count(usage.bytes));

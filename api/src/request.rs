@@ -19,8 +19,8 @@ use serde::de::DeserializeOwned;
 use warp::http::{HeaderMap, Method, header};
 
 use crate::auth;
-use crate::bodies::{BodyRoom, Client};
 use crate::context::Context;
+use crate::limits::bodies::{BodyRoom, Client};
 pub(crate) use crate::query::{Query, unescape};
 use crate::shared::Shared;
 use rscaler_access::caller::Caller;

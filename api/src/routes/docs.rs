@@ -4,9 +4,8 @@ use warp::http::{HeaderMap, HeaderValue, header};
 use warp::reply::Response;
 
 use super::endpoint::{Answer, Endpoint};
-use super::reply;
+use super::{openapi, reply};
 use crate::context::Context;
-use crate::openapi;
 use crate::request::Request;
 use rscaler_access::Access;
 

@@ -43,6 +43,7 @@
 pub(crate) mod endpoint;
 mod fleet;
 mod logins;
+pub mod openapi;
 mod plane;
 mod reply;
 mod router;
@@ -59,7 +60,7 @@ mod triggers;
 use endpoint::Endpoint;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use files::puts::fuzz_puts;
-pub(crate) use resources::describe_kinds;
+use resources::describe_kinds;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use resources::fuzz_documents;
 #[allow(deprecated)]
@@ -69,7 +70,6 @@ pub(crate) use router::filter;
 pub(crate) use samples::fuzz_queries;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use samples::push::fuzz_pushed;
-pub(crate) use samples::stored_samples::sample_usage;
 
 /// All endpoints of the API.
 pub(crate) fn endpoints() -> Vec<Endpoint> {

@@ -12,11 +12,11 @@ use warp::http::{HeaderValue, StatusCode, header};
 use warp::reply::{Reply as _, Response};
 use warp::sse::Event;
 
+use crate::limits::streams::Held;
 use crate::metrics::Metrics;
 use crate::request::Request;
-use crate::server::{Upgrade, UpgradedStream};
 use crate::shared::Shared;
-use crate::streams::Held;
+use crate::upgrade::{Upgrade, UpgradedStream};
 use rscaler_types::Problem;
 
 /// Why a stream was interrupted.

@@ -18,12 +18,12 @@ use warp::reply::{Reply, Response};
 
 use super::guard::StallGuard;
 use super::idle::{Presence, Taken};
-use super::upgrade::Sequel;
+use super::pending_upgrade::PendingUpgrade;
 use super::upload::Upload;
 use crate::context::Context;
+use crate::limits::untaken::Charge;
 use crate::request::RequestName;
 use crate::routes::endpoint::Matched;
-use crate::untaken::Charge;
 use rscaler_types::APPLIED;
 use rscaler_types::Problem;
 
@@ -103,8 +103,8 @@ where
             .max_header_list_size(HEAD_BYTES_MAX);
         let (ctx, service, address, presence) = (self.ctx, self.service, self.address, self.presence);
         let is_crowd = self.is_crowd;
-        let sequel = Sequel::default();
-        let next = sequel.clone();
+        let pending_upgrade = PendingUpgrade::default();
+        let next = pending_upgrade.clone();
         let answers = service_fn(move |mut request: Request<Incoming>| {
             let (ctx, service, presence) = (ctx.clone(), service.clone(), Arc::clone(&presence));
             let (busy, next) = (presence.begin(), next.clone());
@@ -127,7 +127,7 @@ where
             tracing::debug!(%address, %error, "a connection broke");
         }
         is_upgraded.store(true, Ordering::Relaxed);
-        sequel.run().await;
+        pending_upgrade.run().await;
     }
 }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use crate::auth::network;
+use crate::limits::rates::network;
 
 /// The number of connections per address. Cheap to clone.
 #[derive(Clone, Default)]

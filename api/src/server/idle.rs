@@ -14,8 +14,8 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::auth::network;
-use crate::untaken::Charge;
+use crate::limits::rates::network;
+use crate::limits::untaken::Charge;
 
 /// The idle connections, ordered by when they became idle. Cheap to clone.
 #[derive(Clone, Default)]

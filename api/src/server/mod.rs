@@ -4,8 +4,8 @@ mod connection;
 mod crowd;
 mod guard;
 mod idle;
+mod pending_upgrade;
 mod tls;
-mod upgrade;
 mod upload;
 mod waiting;
 
@@ -23,7 +23,6 @@ use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 
 pub use tls::{Authority, Certificate, Error as TlsError, Issuer, server_config};
-pub(crate) use upgrade::{Upgrade, UpgradedStream};
 pub use waiting::answer_not_ready;
 
 use crate::context::Context;

@@ -14,7 +14,7 @@ use rscaler_state::{SCALING_COUNTER, State, scaling_place};
 use super::endpoint::{Answer, Endpoint};
 use super::reply;
 use crate::context::Context;
-use crate::fair::FairPermit;
+use crate::limits::fair::FairPermit;
 use crate::request::{Query, Request, missing};
 use rscaler_access::{Access, On, VIEW};
 use rscaler_types::About;

@@ -4,15 +4,14 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use rscaler_command::Command;
-use rscaler_handle::Handle;
 use rscaler_model::{Kind, Name, SeriesId, Timestamp};
-use rscaler_series::DiskUse;
 use rscaler_state::{State, scaling_place};
 
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::cursor;
+use crate::sample_usage::sample_usage;
 use rscaler_access::caller::Caller;
 use rscaler_access::{ADMINISTER, Access, VIEW};
 use rscaler_types::About;
@@ -98,25 +97,6 @@ async fn usage(request: Request) -> Answer {
         sample_usage(&handle)
     });
     reply::ok(&measured.await.map_err(|error| Problem::internal(&error))?)
-}
-
-/// Measures the samples of this peer. Looks at all series, but locks the state only for some at a time.
-pub(crate) fn sample_usage(handle: &Handle) -> SampleUsage {
-    let mut used = DiskUse::new(handle.read(|state| state.clock().wall.0));
-    while handle.read(|state| state.series().measure(&mut used)) {}
-    handle.read(|state| {
-        let room = state.sample_room();
-        SampleUsage {
-            bytes: used.bytes(),
-            bytes_max: room.keep_bytes,
-            cut_before: state.samples_cut_before().map(Into::into),
-            series: state.series().begin_status().0.series,
-            former_nodes: state.former_node_count(),
-            former_series: state.series().former_count(),
-            given_way: room.given_way,
-            given_way_at: room.given_way_at.map(Into::into),
-        }
-    })
 }
 
 async fn delete(request: Request) -> Answer {

@@ -13,7 +13,7 @@ use rscaler_series::{Agg, Limits, Query, Selector};
 use rscaler_state::State;
 
 use crate::context::Context;
-use crate::fair::FairPermit;
+use crate::limits::fair::FairPermit;
 use crate::request::{Request, missing};
 use crate::routes::endpoint::Answer;
 use crate::routes::{reply, samples};

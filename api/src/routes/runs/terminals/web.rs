@@ -13,7 +13,7 @@ use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use tokio_tungstenite::tungstenite::{Error, Message};
 
 use crate::node_access::{NodeSession, NotConnected, TerminalInput};
-use crate::server::UpgradedStream;
+use crate::upgrade::UpgradedStream;
 use rscaler_types::Problem;
 use rscaler_types::{TerminalEnd, TerminalMessage, TerminalSize};
 

@@ -7,8 +7,6 @@ use utoipa::openapi::security::{ApiKey, ApiKeyValue, HttpAuthScheme, HttpBuilder
 use utoipa::openapi::{InfoBuilder, LicenseBuilder, OpenApi, OpenApiBuilder, Paths};
 use warp::http::Method;
 
-use crate::routes;
-
 const INTRODUCTION: &str = "Bodies are JSON in UTF-8. A list is `{\"items\": [...], \"next\": ...}`: pass `next` as `cursor` to \
 get the next page, until it is `null`. A configuration object is one flat JSON object. Its `version` is also its ETag: with \
 `If-Match`, a write fails if somebody else has changed the object since you read it. Durations are strings such as `90s` or \
@@ -22,7 +20,7 @@ after one second.";
 pub fn describe() -> OpenApi {
     let mut paths = Paths::new();
     let mut components = Components::new();
-    for endpoint in routes::endpoints() {
+    for endpoint in super::endpoints() {
         let item = paths.paths.entry(endpoint.path.to_string()).or_default();
         let place = match endpoint.method {
             Method::POST => &mut item.post,
@@ -54,7 +52,7 @@ pub fn describe() -> OpenApi {
         .license(Some(license))
         .build();
     let mut description = OpenApiBuilder::new().info(info).paths(paths).components(Some(components)).build();
-    description.extensions = Some([("x-kinds", routes::describe_kinds())].into_iter().collect());
+    description.extensions = Some([("x-kinds", super::describe_kinds())].into_iter().collect());
     description
 }
 

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use rscaler_model::Actor;
 
-use crate::auth::network;
+use super::rates::network;
 
 /// The client that sent a body.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -19,7 +19,7 @@ use rscaler_handle::Handle;
 use tokio::sync::{oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
-use crate::context::Limits;
+use super::Limits;
 use rscaler_access::{ADMINISTER, Permit};
 use rscaler_types::Problem;
 

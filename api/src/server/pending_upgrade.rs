@@ -1,41 +1,24 @@
-//! Connections that a request turns into something else, such as an SSH connection.
+//! Runs what a request has upgraded its connection to.
 
 use std::sync::Arc;
 
-use futures::future::BoxFuture;
-use hyper::upgrade::{OnUpgrade, Upgraded};
+use hyper::upgrade::OnUpgrade;
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 use warp::reply::Response;
 
 use super::idle::{Busy, Presence};
-
-/// The bytes of an upgraded connection.
-pub(crate) type UpgradedStream = TokioIo<Upgraded>;
-type Work = Box<dyn FnOnce(UpgradedStream) -> BoxFuture<'static, ()> + Send>;
-
-/// An extension of a response with status 101: what to do with the connection after it.
-#[derive(Clone)]
-pub(crate) struct Upgrade(Arc<Mutex<Option<Work>>>);
-
-impl Upgrade {
-    pub(crate) fn new(
-        work: impl FnOnce(UpgradedStream) -> BoxFuture<'static, ()> + Send + 'static,
-    ) -> Upgrade {
-        Upgrade(Arc::new(Mutex::new(Some(Box::new(work)))))
-    }
-}
+use crate::upgrade::{Upgrade, Work};
 
 /// What follows the HTTP part of a connection. The connection itself runs it, so it still counts, and it is waited for when the
 /// peer stops.
 #[derive(Clone, Default)]
-pub(super) struct Sequel(Arc<Mutex<Option<(OnUpgrade, Work, Busy)>>>);
+pub(super) struct PendingUpgrade(Arc<Mutex<Option<(OnUpgrade, Work, Busy)>>>);
 
-impl Sequel {
+impl PendingUpgrade {
     /// Remembers the work if this response has some.
     pub(super) fn set(&self, response: &mut Response, upgrade: OnUpgrade, presence: &Arc<Presence>) {
-        let work = response.extensions_mut().remove::<Upgrade>().and_then(|upgrade| upgrade.0.lock().take());
-        if let Some(work) = work {
+        if let Some(work) = Upgrade::take(response) {
             *self.0.lock() = Some((upgrade, work, presence.begin()));
         }
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use rscaler_model::Actor;
 
-use crate::context::Limits;
+use super::Limits;
 use rscaler_types::Problem;
 
 /// Smaller answers are not counted, because the socket buffers of the operating system take them at once.
