@@ -10,7 +10,7 @@ impl State {
     pub fn apply(&mut self, index: u64, proposal: &Proposal) -> Outcome {
         self.remember_level(proposal.command.level());
         if let Some(request) = proposal.request
-            && let Some(remembered) = self.requests.get(&request)
+            && let Some(remembered) = self.requests.by_id().get(&request)
             && !is_planted(Bug::NotDeduplicated)
         {
             return remembered.outcome.clone();

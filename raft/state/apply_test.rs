@@ -87,8 +87,8 @@ fn outcomes_that_nobody_asks_for_later_are_soon_forgotten() {
     for _ in 0..300 / 2 {
         driver.apply(Command::Tick { term: 1, first: false, delta_ms: 2000, wall }).unwrap();
     }
-    assert!(!driver.state.requests.contains(&RequestId::passing(7)));
-    assert!(driver.state.requests.contains(&RequestId::named(7, 0)));
+    assert!(!driver.state.requests.by_id().contains(&RequestId::passing(7)));
+    assert!(driver.state.requests.by_id().contains(&RequestId::named(7, 0)));
 }
 
 fn token(of: &str) -> Actor {
@@ -119,7 +119,7 @@ fn a_client_that_has_filled_its_share_waits_and_what_it_asked_stays_known() {
     let RejectionKind::Later { secs } = refused.kind else { panic!("{refused}") };
     assert!(count > 30_000 && (500..=600).contains(&secs), "{count}, {secs}");
     for number in [0, count - 1] {
-        assert!(driver.state.requests.contains(&RequestId::named(number, 0)));
+        assert!(driver.state.requests.by_id().contains(&RequestId::named(number, 0)));
     }
     // The refused request was not carried out. Once there is room, it can be.
     let new = Settings { keep_raw: super::testing::secs(7200), ..Settings::default() };
@@ -173,8 +173,8 @@ fn peers_are_never_refused_and_what_they_asked_last_stays_known() {
     for number in 0..60_000 {
         driver.state.apply(1, &harmless(RequestId::passing(number), &peer)).unwrap();
     }
-    assert!(!driver.state.requests.contains(&RequestId::passing(0)), "there is a bound");
-    assert!(driver.state.requests.contains(&RequestId::passing(50_000)));
+    assert!(!driver.state.requests.by_id().contains(&RequestId::passing(0)), "there is a bound");
+    assert!(driver.state.requests.by_id().contains(&RequestId::passing(50_000)));
 }
 
 #[test]

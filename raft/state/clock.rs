@@ -73,7 +73,7 @@ impl State {
     /// Records what a peer's wall clock shows. `begins` says that the peer opens a session.
     pub(super) fn hear_clock(&mut self, peer: PeerId, shown: Timestamp, begins: bool) {
         let now = self.globals.clock.elapsed;
-        let rows = self.peers.iter().filter(|(_, row)| row.role == PeerRole::Voter);
+        let rows = self.peers.by_id().iter().filter(|(_, row)| row.role == PeerRole::Voter);
         let voters: Vec<PeerId> = rows.map(|(peer, _)| *peer).collect();
         let clocks = &mut self.globals.clocks;
         clocks.hear(peer, shown, begins, now);
@@ -131,39 +131,26 @@ impl State {
         self.globals.clocks.error_of(peer)
     }
 
-    fn expire_join_tokens(&mut self) {
-        let now = self.globals.clock.elapsed;
-        let over: Vec<_> = self
-            .join_tokens
-            .iter()
-            .filter(|(_, token)| token.expires <= now)
-            .map(|(hash, _)| *hash)
-            .collect();
-        for hash in over {
-            self.join_tokens.remove(&hash);
-        }
-    }
-
     /// When the next tick should continue with work that was too much for one entry.
     fn work_due(&self) -> Option<Elapsed> {
         self.has_work_left().then(|| self.globals.clock.elapsed + WORK_PAUSE)
     }
 
     pub(super) fn has_work_left(&self) -> bool {
-        !self.pending_deletions.is_empty()
+        !self.objects.pending_deletions().is_empty()
             || self.series.has_leaving()
             || self.is_deleting_samples()
-            || !self.forgetting.is_empty()
+            || !self.triggers.forgetting().is_empty()
             || self.has_startable_runs()
             || self.has_waiting_triggers()
     }
 
     /// When the next deadline passes. The leader ticks then, or after a second, whichever comes first.
     pub fn next_deadline(&self) -> Option<Elapsed> {
-        let sessions = self.sessions.iter().map(|(_, session)| session.expires).min();
-        let tasks = self.indexes.deadlines.first().map(|(at, _)| *at);
-        let waiting = self.indexes.waiting_tasks.first().map(|(at, _)| *at);
-        let removals = self.indexes.removals.first().map(|(at, _)| *at);
+        let sessions = self.peers.sessions().iter().map(|(_, session)| session.expires).min();
+        let tasks = self.tasks.deadlines().first().map(|(at, _)| *at);
+        let waiting = self.tasks.waiting().first().map(|(at, _)| *at);
+        let removals = self.scaling.removals().first().map(|(at, _)| *at);
         [sessions, tasks, waiting, removals, self.work_due()].into_iter().flatten().min()
     }
 }

@@ -6,11 +6,13 @@ use std::sync::Arc;
 
 use super::messages::alerts;
 use super::messages::alerts::{Alert, Alerting, Incident};
+use super::objects::pending_deletions::PendingDeletion;
+use super::requests::Remembered;
 use super::storage::table::{RowKey, Rows, Table};
 use super::triggers::due::DueRun;
 use super::triggers::forget::{AlarmsLeft, Forgetting};
 use super::triggers::watches::NextPart;
-use super::{FileVersion, Globals, PendingDeletion, Remembered, State, prefix};
+use super::{FileVersion, Globals, State, prefix};
 use rscaler_codec::golden::{Entry, entry, raw, variants};
 use rscaler_command::Reply;
 use rscaler_model::testing::{access, action, name};
@@ -393,7 +395,7 @@ pub(crate) fn family() -> Vec<Entry> {
 
     // Every table needs a row here, also a new one.
     let state = State::new();
-    let tables: BTreeSet<u8> = state.tables().iter().map(|table| table.prefix()).collect();
+    let tables: BTreeSet<u8> = state.tables().map(|table| table.prefix()).collect();
     let with_rows: BTreeSet<u8> = all.iter().map(|row: &Entry| row.bytes()[1]).collect();
     assert_eq!(tables, with_rows);
     all.push(entry("globals", &globals()));

@@ -73,8 +73,7 @@ impl State {
 
     /// Replaces the sealed values of an object, in the order of [`Spec::sealed`]. Its version stays.
     pub fn import_sealed(&mut self, kind: Kind, name: Name, values: Vec<Sealed>) {
-        let Some(object) = self.objects.get_mut(&(kind, name)) else { return };
-        object.spec.sealed_mut().into_iter().zip(values).for_each(|(sealed, value)| *sealed = value);
+        self.objects.replace_sealed(&(kind, name), values);
     }
 
     /// Like [`rscaler_command::Command::ExecuteTrigger`], but the run is created even if its node does not fit the steps.
@@ -94,12 +93,15 @@ impl State {
     /// Gives a queued task to a live session, as this attempt. Does nothing if the task is beyond that attempt.
     pub fn import_attempt(&mut self, id: TaskId, attempt: u32, session: u64) {
         let Some((peer, _)) = self.sessions().find(|(_, live)| live.epoch == session) else { return };
-        if self.tasks.get(&id).is_some_and(|task| task.state == TaskState::Queued && task.attempt < attempt) {
+        if self
+            .tasks
+            .by_id()
+            .get(&id)
+            .is_some_and(|task| task.state == TaskState::Queued && task.attempt < attempt)
+        {
             self.unqueue(id);
             self.assign(id, Executor { peer, session });
-            if let Some(task) = self.tasks.get_mut(&id) {
-                task.attempt = attempt;
-            }
+            self.tasks.import_attempt(id, attempt);
         }
     }
 
@@ -107,13 +109,13 @@ impl State {
     pub fn import_join_token(&mut self, hash: [u8; 32], role: PeerRole) {
         let proof = Sealed { key_id: 0, wrapped_key: Vec::new(), ciphertext: Vec::new() };
         let expires = self.globals.clock.elapsed;
-        self.join_tokens.insert(hash, JoinToken { expires, role, proof, used: None });
+        self.peers.import_join_token(hash, JoinToken { expires, role, proof, used: None });
     }
 
     /// Ends an imported entry. What it has deleted is gone at once, and only the ticks say what time it is.
     pub fn settle_import(&mut self) {
         self.changes_made = 0;
-        while !self.pending_deletions.is_empty() {
+        while !self.objects.pending_deletions().is_empty() {
             self.delete_some();
         }
         self.forget_join_tokens();

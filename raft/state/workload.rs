@@ -649,7 +649,7 @@ impl Workload<'_> {
         let window = delete(Kind::MaintenanceWindow, "upgrade");
         self.configure("the cluster is deleted", vec![window, delete(Kind::Cluster, "web")]);
         assert_eq!(self.driver.state.series().status().series, 0);
-        assert_eq!(self.driver.state.checks.len(), 0);
+        assert_eq!(self.driver.state.samples.checks().len(), 0);
     }
 }
 

@@ -53,7 +53,7 @@ impl State {
         }
         self.keep_event(&event);
         self.notify(Notice::Event(event.id));
-        self.events.insert(event.id, event);
+        self.history.events.insert(event.id, event);
     }
 
     pub(crate) fn record_refusals(&mut self, all: &[Refusals]) -> Outcome {
@@ -91,17 +91,17 @@ impl State {
     /// Events before `before`, or all if that is `None`; newest first.
     pub fn events_before(&self, before: Option<EventId>) -> impl Iterator<Item = &Arc<Event>> {
         let end = before.map_or(Bound::Unbounded, Bound::Excluded);
-        self.events.range((Bound::Unbounded, end)).rev().map(|(_, event)| event)
+        self.history.events.range((Bound::Unbounded, end)).rev().map(|(_, event)| event)
     }
 
     /// Events after `after`, oldest first.
     pub fn events_after(&self, after: EventId) -> impl Iterator<Item = &Arc<Event>> {
-        self.events.range((Bound::Excluded(after), Bound::Unbounded)).map(|(_, event)| event)
+        self.history.events.range((Bound::Excluded(after), Bound::Unbounded)).map(|(_, event)| event)
     }
 
     /// The event with this id, unless it was deleted.
     pub fn event(&self, id: EventId) -> Option<&Arc<Event>> {
-        self.events.get(&id)
+        self.history.events.get(&id)
     }
 
     /// The end of the audit trail.

@@ -4,12 +4,15 @@
 
 pub(super) mod events;
 pub(super) mod kept;
+mod tables;
 
 #[cfg(test)]
 mod audit_test;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+
+pub(super) use tables::Tables;
 
 use super::{Notice, State};
 use crate::limits;
@@ -38,7 +41,7 @@ const CHUNK_BYTES: u64 = 128;
 
 /// Everything that may be deleted, by owner. Derived from the tables.
 #[derive(Default)]
-pub(super) struct History {
+pub(super) struct Retention {
     runs: Kept<RunOwner, (Timestamp, RunId)>,
     /// How many steps of an owner's finished runs use a plan. The plan's size counts only once.
     plans: BTreeMap<(RunOwner, PlanId), u32>,
@@ -105,7 +108,7 @@ impl State {
         self.trim_config();
         self.trim_runs();
         // The control plane adds notes of its own to the output. This counts them.
-        self.outputs.settle();
+        self.tasks.settle_outputs();
         while let Some(id) = self.event_to_forget() {
             self.forget_event(id);
         }
@@ -113,14 +116,14 @@ impl State {
     }
 
     fn event_to_forget(&self) -> Option<EventId> {
-        let events = &self.indexes.history.events;
+        let events = &self.history.retention.events;
         events.next().filter(|_| events.len() > EVENTS_MAX || events.bytes() > limits::EVENTS_BYTES)
     }
 
     /// Details go first. Otherwise a few hundred large changes would push out all that their sender did before.
     fn trim_audit(&mut self) {
         loop {
-            let History { audit, audit_details: details, .. } = &self.indexes.history;
+            let Retention { audit, audit_details: details, .. } = &self.history.retention;
             match (details.next(), audit.next()) {
                 _ if audit.bytes() + details.bytes() <= limits::AUDIT_BYTES => return,
                 (Some((_, id)), _) if details.bytes() > limits::AUDIT_BYTES / 4 => self.forget_details(id),
@@ -131,19 +134,19 @@ impl State {
     }
 
     fn forget_details(&mut self, id: EventId) {
-        let Some((place, bytes)) = self.events.get(&id).and_then(|event| details_place(event)) else {
+        let Some((place, bytes)) = self.history.events.get(&id).and_then(|event| details_place(event)) else {
             return;
         };
-        let Some(event) = self.events.get_mut(&id) else { return };
+        let Some(event) = self.history.events.get_mut(&id) else { return };
         event.revision = None;
-        self.indexes.history.audit_details.remove(&event.source(), place, bytes);
+        self.history.retention.audit_details.remove(&event.source(), place, bytes);
     }
 
     /// Deletes the events of the audit trail that are older than the settings say.
     pub(super) fn expire_audit(&mut self) {
         let oldest = self.globals.clock.expiry - self.globals.settings.keep_audit;
-        let is_old = |id: &&EventId| self.events.get(*id).is_some_and(|event| event.at < oldest);
-        let old = self.indexes.history.audit_by_age.iter().take(FORGOTTEN_MAX / 4).take_while(is_old);
+        let is_old = |id: &&EventId| self.history.events.get(*id).is_some_and(|event| event.at < oldest);
+        let old = self.history.retention.audit_by_age.iter().take(FORGOTTEN_MAX / 4).take_while(is_old);
         for id in old.copied().collect::<Vec<_>>() {
             self.forget_event(id);
         }
@@ -151,8 +154,8 @@ impl State {
 
     fn forget_event(&mut self, id: EventId) {
         self.forget_details(id);
-        let Some(event) = self.events.remove(&id) else { return };
-        let History { events, audit, audit_by_age, .. } = &mut self.indexes.history;
+        let Some(event) = self.history.events.remove(&id) else { return };
+        let Retention { events, audit, audit_by_age, .. } = &mut self.history.retention;
         let kept = if audit_by_age.remove(&id) { audit } else { events };
         kept.remove(&event.source(), id, event_bytes(&event));
     }
@@ -161,12 +164,12 @@ impl State {
     /// are deleted now and the rest by the next entries.
     fn trim_runs(&mut self) {
         let mut left = FORGOTTEN_MAX;
-        while let Some(run) = self.indexes.history.half_forgotten.take().or_else(|| self.run_to_forget()) {
+        while let Some(run) = self.history.retention.half_forgotten.take().or_else(|| self.run_to_forget()) {
             for task in self.some_tasks_of(run, left) {
                 left = left.saturating_sub(1 + self.forget_output(task) + self.forget_files(task));
-                self.tasks.remove(&task);
+                self.tasks.forget(task);
                 if left == 0 {
-                    self.indexes.history.half_forgotten = Some(run);
+                    self.history.retention.half_forgotten = Some(run);
                     return;
                 }
             }
@@ -176,47 +179,47 @@ impl State {
 
     fn run_to_forget(&mut self) -> Option<RunId> {
         let too_many = self.has_too_many_runs();
-        self.indexes.history.runs.next().filter(|_| too_many).map(|(_, run)| run)
+        self.history.retention.runs.next().filter(|_| too_many).map(|(_, run)| run)
     }
 
     fn is_half_forgotten(&self, run: &Run) -> bool {
         let first = run.steps.iter().map(|step| step.tasks).find(|tasks| tasks.count > 0);
-        first.is_some_and(|tasks| !self.tasks.contains(&tasks.first))
+        first.is_some_and(|tasks| !self.tasks.by_id().contains(&tasks.first))
     }
 
     /// Adds a run that has ended to the history: from now on it may be deleted.
     pub(super) fn keep_run(&mut self, id: RunId) {
-        let Some(run) = self.runs.get(&id) else { return };
+        let Some(run) = self.runs.by_id().get(&id) else { return };
         let owner = run.cause.owner();
         let mut bytes = own_bytes(run);
         for step in &run.steps {
-            let steps = self.indexes.history.plans.entry((owner.clone(), step.plan)).or_default();
+            let steps = self.history.retention.plans.entry((owner.clone(), step.plan)).or_default();
             if *steps == 0 {
-                bytes += self.indexes.plan_uses.bytes(step.plan);
+                bytes += self.runs.plan_uses().bytes(step.plan);
             }
             *steps += 1;
         }
         let ended = run.finished.unwrap_or(run.created);
-        self.indexes.history.runs.add(&owner, (ended, id), bytes);
+        self.history.retention.runs.add(&owner, (ended, id), bytes);
     }
 
     /// Deletes a run that has ended and whose tasks are already deleted.
     pub(super) fn forget_run(&mut self, id: RunId) {
         self.forget_used_versions(id);
-        let Some(run) = self.runs.remove(&id) else { return };
+        let Some(run) = self.runs.forget(id) else { return };
         let owner = run.cause.owner();
         let mut bytes = own_bytes(&run);
         for step in &run.steps {
             let key = (owner.clone(), step.plan);
-            let Some(steps) = self.indexes.history.plans.get_mut(&key) else { continue };
+            let Some(steps) = self.history.retention.plans.get_mut(&key) else { continue };
             *steps -= 1;
             if *steps == 0 {
-                self.indexes.history.plans.remove(&key);
-                bytes += self.indexes.plan_uses.bytes(step.plan);
+                self.history.retention.plans.remove(&key);
+                bytes += self.runs.plan_uses().bytes(step.plan);
             }
         }
         let ended = run.finished.unwrap_or(run.created);
-        self.indexes.history.runs.remove(&owner, (ended, id), bytes);
+        self.history.retention.runs.remove(&owner, (ended, id), bytes);
         self.release_plans(&run);
         self.notify(Notice::Run(id));
     }
@@ -224,9 +227,9 @@ impl State {
     /// The position of a task's output in the history; `None` if it has no output. The output of unfinished tasks counts as the
     /// newest.
     pub(super) fn output_place(&self, id: TaskId) -> Option<OutputPlace> {
-        let task = self.tasks.get(&id).filter(|task| task.output.is_kept())?;
+        let task = self.tasks.by_id().get(&id).filter(|task| task.output.is_kept())?;
         let ended = task.finished.unwrap_or(Timestamp(i64::MAX));
-        Some((self.runs.get(&task.run)?.cause.owner(), (ended, id), output_bytes(&task.output)))
+        Some((self.runs.by_id().get(&task.run)?.cause.owner(), (ended, id), output_bytes(&task.output)))
     }
 
     /// Updates the history after a task has ended or its output has changed. `before` is where the output stood until then.
@@ -236,33 +239,33 @@ impl State {
             return;
         }
         if let Some((owner, place, bytes)) = before {
-            self.indexes.history.outputs.remove(&owner, place, bytes);
+            self.history.retention.outputs.remove(&owner, place, bytes);
         }
         if let Some((owner, place, bytes)) = now {
-            self.indexes.history.outputs.add(&owner, place, bytes);
+            self.history.retention.outputs.add(&owner, place, bytes);
         }
     }
 
     pub(super) fn keep_event(&mut self, event: &Event) {
-        let History { events, audit, audit_by_age, .. } = &mut self.indexes.history;
+        let Retention { events, audit, audit_by_age, .. } = &mut self.history.retention;
         let kept = if event.link.is_some() && audit_by_age.insert(event.id) { audit } else { events };
         kept.add(&event.source(), event.id, event_bytes(event));
         if let Some((place, bytes)) = details_place(event) {
-            self.indexes.history.audit_details.add(&event.source(), place, bytes);
+            self.history.retention.audit_details.add(&event.source(), place, bytes);
         }
     }
 
     /// Rebuilds what is derived from finished runs and from events. [`State::index_tasks`] does the same for output.
     pub(super) fn index_history(&mut self) {
-        let ended = self.runs.iter().filter(|(_, run)| run.state != RunState::Running);
+        let ended = self.runs.by_id().iter().filter(|(_, run)| run.state != RunState::Running);
         let ended: Vec<_> = ended.map(|(id, run)| (*id, self.is_half_forgotten(run))).collect();
         for (id, is_half_forgotten) in ended {
             self.keep_run(id);
             if is_half_forgotten {
-                self.indexes.history.half_forgotten = Some(id);
+                self.history.retention.half_forgotten = Some(id);
             }
         }
-        let events: Vec<_> = self.events.iter().map(|(_, event)| Arc::clone(event)).collect();
+        let events: Vec<_> = self.history.events.iter().map(|(_, event)| Arc::clone(event)).collect();
         for event in events {
             self.keep_event(&event);
         }
@@ -270,31 +273,33 @@ impl State {
 
     /// Up to `max` tasks of a run that are not deleted yet, in order.
     fn some_tasks_of(&self, run: RunId, max: usize) -> Vec<TaskId> {
-        let steps = self.runs.get(&run).into_iter().flat_map(|run| &run.steps);
+        let steps = self.runs.by_id().get(&run).into_iter().flat_map(|run| &run.steps);
         let tasks = steps.flat_map(|step| {
             let end = TaskId(step.tasks.first.0 + u64::from(step.tasks.count));
-            self.tasks.range(step.tasks.first..end)
+            self.tasks.by_id().range(step.tasks.first..end)
         });
         tasks.take(max).map(|(id, _)| *id).collect()
     }
 
     /// Measures all rows that were loaded. Otherwise the first entry after a start would have to do it.
     pub(super) fn measure_history(&mut self) {
-        let _ = (self.objects.settle(), self.file_versions.settle());
-        let _ = (self.runs.settle(), self.tasks.settle(), self.plans.settle());
-        let _ = (self.outputs.settle(), self.due_runs.settle());
-        self.task_files.settle();
+        self.objects.settle();
+        self.runs.settle();
+        self.tasks.settle_tasks();
+        self.tasks.settle_outputs();
+        self.tasks.settle_files();
+        self.triggers.settle_due_runs();
     }
 
     /// Whether a finished run has to be deleted. The last one always stays, however large it is: the person who started it
     /// wants to see its result.
     fn has_too_many_runs(&mut self) -> bool {
-        let bytes = self.runs.settle() + self.tasks.settle() + self.plans.settle();
-        let runs = self.indexes.history.runs.len();
-        let tasks = self.tasks.len() - self.indexes.open_tasks.len();
+        let bytes = self.runs.settle() + self.tasks.settle_tasks();
+        let runs = self.history.retention.runs.len();
+        let tasks = self.tasks.by_id().len() - self.tasks.open().len();
         // Unfinished runs take no more than this. The rest belongs to finished ones.
-        let open = self.indexes.open_tasks.len() as u64 * OPEN_TASK_BYTES + limits::OPEN_PLANS_BYTES;
-        let ended = self.indexes.history.runs.bytes().max(bytes.saturating_sub(open));
+        let open = self.tasks.open().len() as u64 * OPEN_TASK_BYTES + limits::OPEN_PLANS_BYTES;
+        let ended = self.history.retention.runs.bytes().max(bytes.saturating_sub(open));
         let is_too_much = bytes > limits::RUNS_BYTES && ended > FINISHED_BYTES_MIN;
         runs > FINISHED_RUNS_MAX || runs > 1 && (tasks > FINISHED_TASKS_MAX || is_too_much)
     }
@@ -302,58 +307,47 @@ impl State {
     /// Deletes the oldest output after new output has exceeded the budget. It deletes a tenth of the budget at once, so that
     /// this happens rarely. If that is more than one entry may delete, the next entry with output continues.
     pub(super) fn trim_output(&mut self) {
-        if self.outputs.settle() <= limits::OUTPUT_BYTES {
+        if self.tasks.settle_outputs() <= limits::OUTPUT_BYTES {
             return;
         }
         let mut left = FORGOTTEN_MAX;
-        while left > 0 && self.outputs.settle() > limits::OUTPUT_BYTES / 10 * 9 {
-            let Some((_, id)) = self.indexes.history.outputs.next() else { break };
+        while left > 0 && self.tasks.settle_outputs() > limits::OUTPUT_BYTES / 10 * 9 {
+            let Some((_, id)) = self.history.retention.outputs.next() else { break };
             left = left.saturating_sub(self.forget_output(id).max(1));
         }
     }
 
-    /// Deletes a task's output, and returns how many pieces it had. Its bytes now count as cut.
+    /// Deletes a task's output, and returns how many pieces it had.
     fn forget_output(&mut self, id: TaskId) -> usize {
         let before = self.output_place(id);
-        let keys: Vec<_> = self.outputs.range((id, 0)..=(id, u64::MAX)).map(|(key, _)| *key).collect();
-        if keys.is_empty() {
-            return 0;
+        let pieces = self.tasks.cut_output(id);
+        if pieces > 0 {
+            self.move_output(id, before);
         }
-        for key in &keys {
-            self.outputs.remove(key);
-        }
-        if let Some(task) = self.tasks.get_mut(&id) {
-            let totals = &mut task.output;
-            totals.cut_bytes += totals.head_bytes + totals.tail_bytes;
-            totals.head_bytes = 0;
-            totals.tail_bytes = 0;
-            totals.head_end = 0;
-            totals.tail_start = totals.next;
-        }
-        self.move_output(id, before);
-        keys.len()
+        pieces
     }
 
     #[cfg(test)]
     pub(super) fn bytes_of_ended_runs(&self) -> u64 {
-        self.indexes.history.runs.bytes()
+        self.history.retention.runs.bytes()
     }
 
     /// All budgets, and how much of each is used.
     pub fn usage(&self) -> [Usage; 7] {
         let usage = |what, count, bytes, bytes_max| Usage { what, count, bytes, bytes_max };
-        let History { events, audit, audit_details, .. } = &self.indexes.history;
-        let runs = self.runs.bytes() + self.tasks.bytes() + self.plans.bytes();
-        let config = self.objects.bytes() + self.file_versions.bytes() + self.project_bytes();
-        let objects = self.objects.len() + self.file_versions.len();
+        let Retention { events, audit, audit_details, .. } = &self.history.retention;
+        let runs = self.runs.by_id().bytes() + self.tasks.by_id().bytes() + self.runs.plans().bytes();
+        let config =
+            self.objects.by_name().bytes() + self.objects.file_versions().bytes() + self.project_bytes();
+        let objects = self.objects.by_name().len() + self.objects.file_versions().len();
         [
             usage("configuration", objects, config, limits::CONFIG_BYTES),
-            usage("runs", self.runs.len(), runs, limits::RUNS_BYTES),
-            usage("output", self.outputs.len(), self.outputs.bytes(), limits::OUTPUT_BYTES),
-            usage("files", self.task_files.len(), self.task_files.bytes(), limits::TASK_FILES_BYTES),
+            usage("runs", self.runs.by_id().len(), runs, limits::RUNS_BYTES),
+            usage("output", self.tasks.outputs().len(), self.tasks.outputs().bytes(), limits::OUTPUT_BYTES),
+            usage("files", self.tasks.files().len(), self.tasks.files().bytes(), limits::TASK_FILES_BYTES),
             usage("audit", audit.len(), audit.bytes() + audit_details.bytes(), limits::AUDIT_BYTES),
             usage("events", events.len(), events.bytes(), limits::EVENTS_BYTES),
-            usage("requests", self.requests.len(), self.request_bytes(), limits::REQUESTS_BYTES),
+            usage("requests", self.requests.by_id().len(), self.request_bytes(), limits::REQUESTS_BYTES),
         ]
     }
 }

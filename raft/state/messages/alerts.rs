@@ -105,18 +105,19 @@ impl State {
         let Some(notify) = self.notify_of(name) else { return };
         let key = (name.clone(), unit.clone());
         let (phase, told, changes) = self
+            .messages
             .alerts
             .get(&key)
             .map_or((Phase::Ok, Phase::Ok, Vec::new()), |old| (old.phase, old.told, old.changes.clone()));
         let mut alert = Alert { detail, phase, told, has_fired: true, is_unwatched: false, changes };
         alert.change(Phase::Firing, self.globals.clock.elapsed, notify.flapping);
-        self.alerts.insert(key, alert);
+        self.messages.alerts.insert(key, alert);
         self.look_soon(name);
     }
 
     pub(crate) fn lower_alert(&mut self, name: &Name, unit: &Unit) {
         let flapping = self.trigger(name).map_or(0, |trigger| trigger.notify.flapping);
-        if let Some(alert) = self.alerts.get_mut(&(name.clone(), unit.clone())) {
+        if let Some(alert) = self.messages.alerts.get_mut(&(name.clone(), unit.clone())) {
             alert.change(Phase::Ok, self.globals.clock.elapsed, flapping);
             self.look_soon(name);
         }
@@ -130,21 +131,29 @@ impl State {
 
     /// Called when a trigger may have got receivers. They should hear of what fires already.
     pub(crate) fn receivers_changed(&mut self, name: &Name) {
-        let has_alarms =
-            self.alarms.range((name.clone(), None)..).next().is_some_and(|((trigger, _), _)| trigger == name);
+        let has_alarms = self
+            .triggers
+            .alarms()
+            .range((name.clone(), None)..)
+            .next()
+            .is_some_and(|((trigger, _), _)| trigger == name);
         if has_alarms && self.notify_of(name).is_some() {
             self.look_soon(name);
         }
     }
 
     fn raise_missing_alerts(&mut self, name: &Name) {
-        if self.notify_of(name).is_none() || self.forgetting.get(name).is_some() {
+        if self.notify_of(name).is_none() || self.triggers.forgetting().get(name).is_some() {
             return;
         }
-        let alarms =
-            self.alarms.range((name.clone(), None)..).take_while(|((trigger, _), _)| trigger == name);
-        let missing = alarms.filter(|(key, alarm)| alarm.raised && self.alerts.get(*key).is_none()).map(
-            |((_, unit), alarm)| {
+        let alarms = self
+            .triggers
+            .alarms()
+            .range((name.clone(), None)..)
+            .take_while(|((trigger, _), _)| trigger == name);
+        let missing = alarms
+            .filter(|(key, alarm)| alarm.raised && self.messages.alerts.get(*key).is_none())
+            .map(|((_, unit), alarm)| {
                 let text = "it fired before the trigger had receivers".to_string();
                 Detail {
                     node: unit.clone(),
@@ -153,19 +162,20 @@ impl State {
                     series: None,
                     run: alarm.run,
                 }
-            },
-        );
+            });
         for detail in missing.collect::<Vec<_>>() {
             self.raise_alert(name, &detail.node.clone(), detail);
         }
     }
 
     fn look_soon(&mut self, name: &Name) {
-        match self.alerting.get(name).map(|row| row.news_since) {
-            None => drop(self.alerting.insert(name.clone(), Alerting::default())),
+        match self.messages.alerting.get(name).map(|row| row.news_since) {
+            None => drop(self.messages.alerting.insert(name.clone(), Alerting::default())),
             // A message is being gathered, and will include this.
             Some(Some(_)) => {}
-            Some(None) => self.alerting.get_mut(name).into_iter().for_each(|row| row.next_look = Elapsed(0)),
+            Some(None) => {
+                self.messages.alerting.get_mut(name).into_iter().for_each(|row| row.next_look = Elapsed(0))
+            }
         }
     }
 
@@ -173,7 +183,8 @@ impl State {
         if note.len() > NOTE_BYTES_MAX {
             return Err(Rejection::new(RejectionKind::Invalid, "a note takes at most 1024 bytes"));
         }
-        let Some(incident) = self.alerting.get_mut(name).and_then(|row| row.incident.as_mut()) else {
+        let Some(incident) = self.messages.alerting.get_mut(name).and_then(|row| row.incident.as_mut())
+        else {
             return Err(match self.trigger(name) {
                 Some(_) => Rejection::conflict(format!(
                     "trigger `{name}` has sent no message about anything that still fires"
@@ -192,12 +203,12 @@ impl State {
 
     /// `None` if the trigger has reported nothing that still fires. Otherwise, who has acknowledged that.
     pub fn acknowledgement(&self, trigger: &Name) -> Option<Option<&Acknowledgement>> {
-        Some(self.alerting.get(trigger)?.incident.as_ref()?.acknowledged.as_ref())
+        Some(self.messages.alerting.get(trigger)?.incident.as_ref()?.acknowledged.as_ref())
     }
 
     pub(crate) fn send_alerts(&mut self) {
         let now = self.globals.clock.elapsed;
-        let due = self.alerting.iter().filter(|(_, row)| row.next_look <= now);
+        let due = self.messages.alerting.iter().filter(|(_, row)| row.next_look <= now);
         let due: BTreeSet<_> = due.map(|(name, row)| (row.next_look, name.clone())).collect();
         let mut looked_at = 0;
         for (_, name) in due {
@@ -212,7 +223,7 @@ impl State {
     /// Returns how many alerts the trigger had.
     fn look_at_alerts(&mut self, name: &Name) -> usize {
         self.raise_missing_alerts(name);
-        let Some(mut row) = self.alerting.get(name).map(|row| (**row).clone()) else { return 0 };
+        let Some(mut row) = self.messages.alerting.get(name).map(|row| (**row).clone()) else { return 0 };
         if let Some(incident) = &row.incident {
             self.adopt_incident(name, incident);
         }
@@ -235,17 +246,17 @@ impl State {
             let key = (name.clone(), unit);
             let is_over = alert.phase == Phase::Ok && alert.news(false).is_none();
             if is_over && (notify.flapping == 0 || alert.unchanged_for(now) >= FLAPPING_WINDOW) {
-                self.alerts.remove(&key);
+                self.messages.alerts.remove(&key);
                 continue;
             }
             kept += 1;
-            if self.alerts.get(&key).is_none_or(|old| **old != alert) {
-                self.alerts.insert(key, alert);
+            if self.messages.alerts.get(&key).is_none_or(|old| **old != alert) {
+                self.messages.alerts.insert(key, alert);
             }
         }
         match kept {
-            0 => drop(self.alerting.remove(name)),
-            _ => drop(self.alerting.insert(name.clone(), row)),
+            0 => drop(self.messages.alerting.remove(name)),
+            _ => drop(self.messages.alerting.insert(name.clone(), row)),
         }
         count
     }
@@ -253,16 +264,20 @@ impl State {
     fn alerts_now(&self, name: &Name, notify: &Notify) -> Vec<Seen> {
         let (now, around) = (self.globals.clock.elapsed, Around::new(self));
         let is_raised = |trigger: &Name, unit: &Unit| {
-            self.alarms.get(&(trigger.clone(), unit.clone())).is_some_and(|alarm| alarm.raised)
+            self.triggers.alarms().get(&(trigger.clone(), unit.clone())).is_some_and(|alarm| alarm.raised)
         };
         // Whoever mutes the cause does not want to hear of its effects instead.
         let explains = |trigger: &Name, unit: &Unit| {
-            let alarm = self.alarms.get(&(trigger.clone(), unit.clone()));
+            let alarm = self.triggers.alarms().get(&(trigger.clone(), unit.clone()));
             alarm.is_some_and(|alarm| alarm.raised || matches!(alarm.held, Some(Held::Maintenance(_))))
         };
         let cluster = self.trigger(name).map(|trigger| &trigger.cluster);
         let is_explained = notify.depends_on.iter().any(|other| explains(other, &None));
-        let rows = self.alerts.range((name.clone(), None)..).take_while(|((trigger, _), _)| trigger == name);
+        let rows = self
+            .messages
+            .alerts
+            .range((name.clone(), None)..)
+            .take_while(|((trigger, _), _)| trigger == name);
         let seen = |((_, unit), alert): (&(Name, Unit), &Arc<Alert>)| {
             let mut alert = (**alert).clone();
             if alert.phase != Phase::Flapping || cluster.is_none() || alert.unchanged_for(now) >= CALM {
@@ -296,8 +311,8 @@ impl State {
         if !windows.holds_only_messages(About { node: alert.detail.node.as_ref(), ..about }) {
             return false;
         }
-        let waits = self.watched.get(name).is_none_or(|row| row.waits);
-        let watch = self.watching.watches.get(name).filter(|_| !waits);
+        let waits = self.triggers.watched().get(name).is_none_or(|row| row.waits);
+        let watch = self.triggers.watching().watches.get(name).filter(|_| !waits);
         let Some((node, evidence)) = watch.and_then(|watch| watch.first_firing(unit, is_loud, around)) else {
             return true;
         };

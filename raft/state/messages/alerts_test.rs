@@ -75,7 +75,7 @@ fn a_hundred_hosts_that_fire_together_are_one_message_and_their_recovery_is_anot
         }
         assert_eq!(sent(&mut driver, 90), [expected]);
     }
-    assert!(driver.state.alerts.is_empty() && driver.state.alerting.is_empty());
+    assert!(driver.state.messages.alerts.is_empty() && driver.state.messages.alerting.is_empty());
 }
 
 #[test]
@@ -182,7 +182,7 @@ fn receivers_hear_of_the_end_if_the_trigger_is_deleted() {
         sent(&mut driver, 20),
         ["tell: hot no longer fires, because it or its hosts were changed or deleted"]
     );
-    assert!(driver.state.alerting.is_empty());
+    assert!(driver.state.messages.alerting.is_empty());
 }
 
 #[test]
@@ -228,7 +228,7 @@ fn few_messages_wait_for_a_receiver_that_is_down_and_none_overtakes_if_one_is_ca
         load(&mut driver, "web01", value);
         driver.pass(1000);
     }
-    let waiting: Vec<RunId> = driver.state.indexes.open_runs.iter().copied().collect();
+    let waiting: Vec<RunId> = driver.state.runs.open().iter().copied().collect();
     assert_eq!(waiting, [1, 16, 17, 18, 19, 20].map(RunId));
     driver.restart();
     driver.apply(Command::CancelRun(RunId(19))).unwrap();

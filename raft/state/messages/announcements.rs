@@ -66,13 +66,16 @@ impl State {
         let source = (Kind::Trigger, trigger.clone());
         let mut message = Notification::new(source, incident.cluster.clone(), Status::Firing, incident.id);
         if !self.tracks_deliveries()
-            || self.announcements.contains(&key_of(&message))
+            || self.messages.announcements.contains(&key_of(&message))
             || !incident.receivers.iter().any(|name| self.alertmanager(name).is_some())
         {
             return;
         }
-        let alerts =
-            self.alerts.range((trigger.clone(), None)..).take_while(|((name, _), _)| name == trigger);
+        let alerts = self
+            .messages
+            .alerts
+            .range((trigger.clone(), None)..)
+            .take_while(|((name, _), _)| name == trigger);
         for (_, alert) in alerts.filter(|(_, alert)| alert.told != Phase::Ok) {
             message.firing.add(alert.detail.node.as_ref());
             if message.details.len() < Notification::DETAILS_MAX {
@@ -91,22 +94,22 @@ impl State {
     ) {
         let key = key_of(&message);
         let mut receivers = receivers.clone();
-        if let Some(old) = self.announcements.get(&key) {
+        if let Some(old) = self.messages.announcements.get(&key) {
             labels.clone_from(&old.labels);
             receivers.extend(old.receivers.iter().cloned());
         }
         receivers.retain(|name| self.alertmanager(name).is_some());
         let (at, elapsed) = (self.globals.clock.wall, self.globals.clock.elapsed);
         if receivers.is_empty() {
-            self.announcements.remove(&key);
+            self.messages.announcements.remove(&key);
         } else {
-            self.announcements.insert(key, Announcement { labels, message, at, elapsed, receivers });
+            self.messages.announcements.insert(key, Announcement { labels, message, at, elapsed, receivers });
         }
     }
 
     /// The incident of a trigger that has not ended.
     fn open_incident(&self, trigger: &Name) -> Option<Timestamp> {
-        Some(self.alerting.get(trigger)?.incident.as_ref()?.id)
+        Some(self.messages.alerting.get(trigger)?.incident.as_ref()?.id)
     }
 
     /// Whether a row says how things stand, and so is to be sent again.
@@ -117,7 +120,8 @@ impl State {
         }
         let is_undelivered = row.receivers.iter().any(|name| self.is_refusing(name));
         let kept = if is_undelivered { UNDELIVERED_RECOVERY_KEPT } else { RECOVERY_KEPT };
-        let mut later = self.announcements.range(key_of(&row.message)..=(trigger.clone(), u64::MAX)).skip(1);
+        let mut later =
+            self.messages.announcements.range(key_of(&row.message)..=(trigger.clone(), u64::MAX)).skip(1);
         *status == Status::Recovered
             && self.globals.clock.elapsed.since(row.elapsed) < kept
             && later.next().is_none()
@@ -127,24 +131,25 @@ impl State {
     pub(crate) fn expire_announcements(&mut self) {
         let is_needed = |row: &Announcement| {
             let line = |name: &Name| (row.message.source.clone(), name.clone());
-            let runs = row.receivers.iter().filter_map(|name| self.indexes.messages.get(&line(name)));
+            let runs = row.receivers.iter().filter_map(|name| self.messages.open_runs.get(&line(name)));
             runs.flatten().filter_map(|run| self.run(*run)).any(|run| run.created <= row.at)
         };
-        let over = self.announcements.iter().filter(|(_, row)| !self.is_current(row) && !is_needed(row));
+        let over =
+            self.messages.announcements.iter().filter(|(_, row)| !self.is_current(row) && !is_needed(row));
         for key in over.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
-            self.announcements.remove(&key);
+            self.messages.announcements.remove(&key);
         }
     }
 
     /// What Alertmanagers were told about the incident of a message about a trigger.
     pub fn announcement_of(&self, message: &Notification) -> Option<&Arc<Announcement>> {
-        self.announcements.get(&key_of(message))
+        self.messages.announcements.get(&key_of(message))
     }
 
     /// The actions that have a firing alert and no peer to send it again, with the time of its last message, and why. Such an alert
     /// ends in Alertmanager although it still fires.
     pub(crate) fn announcements_without_sender(&self) -> impl Iterator<Item = (&Name, Timestamp, String)> {
-        let rows = self.announcements.iter().map(|(_, row)| row);
+        let rows = self.messages.announcements.iter().map(|(_, row)| row);
         rows.filter(|row| row.message.status == Status::Firing && self.is_current(row)).flat_map(move |row| {
             let unsent = move |name| Some((name, row.at, self.sender_of(self.alertmanager(name)?).err()?));
             row.receivers.iter().filter_map(unsent)
@@ -155,7 +160,7 @@ impl State {
     pub fn resendings(&self, peer: PeerId) -> BTreeMap<Name, Resending> {
         let is_ours = |action: &&Arc<Action>| self.sender_of(action) == Ok(peer);
         let mut all = BTreeMap::new();
-        for (_, row) in self.announcements.iter().filter(|(_, row)| self.is_current(row)) {
+        for (_, row) in self.messages.announcements.iter().filter(|(_, row)| self.is_current(row)) {
             for name in &row.receivers {
                 let Some(action) = self.alertmanager(name).filter(is_ours) else { continue };
                 let empty = || Resending { action: Arc::clone(action), announcements: Vec::new() };

@@ -97,7 +97,7 @@ impl State {
 
     /// The action that sends a task's message, and whether a person has started it.
     fn receiver_of(&self, task: &Task) -> Option<(&Name, bool)> {
-        let run = self.runs.get(&task.run)?;
+        let run = self.runs.by_id().get(&task.run)?;
         let step = run.steps.get(task.step as usize)?;
         let is_message = self.plan(&step.plan)?.kind.content().is_message();
         let receiver = step.action.as_ref().filter(|_| is_message)?;
@@ -106,7 +106,7 @@ impl State {
 
     /// Called when an attempt to send a message has ended.
     pub(crate) fn note_delivery(&mut self, id: TaskId, state: TaskState) {
-        let Some(task) = self.tasks.get(&id) else { return };
+        let Some(task) = self.tasks.by_id().get(&id) else { return };
         let Some((receiver, is_watched)) = self.receiver_of(task) else { return };
         let (receiver, run, reason) = (receiver.clone(), task.run, task.reason.clone().unwrap_or_default());
         match state {
@@ -114,7 +114,7 @@ impl State {
             TaskState::Succeeded if !reason.is_empty() && !is_watched => {
                 self.note_refusal(receiver, &reason, Some(run))
             }
-            TaskState::Succeeded => drop(self.refusals.remove(&receiver)),
+            TaskState::Succeeded => drop(self.messages.refusals.remove(&receiver)),
             // The person who tests an action sees the answer.
             TaskState::Failed | TaskState::TimedOut if !is_watched => {
                 self.note_refusal(receiver, &reason, Some(run))
@@ -126,7 +126,7 @@ impl State {
     pub(crate) fn note_resending(&mut self, receiver: &Name, failure: Option<&str>) -> Outcome {
         match failure {
             Some(reason) => self.note_refusal(receiver.clone(), reason, None),
-            None => drop(self.refusals.remove(receiver)),
+            None => drop(self.messages.refusals.remove(receiver)),
         }
         Ok(Reply::Done)
     }
@@ -141,22 +141,25 @@ impl State {
 
     fn note_refusal(&mut self, receiver: Name, reason: &str, run: Option<RunId>) {
         if self.object(Kind::Action, &receiver).is_some() {
-            let since = self.refusals.get(&receiver).map_or(self.globals.clock.wall, |old| old.since);
-            self.refusals.insert(receiver, Refusal { since, reason: shorten(reason, REASON_BYTES_MAX), run });
+            let since =
+                self.messages.refusals.get(&receiver).map_or(self.globals.clock.wall, |old| old.since);
+            self.messages
+                .refusals
+                .insert(receiver, Refusal { since, reason: shorten(reason, REASON_BYTES_MAX), run });
         }
     }
 
     pub(crate) fn forget_refusals_of_deleted_actions(&mut self) {
-        let names = self.refusals.iter().map(|(name, _)| name);
+        let names = self.messages.refusals.iter().map(|(name, _)| name);
         let gone = names.filter(|name| self.object(Kind::Action, name).is_none());
         for name in gone.cloned().collect::<Vec<_>>() {
-            self.refusals.remove(&name);
+            self.messages.refusals.remove(&name);
         }
     }
 
     /// Whether the last thing that an action has sent was not taken.
     pub fn is_refusing(&self, receiver: &Name) -> bool {
-        self.refusals.contains(receiver)
+        self.messages.refusals.contains(receiver)
     }
 
     /// The first peer that takes work and has the `peer_labels` of an action, or why there is none.
@@ -176,7 +179,7 @@ impl State {
     /// Looks at all unfinished tasks, and is not for use in apply.
     pub fn delivery_troubles(&self) -> BTreeMap<Name, DeliveryTrouble> {
         let mut troubles = BTreeMap::new();
-        for (receiver, refusal) in self.refusals.iter() {
+        for (receiver, refusal) in self.messages.refusals.iter() {
             let Refusal { since, reason, run } = Refusal::clone(refusal);
             troubles.insert(receiver.clone(), DeliveryTrouble { since, reason, run, waiting: 0 });
         }
@@ -194,10 +197,11 @@ impl State {
             trouble.waiting += 1;
         }
         // Without a peer there is no attempt, and so no failure.
-        for ((_, receiver), runs) in &self.indexes.messages {
+        for ((_, receiver), runs) in &self.messages.open_runs {
             let Some(run) = runs.first().and_then(|run| self.run(*run)) else { continue };
             let Some(id) = run.steps.first().and_then(|step| step.tasks.iter().next()) else { continue };
-            let Some(task) = self.tasks.get(&id).filter(|task| task.state == TaskState::Queued) else {
+            let Some(task) = self.tasks.by_id().get(&id).filter(|task| task.state == TaskState::Queued)
+            else {
                 continue;
             };
             let Some(Err(reason)) = self.action_of(id).map(|action| self.sender_of(&action)) else {

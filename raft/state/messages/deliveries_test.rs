@@ -163,13 +163,13 @@ fn an_alert_is_sent_again_by_one_peer_with_its_first_labels_until_five_minutes_a
     assert_eq!(resent(&driver, 2), [r#"hot0 has recovered on web01 Some("db")"#]);
     load(&mut driver, 5.0);
     assert_eq!(resent(&driver, 2), [r#"hot0 fires on web01 Some("web")"#]);
-    assert_eq!(driver.state.announcements.len(), 2, "the recovery that waits needs its labels");
+    assert_eq!(driver.state.messages.announcements.len(), 2, "the recovery that waits needs its labels");
     load(&mut driver, 1.0);
     (2..=4).for_each(|task| driver.carry_out(task, EndingResult::Succeeded));
     driver.pass(290_000);
     assert_eq!(resent(&driver, 2), [r#"hot0 has recovered on web01 Some("web")"#]);
     driver.pass(15_000);
-    assert!(driver.state.announcements.is_empty());
+    assert!(driver.state.messages.announcements.is_empty());
 }
 
 #[test]
@@ -177,7 +177,7 @@ fn an_alert_of_an_earlier_release_is_sent_again_and_ended_without_the_labels_tha
     let mut driver = driver(1);
     load(&mut driver, 5.0);
     driver.carry_out(1, EndingResult::Succeeded);
-    assert!(driver.state.announcements.is_empty());
+    assert!(driver.state.messages.announcements.is_empty());
     driver.use_level();
     driver.pass(6000);
     assert_eq!(resent(&driver, 1), ["hot0 fires on web01 None"]);
@@ -216,7 +216,7 @@ fn a_message_that_gets_no_run_is_trouble_once_all_peers_know_that() {
         if is_upgraded {
             driver.use_level();
         }
-        driver.state.indexes.shares.add(&RunOwner::Trigger(name("other")), Budget::Runs, OPEN_RUNS_MAX);
+        driver.state.runs.shares_mut().add(&RunOwner::Trigger(name("other")), Budget::Runs, OPEN_RUNS_MAX);
         load(&mut driver, 5.0);
         assert_eq!(driver.events(|kind| matches!(kind, EventKind::NotificationDropped(..))).len(), 1);
         assert_eq!(trouble(&driver), expected);

@@ -4,8 +4,11 @@ pub(super) mod alerts;
 pub(super) mod announcements;
 pub(super) mod deliveries;
 pub(super) mod notifications;
+mod tables;
 
 #[cfg(test)]
 mod alerts_test;
 #[cfg(test)]
 mod deliveries_test;
+
+pub(super) use tables::Tables;

@@ -18,6 +18,8 @@ use rscaler_model::{
 const FAILURES_WAIT: Duration = Duration::from_secs(60);
 /// So many messages can wait for one that is not delivered.
 const WAITING_MAX: usize = 5;
+/// Why a message was cancelled.
+const REPLACED: &str = "a newer message has replaced it";
 /// The most messages about failures that one tick sends.
 const SENT_MAX: usize = if cfg!(test) { 4 } else { 100 };
 
@@ -55,8 +57,8 @@ impl State {
                 self.create_run(cause, Scope { cluster: cluster.clone(), node: None }, vec![step], None)
             });
             match run {
-                Ok(run) if self.indexes.open_runs.contains(&run) => {
-                    self.indexes.messages.entry(line).or_default().insert(run);
+                Ok(run) if self.runs.open().contains(&run) => {
+                    self.messages.open_runs.entry(line).or_default().insert(run);
                 }
                 Ok(_) => {}
                 Err(why) => {
@@ -74,27 +76,26 @@ impl State {
 
     /// If many messages wait for a receiver that is down, cancels the oldest one that a new one with `status` makes needless.
     fn make_room_in(&mut self, line: &Line, status: Status) {
-        let Some(runs) = self.indexes.messages.get(line).filter(|runs| runs.len() > WAITING_MAX) else {
+        let Some(runs) = self.messages.open_runs.get(line).filter(|runs| runs.len() > WAITING_MAX) else {
             return;
         };
         let is_alike = |id: &&RunId| matches!(self.run(**id).map(|run| &run.cause), Some(Cause::Notification(old)) if (old.status == Status::Failed) == (status == Status::Failed));
         let Some(id) = runs.iter().skip(1).find(is_alike).copied() else { return };
-        if let Some(run) = self.runs.get_mut(&id) {
-            (run.cancel_requested, run.reason) = (true, Some("a newer message has replaced it".to_string()));
-        }
+        self.runs.set_reason(id, REPLACED);
+        self.runs.mark_cancelled(id);
         self.finish_run(id);
     }
 
     /// Whether a run waits until earlier messages to the same receiver are through. So a recovery never arrives before its firing.
     pub(crate) fn waits_for_message(&self, run: &Run) -> bool {
         line_of(run)
-            .and_then(|line| self.indexes.messages.get(&line)?.first().copied())
+            .and_then(|line| self.messages.open_runs.get(&line)?.first().copied())
             .is_some_and(|first| first < run.id)
     }
 
     /// Called when a run has ended: starts the message that has waited for it, or gathers its failure for one.
     pub(crate) fn notify_after(&mut self, id: RunId) {
-        let Some(run) = self.runs.get(&id).map(Arc::clone) else { return };
+        let Some(run) = self.runs.by_id().get(&id).map(Arc::clone) else { return };
         let source = match &run.cause {
             Cause::Notification(_) => return self.start_next_message(&run),
             Cause::Trigger { trigger, .. } => (Kind::Trigger, trigger.clone()),
@@ -109,12 +110,14 @@ impl State {
             return;
         }
         let clock = self.globals.clock;
-        if self.failures.get(&source).is_none() {
+        if self.messages.failures.get(&source).is_none() {
             let message =
                 Notification::new(source.clone(), run.scope.cluster.clone(), Status::Failed, clock.wall);
-            self.failures.insert(source.clone(), Failures { due: clock.elapsed + FAILURES_WAIT, message });
+            self.messages
+                .failures
+                .insert(source.clone(), Failures { due: clock.elapsed + FAILURES_WAIT, message });
         }
-        let Some(Failures { message, .. }) = self.failures.get_mut(&source) else { return };
+        let Some(Failures { message, .. }) = self.messages.failures.get_mut(&source) else { return };
         message.failures += 1;
         if message.details.len() < Notification::DETAILS_MAX {
             let text = shorten(run.reason.as_deref().unwrap_or_default(), 500);
@@ -131,47 +134,47 @@ impl State {
     /// Called when a task reports a stage. For a message, that means that some of its recipients have it. They should not wait
     /// for the others, so it leaves its line. Of such messages, too, only the newest few go on.
     pub(crate) fn note_partial_delivery(&mut self, task: TaskId) {
-        let Some(run) = self.tasks.get(&task).and_then(|task| self.runs.get(&task.run)).map(Arc::clone)
+        let Some(run) =
+            self.tasks.by_id().get(&task).and_then(|task| self.runs.by_id().get(&task.run)).map(Arc::clone)
         else {
             return;
         };
         let Some(line) = line_of(&run) else { return };
         self.start_next_message(&run);
-        let open = self.indexes.open_runs.iter().filter_map(|id| self.runs.get(id));
+        let open = self.runs.open().iter().filter_map(|id| self.runs.by_id().get(id));
         let partial =
             open.filter(|run| self.is_partly_delivered(run) && line_of(run).as_ref() == Some(&line));
         let partial: BTreeSet<RunId> = partial.map(|run| run.id).collect();
         for id in partial.into_iter().rev().skip(1 + WAITING_MAX) {
-            if let Some(run) = self.runs.get_mut(&id) {
-                run.reason = Some("a newer message has replaced it".to_string());
-            }
+            self.runs.set_reason(id, REPLACED);
             let _ = self.cancel_run(id);
         }
     }
 
     fn is_partly_delivered(&self, run: &Run) -> bool {
-        let task = run.steps.first().and_then(|step| self.tasks.get(&step.tasks.iter().next()?));
+        let task = run.steps.first().and_then(|step| self.tasks.by_id().get(&step.tasks.iter().next()?));
         task.is_some_and(|task| task.stage.is_some())
     }
 
     fn start_next_message(&mut self, ended: &Run) {
         let Some(line) = line_of(ended) else { return };
-        let Some(runs) = self.indexes.messages.get_mut(&line) else { return };
+        let Some(runs) = self.messages.open_runs.get_mut(&line) else { return };
         if !runs.remove(&ended.id) {
             return;
         }
         match runs.first().copied() {
-            None => drop(self.indexes.messages.remove(&line)),
+            None => drop(self.messages.open_runs.remove(&line)),
             Some(next) if next > ended.id => self.start_step(next, 0),
             Some(_) => {}
         }
     }
 
     pub(crate) fn send_failures(&mut self) {
-        let due = self.failures.iter().filter(|(_, failures)| failures.due <= self.globals.clock.elapsed);
+        let due =
+            self.messages.failures.iter().filter(|(_, failures)| failures.due <= self.globals.clock.elapsed);
         for failures in due.take(SENT_MAX).map(|(_, failures)| Arc::clone(failures)).collect::<Vec<_>>() {
             let source = &failures.message.source;
-            self.failures.remove(source);
+            self.messages.failures.remove(source);
             self.send(failures.message.clone(), &self.receivers_of(source).iter().cloned().collect());
         }
     }
@@ -213,9 +216,9 @@ impl State {
     }
 
     pub(crate) fn index_messages(&mut self) {
-        for run in self.runs.iter().map(|(_, run)| run).filter(|run| run.finished.is_none()) {
+        for run in self.runs.by_id().iter().map(|(_, run)| run).filter(|run| run.finished.is_none()) {
             if let Some(line) = line_of(run).filter(|_| !self.is_partly_delivered(run)) {
-                self.indexes.messages.entry(line).or_default().insert(run.id);
+                self.messages.open_runs.entry(line).or_default().insert(run.id);
             }
         }
     }

@@ -14,7 +14,7 @@ use rscaler_command::{
 use rscaler_model::{
     ClusterSelector, Counter, Ec2Profile, EventKind, Group, HostKeyPolicy, JvmProfile, Kind, Machine,
     MachineSource, MaintenanceWindow, Meta, Name, Node, Object, Origin, PlanId, Revision, Role,
-    ScalingPolicy, ScalingRule, Spec, SshProfile, Token, TokenHash, Trigger,
+    ScalingPolicy, Spec, SshProfile, Token, TokenHash, Trigger,
 };
 
 /// The most changes in one command.
@@ -44,7 +44,7 @@ impl Draft<'_> {
     pub(crate) fn get(&self, kind: Kind, name: &Name) -> Option<&Arc<Object>> {
         match self.changed.get(&(kind, name.clone())) {
             Some(changed) => changed.as_ref(),
-            None => self.state.objects.get(&(kind, name.clone())),
+            None => self.state.objects.by_name.get(&(kind, name.clone())),
         }
     }
 
@@ -229,7 +229,7 @@ impl State {
                     key.0, key.1
                 )));
             }
-            let before = self.objects.get(&key).map(Arc::clone);
+            let before = self.objects.by_name.get(&key).map(Arc::clone);
             check_expectation(&key, before.as_deref(), expect)?;
             let (after, effect) = match change {
                 Change::Put { spec, labels, description, .. } => {
@@ -429,13 +429,13 @@ impl State {
                     self.clear_name(*kind, name);
                 }
                 self.index_object(name, object);
-                self.objects.insert_shared(key.clone(), Arc::clone(object));
+                self.objects.by_name.insert_shared(key.clone(), Arc::clone(object));
                 if let Some(before) = before {
                     self.keep_file_version(name, before);
                 }
             }
             None => {
-                self.objects.remove(key);
+                self.objects.by_name.remove(key);
                 self.forget_object(*kind, name);
             }
         }
@@ -461,7 +461,7 @@ impl State {
             Kind::Project => self.forget_project(name),
             Kind::Cluster => {
                 self.forget_scaling_history(name);
-                self.failed_subnets.remove(name);
+                self.scaling.forget_failed_subnets(name);
             }
             _ => {}
         }
@@ -470,23 +470,23 @@ impl State {
     pub(crate) fn index_object(&mut self, name: &Name, object: &Object) {
         match &object.spec {
             Spec::Node(node) => {
-                self.indexes.nodes.entry(node.cluster.clone()).or_default().insert(name.clone());
-                let by_age = self.indexes.nodes_by_age.entry(node.cluster.clone()).or_default();
+                self.objects.nodes.entry(node.cluster.clone()).or_default().insert(name.clone());
+                let by_age = self.objects.nodes_by_age.entry(node.cluster.clone()).or_default();
                 by_age.insert((object.meta.uid, name.clone()));
                 let address = (node.hostname.clone(), node.port);
-                self.indexes.nodes_at.entry(address).or_default().insert(name.clone());
+                self.objects.nodes_at.entry(address).or_default().insert(name.clone());
             }
             Spec::Token(token) => {
-                self.indexes.tokens.insert(token.hash, name.clone());
+                self.objects.tokens.insert(token.hash, name.clone());
             }
             Spec::Action(action) => {
-                self.indexes.actions.insert(name.clone(), PlanId::of(action));
+                self.objects.plans_of_actions.insert(name.clone(), PlanId::of(action));
             }
             Spec::Trigger(trigger) => {
-                let of_cluster = self.indexes.triggers_of.entry(trigger.cluster.clone()).or_default();
+                let of_cluster = self.objects.triggers_of.entry(trigger.cluster.clone()).or_default();
                 of_cluster.insert(name.clone());
                 for condition in &trigger.conditions {
-                    let readers = self.indexes.triggers.entry(condition.counter.clone()).or_default();
+                    let readers = self.objects.triggers_reading.entry(condition.counter.clone()).or_default();
                     readers.insert(name.clone());
                 }
             }
@@ -494,57 +494,44 @@ impl State {
         }
     }
 
-    /// There are few policies, and for a moment a renamed one has the cluster of its predecessor. So all are indexed anew.
-    pub(crate) fn index_policies(&mut self) {
-        let mut indexed = (BTreeMap::new(), BTreeMap::<Name, BTreeSet<Name>>::new());
-        for (name, object) in self.objects_of(Kind::ScalingPolicy) {
-            let Spec::ScalingPolicy(policy) = &object.spec else { continue };
-            indexed.0.insert(policy.cluster.clone(), name.clone());
-            for measure in policy.rules.iter().filter_map(ScalingRule::measure) {
-                indexed.1.entry(measure.counter.clone()).or_default().insert(policy.cluster.clone());
-            }
-        }
-        (self.indexes.policies, self.indexes.scaled_by) = indexed;
-    }
-
     fn unindex_object(&mut self, name: &Name, object: &Object) {
         match &object.spec {
             Spec::Node(node) => {
-                if let Some(nodes) = self.indexes.nodes.get_mut(&node.cluster) {
+                if let Some(nodes) = self.objects.nodes.get_mut(&node.cluster) {
                     nodes.remove(name);
                     if nodes.is_empty() {
-                        self.indexes.nodes.remove(&node.cluster);
+                        self.objects.nodes.remove(&node.cluster);
                     }
                 }
-                if let Some(nodes) = self.indexes.nodes_by_age.get_mut(&node.cluster) {
+                if let Some(nodes) = self.objects.nodes_by_age.get_mut(&node.cluster) {
                     nodes.remove(&(object.meta.uid, name.clone()));
                     if nodes.is_empty() {
-                        self.indexes.nodes_by_age.remove(&node.cluster);
+                        self.objects.nodes_by_age.remove(&node.cluster);
                     }
                 }
                 let address = (node.hostname.clone(), node.port);
-                if let Some(nodes) = self.indexes.nodes_at.get_mut(&address) {
+                if let Some(nodes) = self.objects.nodes_at.get_mut(&address) {
                     nodes.remove(name);
                     if nodes.is_empty() {
-                        self.indexes.nodes_at.remove(&address);
+                        self.objects.nodes_at.remove(&address);
                     }
                 }
             }
             Spec::Token(token) => {
-                self.indexes.tokens.remove(&token.hash);
+                self.objects.tokens.remove(&token.hash);
             }
             Spec::Action(_) => {
-                self.indexes.actions.remove(name);
+                self.objects.plans_of_actions.remove(name);
             }
             Spec::Trigger(trigger) => {
-                if let Some(of_cluster) = self.indexes.triggers_of.get_mut(&trigger.cluster) {
+                if let Some(of_cluster) = self.objects.triggers_of.get_mut(&trigger.cluster) {
                     of_cluster.remove(name);
                     if of_cluster.is_empty() {
-                        self.indexes.triggers_of.remove(&trigger.cluster);
+                        self.objects.triggers_of.remove(&trigger.cluster);
                     }
                 }
                 for condition in &trigger.conditions {
-                    if let Some(readers) = self.indexes.triggers.get_mut(&condition.counter) {
+                    if let Some(readers) = self.objects.triggers_reading.get_mut(&condition.counter) {
                         readers.remove(name);
                     }
                 }
@@ -555,12 +542,12 @@ impl State {
 
     /// The object of this kind and name.
     pub fn object(&self, kind: Kind, name: &Name) -> Option<&Arc<Object>> {
-        self.objects.get(&(kind, name.clone()))
+        self.objects.by_name.get(&(kind, name.clone()))
     }
 
     /// Objects of a kind, in name order.
     pub fn objects_of(&self, kind: Kind) -> impl DoubleEndedIterator<Item = (&Name, &Arc<Object>)> {
-        self.objects.range(all_of(kind)).map(|((_, name), object)| (name, object))
+        self.objects.by_name.range(all_of(kind)).map(|((_, name), object)| (name, object))
     }
 
     /// The content of the object of this kind and name.
@@ -611,18 +598,18 @@ impl State {
 
     /// The node of a cluster that was created last.
     pub(crate) fn newest_node_of(&self, cluster: &Name) -> Option<&Name> {
-        self.indexes.nodes_by_age.get(cluster)?.last().map(|(_, name)| name)
+        self.objects.nodes_by_age.get(cluster)?.last().map(|(_, name)| name)
     }
 
     /// A cluster's nodes, in name order.
     pub fn nodes_of(&self, cluster: &Name) -> impl Iterator<Item = &Name> {
-        self.indexes.nodes.get(cluster).into_iter().flatten()
+        self.objects.nodes.get(cluster).into_iter().flatten()
     }
 
     /// The nodes that have this host name or address, whatever their port.
     pub fn nodes_at_host(&self, hostname: &str) -> impl Iterator<Item = &Name> {
         let ports = (hostname.to_string(), None)..=(hostname.to_string(), Some(u16::MAX));
-        self.indexes.nodes_at.range(ports).flat_map(|(_, nodes)| nodes)
+        self.objects.nodes_at.range(ports).flat_map(|(_, nodes)| nodes)
     }
 
     /// The counters collected on a cluster, in name order.
@@ -639,12 +626,12 @@ impl State {
 
     /// The triggers that read a counter.
     pub fn triggers_on(&self, counter: &Name) -> impl Iterator<Item = &Name> {
-        self.indexes.triggers.get(counter).into_iter().flatten()
+        self.objects.triggers_reading.get(counter).into_iter().flatten()
     }
 
     /// The token with this hash, if it has not expired.
     pub fn token_by_hash(&self, hash: &TokenHash) -> Option<(&Name, &Token)> {
-        let name = self.indexes.tokens.get(hash)?;
+        let name = self.objects.tokens.get(hash)?;
         Some((name, self.valid_token(name)?))
     }
 

@@ -19,7 +19,7 @@ impl State {
     pub(crate) fn check_config_size(&self, objects: &[(Before, After)]) -> Result<(), Rejection> {
         // No command can add more than this. If that fits the budget, the objects don't have to be measured.
         let most = COMMAND_BYTES_MAX + objects.len() * OBJECT_BYTES;
-        if self.objects.bytes() + self.project_bytes() + most as u64 <= CONFIG_BYTES {
+        if self.objects.by_name.bytes() + self.project_bytes() + most as u64 <= CONFIG_BYTES {
             return Ok(());
         }
         let size = |object: Option<&Object>| {
@@ -32,11 +32,11 @@ impl State {
 
     /// Checks that objects may grow from `before` to `after` bytes.
     pub(crate) fn check_growth(&self, before: u64, after: u64) -> Result<(), Rejection> {
-        let all = (self.objects.bytes() + self.project_bytes() + after).saturating_sub(before);
+        let all = (self.objects.by_name.bytes() + self.project_bytes() + after).saturating_sub(before);
         if after <= before || all <= CONFIG_BYTES {
             return Ok(());
         }
-        let mut kinds = Kind::ALL.map(|kind| (self.objects.bytes_of(kind as usize), kind));
+        let mut kinds = Kind::ALL.map(|kind| (self.objects.by_name.bytes_of(kind as usize), kind));
         kinds[Kind::Project as usize].0 += self.project_bytes();
         kinds.sort_unstable_by(|a, b| b.cmp(a));
         let mib = |bytes: u64| bytes.div_ceil(1 << 20);
@@ -53,35 +53,34 @@ impl State {
 
     /// Deletes earlier versions of projects, and then of files, if the configuration comes near its budget.
     pub(crate) fn trim_config(&mut self) {
-        let is_full = |state: &mut State| {
-            state.objects.settle() + state.file_versions.settle() + state.project_bytes_settled()
-                > CONFIG_BYTES / 4 * 3
-        };
+        let is_full =
+            |state: &mut State| state.objects.settle() + state.project_bytes_settled() > CONFIG_BYTES / 4 * 3;
         let was_full = is_full(self);
         self.trim_projects(was_full);
         for _ in 0..FORGOTTEN_MAX {
-            if !is_full(self) || !self.indexes.old_projects.is_empty() {
+            if !is_full(self) || !self.projects.by_oldest_version().is_empty() {
                 break;
             }
-            let Some((_, name, version)) = self.indexes.old_contents.first().cloned() else { break };
+            let Some((_, name, version)) = self.objects.old_contents.first().cloned() else { break };
             self.forget_file_version(&name, version);
         }
     }
 
     pub(crate) fn insert_file_version(&mut self, name: &Name, number: u64, version: FileVersion) {
-        self.indexes.old_contents.insert((version.at, name.clone(), number));
-        self.file_versions.insert((name.clone(), number), version);
+        self.objects.old_contents.insert((version.at, name.clone(), number));
+        self.objects.file_versions.insert((name.clone(), number), version);
     }
 
     pub(crate) fn forget_file_version(&mut self, name: &Name, number: u64) {
-        if let Some(version) = self.file_versions.remove(&(name.clone(), number)) {
-            self.indexes.old_contents.remove(&(version.at, name.clone(), number));
+        if let Some(version) = self.objects.file_versions.remove(&(name.clone(), number)) {
+            self.objects.old_contents.remove(&(version.at, name.clone(), number));
         }
     }
 
     pub(crate) fn index_old_contents(&mut self) {
-        let all = self.file_versions.iter().map(|((name, number), row)| (row.at, name.clone(), *number));
-        self.indexes.old_contents = all.collect();
+        let all =
+            self.objects.file_versions.iter().map(|((name, number), row)| (row.at, name.clone(), *number));
+        self.objects.old_contents = all.collect();
     }
 }
 

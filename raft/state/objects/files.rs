@@ -24,14 +24,14 @@ impl State {
         let FilePut { name, file, expect } = put;
         let key = (Kind::File, name.clone());
         let now = self.globals.clock.wall;
-        self.objects.settle();
+        self.objects.by_name.settle();
         let size = |file: &File| (file.content.len() + OBJECT_BYTES) as u64;
-        let before = match self.objects.get(&key).map(|object| &object.spec) {
+        let before = match self.objects.by_name.get(&key).map(|object| &object.spec) {
             Some(Spec::File(present)) => size(present),
             _ => 0,
         };
         let fits = self.check_growth(before, size(file));
-        let row = self.objects.row_mut(&key);
+        let row = self.objects.by_name.row_mut(&key);
         let before = row.as_ref().map(|row| &**row.value());
         check_expectation(&key, before, *expect)?;
         if file.content.len() > File::BYTES_MAX {
@@ -48,7 +48,7 @@ impl State {
                 put_by: put_by(),
                 ..Meta::default()
             };
-            self.objects.insert(key, Object { meta, spec: Spec::File(file.clone()) });
+            self.objects.by_name.insert(key, Object { meta, spec: Spec::File(file.clone()) });
             self.file_put(origin, name, None);
             return Ok(Stored { effect: Effect::Created, version: 1 });
         };
@@ -111,7 +111,8 @@ impl State {
     }
 
     fn older_versions(&self, name: &Name) -> impl Iterator<Item = (u64, &Arc<FileVersion>)> {
-        self.file_versions
+        self.objects
+            .file_versions
             .range((name.clone(), 0)..=(name.clone(), u64::MAX))
             .map(|((_, version), row)| (*version, row))
     }

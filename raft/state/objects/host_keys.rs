@@ -46,7 +46,7 @@ impl State {
 
     /// The keys recorded for a host.
     pub fn host_keys_at(&self, path: &HostPath) -> Vec<String> {
-        let recorded = self.indexes.known_hosts.get(path).and_then(|node| self.host_keys.get(node));
+        let recorded = self.objects.known_hosts.get(path).and_then(|node| self.objects.host_keys.get(node));
         recorded.map_or_else(Vec::new, |recorded| recorded.keys.clone())
     }
 
@@ -75,7 +75,7 @@ impl State {
             return Err(State::too_many(format!("at most {HOST_KEYS_MAX} keys of up to 4096 bytes")));
         }
         // They may be stored with another node of the same host.
-        if let Some(holder) = self.indexes.known_hosts.get(&path).cloned() {
+        if let Some(holder) = self.objects.known_hosts.get(&path).cloned() {
             self.take_host_keys_of(&holder);
         }
         let did = if keys.is_empty() {
@@ -100,14 +100,14 @@ impl State {
     /// Returns what the node held before.
     fn hold_host_keys(&mut self, node: &Name, path: HostPath, keys: Vec<String>) -> Option<RecordedKeys> {
         let left = self.take_host_keys_of(node);
-        self.indexes.known_hosts.insert(path.clone(), node.clone());
-        self.host_keys.insert(node.clone(), RecordedKeys { path, keys });
+        self.objects.known_hosts.insert(path.clone(), node.clone());
+        self.objects.host_keys.insert(node.clone(), RecordedKeys { path, keys });
         left
     }
 
     pub(crate) fn take_host_keys_of(&mut self, node: &Name) -> Option<RecordedKeys> {
-        let recorded = self.host_keys.remove(node)?;
-        self.indexes.known_hosts.remove(&recorded.path);
+        let recorded = self.objects.host_keys.remove(node)?;
+        self.objects.known_hosts.remove(&recorded.path);
         Some(RecordedKeys::clone(&recorded))
     }
 
@@ -142,13 +142,13 @@ impl State {
         // The port may be that of the node or that of its SSH profile.
         let addresses: BTreeSet<(String, Option<u16>)> =
             ends.flat_map(|(host, port)| [(host.clone(), Some(*port)), (host.clone(), None)]).collect();
-        let nodes = addresses.iter().filter_map(|address| self.indexes.nodes_at.get(address));
+        let nodes = addresses.iter().filter_map(|address| self.objects.nodes_at.get(address));
         nodes.flatten().cloned().collect()
     }
 
     pub(crate) fn index_host_keys(&mut self) {
-        for (node, recorded) in self.host_keys.iter() {
-            self.indexes.known_hosts.insert(recorded.path.clone(), node.clone());
+        for (node, recorded) in self.objects.host_keys.iter() {
+            self.objects.known_hosts.insert(recorded.path.clone(), node.clone());
         }
     }
 }

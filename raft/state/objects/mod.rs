@@ -7,6 +7,7 @@ pub(super) mod host_keys;
 pub(super) mod logins;
 pub(super) mod pending_deletions;
 pub(super) mod settings;
+mod tables;
 pub(super) mod validate;
 
 #[cfg(test)]
@@ -15,3 +16,5 @@ mod config_test;
 mod host_keys_test;
 #[cfg(test)]
 mod jvms_test;
+
+pub(super) use tables::Tables;

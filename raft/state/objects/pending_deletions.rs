@@ -27,7 +27,7 @@ pub(crate) struct PendingDeletion {
 impl State {
     /// Notes that a node or counter was deleted, so that its data is deleted, too.
     pub(crate) fn leave_for_deletion(&mut self, kind: Kind, name: &Name) {
-        self.pending_deletions.insert((kind, name.clone()), PendingDeletion::default());
+        self.objects.pending_deletions.insert((kind, name.clone()), PendingDeletion::default());
     }
 
     /// Deletes a part of what is left of deleted objects. What triggers have to forget comes first, because the triggers
@@ -37,8 +37,12 @@ impl State {
         let mut left = if self.changes_made > WORK_MAX / 8 { 0 } else { WORK_MAX };
         left = left.saturating_sub(self.forget_some(left.min(FORGOTTEN_MAX)));
         while left > 0 {
-            let first =
-                self.pending_deletions.iter().next().map(|(key, pending)| (key.clone(), (**pending).clone()));
+            let first = self
+                .objects
+                .pending_deletions
+                .iter()
+                .next()
+                .map(|(key, pending)| (key.clone(), (**pending).clone()));
             let Some(((kind, name), pending)) = first else { break };
             self.delete_some_of(kind, &name, pending, &mut left);
         }
@@ -52,13 +56,16 @@ impl State {
             Kind::Node => self.checks_at(name).take(*left).map(|(key, _)| key.clone()).collect(),
             _ => {
                 let from = pending.next_node.clone().unwrap_or_else(Name::first);
-                let nodes =
-                    self.objects.range((Kind::Node, from)..).take_while(|((k, _), _)| *k == Kind::Node);
+                let nodes = self
+                    .objects
+                    .by_name
+                    .range((Kind::Node, from)..)
+                    .take_while(|((k, _), _)| *k == Kind::Node);
                 nodes.take(*left).map(|((_, node), _)| (node.clone(), name.clone())).collect()
             }
         };
         for key in &checks {
-            self.checks.remove(key);
+            self.samples.forget_check(key);
         }
         *left -= checks.len();
         if *left > 0 {
@@ -72,25 +79,27 @@ impl State {
         }
         let key = (kind, name.clone());
         if *left > 0 {
-            self.pending_deletions.remove(&key);
+            self.objects.pending_deletions.remove(&key);
         } else if kind != Kind::Node
             && let Some((node, _)) = checks.last()
         {
             // The next entry looks at this node again, which does no harm.
             pending.next_node = Some(node.clone());
-            self.pending_deletions.insert(key, pending);
+            self.objects.pending_deletions.insert(key, pending);
         }
     }
 
     /// How much has to be deleted before an object of this name may be created, in the unit of [`WORK_MAX`].
     fn pending_deletion_of(&self, kind: Kind, name: &Name) -> usize {
-        if self.pending_deletions.is_empty() || !self.pending_deletions.contains(&(kind, name.clone())) {
+        if self.objects.pending_deletions.is_empty()
+            || !self.objects.pending_deletions.contains(&(kind, name.clone()))
+        {
             return 0;
         }
         let (checks, series) = match kind {
             Kind::Node => (self.checks_at(name).count(), self.series.count_of_node(name.as_str())),
             _ => {
-                let nodes = self.indexes.nodes.values().map(std::collections::BTreeSet::len).sum();
+                let nodes = self.objects.nodes.values().map(std::collections::BTreeSet::len).sum();
                 (nodes, self.series.count_of_counter(name.as_str()))
             }
         };
@@ -119,9 +128,9 @@ impl State {
     /// Deletes everything that is left of a deleted object, before a new one gets its name. [`State::check_pending_deletions`] has
     /// made sure that it is little.
     pub(crate) fn clear_name(&mut self, kind: Kind, name: &Name) {
-        if !self.pending_deletions.is_empty()
+        if !self.objects.pending_deletions.is_empty()
             && let Some(pending) =
-                self.pending_deletions.get(&(kind, name.clone())).map(|pending| (**pending).clone())
+                self.objects.pending_deletions.get(&(kind, name.clone())).map(|pending| (**pending).clone())
         {
             let mut all = usize::MAX;
             self.delete_some_of(kind, name, pending, &mut all);
@@ -183,7 +192,7 @@ mod tests {
             driver.pass(100);
             driver.restart();
         }
-        assert_eq!((series(&driver), driver.state.checks.len()), (1, 0));
+        assert_eq!((series(&driver), driver.state.samples.checks().len()), (1, 0));
         driver.configure(all(&|node_name| put(node_name, node("web")))).unwrap();
     }
 
@@ -196,6 +205,6 @@ mod tests {
             driver.pass(100);
             driver.restart();
         }
-        assert_eq!((driver.state.series().status().series, driver.state.checks.len()), (0, 0));
+        assert_eq!((driver.state.series().status().series, driver.state.samples.checks().len()), (0, 0));
     }
 }

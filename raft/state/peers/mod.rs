@@ -4,6 +4,7 @@ pub(super) mod levels;
 pub(super) mod rotation;
 pub(super) mod sessions;
 pub(super) mod stalls;
+mod tables;
 
 #[cfg(test)]
 mod sessions_test;
@@ -11,6 +12,8 @@ mod sessions_test;
 mod stalls_test;
 
 use std::time::Duration;
+
+pub(super) use tables::Tables;
 
 use super::{Notice, State};
 use rscaler_command::{Change, Expect, Outcome, Rejection, RejectionKind, Reply};
@@ -34,12 +37,12 @@ impl State {
         role: PeerRole,
         proof: &Sealed,
     ) -> Outcome {
-        if self.join_tokens.len() >= JOIN_TOKENS_MAX {
+        if self.peers.join_tokens.len() >= JOIN_TOKENS_MAX {
             return Err(State::too_many(format!("{JOIN_TOKENS_MAX} join tokens were made in the last hour")));
         }
         let ttl = Duration::from_millis(u64::from(ttl_ms)).min(JOIN_TOKEN_TTL_MAX);
         let expires = self.globals.clock.elapsed + ttl;
-        self.join_tokens.insert(hash, JoinToken { expires, role, proof: proof.clone(), used: None });
+        self.peers.join_tokens.insert(hash, JoinToken { expires, role, proof: proof.clone(), used: None });
         self.record(origin.clone(), EventKind::JoinTokenCreated, "a join token was created".to_string());
         Ok(Reply::Done)
     }
@@ -61,7 +64,7 @@ impl State {
         }
         let token_row = match token {
             None => None,
-            Some(hash) => Some(self.join_tokens.get(hash).map(std::sync::Arc::clone).ok_or_else(|| {
+            Some(hash) => Some(self.peers.join_tokens.get(hash).map(std::sync::Arc::clone).ok_or_else(|| {
                 Rejection::new(
                     RejectionKind::NotFound,
                     "the join token is not valid: it has expired, a peer was removed since it was made, or it is of another \
@@ -70,12 +73,13 @@ impl State {
             })?),
         };
         let admitted = match &token_row {
-            None => self.peers.iter().next().map(|(id, _)| *id),
+            None => self.peers.by_id.iter().next().map(|(id, _)| *id),
             Some(token) => token.used,
         };
         if let Some(id) = admitted {
             // A peer repeats its request if the first answer was lost. It gets the same answer again.
-            let is_the_same = self.peers.get(&id).is_some_and(|peer| peer.key == key && peer.name == name);
+            let is_the_same =
+                self.peers.by_id.get(&id).is_some_and(|peer| peer.key == key && peer.name == name);
             return match token {
                 _ if is_the_same => Ok(Reply::Peer(id)),
                 None => Err(Rejection::conflict("this control plane has its first peer already")),
@@ -84,28 +88,28 @@ impl State {
                 }
             };
         }
-        if let Some((id, _)) = self.peers.iter().find(|(_, peer)| peer.name == name) {
+        if let Some((id, _)) = self.peers.by_id.iter().find(|(_, peer)| peer.name == name) {
             return Err(Rejection::conflict(format!(
                 "peer {id} is called `{name}` already: choose another name, or remove that peer first"
             )));
         }
-        if let Some((id, _)) = self.peers.iter().find(|(_, peer)| peer.key == key) {
+        if let Some((id, _)) = self.peers.by_id.iter().find(|(_, peer)| peer.key == key) {
             return Err(Rejection::conflict(format!(
                 "peer {id} has the same key: a copied data directory can't join, use an empty one"
             )));
         }
         self.check_newcomer(name, feature_level)?;
         let role = token_row.map_or(PeerRole::Voter, |token| token.role);
-        if self.peers.len() >= PEERS_MAX {
+        if self.peers.by_id.len() >= PEERS_MAX {
             return Err(State::too_many(format!("a control plane has at most {PEERS_MAX} peers")));
         }
         self.globals.next_peer += 1;
         self.globals_changed.set();
         let id = PeerId(self.globals.next_peer);
-        if let Some(token) = token.and_then(|hash| self.join_tokens.get_mut(hash)) {
+        if let Some(token) = token.and_then(|hash| self.peers.join_tokens.get_mut(hash)) {
             token.used = Some(id);
         }
-        self.peers.insert(
+        self.peers.by_id.insert(
             id,
             Peer {
                 name: name.to_string(),
@@ -124,7 +128,9 @@ impl State {
     }
 
     pub(super) fn announce_peer(&mut self, peer: PeerId, peer_addr: &str, feature_level: u16) -> Outcome {
-        let Some(row) = self.peers.get_mut(&peer) else { return Err(Rejection::not_found("peer", peer)) };
+        let Some(row) = self.peers.by_id.get_mut(&peer) else {
+            return Err(Rejection::not_found("peer", peer));
+        };
         if peer_addr.is_empty() || peer_addr.len() > 255 {
             return Err(Rejection::new(RejectionKind::Invalid, "a peer's address takes 1 to 255 bytes"));
         }
@@ -135,14 +141,14 @@ impl State {
     }
 
     pub(super) fn set_peer_role(&mut self, origin: &Origin, peer: PeerId, role: PeerRole) -> Outcome {
-        let Some(row) = self.peers.get(&peer) else { return Err(Rejection::not_found("peer", peer)) };
+        let Some(row) = self.peers.by_id.get(&peer) else { return Err(Rejection::not_found("peer", peer)) };
         if row.role == role {
             return Ok(Reply::Done);
         }
         if role == PeerRole::Learner {
             self.refuse_to_lose_the_last_voter(peer)?;
         }
-        if let Some(row) = self.peers.get_mut(&peer) {
+        if let Some(row) = self.peers.by_id.get_mut(&peer) {
             row.role = role;
         }
         let what = if role == PeerRole::Voter { "promoted to voter" } else { "demoted to learner" };
@@ -156,16 +162,16 @@ impl State {
     /// Drains a peer, or ends that. A drained peer gets no new work: other peers collect its nodes at once, while the tasks
     /// that it runs continue.
     pub(super) fn drain_peer(&mut self, origin: &Origin, peer: PeerId, drain: bool) -> Outcome {
-        if !self.peers.contains(&peer) {
+        if !self.peers.by_id.contains(&peer) {
             return Err(Rejection::not_found("peer", peer));
         }
         if self.is_drained(peer) == drain {
             return Ok(Reply::Done);
         }
         if drain {
-            self.drained.insert(peer, self.globals.clock.wall);
+            self.peers.drained.insert(peer, self.globals.clock.wall);
         } else {
-            self.drained.remove(&peer);
+            self.peers.drained.remove(&peer);
         }
         let what = if drain { "gets no new work" } else { "takes work again" };
         let message = format!("{} {what}", self.peer_called(peer));
@@ -179,8 +185,8 @@ impl State {
     /// Accepts this also from an earlier leader: an entry that was committed and on a disk stays there.
     pub(super) fn record_acknowledged(&mut self, peers: &[(PeerId, LogPosition)]) -> Outcome {
         for (peer, last) in peers {
-            if self.peers.contains(peer) && *last > self.acknowledged(*peer) {
-                self.acknowledged.insert(*peer, *last);
+            if self.peers.by_id.contains(peer) && *last > self.acknowledged(*peer) {
+                self.peers.acknowledged.insert(*peer, *last);
             }
         }
         Ok(Reply::Done)
@@ -192,9 +198,9 @@ impl State {
             self.configure(0, origin, &tokens)?;
         }
         let message = format!("{} is removed", self.peer_called(peer));
-        self.peers.remove(&peer);
-        self.drained.remove(&peer);
-        self.acknowledged.remove(&peer);
+        self.peers.by_id.remove(&peer);
+        self.peers.drained.remove(&peer);
+        self.peers.acknowledged.remove(&peer);
         self.globals.clocks.peers.remove(&peer);
         self.forget_join_tokens();
         self.retire_session(peer);
@@ -212,7 +218,7 @@ impl State {
     /// removes the peer, it is not refused because of a token, since no person could react to that: if the token is the only
     /// way to log in as admin, it is not deleted.
     pub fn check_removal(&self, actor: &Actor, peer: PeerId) -> Result<Vec<Change>, Rejection> {
-        if !self.peers.contains(&peer) {
+        if !self.peers.by_id.contains(&peer) {
             return Err(Rejection::not_found("peer", peer));
         }
         self.refuse_to_lose_the_last_voter(peer)?;
@@ -242,21 +248,35 @@ impl State {
         kept.map(|(name, _)| name.clone()).collect()
     }
 
+    pub(super) fn expire_join_tokens(&mut self) {
+        let now = self.globals.clock.elapsed;
+        let over: Vec<_> = self
+            .peers
+            .join_tokens
+            .iter()
+            .filter(|(_, token)| token.expires <= now)
+            .map(|(hash, _)| *hash)
+            .collect();
+        for hash in over {
+            self.peers.join_tokens.remove(&hash);
+        }
+    }
+
     /// Deletes all join tokens. A removed peer knows them, so it could pretend to new peers that it is the control plane.
     pub(super) fn forget_join_tokens(&mut self) {
-        for hash in self.join_tokens.iter().map(|(hash, _)| *hash).collect::<Vec<_>>() {
-            self.join_tokens.remove(&hash);
+        for hash in self.peers.join_tokens.iter().map(|(hash, _)| *hash).collect::<Vec<_>>() {
+            self.peers.join_tokens.remove(&hash);
         }
     }
 
     /// A peer in messages: `peer p2`, or its number if it was removed.
     pub(super) fn peer_called(&self, peer: PeerId) -> String {
-        self.peers.get(&peer).map_or_else(|| format!("peer {peer}"), |row| format!("peer {}", row.name))
+        self.peers.by_id.get(&peer).map_or_else(|| format!("peer {peer}"), |row| format!("peer {}", row.name))
     }
 
     fn refuse_to_lose_the_last_voter(&self, peer: PeerId) -> Result<(), Rejection> {
         let others =
-            self.peers.iter().filter(|(id, row)| **id != peer && row.role == PeerRole::Voter).count();
+            self.peers.by_id.iter().filter(|(id, row)| **id != peer && row.role == PeerRole::Voter).count();
         if others == 0 {
             return Err(Rejection::conflict(format!(
                 "{} is the only voter: without it nothing could be decided",
@@ -276,22 +296,19 @@ impl State {
         for peer in self.sessions().chain(self.stalled_sessions()).map(|(peer, _)| peer).collect::<Vec<_>>() {
             self.drop_peer_session(peer);
         }
-        for peer in self.peers.iter().map(|(peer, _)| *peer).collect::<Vec<_>>() {
-            self.peers.remove(&peer);
-            self.drained.remove(&peer);
-            self.acknowledged.remove(&peer);
+        for peer in self.peers.by_id.iter().map(|(peer, _)| *peer).collect::<Vec<_>>() {
+            self.peers.by_id.remove(&peer);
+            self.peers.drained.remove(&peer);
+            self.peers.acknowledged.remove(&peer);
         }
         self.forget_join_tokens();
-        for trigger in self.watched.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>() {
+        for trigger in self.triggers.watched().iter().map(|(name, _)| name.clone()).collect::<Vec<_>>() {
             self.forget_due_runs(&trigger, usize::MAX);
         }
         self.disown_machines();
         // Runs that were not finished when the backup was made may have ended since. They must not be carried out again.
-        for run in self.indexes.open_runs.clone() {
-            if let Some(run) = self.runs.get_mut(&run) {
-                run.reason =
-                    Some("it was going on when the backup was made: what it did is not known".to_string());
-            }
+        for run in self.runs.open().clone() {
+            self.runs.set_reason(run, "it was going on when the backup was made: what it did is not known");
             let _ = self.cancel_run(run);
         }
         // The new control plane counts its terms from 1. Without this, ticks of its first leaders would be refused as those
@@ -301,7 +318,7 @@ impl State {
         self.globals_changed.set();
         let id = PeerId(self.globals.next_peer);
         let (joined, newest_key) = (founder.joined, founder.newest_key);
-        self.peers.insert(id, Peer { newest_key: self.globals.keys.current, ..founder });
+        self.peers.by_id.insert(id, Peer { newest_key: self.globals.keys.current, ..founder });
         let message = format!("restored from a backup that reaches to entry {index}");
         self.record_at(joined, Actor::System, EventKind::PeerJoined(id), message);
         // Old peers that are not in this control plane may still have its keys, so it needs a new one.
@@ -331,27 +348,27 @@ impl State {
 
     /// All peers, voters and learners, in the order of their ids.
     pub fn peers(&self) -> impl Iterator<Item = (PeerId, &std::sync::Arc<Peer>)> {
-        self.peers.iter().map(|(id, peer)| (*id, peer))
+        self.peers.by_id.iter().map(|(id, peer)| (*id, peer))
     }
 
     /// The peer with this id; `None` if it has not joined or was removed.
     pub fn peer(&self, id: PeerId) -> Option<&std::sync::Arc<Peer>> {
-        self.peers.get(&id)
+        self.peers.by_id.get(&id)
     }
 
     /// Whether a peer is drained: it gets no new work, because it will be removed or its machine needs maintenance.
     pub fn is_drained(&self, peer: PeerId) -> bool {
-        self.drained.contains(&peer)
+        self.peers.drained.contains(&peer)
     }
 
     /// The last committed entry that a peer is known to have on its disk.
     pub fn acknowledged(&self, peer: PeerId) -> LogPosition {
-        self.acknowledged.get(&peer).map_or(LogPosition::default(), |last| **last)
+        self.peers.acknowledged.get(&peer).map_or(LogPosition::default(), |last| **last)
     }
 
     /// A join token that has not expired, by the hash of its secret.
     pub fn join_token(&self, hash: &[u8; 32]) -> Option<&std::sync::Arc<JoinToken>> {
-        self.join_tokens.get(hash)
+        self.peers.join_tokens.get(hash)
     }
 
     /// The number of the last peer that was admitted. Numbers up to this one that have no row belong to removed peers.

@@ -52,7 +52,7 @@ impl State {
 
     pub(crate) fn hold_key(&mut self, peer: PeerId, key: u32, digest: [u8; 32]) -> Outcome {
         let keys = self.globals.keys;
-        let Some(row) = self.peers.get(&peer) else { return Err(Rejection::not_found("peer", peer)) };
+        let Some(row) = self.peers.by_id.get(&peer) else { return Err(Rejection::not_found("peer", peer)) };
         let newest = row.newest_key.max(key);
         if key > keys.wanted {
             return Err(Rejection::stale(format!("key {key} is not wanted")));
@@ -64,7 +64,7 @@ impl State {
             self.globals.keys.wanted_digest = Some(digest);
             self.globals_changed.set();
         }
-        if let Some(row) = self.peers.get_mut(&peer) {
+        if let Some(row) = self.peers.by_id.get_mut(&peer) {
             row.newest_key = newest;
         }
         self.notify(Notice::Peer(peer));
@@ -79,9 +79,9 @@ impl State {
             return;
         }
         let holds = |peer: &Peer| peer.newest_key >= wanted;
-        let voters = self.peers.iter().filter(|(_, peer)| peer.role == PeerRole::Voter);
+        let voters = self.peers.by_id.iter().filter(|(_, peer)| peer.role == PeerRole::Voter);
         let (held, lacking): (Vec<_>, Vec<_>) = voters.partition(|(_, peer)| holds(peer));
-        let present = || self.sessions.iter().filter_map(|(id, _)| self.peers.get(id));
+        let present = || self.peers.sessions.iter().filter_map(|(id, _)| self.peers.by_id.get(id));
         if held.len() > lacking.len() && present().all(|peer| holds(peer)) {
             self.globals.keys =
                 KeyInUse { current: wanted, current_digest: wanted_digest, wanted, wanted_digest };
@@ -100,20 +100,15 @@ impl State {
     pub(crate) fn reseal(&mut self, objects: &[Resealed]) -> Outcome {
         for Resealed { kind, name, version, values } in objects {
             let key = (*kind, name.clone());
-            let is_current = self.objects.get(&key).is_some_and(|object| {
+            let is_current = self.objects.by_name().get(&key).is_some_and(|object| {
                 let present = object.spec.sealed(name);
                 let mut pairs = present.iter().zip(values);
                 object.meta.version == *version
                     && present.len() == values.len()
                     && pairs.all(|((_, sealed), anew)| has_size_of(anew, sealed))
             });
-            if !is_current {
-                continue;
-            }
-            if let Some(object) = self.objects.get_mut(&key) {
-                for (sealed, anew) in object.spec.sealed_mut().into_iter().zip(values) {
-                    *sealed = anew.clone();
-                }
+            if is_current {
+                self.objects.replace_sealed(&key, values.iter().cloned());
             }
         }
         Ok(Reply::Done)
@@ -121,7 +116,7 @@ impl State {
 
     /// Sends a notice for each peer, because its keys may now be outdated.
     fn notify_peers(&mut self) {
-        for peer in self.peers.iter().map(|(peer, _)| *peer).collect::<Vec<_>>() {
+        for peer in self.peers.by_id.iter().map(|(peer, _)| *peer).collect::<Vec<_>>() {
             self.notify(Notice::Peer(peer));
         }
     }

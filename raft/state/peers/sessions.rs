@@ -25,21 +25,25 @@ impl State {
         api_url: &str,
         wall: Timestamp,
     ) -> Outcome {
-        let Some(known) = self.peers.get(&peer) else { return Err(Rejection::not_found("peer", peer)) };
+        let Some(known) = self.peers.by_id.get(&peer) else {
+            return Err(Rejection::not_found("peer", peer));
+        };
         if known.newest_key < self.globals.keys.current {
             return Err(Rejection::stale(format!(
                 "peer {peer} was down while the control plane's keys were replaced, and does not have the new ones yet"
             )));
         }
         if known.api_url != api_url
-            && let Some(row) = self.peers.get_mut(&peer)
+            && let Some(row) = self.peers.by_id.get_mut(&peer)
         {
             row.api_url = api_url.to_string();
             self.notify(Notice::Peer(peer));
         }
         self.hear_clock(peer, wall, true);
         let ttl_ms = u32::try_from(SESSION_TTL.as_millis()).unwrap_or(u32::MAX);
-        if let Some(session) = self.sessions.get(&peer).or(self.stalled.get(&peer)).map(Arc::clone) {
+        if let Some(session) =
+            self.peers.sessions.get(&peer).or(self.peers.stalled.get(&peer)).map(Arc::clone)
+        {
             if session.boot == boot {
                 // The peer's lease has run out, or the first answer was lost.
                 if self.outlasts_stalls() {
@@ -59,7 +63,8 @@ impl State {
         let epoch = self.globals.next_session;
         let expires = self.globals.clock.elapsed + SESSION_TTL;
         let capabilities = capabilities.clone();
-        self.sessions
+        self.peers
+            .sessions
             .insert(peer, Session { boot, epoch, expires, extended: false, capabilities, draining: false });
         let does =
             if self.is_drained(peer) { "is back, but drained: it gets no new work" } else { "takes work" };
@@ -73,11 +78,11 @@ impl State {
 
     pub(crate) fn renew_session(&mut self, peer: PeerId, epoch: u64, wall: Timestamp) -> Outcome {
         let expires = self.globals.clock.elapsed + SESSION_TTL;
-        match self.sessions.get(&peer) {
+        match self.peers.sessions.get(&peer) {
             // A removed peer can't renew its session.
-            Some(session) if session.epoch == epoch && self.peers.contains(&peer) => {
+            Some(session) if session.epoch == epoch && self.peers.by_id.contains(&peer) => {
                 if (session.expires != expires || session.extended)
-                    && let Some(session) = self.sessions.get_mut(&peer)
+                    && let Some(session) = self.peers.sessions.get_mut(&peer)
                 {
                     session.expires = expires;
                     session.extended = false;
@@ -97,13 +102,13 @@ impl State {
             return Err(Rejection::stale(format!("session {epoch} of peer {peer} is over")));
         }
         if draining {
-            if let Some(session) = self.sessions.get_mut(&peer).or(self.stalled.get_mut(&peer)) {
+            if let Some(session) = self.peers.sessions.get_mut(&peer).or(self.peers.stalled.get_mut(&peer)) {
                 session.draining = true;
             }
             self.notify(Notice::Session(peer));
         } else if self.outlasts_stalls() && *by != Actor::Peer(peer) {
             // The leader has found that its process is gone. If it has come back meanwhile, that was an error.
-            if !self.stalled.contains(&peer) {
+            if !self.peers.stalled.contains(&peer) {
                 return Err(Rejection::stale(format!("peer {peer} answers again")));
             }
             self.lose_session(peer, "its process has ended");
@@ -121,12 +126,12 @@ impl State {
         self.expire_stalled_sessions();
         let now = self.globals.clock.elapsed;
         let over: Vec<PeerId> =
-            self.sessions.iter().filter(|(_, s)| s.expires <= now).map(|(peer, _)| *peer).collect();
+            self.peers.sessions.iter().filter(|(_, s)| s.expires <= now).map(|(peer, _)| *peer).collect();
         if over.is_empty() {
             return;
         }
         for peer in over {
-            if !self.peers.contains(&peer) {
+            if !self.peers.by_id.contains(&peer) {
                 self.end_session(peer, "it was removed");
                 continue;
             }
@@ -147,10 +152,15 @@ impl State {
     /// the session of a dead peer alive.
     pub(crate) fn extend_sessions(&mut self) {
         let expires = self.globals.clock.elapsed + SESSION_TTL;
-        let peers: Vec<PeerId> =
-            self.sessions.iter().filter(|(_, session)| !session.extended).map(|(peer, _)| *peer).collect();
+        let peers: Vec<PeerId> = self
+            .peers
+            .sessions
+            .iter()
+            .filter(|(_, session)| !session.extended)
+            .map(|(peer, _)| *peer)
+            .collect();
         for peer in peers {
-            if let Some(session) = self.sessions.get_mut(&peer) {
+            if let Some(session) = self.peers.sessions.get_mut(&peer) {
                 session.expires = expires;
                 session.extended = true;
             }
@@ -163,7 +173,8 @@ impl State {
     }
 
     fn remove_session(&mut self, peer: PeerId, why: &str, loss: Loss) {
-        let Some(session) = self.sessions.remove(&peer).or_else(|| self.stalled.remove(&peer)) else {
+        let Some(session) = self.peers.sessions.remove(&peer).or_else(|| self.peers.stalled.remove(&peer))
+        else {
             return;
         };
         self.notify(Notice::Session(peer));
@@ -180,10 +191,10 @@ impl State {
     /// Gives no new work to a peer that is removed. The tasks that it runs go to other peers only when its session has
     /// expired, because it may not know yet that it was removed.
     pub(crate) fn retire_session(&mut self, peer: PeerId) {
-        if self.stalled.contains(&peer) {
+        if self.peers.stalled.contains(&peer) {
             self.end_session(peer, "it was removed");
         }
-        if let Some(session) = self.sessions.get_mut(&peer) {
+        if let Some(session) = self.peers.sessions.get_mut(&peer) {
             session.draining = true;
         }
         self.notify(Notice::Session(peer));
@@ -209,7 +220,7 @@ impl State {
                 continue;
             }
             let needs = self.needs_of_node(node);
-            let has = self.assignments.get(name).map(|assignment| assignment.peer);
+            let has = self.peers.assignments.get(name).map(|assignment| assignment.peer);
             groups.entry(needs).or_default().nodes.insert(name.clone(), has);
         }
         for (needs, group) in &mut groups {
@@ -217,6 +228,7 @@ impl State {
             group.peers = able.into_iter().map(|(peer, _)| *peer).collect();
         }
         let orphans: Vec<Name> = self
+            .peers
             .assignments
             .iter()
             .map(|(name, _)| name)
@@ -224,7 +236,7 @@ impl State {
             .cloned()
             .collect();
         for node in orphans {
-            self.assignments.remove(&node);
+            self.peers.assignments.remove(&node);
             self.notify(Notice::Assignment(node));
         }
         for (node, peer) in spread::moves(groups.into_values().collect()) {
@@ -252,10 +264,10 @@ impl State {
         match peer {
             Some(peer) => {
                 let epoch = self.globals.next_assignment;
-                self.assignments.insert(node.clone(), Assignment { peer, epoch });
+                self.peers.assignments.insert(node.clone(), Assignment { peer, epoch });
             }
             None => {
-                self.assignments.remove(&node);
+                self.peers.assignments.remove(&node);
             }
         }
         self.notify(Notice::Assignment(node));
@@ -263,22 +275,22 @@ impl State {
 
     /// All live sessions, in the order of their peers' ids.
     pub fn sessions(&self) -> impl Iterator<Item = (PeerId, &Arc<Session>)> {
-        self.sessions.iter().map(|(peer, session)| (*peer, session))
+        self.peers.sessions.iter().map(|(peer, session)| (*peer, session))
     }
 
     /// The live session of a peer; `None` if it has none.
     pub fn session(&self, peer: PeerId) -> Option<&Arc<Session>> {
-        self.sessions.get(&peer)
+        self.peers.sessions.get(&peer)
     }
 
     /// Which peer collects a node.
     pub fn assignment(&self, node: &Name) -> Option<Assignment> {
-        self.assignments.get(node).map(|assignment| **assignment)
+        self.peers.assignments.get(node).map(|assignment| **assignment)
     }
 
     /// Which peer collects which node.
     pub fn assignments(&self) -> impl Iterator<Item = (&Name, Assignment)> {
-        self.assignments.iter().map(|(node, assignment)| (node, **assignment))
+        self.peers.assignments.iter().map(|(node, assignment)| (node, **assignment))
     }
 }
 

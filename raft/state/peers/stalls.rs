@@ -24,18 +24,22 @@ impl State {
 
     /// The sessions that were not renewed in time, and still have their running tasks.
     pub fn stalled_sessions(&self) -> impl Iterator<Item = (PeerId, &Arc<Session>)> {
-        self.stalled.iter().map(|(peer, session)| (*peer, session))
+        self.peers.stalled.iter().map(|(peer, session)| (*peer, session))
     }
 
     /// Whether a peer has the session with this epoch, live or stalled.
     pub fn has_session(&self, peer: PeerId, epoch: u64) -> bool {
-        self.sessions.get(&peer).or(self.stalled.get(&peer)).is_some_and(|session| session.epoch == epoch)
+        self.peers
+            .sessions
+            .get(&peer)
+            .or(self.peers.stalled.get(&peer))
+            .is_some_and(|session| session.epoch == epoch)
     }
 
     pub(crate) fn stall_session(&mut self, peer: PeerId) {
-        let Some(session) = self.sessions.remove(&peer) else { return };
+        let Some(session) = self.peers.sessions.remove(&peer) else { return };
         let expires = self.globals.clock.elapsed + STALL_GRACE;
-        self.stalled.insert(peer, Session { expires, ..Session::clone(&session) });
+        self.peers.stalled.insert(peer, Session { expires, ..Session::clone(&session) });
         let called = self.peer_called(peer);
         let message = format!("{called} does not answer: other peers take its nodes");
         self.record(Actor::System, EventKind::PeerChanged(peer), message);
@@ -45,10 +49,12 @@ impl State {
 
     /// Gives a peer's session its full time again, and makes it live if it is stalled.
     pub(crate) fn resume_session(&mut self, peer: PeerId) {
-        let stalled = self.stalled.remove(&peer);
-        let Some(session) = stalled.clone().or_else(|| self.sessions.get(&peer).cloned()) else { return };
+        let stalled = self.peers.stalled.remove(&peer);
+        let Some(session) = stalled.clone().or_else(|| self.peers.sessions.get(&peer).cloned()) else {
+            return;
+        };
         let expires = self.globals.clock.elapsed + SESSION_TTL;
-        self.sessions.insert(peer, Session { expires, extended: false, ..Session::clone(&session) });
+        self.peers.sessions.insert(peer, Session { expires, extended: false, ..Session::clone(&session) });
         if stalled.is_some() {
             let message = format!("{} answers again", self.peer_called(peer));
             self.record(Actor::Peer(peer), EventKind::PeerChanged(peer), message);
@@ -61,7 +67,7 @@ impl State {
     /// Ends the stalled sessions whose peers have not come back in time.
     pub(crate) fn expire_stalled_sessions(&mut self) {
         let now = self.globals.clock.elapsed;
-        let over = self.stalled.iter().filter(|(_, session)| session.expires <= now);
+        let over = self.peers.stalled.iter().filter(|(_, session)| session.expires <= now);
         for peer in over.map(|(peer, _)| *peer).collect::<Vec<_>>() {
             self.lose_session(peer, &format!("it did not answer for {} s", STALL_GRACE.as_secs()));
         }

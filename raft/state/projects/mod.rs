@@ -1,12 +1,15 @@
 //! The versions of projects, and which of them each run uses. `project_contents` keeps their files.
 
 pub(super) mod project_contents;
+mod tables;
 
 #[cfg(test)]
 mod projects_test;
 
 use std::sync::Arc;
 use std::time::Duration;
+
+pub(super) use tables::Tables;
 
 use super::storage::table::RowKey;
 use super::{Notice, State};
@@ -52,7 +55,7 @@ impl State {
                 Ok(Reply::Done)
             }
             ProjectChange::Use { run, project, stale } => {
-                if !self.indexes.open_runs.contains(run) || !self.projects_of(*run).contains(project) {
+                if !self.runs.open().contains(run) || !self.projects_of(*run).contains(project) {
                     return Err(Rejection::stale(format!("run {run} does not need project `{project}`")));
                 }
                 if !self.use_project(*run, project, stale.as_ref().map(short)) {
@@ -104,7 +107,7 @@ impl State {
         let at = newest.map_or(now, |newest| now.max(newest.at + Duration::from_secs(1)));
         let (by, files, bytes) = (origin.actor.clone(), *files, *bytes);
         let version = ProjectVersion { number, content, at, by, files, bytes, commit: commit.clone() };
-        self.indexes.contents.hold(content);
+        self.projects.contents.hold(content);
         self.change_history(name, |history| history.versions.push(version));
         if self.project_history(name).is_some_and(|it| it.versions.len() > ProjectVersion::KEPT_MAX) {
             self.forget_oldest_version(name);
@@ -120,16 +123,16 @@ impl State {
         let mut history = self.take_history(name);
         change(&mut history);
         if let [oldest, _, ..] = &history.versions[..] {
-            self.indexes.old_projects.insert((oldest.at, name.clone()));
+            self.projects.by_oldest_version.insert((oldest.at, name.clone()));
         }
-        self.projects.insert(name.clone(), history);
+        self.projects.by_name.insert(name.clone(), history);
         self.notify(Notice::Object(Kind::Project, name.clone()));
     }
 
     fn take_history(&mut self, name: &Name) -> ProjectHistory {
-        let history = self.projects.remove(name).map(Arc::unwrap_or_clone).unwrap_or_default();
+        let history = self.projects.by_name.remove(name).map(Arc::unwrap_or_clone).unwrap_or_default();
         if let Some(oldest) = history.versions.first() {
-            self.indexes.old_projects.remove(&(oldest.at, name.clone()));
+            self.projects.by_oldest_version.remove(&(oldest.at, name.clone()));
         }
         history
     }
@@ -137,14 +140,14 @@ impl State {
     fn forget_oldest_version(&mut self, name: &Name) {
         let mut content = None;
         self.change_history(name, |history| content = Some(history.versions.remove(0).content));
-        content.into_iter().for_each(|content| self.indexes.contents.release(content));
+        content.into_iter().for_each(|content| self.projects.contents.release(content));
     }
 
     /// Deletes what projects no longer need. If the configuration `is_full`, that includes the oldest of all earlier versions.
     pub(super) fn trim_projects(&mut self, is_full: bool) {
         if is_full
-            && !self.indexes.contents.has_unused()
-            && let Some((_, name)) = self.indexes.old_projects.first().cloned()
+            && !self.projects.contents.has_unused()
+            && let Some((_, name)) = self.projects.by_oldest_version.first().cloned()
         {
             self.forget_oldest_version(&name);
         }
@@ -154,17 +157,17 @@ impl State {
 
     pub(super) fn forget_project(&mut self, name: &Name) {
         for version in self.take_history(name).versions {
-            self.indexes.contents.release(version.content);
+            self.projects.contents.release(version.content);
         }
     }
 
     /// How much of the configuration's budget the versions of projects take.
     pub(super) fn project_bytes(&self) -> u64 {
-        self.project_pieces.bytes() + self.project_archives.bytes() + self.projects.bytes()
+        self.projects.pieces.bytes() + self.projects.archives.bytes() + self.projects.by_name.bytes()
     }
 
     pub(super) fn project_bytes_settled(&mut self) -> u64 {
-        self.project_pieces.settle() + self.project_archives.settle() + self.projects.settle()
+        self.projects.pieces.settle() + self.projects.archives.settle() + self.projects.by_name.settle()
     }
 
     /// Lets a new run use the newest versions of its projects. Those that have to be fetched first follow with
@@ -181,10 +184,10 @@ impl State {
     /// Returns whether the run has a version now.
     fn use_project(&mut self, run: RunId, name: &Name, stale: Option<String>) -> bool {
         let key = (run, name.clone());
-        if !self.used_versions.contains(&key) {
+        if !self.projects.used_versions.contains(&key) {
             let Some(version) = self.current_version(name).cloned() else { return false };
-            self.indexes.contents.hold(version.content);
-            self.used_versions.insert(key, UsedVersion { version, stale });
+            self.projects.contents.hold(version.content);
+            self.projects.used_versions.insert(key, UsedVersion { version, stale });
         }
         true
     }
@@ -193,27 +196,27 @@ impl State {
     pub(super) fn release_projects(&mut self, run: RunId) {
         let contents: Vec<_> =
             self.used_versions(run).into_iter().map(|(_, it)| it.version.content).collect();
-        contents.into_iter().for_each(|content| self.indexes.contents.release(content));
+        contents.into_iter().for_each(|content| self.projects.contents.release(content));
     }
 
     /// Call it while the run and its plans still exist.
     pub(super) fn forget_used_versions(&mut self, run: RunId) {
         for name in self.projects_of(run) {
-            self.used_versions.remove(&(run, name));
+            self.projects.used_versions.remove(&(run, name));
         }
     }
 
     pub(super) fn index_projects(&mut self) {
         self.index_project_contents();
-        for (name, history) in self.projects.iter() {
-            history.versions.iter().for_each(|version| self.indexes.contents.hold(version.content));
+        for (name, history) in self.projects.by_name.iter() {
+            history.versions.iter().for_each(|version| self.projects.contents.hold(version.content));
             if let [oldest, _, ..] = &history.versions[..] {
-                self.indexes.old_projects.insert((oldest.at, name.clone()));
+                self.projects.by_oldest_version.insert((oldest.at, name.clone()));
             }
         }
-        for ((run, _), used) in self.used_versions.iter() {
-            if self.indexes.open_runs.contains(run) {
-                self.indexes.contents.hold(used.version.content);
+        for ((run, _), used) in self.projects.used_versions.iter() {
+            if self.runs.open().contains(run) {
+                self.projects.contents.hold(used.version.content);
             }
         }
         self.project_bytes_settled();
@@ -229,7 +232,7 @@ impl State {
     }
 
     fn kinds_of(&self, run: RunId) -> impl Iterator<Item = &ActionKind> {
-        let steps = self.runs.get(&run).into_iter().flat_map(|run| &run.steps);
+        let steps = self.runs.by_id().get(&run).into_iter().flat_map(|run| &run.steps);
         steps.filter_map(|step| Some(&self.plan(&step.plan)?.kind))
     }
 
@@ -250,18 +253,19 @@ impl State {
 
     /// The versions of a project, and how it was last fetched. `None` until there is one of these.
     pub fn project_history(&self, name: &Name) -> Option<&Arc<ProjectHistory>> {
-        self.projects.get(name)
+        self.projects.by_name.get(name)
     }
 
     /// The version that a new run would use: the newest one, unless the project has got another repository or ref since.
     pub fn current_version(&self, name: &Name) -> Option<&ProjectVersion> {
         let git = self.project(name)?.git.as_ref();
-        self.projects.get(name)?.versions.last().filter(|version| version.is_from(git))
+        self.projects.by_name.get(name)?.versions.last().filter(|version| version.is_from(git))
     }
 
     /// The versions that a run uses or has used, by the names of their projects.
     pub fn used_versions(&self, run: RunId) -> Vec<(Name, Arc<UsedVersion>)> {
-        let used = |name: Name| Some((name.clone(), Arc::clone(self.used_versions.get(&(run, name))?)));
+        let used =
+            |name: Name| Some((name.clone(), Arc::clone(self.projects.used_versions.get(&(run, name))?)));
         self.projects_of(run).into_iter().filter_map(used).collect()
     }
 }

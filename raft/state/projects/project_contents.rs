@@ -66,10 +66,10 @@ impl State {
             return Err(Rejection::new(RejectionKind::TooLarge, message));
         }
         let (digest, added) = (Piece::digest(content), self.globals.clock.elapsed);
-        if !self.project_pieces.contains(&digest) {
+        if !self.projects.pieces.contains(&digest) {
             self.check_room((content.len() + ROW_BYTES) as u64)?;
-            self.project_pieces.insert(digest, Piece { added, content: Arc::clone(content) });
-            self.indexes.contents.loose.insert((added, digest));
+            self.projects.pieces.insert(digest, Piece { added, content: Arc::clone(content) });
+            self.projects.contents.loose.insert((added, digest));
         }
         Ok(Reply::Done)
     }
@@ -78,7 +78,7 @@ impl State {
         if self.level_in_log() < PROJECT_ROOM {
             return self.check_growth(0, bytes);
         }
-        let room = (CONFIG_BYTES - RESERVED_BYTES).saturating_sub(self.objects.bytes());
+        let room = (CONFIG_BYTES - RESERVED_BYTES).saturating_sub(self.objects.by_name().bytes());
         if self.project_bytes() + bytes <= room {
             return Ok(());
         }
@@ -92,7 +92,7 @@ impl State {
     /// Stores the list of an archive's pieces, and returns its hash. It is deleted again unless the caller holds it.
     pub(crate) fn add_archive(&mut self, pieces: &[Digest]) -> Result<Digest, Rejection> {
         let archive = rscaler_codec::fingerprint(pieces);
-        if self.project_archives.contains(&archive) {
+        if self.projects.archives.contains(&archive) {
             return Ok(archive);
         }
         if pieces.len() > ProjectVersion::PIECES_MAX {
@@ -110,17 +110,17 @@ impl State {
             return Err(Rejection::new(RejectionKind::TooLarge, message));
         }
         self.check_growth(0, (size_of_val(pieces) + ROW_BYTES) as u64)?;
-        self.project_archives.insert(archive, pieces.to_vec());
+        self.projects.archives.insert(archive, pieces.to_vec());
         self.index_archive(archive, pieces);
         Ok(archive)
     }
 
     fn index_archive(&mut self, archive: Digest, pieces: &[Digest]) {
-        let uses = &mut self.indexes.contents;
+        let uses = &mut self.projects.contents;
         uses.unused.insert(archive);
         for digest in pieces {
             *uses.pieces.entry(*digest).or_default() += 1;
-            if let Some(piece) = self.project_pieces.get(digest) {
+            if let Some(piece) = self.projects.pieces.get(digest) {
                 uses.loose.remove(&(piece.added, *digest));
             }
         }
@@ -129,11 +129,11 @@ impl State {
     /// Deletes some of what nobody uses, and sooner if the configuration `is_full`.
     pub(crate) fn trim_project_contents(&mut self, is_full: bool) {
         let is_full = is_full && self.level_in_log() >= PROJECT_ROOM;
-        let uses = &mut self.indexes.contents;
-        let archive = uses.unused.pop_first().and_then(|archive| self.project_archives.remove(&archive));
+        let uses = &mut self.projects.contents;
+        let archive = uses.unused.pop_first().and_then(|archive| self.projects.archives.remove(&archive));
         for piece in archive.iter().flat_map(|pieces| pieces.iter()) {
             if is_last(&mut uses.pieces, *piece) {
-                self.project_pieces.remove(piece);
+                self.projects.pieces.remove(piece);
             }
         }
         let now = self.globals.clock.elapsed;
@@ -145,15 +145,15 @@ impl State {
                 break;
             }
             uses.loose.pop_first();
-            self.project_pieces.remove(&piece);
+            self.projects.pieces.remove(&piece);
         }
     }
 
     /// Indexes all archives as unused. The caller then holds those that are used.
     pub(crate) fn index_project_contents(&mut self) {
-        self.indexes.contents.loose =
-            self.project_pieces.iter().map(|(id, piece)| (piece.added, *id)).collect();
-        let archives: Vec<_> = self.project_archives.iter().map(|(id, it)| (*id, Arc::clone(it))).collect();
+        self.projects.contents.loose =
+            self.projects.pieces.iter().map(|(id, piece)| (piece.added, *id)).collect();
+        let archives: Vec<_> = self.projects.archives.iter().map(|(id, it)| (*id, Arc::clone(it))).collect();
         for (archive, pieces) in archives {
             self.index_archive(archive, &pieces);
         }
@@ -161,11 +161,11 @@ impl State {
 
     /// The content of a piece, if it is stored.
     pub fn project_piece(&self, digest: &Digest) -> Option<&Arc<[u8]>> {
-        self.project_pieces.get(digest).map(|piece| &piece.content)
+        self.projects.pieces.get(digest).map(|piece| &piece.content)
     }
 
     /// The pieces of [`ProjectVersion::content`], in order. Together they are a `tar.gz` archive. `None` if it is no longer kept.
     pub fn project_pieces(&self, content: &Digest) -> Option<Vec<Arc<[u8]>>> {
-        self.project_archives.get(content)?.iter().map(|piece| self.project_piece(piece).cloned()).collect()
+        self.projects.archives.get(content)?.iter().map(|piece| self.project_piece(piece).cloned()).collect()
     }
 }

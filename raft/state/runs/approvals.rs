@@ -11,26 +11,26 @@ const EXPIRED_MAX: usize = if cfg!(test) { 16 } else { 500 };
 impl State {
     pub(crate) fn ask_for_approval(&mut self, id: RunId, index: u32) {
         let now = self.globals.clock.elapsed;
-        let Some(run) = self.runs.get_mut(&id) else { return };
+        let Some(run) = self.runs.by_id.get_mut(&id) else { return };
         run.current = index;
         let step = &mut run.steps[index as usize];
         let Some(approval) = &mut step.approval else { return };
         let within = approval.rule.within;
         approval.deadline = Some(now + within);
         step.state = StepState::NeedsApproval;
-        self.indexes.approvals.insert((now + within, id));
+        self.runs.approvals.insert((now + within, id));
         let message = format!("step {} of run {id} needs approval within {}", index + 1, in_words(within));
         self.record(Actor::System, EventKind::RunChanged(id), message);
         self.notify(Notice::Run(id));
     }
 
     pub(crate) fn decide_step(&mut self, origin: &Origin, id: RunId, index: u32, approved: bool) -> Outcome {
-        let Some(run) = self.runs.get(&id) else { return Err(Rejection::not_found("run", id)) };
+        let Some(run) = self.runs.by_id.get(&id) else { return Err(Rejection::not_found("run", id)) };
         let number = u64::from(index) + 1;
         if run.current != index || !self.stop_asking(id) {
             return Err(Rejection::conflict(format!("step {number} of run {id} does not wait for approval")));
         }
-        if let Some(step) = self.runs.get_mut(&id).map(|run| &mut run.steps[index as usize]) {
+        if let Some(step) = self.runs.by_id.get_mut(&id).map(|run| &mut run.steps[index as usize]) {
             step.state = StepState::Waiting;
             if let Some(approval) = &mut step.approval {
                 approval.decision = Some((origin.actor.clone(), approved));
@@ -54,25 +54,24 @@ impl State {
 
     /// Returns whether the run has waited for an approval.
     pub(crate) fn stop_asking(&mut self, id: RunId) -> bool {
-        let deadline = self.runs.get(&id).and_then(|run| deadline(run));
-        deadline.is_some_and(|deadline| self.indexes.approvals.remove(&(deadline, id)))
+        let deadline = self.runs.by_id.get(&id).and_then(|run| deadline(run));
+        deadline.is_some_and(|deadline| self.runs.approvals.remove(&(deadline, id)))
     }
 
     pub(crate) fn expire_approvals(&mut self) {
         let now = self.globals.clock.elapsed;
-        let over =
-            self.indexes.approvals.iter().take_while(|(deadline, _)| *deadline <= now).take(EXPIRED_MAX);
+        let over = self.runs.approvals.iter().take_while(|(deadline, _)| *deadline <= now).take(EXPIRED_MAX);
         for (deadline, id) in over.copied().collect::<Vec<_>>() {
-            self.indexes.approvals.remove(&(deadline, id));
-            if let Some(index) = self.runs.get(&id).map(|run| run.current) {
+            self.runs.approvals.remove(&(deadline, id));
+            if let Some(index) = self.runs.by_id.get(&id).map(|run| run.current) {
                 self.fail_step(id, index, "nobody approved it in time");
             }
         }
     }
 
     pub(crate) fn index_approvals(&mut self) {
-        let waiting = self.runs.iter().filter_map(|(id, run)| Some((deadline(run)?, *id)));
-        self.indexes.approvals = waiting.collect();
+        let waiting = self.runs.by_id.iter().filter_map(|(id, run)| Some((deadline(run)?, *id)));
+        self.runs.approvals = waiting.collect();
     }
 }
 

@@ -7,6 +7,7 @@ pub(super) mod results;
 pub(super) mod retries;
 pub(super) mod schedules;
 pub(super) mod shares;
+mod tables;
 pub(super) mod targets;
 pub(super) mod terminals;
 
@@ -21,6 +22,8 @@ mod steps_test;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+
+pub(super) use tables::Tables;
 
 use super::{Notice, State};
 use crate::limits::STEPS_MAX;
@@ -154,7 +157,7 @@ impl State {
     ) -> Result<RunId, Rejection> {
         let (origin, owner) = (cause.origin(), cause.owner());
         let (steps, places) = self.unfold(&cause, &scope, steps)?;
-        self.indexes.shares.check_run(&owner, self.new_plan_bytes(&owner, &steps))?;
+        self.runs.shares.check_run(&owner, self.new_plan_bytes(&owner, &steps))?;
         self.globals.next_run += 1;
         self.globals_changed.set();
         let id = RunId(self.globals.next_run);
@@ -181,10 +184,10 @@ impl State {
             created: self.globals.clock.wall,
             finished: None,
         };
-        self.runs.insert(id, run);
-        self.indexes.open_runs.insert(id);
+        self.runs.by_id.insert(id, run);
+        self.runs.open.insert(id);
         self.use_projects(id);
-        self.indexes.shares.add(&owner, Budget::Runs, 1);
+        self.runs.shares.add(&owner, Budget::Runs, 1);
         self.record_revision(&origin, event, message, || details);
         self.notify(Notice::Run(id));
         self.start_next_step(id, 0);
@@ -193,7 +196,7 @@ impl State {
 
     /// Starts the first step from `from` on that is to run, or ends the run.
     pub(super) fn start_next_step(&mut self, id: RunId, from: u32) {
-        let Some(run) = self.runs.get_mut(&id) else { return };
+        let Some(run) = self.runs.by_id.get_mut(&id) else { return };
         for index in from..run.steps.len() as u32 {
             if !run.cancel_requested && is_to_run(&run.steps, index as usize) {
                 return self.start_step(id, index);
@@ -204,7 +207,7 @@ impl State {
     }
 
     pub(super) fn start_step(&mut self, id: RunId, index: u32) {
-        let Some(run) = self.runs.get(&id).map(Arc::clone) else { return };
+        let Some(run) = self.runs.by_id.get(&id).map(Arc::clone) else { return };
         let step = &run.steps[index as usize];
         if step.approval.as_ref().is_some_and(|approval| approval.decision.is_none()) {
             drop(run);
@@ -214,10 +217,10 @@ impl State {
             return;
         }
         let owner = run.cause.owner();
-        if self.tasks_made >= TASKS_MADE_MAX || !self.indexes.shares.has_room_for_tasks(&owner) {
-            self.indexes.shares.wait(&owner, id);
+        if self.tasks_made >= TASKS_MADE_MAX || !self.runs.shares.has_room_for_tasks(&owner) {
+            self.runs.shares.wait(&owner, id);
             drop(run);
-            if let Some(run) = self.runs.get_mut(&id) {
+            if let Some(run) = self.runs.by_id.get_mut(&id) {
                 run.current = index;
             }
             return;
@@ -237,19 +240,18 @@ impl State {
             Err(why) => return self.fail_step(id, index, &why),
         };
         self.tasks_made += targets.len();
-        self.indexes.shares.add(&owner, Budget::Tasks, targets.len() as u64);
+        self.runs.shares.add(&owner, Budget::Tasks, targets.len() as u64);
         drop(run);
         let first = TaskId(self.globals.next_task + 1);
         let tasks = StepTasks { first, count: u32::try_from(targets.len()).unwrap_or(u32::MAX) };
         for node in targets {
             self.globals.next_task += 1;
             let task = TaskId(self.globals.next_task);
-            self.tasks.insert(task, new_task(task, id, index, node, self.globals.clock.wall));
-            self.indexes.open_tasks.insert(task);
+            self.tasks.add(new_task(task, id, index, node, self.globals.clock.wall));
             self.notify(Notice::Task(task));
         }
         self.globals_changed.set();
-        if let Some(run) = self.runs.get_mut(&id) {
+        if let Some(run) = self.runs.by_id.get_mut(&id) {
             run.current = index;
             let step = &mut run.steps[index as usize];
             step.state = StepState::Running;
@@ -261,7 +263,7 @@ impl State {
 
     /// Ends a step that has no tasks.
     pub(super) fn fail_step(&mut self, id: RunId, index: u32, why: &str) {
-        if let Some(run) = self.runs.get_mut(&id) {
+        if let Some(run) = self.runs.by_id.get_mut(&id) {
             run.current = index;
             run.steps[index as usize].state = StepState::Failed;
             run.reason.get_or_insert(format!("step {}: {why}", index + 1));
@@ -272,31 +274,31 @@ impl State {
     /// Starts steps that had to wait, because the entry had created too many tasks already or because the run's owner had
     /// used up its share of tasks. The oldest run comes first.
     pub(super) fn start_waiting_runs(&mut self) {
-        let startable = self.indexes.shares.startable();
+        let startable = self.runs.shares.startable();
         let mut next: BTreeSet<(RunId, RunOwner)> =
             startable.map(|(id, owner)| (id, owner.clone())).collect();
         while self.tasks_made < TASKS_MADE_MAX
             && let Some((id, owner)) = next.pop_first()
         {
-            self.indexes.shares.stop_waiting(&owner, id);
-            if let Some(current) = self.runs.get(&id).map(|run| run.current) {
+            self.runs.shares.stop_waiting(&owner, id);
+            if let Some(current) = self.runs.by_id.get(&id).map(|run| run.current) {
                 self.start_step(id, current);
             }
-            next.extend(self.indexes.shares.startable_of(&owner).map(|id| (id, owner)));
+            next.extend(self.runs.shares.startable_of(&owner).map(|id| (id, owner)));
         }
     }
 
     /// Whether the next tick can start waiting steps. Steps that wait until other runs of their owner have ended do not
     /// count.
     pub(super) fn has_startable_runs(&self) -> bool {
-        self.indexes.shares.startable().next().is_some()
+        self.runs.shares.startable().next().is_some()
     }
 
     /// Releases as many tasks of a step as its spread allows, in order. Gives up the rest if too many have failed, and ends
     /// the step when all have ended. `ended` and `failed` count only released tasks: if a task was cancelled before its
     /// turn, it is counted when its turn comes.
     fn advance_step(&mut self, id: RunId, index: u32) {
-        let Some(run) = self.runs.get(&id) else { return };
+        let Some(run) = self.runs.by_id.get(&id) else { return };
         let step = &run.steps[index as usize];
         let cancelled = run.cancel_requested;
         let Some(action) = self.plan(&step.plan).map(Arc::clone) else { return };
@@ -308,7 +310,7 @@ impl State {
         let (mut failed, mut unbegun) = (step.failed, step.unbegun);
         let mut going = Vec::new();
         while let Some(task) = step.tasks.get(released) {
-            let state = self.tasks.get(&task).map_or(TaskState::Cancelled, |task| task.state);
+            let state = self.tasks.by_id().get(&task).map_or(TaskState::Cancelled, |task| task.state);
             let is_held =
                 released >= spread.end_of_group(ended) || spread.gives_up(failed, unbegun, released, total);
             if is_held && !cancelled {
@@ -327,15 +329,15 @@ impl State {
         }
         let give_up = spread.gives_up(failed, unbegun, released, total) && !cancelled && released < total;
         if released != step.released
-            && let Some(run) = self.runs.get_mut(&id)
+            && let Some(run) = self.runs.by_id.get_mut(&id)
         {
             let step = &mut run.steps[index as usize];
             (step.released, step.ended) = (released, ended);
             (step.failed, step.unbegun) = (failed, unbegun);
         }
         for task in going {
-            if is_between_groups && let Some(task) = self.tasks.get_mut(&task) {
-                task.not_before = not_before;
+            if is_between_groups {
+                self.tasks.delay(task, not_before);
             }
             self.enqueue(task, not_before);
         }
@@ -349,6 +351,7 @@ impl State {
     /// Whether its step has released a task, so that a peer may get it.
     pub(super) fn is_released(&self, task: &Task) -> bool {
         self.runs
+            .by_id
             .get(&task.run)
             .and_then(|run| run.steps.get(task.step as usize))
             .is_some_and(|step| step.tasks.place(task.id).is_some_and(|at| at < step.released))
@@ -356,9 +359,9 @@ impl State {
 
     /// Counts a task that has ended, and continues its step.
     pub(super) fn task_ended(&mut self, id: RunId, index: u32, task: TaskId, state: TaskState) {
-        let is_unbegun =
-            state == TaskState::Cancelled && self.tasks.get(&task).is_some_and(|task| !task.has_begun());
-        let Some(run) = self.runs.get_mut(&id) else { return };
+        let is_unbegun = state == TaskState::Cancelled
+            && self.tasks.by_id().get(&task).is_some_and(|task| !task.has_begun());
+        let Some(run) = self.runs.by_id.get_mut(&id) else { return };
         let step = &mut run.steps[index as usize];
         if step.tasks.place(task).is_some_and(|at| at < step.released) {
             step.ended += 1;
@@ -371,12 +374,12 @@ impl State {
 
     /// Cancels the tasks of a step that have not begun, because too many others have failed.
     fn give_up_step(&mut self, id: RunId, index: u32) {
-        let Some(run) = self.runs.get_mut(&id) else { return };
+        let Some(run) = self.runs.by_id.get_mut(&id) else { return };
         let step = &mut run.steps[index as usize];
         let unreleased = step.tasks.iter().skip(step.released as usize);
         step.released = step.tasks.count;
-        let (over, waiting): (Vec<TaskId>, Vec<TaskId>) =
-            unreleased.partition(|task| self.tasks.get(task).is_none_or(|task| task.state.is_final()));
+        let (over, waiting): (Vec<TaskId>, Vec<TaskId>) = unreleased
+            .partition(|task| self.tasks.by_id().get(task).is_none_or(|task| task.state.is_final()));
         // Tasks that have already ended were cancelled one by one, and are not counted yet.
         let over = u32::try_from(over.len()).unwrap_or(u32::MAX);
         step.ended += over;
@@ -384,9 +387,7 @@ impl State {
         step.unbegun += over;
         let all_ended = step.ended == step.tasks.count;
         for task in waiting {
-            if let Some(task) = self.tasks.get_mut(&task) {
-                task.reason = Some("it was not begun: too many others failed".to_string());
-            }
+            self.tasks.set_reason(task, "it was not begun: too many others failed");
             self.end_task(task, TaskState::Cancelled);
         }
         if all_ended {
@@ -395,7 +396,7 @@ impl State {
     }
 
     fn end_step(&mut self, id: RunId, index: u32) {
-        let Some(run) = self.runs.get_mut(&id) else { return };
+        let Some(run) = self.runs.by_id.get_mut(&id) else { return };
         let cancelled = run.cancel_requested;
         let step = &mut run.steps[index as usize];
         step.state = match (step.failed, cancelled) {
@@ -406,7 +407,7 @@ impl State {
         if step.state == StepState::Failed {
             let step = step.clone();
             let reason = self.why_failed(&step);
-            if let Some(run) = self.runs.get_mut(&id) {
+            if let Some(run) = self.runs.by_id.get_mut(&id) {
                 run.reason.get_or_insert(reason);
             }
         }
@@ -415,8 +416,10 @@ impl State {
 
     /// What failed, and on how many nodes: "`tidy` failed on 1 of 3, was not begun on 2".
     fn why_failed(&self, step: &RunStep) -> String {
-        let tasks =
-            self.tasks.range(step.tasks.first..TaskId(step.tasks.first.0 + u64::from(step.tasks.count)));
+        let tasks = self
+            .tasks
+            .by_id()
+            .range(step.tasks.first..TaskId(step.tasks.first.0 + u64::from(step.tasks.count)));
         let lost = tasks.filter(|(_, task)| task.state == TaskState::Lost).count() as u32;
         let failed = step.failed - step.unbegun - lost;
         let mut total = format!(" of {}", step.tasks.count);
@@ -430,8 +433,12 @@ impl State {
         let how = how.join(", ") + unknown;
         let action = self.plan(&step.plan);
         let is_message = action.is_some_and(|action| action.kind.content().is_message());
-        let why =
-            self.tasks.get(&step.tasks.first).and_then(|task| task.reason.as_ref()).filter(|_| is_message);
+        let why = self
+            .tasks
+            .by_id()
+            .get(&step.tasks.first)
+            .and_then(|task| task.reason.as_ref())
+            .filter(|_| is_message);
         let how = why.map_or(how, |why| format!("was not delivered: {why}"));
         let given = || action.map_or_else(String::new, |action| action.summary());
         format!("`{}` {how}", step.action.as_ref().map_or_else(given, Name::to_string))
@@ -439,7 +446,7 @@ impl State {
 
     pub(super) fn finish_run(&mut self, id: RunId) {
         let now = self.globals.clock.wall;
-        let Some(run) = self.runs.get_mut(&id) else { return };
+        let Some(run) = self.runs.by_id.get_mut(&id) else { return };
         for step in &mut run.steps {
             if matches!(step.state, StepState::Waiting | StepState::NeedsApproval) {
                 step.state = StepState::Skipped;
@@ -464,9 +471,9 @@ impl State {
             RunState::Failed => format!("failed: {}", run.reason.as_deref().unwrap_or("a step failed")),
             _ => "succeeded".to_string(),
         };
-        self.indexes.open_runs.remove(&id);
-        self.indexes.paused_runs.remove(&id);
-        self.indexes.shares.take(&run.cause.owner(), Budget::Runs, 1);
+        self.runs.open.remove(&id);
+        self.runs.paused.remove(&id);
+        self.runs.shares.take(&run.cause.owner(), Budget::Runs, 1);
         self.keep_run(id);
         self.record(Actor::System, EventKind::RunFinished(id), format!("run {id} {verdict}"));
         self.notify(Notice::Run(id));
@@ -477,21 +484,21 @@ impl State {
     }
 
     pub(super) fn cancel_run_for(&mut self, origin: &Origin, id: RunId) -> Outcome {
-        if self.runs.get(&id).is_some_and(|run| run.state == RunState::Running) {
+        if self.runs.by_id.get(&id).is_some_and(|run| run.state == RunState::Running) {
             self.record(origin.clone(), EventKind::RunChanged(id), format!("run {id} was asked to stop"));
         }
         self.cancel_run(id)
     }
 
     pub(super) fn cancel_run(&mut self, id: RunId) -> Outcome {
-        let Some(run) = self.runs.get_mut(&id) else { return Err(Rejection::not_found("run", id)) };
+        let Some(run) = self.runs.by_id.get_mut(&id) else { return Err(Rejection::not_found("run", id)) };
         if run.state != RunState::Running {
             return Err(Rejection::conflict(format!("run {id} has ended already")));
         }
         run.cancel_requested = true;
         let tasks = run.steps[run.current as usize].tasks;
         let waited = run.steps[run.current as usize].state != StepState::Running;
-        self.indexes.shares.stop_waiting(&run.cause.owner(), id);
+        self.runs.shares.stop_waiting(&run.cause.owner(), id);
         self.stop_asking(id);
         self.notify(Notice::Run(id));
         if waited {
@@ -502,8 +509,10 @@ impl State {
         // Waiting tasks are cancelled first. Otherwise one of them could start when another task ends.
         let (waiting, going): (Vec<TaskId>, Vec<TaskId>) = tasks
             .iter()
-            .filter(|task| self.tasks.get(task).is_some_and(|task| !task.state.is_final()))
-            .partition(|task| self.tasks.get(task).is_some_and(|task| task.state == TaskState::Queued));
+            .filter(|task| self.tasks.by_id().get(task).is_some_and(|task| !task.state.is_final()))
+            .partition(|task| {
+                self.tasks.by_id().get(task).is_some_and(|task| task.state == TaskState::Queued)
+            });
         for task in waiting.into_iter().chain(going) {
             self.request_cancel(task);
         }
@@ -512,7 +521,7 @@ impl State {
     }
 
     pub(super) fn pause_run(&mut self, origin: &Origin, id: RunId, paused: bool) -> Outcome {
-        let Some(run) = self.runs.get_mut(&id) else { return Err(Rejection::not_found("run", id)) };
+        let Some(run) = self.runs.by_id.get_mut(&id) else { return Err(Rejection::not_found("run", id)) };
         if run.state != RunState::Running {
             return Err(Rejection::conflict(format!("run {id} has ended already")));
         }
@@ -520,14 +529,15 @@ impl State {
             return Ok(Reply::Done);
         }
         if paused {
-            self.indexes.paused_runs.insert(id);
+            self.runs.paused.insert(id);
         } else {
-            self.indexes.paused_runs.remove(&id);
+            self.runs.paused.remove(&id);
         }
         let step = &run.steps[run.current as usize];
         for task in step.tasks.iter().take(step.released as usize) {
             match self
                 .tasks
+                .by_id()
                 .get(&task)
                 .filter(|task| task.state == TaskState::Queued)
                 .map(|task| task.not_before)
@@ -545,40 +555,41 @@ impl State {
     }
 
     pub(super) fn is_paused(&self, task: TaskId) -> bool {
-        let paused = &self.indexes.paused_runs;
-        !paused.is_empty() && self.tasks.get(&task).is_some_and(|task| paused.contains(&task.run))
+        let paused = &self.runs.paused;
+        !paused.is_empty() && self.tasks.by_id().get(&task).is_some_and(|task| paused.contains(&task.run))
     }
 
     /// The tasks of a run, in order.
     pub fn tasks_of(&self, run: RunId) -> Vec<TaskId> {
         self.runs
+            .by_id
             .get(&run)
             .map_or_else(Vec::new, |run| run.steps.iter().flat_map(|step| step.tasks.iter()).collect())
     }
 
     /// The run with this id; `None` if it never existed or was deleted from the history.
     pub fn run(&self, id: RunId) -> Option<&Arc<Run>> {
-        self.runs.get(&id)
+        self.runs.by_id.get(&id)
     }
 
     /// Runs before `before`, or all if that is `None`; newest first.
     pub fn runs_before(&self, before: Option<RunId>) -> impl Iterator<Item = &Arc<Run>> {
         let end = before.map_or(std::ops::Bound::Unbounded, std::ops::Bound::Excluded);
-        self.runs.range((std::ops::Bound::Unbounded, end)).rev().map(|(_, run)| run)
+        self.runs.by_id.range((std::ops::Bound::Unbounded, end)).rev().map(|(_, run)| run)
     }
 
     /// Rebuilds what is derived from runs and tasks.
     pub(super) fn index_runs(&mut self) {
         self.index_messages();
-        for (id, run) in self.runs.iter() {
+        for (id, run) in self.runs.by_id.iter() {
             if run.state == RunState::Running {
-                self.indexes.open_runs.insert(*id);
-                self.indexes.paused_runs.extend(run.is_paused.then_some(*id));
-                self.indexes.shares.add(&run.cause.owner(), Budget::Runs, 1);
+                self.runs.open.insert(*id);
+                self.runs.paused.extend(run.is_paused.then_some(*id));
+                self.runs.shares.add(&run.cause.owner(), Budget::Runs, 1);
                 if run.steps.get(run.current as usize).is_some_and(|step| step.state == StepState::Waiting)
                     && !self.waits_for_message(run)
                 {
-                    self.indexes.shares.wait(&run.cause.owner(), *id);
+                    self.runs.shares.wait(&run.cause.owner(), *id);
                 }
             }
         }

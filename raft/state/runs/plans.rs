@@ -196,7 +196,7 @@ impl State {
         target: &Target,
         on_failure: OnFailure,
     ) -> Result<Planned, Rejection> {
-        match (self.indexes.actions.get(name), self.spec(Kind::Action, name)) {
+        match (self.objects.plans_of_actions().get(name), self.spec(Kind::Action, name)) {
             (Some(plan), Some(Spec::Action(action))) => {
                 Ok(Planned::new(Some(name.clone()), (*plan, action), target, on_failure))
             }
@@ -234,17 +234,17 @@ impl State {
     /// Stores the plan of a step that a run of `owner` gets. The plan is kept as long as the run.
     pub(crate) fn use_plan(&mut self, owner: &RunOwner, planned: Planned) -> RunStep {
         let Planned { step, action } = planned;
-        let uses = &mut self.indexes.plan_uses;
+        let uses = &mut self.runs.plan_uses;
         if uses.add(step.plan, &action) {
-            self.plans.insert_shared(step.plan, action);
+            self.runs.plans.insert_shared(step.plan, action);
         }
-        self.indexes.shares.add_plan(owner, step.plan, uses.bytes(step.plan));
+        self.runs.shares.add_plan(owner, step.plan, uses.bytes(step.plan));
         step
     }
 
     /// The size of a new run's plans, without those that an unfinished run of `owner` uses already.
     pub(crate) fn new_plan_bytes(&self, owner: &RunOwner, steps: &[Planned]) -> u64 {
-        let is_new = |planned: &&Planned| !self.indexes.shares.has_plan(owner, &planned.step.plan);
+        let is_new = |planned: &&Planned| !self.runs.shares.has_plan(owner, &planned.step.plan);
         let new: BTreeMap<PlanId, &Action> =
             steps.iter().filter(is_new).map(|planned| (planned.step.plan, &*planned.action)).collect();
         new.values().map(|action| rscaler_codec::size_plain(*action) as u64).sum()
@@ -252,30 +252,30 @@ impl State {
 
     /// Takes the plans of a run that has ended out of its owner's share.
     pub(crate) fn close_plans(&mut self, id: RunId) {
-        let Some(run) = self.runs.get(&id) else { return };
+        let Some(run) = self.runs.by_id.get(&id) else { return };
         for step in &run.steps {
-            let bytes = self.indexes.plan_uses.bytes(step.plan);
-            self.indexes.shares.take_plan(&run.cause.owner(), step.plan, bytes);
+            let bytes = self.runs.plan_uses.bytes(step.plan);
+            self.runs.shares.take_plan(&run.cause.owner(), step.plan, bytes);
         }
     }
 
     /// Deletes the plans of a deleted run, unless other runs use them.
     pub(crate) fn release_plans(&mut self, run: &Run) {
         for step in &run.steps {
-            if self.indexes.plan_uses.remove(step.plan) {
-                self.plans.remove(&step.plan);
+            if self.runs.plan_uses.remove(step.plan) {
+                self.runs.plans.remove(&step.plan);
             }
         }
     }
 
     pub(crate) fn index_plans(&mut self) {
-        for (_, run) in self.runs.iter() {
+        for (_, run) in self.runs.by_id.iter() {
             for step in &run.steps {
-                let Some(action) = self.plans.get(&step.plan) else { continue };
-                self.indexes.plan_uses.add(step.plan, action);
+                let Some(action) = self.runs.plans.get(&step.plan) else { continue };
+                self.runs.plan_uses.add(step.plan, action);
                 if run.state == RunState::Running {
-                    let bytes = self.indexes.plan_uses.bytes(step.plan);
-                    self.indexes.shares.add_plan(&run.cause.owner(), step.plan, bytes);
+                    let bytes = self.runs.plan_uses.bytes(step.plan);
+                    self.runs.shares.add_plan(&run.cause.owner(), step.plan, bytes);
                 }
             }
         }
@@ -283,6 +283,6 @@ impl State {
 
     /// The action with this id, as a run's step carries it out.
     pub fn plan(&self, id: &PlanId) -> Option<&Arc<Action>> {
-        self.plans.get(id)
+        self.runs.plans.get(id)
     }
 }

@@ -12,7 +12,7 @@ use rscaler_model::{
 impl State {
     pub(crate) fn retry_run(&mut self, origin: &Origin, retry: &RetryRun) -> Outcome {
         let id = retry.run;
-        let Some(run) = self.runs.get(&id).map(Arc::clone) else {
+        let Some(run) = self.runs.by_id.get(&id).map(Arc::clone) else {
             return Err(Rejection::not_found("run", id));
         };
         if run.state == RunState::Running {
@@ -75,7 +75,7 @@ impl State {
         if step.state == StepState::Succeeded {
             return Ok(None);
         }
-        let tasks: Vec<_> = step.tasks.iter().filter_map(|task| self.tasks.get(&task)).collect();
+        let tasks: Vec<_> = step.tasks.iter().filter_map(|task| self.tasks.by_id().get(&task)).collect();
         if tasks.len() < step.tasks.count as usize {
             return Err(Rejection::conflict(format!("the tasks of run {} are being deleted", run.id)));
         }

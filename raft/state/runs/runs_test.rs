@@ -137,7 +137,7 @@ fn a_run_keeps_the_actions_it_began_with() {
 #[test]
 fn a_script_that_runs_share_is_kept_once_and_as_long_as_they_are() {
     let mut driver = with_nodes(&["web01"]);
-    let plans = |driver: &Driver| driver.state.plans.len();
+    let plans = |driver: &Driver| driver.state.runs.plans.len();
     let inline = |text: &str| {
         let text = text.to_string();
         let action = command(|action| {

@@ -32,7 +32,7 @@ pub struct ScheduleProgress {
 impl State {
     /// How far a schedule has come; `None` if there is none of this name.
     pub fn schedule_progress(&self, name: &Name) -> Option<&Arc<ScheduleProgress>> {
-        self.schedules.get(name)
+        self.runs.schedules.get(name)
     }
 
     fn schedule(&self, name: &Name) -> Option<&Schedule> {
@@ -53,20 +53,22 @@ impl State {
                 .map(|schedule| schedule.times.clone())
         };
         if after.is_none() {
-            self.schedules.remove(name);
+            self.runs.schedules.remove(name);
         } else if before.is_none() || times(before) != times(after) {
-            let old = self.schedules.get(name);
+            let old = self.runs.schedules.get(name);
             let applied = old.map_or(Timestamp(0), |old| old.applied).max(self.globals.clock.wall);
             let run = old.and_then(|old| old.run);
             let dropped = old.map_or(0, |old| old.waiting.len());
-            self.schedules.insert(name.clone(), ScheduleProgress { applied, waiting: VecDeque::new(), run });
+            self.runs
+                .schedules
+                .insert(name.clone(), ScheduleProgress { applied, waiting: VecDeque::new(), run });
             if dropped > 0 {
                 self.record_skipped(name, dropped, "it was disabled, or its times were changed");
             }
         } else {
             return;
         }
-        self.indexes.waiting_schedules.remove(name);
+        self.runs.waiting_schedules.remove(name);
     }
 
     pub(crate) fn run_schedules(&mut self, due: &[DueTimes]) -> Outcome {
@@ -89,7 +91,7 @@ impl State {
     fn take_times(&mut self, name: &Name, times: &[Timestamp]) {
         let now = self.globals.clock.wall;
         let Some((schedule, progress)) =
-            self.schedule(name).filter(|one| one.enabled).zip(self.schedules.get(name))
+            self.schedule(name).filter(|one| one.enabled).zip(self.runs.schedules.get(name))
         else {
             return;
         };
@@ -110,7 +112,7 @@ impl State {
         let mut skipped =
             vec![(missed.len() - kept, "the control plane could not start runs then".to_string())];
         let mut wanted = [&missed[missed.len() - kept..], &on_time[..]].concat();
-        let open = progress.run.filter(|run| self.indexes.open_runs.contains(run));
+        let open = progress.run.filter(|run| self.runs.open.contains(run));
         if schedule.overlap == Overlap::Skip && (open.is_some() || !progress.waiting.is_empty()) {
             let why = open
                 .map_or("an earlier run has not begun".to_string(), |run| format!("run {run} has not ended"));
@@ -121,11 +123,11 @@ impl State {
             wanted.len().saturating_sub(room),
             format!("{} runs are waiting already", Schedule::WAITING_MAX),
         ));
-        if let Some(progress) = self.schedules.get_mut(name) {
+        if let Some(progress) = self.runs.schedules.get_mut(name) {
             progress.applied = newest;
             progress.waiting.extend(wanted.into_iter().take(room));
             if !progress.waiting.is_empty() {
-                self.indexes.waiting_schedules.insert(name.clone());
+                self.runs.waiting_schedules.insert(name.clone());
             }
         }
         for (count, why) in skipped.into_iter().filter(|(count, _)| *count > 0) {
@@ -144,7 +146,7 @@ impl State {
     pub(crate) fn begin_scheduled_runs(&mut self) {
         let next_of = |state: &State, name: &Name| Some((state.startable_time(name)?, name.clone()));
         let mut next: BTreeSet<_> =
-            self.indexes.waiting_schedules.iter().filter_map(|name| next_of(self, name)).collect();
+            self.runs.waiting_schedules.iter().filter_map(|name| next_of(self, name)).collect();
         for _ in 0..BEGUN_MAX {
             let Some((_, name)) = next.pop_first() else { break };
             if self.begin_scheduled_run(&name) {
@@ -155,8 +157,8 @@ impl State {
 
     /// The oldest time that waits, unless it has to wait for the end of an earlier run.
     fn startable_time(&self, name: &Name) -> Option<Timestamp> {
-        let progress = self.schedules.get(name)?;
-        let is_running = progress.run.is_some_and(|run| self.indexes.open_runs.contains(&run));
+        let progress = self.runs.schedules.get(name)?;
+        let is_running = progress.run.is_some_and(|run| self.runs.open.contains(&run));
         progress
             .waiting
             .front()
@@ -176,11 +178,11 @@ impl State {
             Err(why) => self.record_skipped(name, 1, &why.message),
             Ok(_) => {}
         }
-        if let Some(progress) = self.schedules.get_mut(name) {
+        if let Some(progress) = self.runs.schedules.get_mut(name) {
             progress.waiting.pop_front();
             progress.run = run.ok().or(progress.run);
             if progress.waiting.is_empty() {
-                self.indexes.waiting_schedules.remove(name);
+                self.runs.waiting_schedules.remove(name);
             }
         }
         self.notify(Notice::Schedule(name.clone()));
@@ -189,16 +191,17 @@ impl State {
 
     pub(crate) fn turn_schedules_back(&mut self) {
         let now = self.globals.clock.wall;
-        let ahead = self.schedules.iter().filter(|(_, progress)| progress.applied.since(now) > CORRECTION);
+        let ahead =
+            self.runs.schedules.iter().filter(|(_, progress)| progress.applied.since(now) > CORRECTION);
         for name in ahead.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
-            if let Some(progress) = self.schedules.get_mut(&name) {
+            if let Some(progress) = self.runs.schedules.get_mut(&name) {
                 progress.applied = now;
             }
         }
     }
 
     pub(crate) fn index_schedules(&mut self) {
-        let waiting = self.schedules.iter().filter(|(_, progress)| !progress.waiting.is_empty());
-        self.indexes.waiting_schedules = waiting.map(|(name, _)| name.clone()).collect();
+        let waiting = self.runs.schedules.iter().filter(|(_, progress)| !progress.waiting.is_empty());
+        self.runs.waiting_schedules = waiting.map(|(name, _)| name.clone()).collect();
     }
 }

@@ -74,7 +74,7 @@ impl State {
                 })
         };
         let step = run.steps.iter().rev().find(adds)?;
-        let added = self.tasks.get(&step.tasks.first).and_then(|task| task.added_node.clone());
+        let added = self.tasks.by_id().get(&step.tasks.first).and_then(|task| task.added_node.clone());
         Some(added.ok_or("the step that should add a node has added none".to_string()))
     }
 
@@ -153,8 +153,8 @@ impl State {
     pub(crate) fn nodes_searched_for(&self, target: &Target) -> usize {
         let Target::Selected(selector) = target else { return 0 };
         match &selector.cluster {
-            Some(cluster) => self.indexes.nodes.get(cluster).map_or(0, BTreeSet::len),
-            None => self.indexes.nodes.values().map(BTreeSet::len).sum(),
+            Some(cluster) => self.objects.nodes().get(cluster).map_or(0, BTreeSet::len),
+            None => self.objects.nodes().values().map(BTreeSet::len).sum(),
         }
     }
 

@@ -22,7 +22,7 @@ impl State {
         if self.session(peer).is_none_or(|known| known.epoch != session) {
             return Err(Rejection::conflict("this peer is not connected to the others".to_string()));
         }
-        if !self.indexes.shares.has_room_for_tasks(&RunOwner::Actor(origin.actor.clone())) {
+        if !self.runs.shares.has_room_for_tasks(&RunOwner::Actor(origin.actor.clone())) {
             let message = "you have too many tasks that have not ended".to_string();
             return Err(Rejection::new(RejectionKind::TooMany, message));
         }

@@ -54,11 +54,11 @@ impl State {
             renamed_below: Some(below),
         };
         self.index_former_node(&former);
-        self.former_nodes.insert((name.clone(), former.number), former);
+        self.samples.former_nodes.insert((name.clone(), former.number), former);
     }
 
     fn index_former_node(&mut self, former: &FormerNode) {
-        let of_cluster = self.indexes.former_nodes.entry(former.cluster.clone()).or_default();
+        let of_cluster = self.samples.former_by_cluster.entry(former.cluster.clone()).or_default();
         of_cluster.insert((former.left, former.name.clone(), former.number));
         if let Some(below) = former.renamed_below {
             self.series.leave(former.name.as_arc(), former.number, below);
@@ -67,7 +67,7 @@ impl State {
 
     /// Called once, after the state was loaded.
     pub(crate) fn index_former_nodes(&mut self) {
-        let all: Vec<_> = self.former_nodes.iter().map(|(_, former)| Arc::clone(former)).collect();
+        let all: Vec<_> = self.samples.former_nodes.iter().map(|(_, former)| Arc::clone(former)).collect();
         all.iter().for_each(|former| self.index_former_node(former));
     }
 
@@ -76,7 +76,7 @@ impl State {
         self.series.rename_some(SERIES_MAX);
         for _ in 0..SERIES_MAX {
             self.settle_former_nodes();
-            let is_full = self.former_nodes.settle() > limits::FORMER_NODES_BYTES;
+            let is_full = self.samples.former_nodes.settle() > limits::FORMER_NODES_BYTES;
             if !(is_full || self.series.is_short_of_memory()) || !self.series.give_way() {
                 break;
             }
@@ -95,14 +95,16 @@ impl State {
                 continue;
             }
             if self.series.has_series(&place) {
-                self.former_nodes.insert(key, FormerNode { renamed_below: None, ..(*former).clone() });
+                self.samples
+                    .former_nodes
+                    .insert(key, FormerNode { renamed_below: None, ..(*former).clone() });
                 continue;
             }
-            self.former_nodes.remove(&key);
-            if let Some(of_cluster) = self.indexes.former_nodes.get_mut(&former.cluster) {
+            self.samples.former_nodes.remove(&key);
+            if let Some(of_cluster) = self.samples.former_by_cluster.get_mut(&former.cluster) {
                 of_cluster.remove(&(former.left, key.0, key.1));
                 if of_cluster.is_empty() {
-                    self.indexes.former_nodes.remove(&former.cluster);
+                    self.samples.former_by_cluster.remove(&former.cluster);
                 }
             }
         }
@@ -125,7 +127,7 @@ impl State {
     /// The former node whose series have this [`FormerNode::place`]. `None` for the name of a present node.
     pub fn former_node(&self, place: &str) -> Option<&Arc<FormerNode>> {
         let (name, number) = split_former(place)?;
-        self.former_nodes.get(&(Name::new(name).ok()?, number))
+        self.samples.former_nodes.get(&(Name::new(name).ok()?, number))
     }
 
     /// The former nodes of this name, in the order in which they have left.
@@ -133,12 +135,15 @@ impl State {
         &self,
         name: &Name,
     ) -> impl DoubleEndedIterator<Item = &Arc<FormerNode>> + use<'_> {
-        self.former_nodes.range((name.clone(), 0)..=(name.clone(), u64::MAX)).map(|(_, former)| former)
+        self.samples
+            .former_nodes
+            .range((name.clone(), 0)..=(name.clone(), u64::MAX))
+            .map(|(_, former)| former)
     }
 
     /// The former nodes with the name `from` or a later one, by name and then in the order in which they have left.
     pub fn former_nodes_from(&self, from: &Name) -> impl Iterator<Item = &Arc<FormerNode>> + use<'_> {
-        self.former_nodes.range((from.clone(), 0)..).map(|(_, former)| former)
+        self.samples.former_nodes.range((from.clone(), 0)..).map(|(_, former)| former)
     }
 
     /// The nodes that have left a cluster of this name at `since` or later, in that order.
@@ -147,13 +152,13 @@ impl State {
         cluster: &Name,
         since: Timestamp,
     ) -> impl Iterator<Item = &Arc<FormerNode>> + use<'_> {
-        let all = self.indexes.former_nodes.get(cluster).into_iter();
+        let all = self.samples.former_by_cluster.get(cluster).into_iter();
         let keys = all.flat_map(move |all| all.range((since, Name::first(), 0)..));
-        keys.filter_map(|(_, name, number)| self.former_nodes.get(&(name.clone(), *number)))
+        keys.filter_map(|(_, name, number)| self.samples.former_nodes.get(&(name.clone(), *number)))
     }
 
     /// How many former nodes still have samples.
     pub fn former_node_count(&self) -> usize {
-        self.former_nodes.len()
+        self.samples.former_nodes.len()
     }
 }

@@ -3,6 +3,7 @@
 pub(super) mod former_nodes;
 pub(super) mod sample_deletions;
 pub(super) mod sample_room;
+mod tables;
 
 #[cfg(test)]
 mod former_nodes_test;
@@ -11,6 +12,8 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;
+
+pub(super) use tables::Tables;
 
 use super::tasks::shorten;
 use super::{Notice, State};
@@ -130,7 +133,7 @@ impl State {
     fn note_full(&mut self, full: BTreeMap<(Name, Name), QuotaExceeded>) {
         let now = self.globals.clock.wall;
         for (key, reason) in full {
-            let old = self.checks.get(&key);
+            let old = self.samples.checks.get(&key);
             let is_known = old
                 .and_then(|old| old.full)
                 .is_some_and(|(old, at)| old == reason && now.since(at) < FULL_SAID_EVERY);
@@ -140,7 +143,7 @@ impl State {
             let mut status = old.map_or_else(|| CheckStatus::new(now), |old| (**old).clone());
             status.full = Some((reason, now));
             self.notify(Notice::Check(key.0.clone(), key.1.clone()));
-            self.checks.insert(key, status);
+            self.samples.checks.insert(key, status);
         }
     }
 
@@ -219,7 +222,7 @@ impl State {
             return;
         }
         let key = (node.clone(), report.counter.clone());
-        let old = self.checks.get(&key).map(Arc::clone);
+        let old = self.samples.checks.get(&key).map(Arc::clone);
         let was_unreachable = old.as_ref().is_some_and(|old| is_unreachable(old.failure.as_ref()));
         let failure =
             report.failure.as_ref().map(|(kind, reason)| (*kind, shorten(reason, REASON_BYTES_MAX)));
@@ -241,7 +244,7 @@ impl State {
             let message = format!("node `{node}` cannot be collected: {why}");
             self.record(Actor::System, EventKind::NodeReachability(node.clone()), message);
         }
-        self.checks.insert(key, status);
+        self.samples.checks.insert(key, status);
         self.note_reachability(node, report.failure.as_ref().map(|(kind, _)| *kind));
         if was_unreachable && !unreachable && !self.has_unreachable_check(node) {
             let message = format!("node `{node}` is collected again");
@@ -299,7 +302,7 @@ impl State {
         let first = (only.clone().unwrap_or_else(Name::first), Name::first());
         let from =
             after.filter(|after| **after >= first).cloned().map_or(Bound::Included(first), Bound::Excluded);
-        let checks = self.checks.range((from, Bound::Unbounded));
+        let checks = self.samples.checks.range((from, Bound::Unbounded));
         checks.take_while(move |((node, _), _)| only.as_ref().is_none_or(|only| node == only))
     }
 }

@@ -18,14 +18,14 @@ const WHAT_BYTES_MAX: usize = 512;
 
 impl State {
     pub(crate) fn delete_samples(&mut self, origin: &Origin, series: &[SeriesId], what: &str) -> Outcome {
-        if self.sample_deletions.len() + series.len().div_ceil(PART) > PARTS_MAX {
+        if self.samples.deletions.len() + series.len().div_ceil(PART) > PARTS_MAX {
             return Err(State::too_many(
                 "too many samples are being deleted: try again in a minute".to_string(),
             ));
         }
-        let next = self.sample_deletions.iter().next_back().map_or(0, |(last, _)| last + 1);
+        let next = self.samples.deletions.iter().next_back().map_or(0, |(last, _)| last + 1);
         for (number, part) in (next..).zip(series.chunks(PART)) {
-            self.sample_deletions.insert(number, part.to_vec());
+            self.samples.deletions.insert(number, part.to_vec());
         }
         let message =
             format!("the samples {} were deleted ({} series)", shorten(what, WHAT_BYTES_MAX), series.len());
@@ -37,8 +37,8 @@ impl State {
 
     /// Deletes the series of the first row. [`State::settle_triggers`] has to follow in the same entry.
     pub(crate) fn delete_some_samples(&mut self) {
-        let Some(first) = self.sample_deletions.iter().next().map(|(first, _)| *first) else { return };
-        let Some(part) = self.sample_deletions.remove(&first) else { return };
+        let Some(first) = self.samples.deletions.iter().next().map(|(first, _)| *first) else { return };
+        let Some(part) = self.samples.deletions.remove(&first) else { return };
         let (mut present, mut gone) = (Vec::new(), Vec::new());
         // No sample is sealed here, so the index is not needed.
         let at = At { index: 0, now_ms: self.globals.clock.wall.0 };
@@ -61,11 +61,11 @@ impl State {
 
     /// Whether a trigger is pending or fires because of this series.
     fn is_tracked(&self, series: SeriesId, key: &SeriesKey) -> bool {
-        self.indexes.triggers.get(&*key.counter).into_iter().flatten().any(|name| {
+        self.objects.triggers_reading().get(&*key.counter).into_iter().flatten().any(|name| {
             let conditions = self.trigger(name).map_or(0, |trigger| trigger.conditions.len());
             let mut positions = (0..conditions).filter_map(|position| u8::try_from(position).ok());
             positions.any(|condition| {
-                self.tracked.contains(&(name.clone(), Subject::Series { condition, series }))
+                self.triggers.tracked().contains(&(name.clone(), Subject::Series { condition, series }))
             })
         })
     }
@@ -78,7 +78,7 @@ impl State {
             deleted.iter().filter_map(|(_, key)| Some((&*key.counter, cluster(key)?))).collect();
         let mut triggers = BTreeSet::new();
         for (counter, cluster) in read {
-            let readers = self.indexes.triggers.get(counter).into_iter().flatten().filter(|name| {
+            let readers = self.objects.triggers_reading().get(counter).into_iter().flatten().filter(|name| {
                 self.trigger(name)
                     .is_some_and(|it| it.cluster == *cluster && matches!(it.no_data, NoData::FireAfter(_)))
             });
@@ -86,17 +86,12 @@ impl State {
         }
         let now = self.globals.clock.wall;
         for name in triggers {
-            let Some(row) = self.watched.get_mut(&name) else { continue };
-            row.from = now;
-            // The old watch must not write the earlier time into the row again.
-            let discarded = self.watching.watches.remove(&name);
-            self.watching.discarded.extend(discarded);
-            self.watching.stale.insert(name);
+            self.triggers.watch_from(name, now);
         }
     }
 
     /// Whether series still wait to be deleted.
     pub fn is_deleting_samples(&self) -> bool {
-        !self.sample_deletions.is_empty()
+        !self.samples.deletions.is_empty()
     }
 }

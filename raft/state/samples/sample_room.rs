@@ -41,7 +41,7 @@ impl SampleRoom {
 impl State {
     /// The limit on the disk space of samples, and what was deleted for lack of room.
     pub fn sample_room(&self) -> SampleRoom {
-        self.sample_room.get(&()).map(|room| **room).unwrap_or_default()
+        self.samples.room.get(&()).map(|room| **room).unwrap_or_default()
     }
 
     /// The time before which the limit has deleted samples that their retention would still keep.
@@ -65,7 +65,7 @@ impl State {
             room.cut_before = None;
         }
         (room.keep_bytes, room.told[CUT]) = (keep_bytes, None);
-        self.sample_room.insert((), room);
+        self.samples.room.insert((), room);
     }
 
     pub(crate) fn cut_samples(&mut self, before: Timestamp, keep_bytes: u64) -> Outcome {
@@ -79,7 +79,7 @@ impl State {
         let age = in_words(self.globals.clock.wall.since(before));
         let message = format!("samples have reached `keep_bytes`: those older than {age} are deleted");
         self.tell_daily(&mut room.told[CUT], message);
-        self.sample_room.insert((), room);
+        self.samples.room.insert((), room);
         Ok(Reply::Done)
     }
 
@@ -93,7 +93,7 @@ impl State {
         let message =
             "there is no room for more series: the samples of the nodes that were removed first are deleted";
         self.tell_daily(&mut room.told[GIVEN_WAY], message.to_string());
-        self.sample_room.insert((), room);
+        self.samples.room.insert((), room);
     }
 
     fn tell_daily(&mut self, told: &mut Option<Timestamp>, message: String) {
@@ -107,7 +107,7 @@ impl State {
     pub(crate) fn next_departure(&mut self) -> u64 {
         let mut room = self.sample_room();
         room.departures += 1;
-        self.sample_room.insert((), room);
+        self.samples.room.insert((), room);
         room.departures
     }
 }

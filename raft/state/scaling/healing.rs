@@ -21,7 +21,7 @@ impl State {
 
     /// Notes since when a node can't be reached and by whom, if the control plane has made its machine.
     pub(crate) fn note_reachability(&mut self, node: &Name, failure: Option<FailureKind>) {
-        let Some(machine) = self.machines.get(node) else { return };
+        let Some(machine) = self.scaling.machines.get(node) else { return };
         let now = self.globals.clock.wall;
         let answers = is_answer(failure);
         let since = machine.unreachable.filter(|_| !answers).unwrap_or(now);
@@ -115,7 +115,7 @@ impl State {
         for node in nodes {
             self.change_machine(node, |machine| machine.replace = None);
         }
-        let desired = self.scaling.get(cluster).map_or(u32::MAX, |row| row.desired);
+        let desired = self.scaling.clusters.get(cluster).map_or(u32::MAX, |row| row.desired);
         let surplus = self.size_of(cluster).staying().saturating_sub(desired) as usize;
         for (_, node) in others.iter().rev().take(surplus.min(nodes.len())) {
             self.replace(node, ReplaceReason::Surplus, "leaves again: the node that it was to replace stays");
@@ -143,7 +143,7 @@ impl State {
         let replaced = self.machines_of(cluster).filter_map(|(node, machine)| {
             (machine.stage == MachineStage::InService).then_some((node.clone(), machine.replace?))
         });
-        let renewal = self.scaling.get(cluster).and_then(|row| row.renewal);
+        let renewal = self.scaling.clusters.get(cluster).and_then(|row| row.renewal);
         let is_gated =
             renewal.is_some_and(|renewal| renewal.paused) || self.renewal_waits_for(cluster).is_some();
         let mut begun = false;

@@ -41,24 +41,24 @@ impl ClusterSize {
 impl State {
     /// The machine of a node, if the control plane has made it.
     pub fn machine(&self, node: &Name) -> Option<&Arc<Machine>> {
-        self.machines.get(node)
+        self.scaling.machines.get(node)
     }
 
     /// All machines, by the names of their nodes.
     pub fn machines(&self) -> impl Iterator<Item = (&Name, &Arc<Machine>)> {
-        self.machines.iter()
+        self.scaling.machines.iter()
     }
 
     /// The machines of a cluster.
     pub fn machines_of(&self, cluster: &Name) -> impl Iterator<Item = (&Name, &Arc<Machine>)> {
-        let nodes = self.indexes.machines_of.get(cluster).into_iter().flatten();
-        nodes.filter_map(|node| self.machines.get(node).map(|machine| (node, machine)))
+        let nodes = self.scaling.machines_of.get(cluster).into_iter().flatten();
+        nodes.filter_map(|node| self.scaling.machines.get(node).map(|machine| (node, machine)))
     }
 
     /// How many nodes a cluster has.
     pub fn size_of(&self, cluster: &Name) -> ClusterSize {
         let mut size = ClusterSize::default();
-        let nodes = self.indexes.nodes.get(cluster).map_or(0, |nodes| nodes.len());
+        let nodes = self.objects.nodes().get(cluster).map_or(0, |nodes| nodes.len());
         let mut with_machine = 0;
         for (node, machine) in self.machines_of(cluster) {
             with_machine += usize::from(self.node(node).is_some_and(|node| node.cluster == *cluster));
@@ -81,12 +81,12 @@ impl State {
 
     /// Whether a node takes part in the work of its cluster. Only machines that are being made or removed do not.
     pub fn is_in_service(&self, node: &Name) -> bool {
-        self.machines.get(node).is_none_or(|machine| machine.stage == MachineStage::InService)
+        self.scaling.machines.get(node).is_none_or(|machine| machine.stage == MachineStage::InService)
     }
 
     /// Whether peers should collect the counters of a node.
     pub(crate) fn is_up(&self, node: &Name) -> bool {
-        self.machines.get(node).is_none_or(|machine| machine.stage >= MachineStage::Reachable)
+        self.scaling.machines.get(node).is_none_or(|machine| machine.stage >= MachineStage::Reachable)
     }
 
     /// Replaces the row of a machine, or deletes it.
@@ -94,14 +94,14 @@ impl State {
         let before = match after {
             Some(machine) => {
                 self.index_machine(node, &machine);
-                self.machines.insert(node.clone(), machine)
+                self.scaling.machines.insert(node.clone(), machine)
             }
             None => {
-                self.machine_facts.remove(node);
-                self.machines.remove(node)
+                self.scaling.machine_facts.remove(node);
+                self.scaling.machines.remove(node)
             }
         };
-        let now = self.machines.get(node).map(Arc::clone);
+        let now = self.scaling.machines.get(node).map(Arc::clone);
         if let Some(before) = before {
             self.unindex_machine(node, &before, now.as_deref());
         }
@@ -109,17 +109,19 @@ impl State {
     }
 
     pub(crate) fn change_machine(&mut self, node: &Name, change: impl FnOnce(&mut Machine)) {
-        let Some(mut machine) = self.machines.get(node).map(|machine| (**machine).clone()) else { return };
+        let Some(mut machine) = self.scaling.machines.get(node).map(|machine| (**machine).clone()) else {
+            return;
+        };
         change(&mut machine);
         self.put_machine(node, Some(machine));
     }
 
     fn index_machine(&mut self, node: &Name, machine: &Machine) {
-        self.indexes.machines_of.entry(machine.cluster.clone()).or_default().insert(node.clone());
+        self.scaling.machines_of.entry(machine.cluster.clone()).or_default().insert(node.clone());
         match machine.run {
-            Some(run) => drop(self.indexes.machines_in.entry(run).or_default().insert(node.clone())),
+            Some(run) => drop(self.scaling.machines_in.entry(run).or_default().insert(node.clone())),
             None if machine.stage == MachineStage::Leaving => {
-                self.indexes.removals.insert((machine.not_before, node.clone()));
+                self.scaling.removals.insert((machine.not_before, node.clone()));
             }
             None => {}
         }
@@ -127,24 +129,24 @@ impl State {
 
     fn unindex_machine(&mut self, node: &Name, before: &Machine, now: Option<&Machine>) {
         if now.is_none_or(|now| now.cluster != before.cluster) {
-            remove_from(&mut self.indexes.machines_of, &before.cluster, node);
+            remove_from(&mut self.scaling.machines_of, &before.cluster, node);
         }
         if let Some(run) = before.run
             && now.is_none_or(|now| now.run != before.run)
         {
-            remove_from(&mut self.indexes.machines_in, &run, node);
+            remove_from(&mut self.scaling.machines_in, &run, node);
         }
         let place = |machine: &Machine| {
             (machine.run.is_none() && machine.stage == MachineStage::Leaving).then_some(machine.not_before)
         };
         if let Some(at) = place(before).filter(|at| now.and_then(place) != Some(*at)) {
-            self.indexes.removals.remove(&(at, node.clone()));
+            self.scaling.removals.remove(&(at, node.clone()));
         }
     }
 
     pub(crate) fn index_machines(&mut self) {
         let machines: Vec<_> =
-            self.machines.iter().map(|(node, row)| (node.clone(), Arc::clone(row))).collect();
+            self.scaling.machines.iter().map(|(node, row)| (node.clone(), Arc::clone(row))).collect();
         for (node, machine) in machines {
             self.index_machine(&node, &machine);
         }
@@ -153,7 +155,7 @@ impl State {
     /// Takes the places of a run that begins.
     pub(crate) fn take_places(&mut self, run: RunId, cause: &Cause, places: Places) {
         if !matches!(cause, Cause::Scaling { .. }) {
-            let of = |node: &Name| self.machines.get(node).map(|machine| machine.cluster.clone());
+            let of = |node: &Name| self.scaling.machines.get(node).map(|machine| machine.cluster.clone());
             for cluster in places.leaving.iter().filter_map(of).collect::<Vec<_>>() {
                 self.people_changed(&cluster, -1);
             }
@@ -192,7 +194,7 @@ impl State {
         let now = self.globals.clock.wall;
         let text = |text: &String| shorten(text, Machine::TEXT_BYTES_MAX);
         let Some(node) = &task.node else { return false };
-        let machine = self.machines.get(node).filter(|machine| machine.run == Some(task.run));
+        let machine = self.scaling.machines.get(node).filter(|machine| machine.run == Some(task.run));
         let Some(mut machine) = machine.map(|machine| (**machine).clone()) else { return false };
         let reached = |stage: MachineStage, machine: &mut Machine| {
             if machine.stage < stage {
@@ -340,7 +342,7 @@ impl State {
 
     /// Called when a run has ended: its machines are in service, or have to be removed.
     pub(crate) fn leave_machines(&mut self, run: RunId) {
-        let nodes = self.indexes.machines_in.get(&run).cloned().unwrap_or_default();
+        let nodes = self.scaling.machines_in.get(&run).cloned().unwrap_or_default();
         if nodes.is_empty() {
             return;
         }
@@ -348,7 +350,7 @@ impl State {
         let failure = ScalingFailure { run: Some(run), reason: self.failure_of(run) };
         let is_cancelled = self.run(run).is_some_and(|run| run.cancel_requested);
         for node in nodes {
-            let Some(machine) = self.machines.get(&node).map(Arc::clone) else { continue };
+            let Some(machine) = self.scaling.machines.get(&node).map(Arc::clone) else { continue };
             self.set_waiting(&node, None);
             match machine.stage {
                 MachineStage::InService => self.change_machine(&node, |machine| machine.run = None),
@@ -388,7 +390,10 @@ impl State {
         let mut steps =
             run.steps.iter().filter(|step| matches!(&step.target, Target::Named(name) if name == node));
         !steps.any(|step| {
-            self.tasks.get(&step.tasks.first).is_some_and(|task| step.tasks.count > 0 && task.has_begun())
+            self.tasks
+                .by_id()
+                .get(&step.tasks.first)
+                .is_some_and(|task| step.tasks.count > 0 && task.has_begun())
                 && self.plan(&step.plan).is_some_and(|action| {
                     matches!(action.kind, ActionKind::DeployNode(_) | ActionKind::RemoveNode(_))
                 })
@@ -400,7 +405,7 @@ impl State {
         let is_held =
             |machine: &Arc<Machine>| machine.stage == MachineStage::Leaving && machine.run == Some(run);
         self.is_in_service(node)
-            || self.machines.get(node).is_some_and(is_held) && self.has_skipped(run, node)
+            || self.scaling.machines.get(node).is_some_and(is_held) && self.has_skipped(run, node)
     }
 
     /// What went wrong in a run, in words: the first task that did not succeed, and the reason.
@@ -420,7 +425,7 @@ impl State {
     /// Keeps the nodes of all machines, as if people had made the machines. They belong to the control plane from which this
     /// state was restored, which may still use them.
     pub(crate) fn disown_machines(&mut self) {
-        for node in self.machines.iter().map(|(node, _)| node.clone()).collect::<Vec<_>>() {
+        for node in self.scaling.machines.iter().map(|(node, _)| node.clone()).collect::<Vec<_>>() {
             self.put_machine(&node, None);
         }
     }

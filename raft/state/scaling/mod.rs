@@ -12,6 +12,7 @@ pub(super) mod places;
 pub(super) mod removals;
 pub(super) mod renewal;
 pub(super) mod scaling_history;
+mod tables;
 pub(super) mod zones;
 
 #[cfg(test)]
@@ -21,9 +22,11 @@ mod scaling_test;
 #[cfg(test)]
 mod zones_test;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+
+pub(super) use tables::Tables;
 
 use super::tasks::shorten;
 use super::{Notice, State};
@@ -51,19 +54,19 @@ const REPEATED_AFTER: Duration = Duration::from_secs(3600);
 impl State {
     /// The scaling policy of a cluster.
     pub fn policy_of(&self, cluster: &Name) -> Option<(&Name, &ScalingPolicy)> {
-        let name = self.indexes.policies.get(cluster)?;
+        let name = self.scaling.policies.get(cluster)?;
         Some((name, self.scaling_policy(name)?))
     }
 
     /// The scaling state of a cluster that has a policy.
     pub fn scaling(&self, cluster: &Name) -> Option<&Arc<Scaling>> {
-        self.scaling.get(cluster)
+        self.scaling.clusters.get(cluster)
     }
 
     /// What the scaling policy of a cluster would decide now, and what each of its rules has measured.
     pub fn scaling_verdict(&self, cluster: &Name) -> Option<(Verdict, Vec<RuleInput>)> {
         let (_, policy) = self.policy_of(cluster)?;
-        let situation = self.situation(cluster, policy, self.scaling.get(cluster)?);
+        let situation = self.situation(cluster, policy, self.scaling.clusters.get(cluster)?);
         let verdict = scale::decide(&situation);
         let inputs = verdict.inputs(&situation);
         Some((verdict, inputs))
@@ -98,7 +101,7 @@ impl State {
 
     /// Whether the samples of a node count.
     pub(super) fn is_warm(&self, node: &Name, policy: &ScalingPolicy) -> bool {
-        self.machines.get(node).is_none_or(|machine| {
+        self.scaling.machines.get(node).is_none_or(|machine| {
             machine.stage == MachineStage::InService
                 && self.globals.clock.wall.since(machine.since) >= policy.warm_up
         })
@@ -143,20 +146,20 @@ impl State {
 
     /// Looks at the clusters whose policies read these samples. Returns whether any run has begun.
     pub(super) fn scale_by_samples(&mut self, accepted: &[(SeriesId, i64, f64)]) -> bool {
-        if self.indexes.scaled_by.is_empty() {
+        if self.scaling.scaled_by.is_empty() {
             return false;
         }
         let mut clusters = BTreeSet::new();
         for (id, ..) in accepted {
             let Some(key) = self.series.key(*id) else { continue };
-            let Some(readers) = self.indexes.scaled_by.get(&*key.counter) else { continue };
+            let Some(readers) = self.scaling.scaled_by.get(&*key.counter) else { continue };
             let Some(cluster) =
                 Name::new(&key.node).ok().and_then(|node| Some(self.node(&node)?.cluster.clone()))
             else {
                 continue;
             };
             let is_small =
-                || self.indexes.nodes.get(&cluster).is_none_or(|nodes| nodes.len() <= PROMPT_NODES_MAX);
+                || self.objects.nodes().get(&cluster).is_none_or(|nodes| nodes.len() <= PROMPT_NODES_MAX);
             if readers.contains(&cluster) && !clusters.contains(&cluster) && is_small() {
                 clusters.insert(cluster);
             }
@@ -173,17 +176,17 @@ impl State {
         if before.0.div_euclid(1000) == self.globals.clock.wall.0.div_euclid(1000) {
             return;
         }
-        for cluster in self.indexes.policies.keys().cloned().collect::<Vec<_>>() {
+        for cluster in self.scaling.policies.keys().cloned().collect::<Vec<_>>() {
             self.scale(&cluster);
         }
     }
 
     /// Decides how many nodes a cluster should have, and begins what is missing for that. Returns whether any run has begun.
     pub(super) fn scale(&mut self, cluster: &Name) -> bool {
-        let Some(name) = self.indexes.policies.get(cluster).cloned() else { return false };
+        let Some(name) = self.scaling.policies.get(cluster).cloned() else { return false };
         let Some(object) = self.object(Kind::ScalingPolicy, &name).map(Arc::clone) else { return false };
         let Some(policy) = object.spec.get::<ScalingPolicy>() else { return false };
-        let Some(before) = self.scaling.get(cluster).map(Arc::clone) else { return false };
+        let Some(before) = self.scaling.clusters.get(cluster).map(Arc::clone) else { return false };
         let situation = self.situation(cluster, policy, &before);
         let verdict = scale::decide(&situation);
         // Most looks change nothing, and the row is too large to copy for each.
@@ -197,7 +200,7 @@ impl State {
                 // The next rule need not wait because of this.
                 (row.grown, row.shrunk) = (before.grown, before.shrunk);
             }
-            self.scaling.insert(cluster.clone(), row);
+            self.scaling.clusters.insert(cluster.clone(), row);
         }
         !policy.dry_run && self.meet(cluster, policy)
     }
@@ -248,7 +251,7 @@ impl State {
     fn meet(&mut self, cluster: &Name, policy: &ScalingPolicy) -> bool {
         self.mark_failing(cluster, policy);
         self.renew_some(cluster);
-        let Some(row) = self.scaling.get(cluster).map(Arc::clone) else { return false };
+        let Some(row) = self.scaling.clusters.get(cluster).map(Arc::clone) else { return false };
         self.use_surplus(cluster, row.desired);
         let size = self.size_of(cluster);
         let now = self.globals.clock.elapsed;
@@ -306,7 +309,7 @@ impl State {
     }
 
     pub(super) fn change_scaling(&mut self, cluster: &Name, change: impl FnOnce(&mut Scaling)) {
-        if let Some(row) = self.scaling.get_mut(cluster) {
+        if let Some(row) = self.scaling.clusters.get_mut(cluster) {
             change(row);
             self.notify(Notice::Scaling(cluster.clone()));
         }
@@ -314,7 +317,7 @@ impl State {
 
     /// A new node of the cluster is in service.
     pub(super) fn node_came(&mut self, cluster: &Name) {
-        if self.scaling.get(cluster).is_some_and(|row| row.failures > 0) {
+        if self.scaling.clusters.get(cluster).is_some_and(|row| row.failures > 0) {
             self.change_scaling(cluster, |row| {
                 (row.failures, row.not_before, row.failure) = (0, Elapsed(0), None);
             });
@@ -350,7 +353,7 @@ impl State {
 
     pub(super) fn set_desired(&mut self, origin: &Origin, cluster: &Name, nodes: u32) -> Outcome {
         let (name, policy) = self.acting_policy(cluster)?;
-        let row = self.scaling.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
+        let row = self.scaling.clusters.get(cluster).map(|row| (**row).clone()).unwrap_or_default();
         let (min, max) = scale::bounds(policy, &row);
         if !(min..=max).contains(&nodes) {
             let message = format!("scaling-policy `{name}` allows {min} to {max} nodes");
@@ -363,7 +366,7 @@ impl State {
         let message = format!("cluster `{cluster}` was asked to have {nodes} nodes");
         self.record(origin.clone(), EventKind::Scaled(cluster.clone()), message);
         self.decide_without_rules(cluster, &mut row, nodes, by, false);
-        self.scaling.insert(cluster.clone(), row);
+        self.scaling.clusters.insert(cluster.clone(), row);
         self.meet(cluster, &policy);
         self.dispatch();
         Ok(Reply::Done)
@@ -405,7 +408,7 @@ impl State {
         else {
             return Err(Rejection::stale("the policy has no such schedule"));
         };
-        let Some(mut row) = self.scaling.get(cluster).map(|row| (**row).clone()) else {
+        let Some(mut row) = self.scaling.clusters.get(cluster).map(|row| (**row).clone()) else {
             return Ok(Reply::Done);
         };
         row.scheduled.resize(policy.rules.len(), None);
@@ -426,7 +429,7 @@ impl State {
                 policy.dry_run,
             );
         }
-        self.scaling.insert(cluster.clone(), row);
+        self.scaling.clusters.insert(cluster.clone(), row);
         self.notify(Notice::Scaling(cluster.clone()));
         self.scale(cluster);
         self.dispatch();
@@ -446,12 +449,12 @@ impl State {
         let (before, after) = (policy(before), policy(after));
         if let Some(before) = &before
             && after.as_ref().is_none_or(|after| after.cluster != before.cluster)
-            && self.scaling.get(&before.cluster).is_some_and(|row| row.policy.as_ref() == Some(name))
+            && self.scaling.clusters.get(&before.cluster).is_some_and(|row| row.policy.as_ref() == Some(name))
         {
-            self.scaling.remove(&before.cluster);
+            self.scaling.clusters.remove(&before.cluster);
         }
         let Some(after) = after else { return };
-        let row = self.scaling.get(&after.cluster).map(|row| (**row).clone());
+        let row = self.scaling.clusters.get(&after.cluster).map(|row| (**row).clone());
         let mut row = row.unwrap_or_else(|| Scaling {
             desired: self.size_of(&after.cluster).staying(),
             ..Scaling::default()
@@ -467,7 +470,20 @@ impl State {
         }
         row.min = edited_bound(row.min, &old, &after.rules, |(min, _)| min);
         row.max = edited_bound(row.max, &old, &after.rules, |(_, max)| max);
-        self.scaling.insert(after.cluster.clone(), row);
+        self.scaling.clusters.insert(after.cluster.clone(), row);
+    }
+
+    /// There are few policies, and for a moment a renamed one has the cluster of its predecessor. So all are indexed anew.
+    pub(crate) fn index_policies(&mut self) {
+        let mut indexed = (BTreeMap::new(), BTreeMap::<Name, BTreeSet<Name>>::new());
+        for (name, object) in self.objects_of(Kind::ScalingPolicy) {
+            let Spec::ScalingPolicy(policy) = &object.spec else { continue };
+            indexed.0.insert(policy.cluster.clone(), name.clone());
+            for measure in policy.rules.iter().filter_map(ScalingRule::measure) {
+                indexed.1.entry(measure.counter.clone()).or_default().insert(policy.cluster.clone());
+            }
+        }
+        (self.scaling.policies, self.scaling.scaled_by) = indexed;
     }
 }
 

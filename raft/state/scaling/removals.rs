@@ -47,7 +47,7 @@ impl State {
     pub(crate) fn begin_removals(&mut self) {
         let now = self.globals.clock.elapsed;
         for _ in 0..REMOVALS_MAX {
-            let Some((at, node)) = self.indexes.removals.first().cloned() else { return };
+            let Some((at, node)) = self.scaling.removals.first().cloned() else { return };
             if at > now {
                 return;
             }

@@ -11,7 +11,9 @@ use rscaler_model::{
 impl State {
     /// The machines that the renewal of a cluster has still to replace, oldest first.
     pub fn left_to_renew(&self, cluster: &Name) -> Vec<&Name> {
-        let Some(renewal) = self.scaling.get(cluster).and_then(|row| row.renewal) else { return Vec::new() };
+        let Some(renewal) = self.scaling.clusters.get(cluster).and_then(|row| row.renewal) else {
+            return Vec::new();
+        };
         let old = self.machines_of(cluster).filter(|(node, machine)| {
             renewal.means(machine) && machine.stage != MachineStage::Leaving && !self.is_protected(node)
         });
@@ -23,7 +25,7 @@ impl State {
     /// The health gate of a renewal: a new machine that has not served for the policy's `warm_up` yet, that fails, or that has no
     /// samples for a rule. While there is one, no old machine is removed.
     pub fn renewal_waits_for(&self, cluster: &Name) -> Option<&Name> {
-        let renewal = self.scaling.get(cluster)?.renewal?;
+        let renewal = self.scaling.clusters.get(cluster)?.renewal?;
         let (_, policy) = self.policy_of(cluster)?;
         let mut new = self.machines_of(cluster).filter(|(_, machine)| {
             machine.made_by >= renewal.before && machine.stage == MachineStage::InService
@@ -45,7 +47,7 @@ impl State {
 
     /// Continues the renewal of a cluster once the last machines have been replaced.
     pub(crate) fn renew_some(&mut self, cluster: &Name) {
-        let Some(renewal) = self.scaling.get(cluster).and_then(|row| row.renewal) else { return };
+        let Some(renewal) = self.scaling.clusters.get(cluster).and_then(|row| row.renewal) else { return };
         let size = self.size_of(cluster);
         // A machine that can't be deleted, for example while its zone is down, does not hold up the others.
         let holds_up = |(node, machine): (&Name, &Arc<Machine>)| {
@@ -78,7 +80,7 @@ impl State {
         self.acting_policy(cluster)?;
         let newest = self.machines_of(cluster).map(|(_, machine)| machine.made_by.0).max();
         let before = RunId(newest.unwrap_or_default() + 1);
-        let current = self.scaling.get(cluster).and_then(|row| row.renewal);
+        let current = self.scaling.clusters.get(cluster).and_then(|row| row.renewal);
         let renewal = match (change, current) {
             (RenewalChange::Start { .. }, Some(_)) => {
                 return Err(Rejection::conflict(format!(

@@ -40,7 +40,7 @@ impl State {
         if at <= before.0 {
             return;
         }
-        for cluster in self.indexes.policies.keys().cloned().collect::<Vec<_>>() {
+        for cluster in self.scaling.policies.keys().cloned().collect::<Vec<_>>() {
             for (instance, value) in self.scaling_readings(&cluster) {
                 let place = scaling_place(&cluster);
                 let key =
@@ -56,7 +56,8 @@ impl State {
 
     /// What there is to record about a cluster, by the instance of its series. Rules may share a measure.
     fn scaling_readings(&self, cluster: &Name) -> BTreeMap<String, f64> {
-        let (Some((_, policy)), Some(row)) = (self.policy_of(cluster), self.scaling.get(cluster)) else {
+        let (Some((_, policy)), Some(row)) = (self.policy_of(cluster), self.scaling.clusters.get(cluster))
+        else {
             return BTreeMap::new();
         };
         let size = self.size_of(cluster);

@@ -55,7 +55,7 @@ impl<'a> Census<'a> {
 impl State {
     /// The subnets that new machines of a cluster avoid now, and until when.
     pub fn avoided_subnets(&self, cluster: &Name) -> Vec<(&str, Elapsed)> {
-        let failed = self.failed_subnets.get(cluster).into_iter().flat_map(|failed| failed.iter());
+        let failed = self.scaling.failed_subnets.get(cluster).into_iter().flat_map(|failed| failed.iter());
         let until = failed.map(|(subnet, failed)| (subnet.as_str(), failed.avoided_until));
         until.filter(|(_, until)| *until > self.globals.clock.elapsed).collect()
     }
@@ -105,7 +105,7 @@ impl State {
     }
 
     fn choice_of(&self, node: &Name) -> Option<&MachineChoice> {
-        self.machine_facts.get(node)?.choice.as_ref()
+        self.scaling.machine_facts.get(node)?.choice.as_ref()
     }
 
     /// Whether the cluster would have fewer machines on demand than its profile wants if this one left.
@@ -123,7 +123,8 @@ impl State {
     ) {
         let Some(machine) = self.machine(node) else { return };
         let cluster = machine.cluster.clone();
-        let mut facts = self.machine_facts.get(node).map(|facts| (**facts).clone()).unwrap_or_default();
+        let mut facts =
+            self.scaling.machine_facts.get(node).map(|facts| (**facts).clone()).unwrap_or_default();
         let mut down = Vec::new();
         let mut choice = None;
         if let Some(profile) = self.profile_of(machine) {
@@ -225,8 +226,8 @@ impl State {
 
     fn avoid_subnet(&mut self, cluster: &Name, subnet: String, why: &str) {
         let now = self.globals.clock.elapsed;
-        let next_try = self.scaling.get(cluster).map_or(now, |row| row.not_before.max(now));
-        let mut all = self.failed_subnets.get(cluster).map(|all| (**all).clone()).unwrap_or_default();
+        let next_try = self.scaling.clusters.get(cluster).map_or(now, |row| row.not_before.max(now));
+        let mut all = self.scaling.failed_subnets.get(cluster).map(|all| (**all).clone()).unwrap_or_default();
         all.retain(|_, failed| failed.avoided_until + FORGOTTEN_AFTER > now);
         if all.len() >= MachineFacts::LIST_MAX {
             all.pop_first();
@@ -236,7 +237,7 @@ impl State {
         let is_news = failed.avoided_until <= now;
         failed.failures = failed.failures.saturating_add(u32::from(is_news));
         failed.avoided_until = next_try + backoff::pause(failed.failures, AVOIDED, AVOIDED_MAX);
-        self.failed_subnets.insert(cluster.clone(), all);
+        self.scaling.failed_subnets.insert(cluster.clone(), all);
         if is_news {
             self.record(Actor::System, EventKind::Scaled(cluster.clone()), message);
         }
@@ -245,8 +246,8 @@ impl State {
     /// A new machine has come into service, so its subnet works.
     pub(crate) fn subnet_works(&mut self, node: &Name, cluster: &Name) {
         let Some(subnet) = self.choice_of(node).and_then(|choice| choice.subnet.clone()) else { return };
-        if self.failed_subnets.get(cluster).is_some_and(|all| all.contains_key(&subnet))
-            && let Some(all) = self.failed_subnets.get_mut(cluster)
+        if self.scaling.failed_subnets.get(cluster).is_some_and(|all| all.contains_key(&subnet))
+            && let Some(all) = self.scaling.failed_subnets.get_mut(cluster)
         {
             all.remove(&subnet);
         }

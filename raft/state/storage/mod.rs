@@ -2,6 +2,8 @@
 
 pub(super) mod digest;
 pub(super) mod keys;
+pub(super) mod prefix;
 pub(super) mod sizes;
 pub(super) mod table;
+pub(super) mod topic;
 pub(super) mod views;

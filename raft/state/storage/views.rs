@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::digest::Undigested;
 use super::table::Purpose;
 use crate::State;
-use crate::prefix;
+use crate::storage::prefix;
 use rscaler_series::{BlockId, Drain, MakeValue, RowChange, SeriesId};
 
 /// If more rows than this are still unread for the last digest, the next one is left out.

@@ -57,14 +57,14 @@ impl State {
     /// Assigns waiting tasks to peers that have room, in the order of the queue.
     pub(crate) fn dispatch(&mut self) {
         let now = self.globals.clock.elapsed;
-        while let Some((at, id)) = self.indexes.waiting_tasks.first().copied() {
+        while let Some((at, id)) = self.tasks.waiting.first().copied() {
             if at > now {
                 break;
             }
-            self.indexes.waiting_tasks.pop_first();
+            self.tasks.waiting.pop_first();
             self.enqueue(id, at);
         }
-        if self.indexes.queue.next(&BTreeSet::new()).is_none() {
+        if self.tasks.queue.next(&BTreeSet::new()).is_none() {
             return;
         }
         let mut takers = self.takers();
@@ -74,21 +74,21 @@ impl State {
             let is_full = |needs: &&Needs| {
                 used_up.contains(*needs) || !able_takers(&takers, needs).any(|candidate| candidate.has_room())
             };
-            let full: BTreeSet<Needs> = self.indexes.queue.needs().filter(is_full).cloned().collect();
-            let Some(id) = self.indexes.queue.next(&full) else { break };
+            let full: BTreeSet<Needs> = self.tasks.queue.needs().filter(is_full).cloned().collect();
+            let Some(id) = self.tasks.queue.next(&full) else { break };
             let Some((line, needs)) = self.line_of(id) else { break };
             let able: Vec<Candidate> = able_takers(&takers, &needs).collect();
             // It is the turn of the owner with the fewest tasks, so the other owners have used up their share as well.
-            if able.len() == takers.len() && !has_share(&takers, self.indexes.queue.given(&line.owner)) {
+            if able.len() == takers.len() && !has_share(&takers, self.tasks.queue.given(&line.owner)) {
                 used_up.insert(needs);
                 continue;
             }
-            let home = line.node.as_ref().and_then(|node| self.assignments.get(node)).map(|a| a.peer);
+            let home = line.node.as_ref().and_then(|node| self.peers.assignments().get(node)).map(|a| a.peer);
             let Some(peer) = place::choose(&able, home) else { break };
             let Some(taker) = takers.iter_mut().find(|taker| taker.candidate.peer == peer) else { break };
             taker.candidate.tasks += 1;
             let executor = Executor { peer, session: taker.session.epoch };
-            self.indexes.queue.remove(&line, id);
+            self.tasks.queue.remove(&line, id);
             self.assign(id, executor);
         }
     }
@@ -105,7 +105,7 @@ impl State {
         self.working_sessions()
             .into_iter()
             .map(|(peer, session)| {
-                let tasks = self.indexes.tasks_by_peer.get(&peer).copied().unwrap_or(0);
+                let tasks = self.tasks.by_peer.get(&peer).copied().unwrap_or(0);
                 let tasks_max = session.capabilities.tasks_max;
                 Taker { candidate: Candidate { peer, tasks, tasks_max }, session: Arc::clone(session) }
             })
@@ -114,7 +114,7 @@ impl State {
 
     /// Why a task has no peer yet, in words. Looks at all peers, and is not for use in apply.
     pub fn why_queued(&self, id: TaskId) -> Option<String> {
-        let task = self.tasks.get(&id).filter(|task| task.state == TaskState::Queued)?;
+        let task = self.tasks.by_id.get(&id).filter(|task| task.state == TaskState::Queued)?;
         let now = self.globals.clock.elapsed;
         if let Some(first) = self.followed_by(task) {
             return Some(format!("the script runs for all hosts in task {first}, whose result it will get"));
@@ -133,7 +133,7 @@ impl State {
             );
         }
         let (line, needs) = self.line_of(id)?;
-        if let Some(node) = line.node.as_ref().filter(|node| self.indexes.queue.is_full(node, &line.owner)) {
+        if let Some(node) = line.node.as_ref().filter(|node| self.tasks.queue.is_full(node, &line.owner)) {
             return Some(format!(
                 "`{node}` has as many tasks as it may have at once: {TASKS_PER_NODE_MAX} in all, and one less of a single caller or trigger"
             ));
@@ -150,7 +150,7 @@ impl State {
         }
         let why = if !able.iter().any(Candidate::has_room) {
             "all peers that can do it have as many tasks as they take at once"
-        } else if able.len() == takers.len() && !has_share(&takers, self.indexes.queue.given(&line.owner)) {
+        } else if able.len() == takers.len() && !has_share(&takers, self.tasks.queue.given(&line.owner)) {
             "its caller or trigger has used up its share of what the peers can do at once"
         } else {
             "it is about to begin"
@@ -161,8 +161,8 @@ impl State {
     /// The line of the queue in which a task waits, and what the task needs of a peer according to the current
     /// configuration. `None` for the tasks of people's terminals, which do not wait.
     fn line_of(&self, id: TaskId) -> Option<(Line, Needs)> {
-        let task = self.tasks.get(&id)?;
-        let run = self.runs.get(&task.run)?;
+        let task = self.tasks.by_id.get(&id)?;
+        let run = self.runs.by_id().get(&task.run)?;
         let action = run.steps.get(task.step as usize).and_then(|step| self.plan(&step.plan))?;
         let content = action.kind.content();
         if content.is_interactive() {
@@ -178,7 +178,7 @@ impl State {
     pub(crate) fn assign(&mut self, id: TaskId, executor: Executor) {
         let deadline = self.globals.clock.elapsed + START_GRACE;
         self.count_held(id, executor);
-        let Some(task) = self.tasks.get_mut(&id) else { return };
+        let Some(task) = self.tasks.by_id.get_mut(&id) else { return };
         task.state = TaskState::Assigned;
         task.executor = Some(executor);
         task.attempt += 1;
@@ -186,44 +186,46 @@ impl State {
         task.started = None;
         task.exit_code = None;
         task.reason = None;
-        self.indexes.deadlines.insert((deadline, id));
+        self.tasks.deadlines.insert((deadline, id));
         self.notify(Notice::Task(id));
     }
 
     /// Puts a task that its step has released into the queue: at once, or when its back-off has passed.
     pub(crate) fn enqueue(&mut self, id: TaskId, not_before: Elapsed) {
-        if self.is_paused(id) || self.tasks.get(&id).is_some_and(|task| self.followed_by(task).is_some()) {
+        if self.is_paused(id)
+            || self.tasks.by_id.get(&id).is_some_and(|task| self.followed_by(task).is_some())
+        {
             return;
         }
         if not_before > self.globals.clock.elapsed {
-            self.indexes.waiting_tasks.insert((not_before, id));
+            self.tasks.waiting.insert((not_before, id));
         } else if let Some((line, needs)) = self.line_of(id) {
-            self.indexes.queue.push(&line, needs, id);
+            self.tasks.queue.push(&line, needs, id);
         }
     }
 
     /// Removes a task that has ended from the queue.
     pub(crate) fn unqueue(&mut self, id: TaskId) {
-        let Some(not_before) = self.tasks.get(&id).map(|task| task.not_before) else { return };
-        self.indexes.waiting_tasks.remove(&(not_before, id));
+        let Some(not_before) = self.tasks.by_id.get(&id).map(|task| task.not_before) else { return };
+        self.tasks.waiting.remove(&(not_before, id));
         if let Some((line, _)) = self.line_of(id) {
-            self.indexes.queue.remove(&line, id);
+            self.tasks.queue.remove(&line, id);
         }
     }
 
     /// Counts a task that a peer has got.
     pub(crate) fn count_held(&mut self, id: TaskId, executor: Executor) {
         if let Some((line, _)) = self.line_of(id) {
-            *self.indexes.tasks_by_peer.entry(executor.peer).or_default() += 1;
-            self.indexes.queue.begin(&line);
+            *self.tasks.by_peer.entry(executor.peer).or_default() += 1;
+            self.tasks.queue.begin(&line);
         }
     }
 
     /// Stops counting a task that the peer no longer has.
     pub(crate) fn count_released(&mut self, id: TaskId, executor: Executor) {
         let Some((line, _)) = self.line_of(id) else { return };
-        self.indexes.queue.end(&line);
-        if let Some(count) = self.indexes.tasks_by_peer.get_mut(&executor.peer) {
+        self.tasks.queue.end(&line);
+        if let Some(count) = self.tasks.by_peer.get_mut(&executor.peer) {
             *count = count.saturating_sub(1);
         }
     }
@@ -233,16 +235,16 @@ impl State {
         let changed =
             made.changed.iter().filter(|one| one.kind == Kind::Node && one.effect != Effect::Unchanged);
         let nodes: Vec<&Name> = changed.map(|one| &one.name).collect();
-        let mut lines: Vec<Line> = nodes.iter().flat_map(|node| self.indexes.queue.lines_on(node)).collect();
+        let mut lines: Vec<Line> = nodes.iter().flat_map(|node| self.tasks.queue.lines_on(node)).collect();
         if !nodes.is_empty() {
-            lines.extend(self.indexes.queue.joint_lines());
+            lines.extend(self.tasks.queue.joint_lines());
         }
         if made.objects.iter().any(|(before, after)| needs_of_profile(before) != needs_of_profile(after)) {
-            lines.extend(self.indexes.queue.lines_with_needs());
+            lines.extend(self.tasks.queue.lines_with_needs());
         }
         for line in lines {
             let needs = self.needs_of_line(&line);
-            self.indexes.queue.set_needs(&line, needs);
+            self.tasks.queue.set_needs(&line, needs);
         }
     }
 }

@@ -25,9 +25,9 @@ impl State {
 
     /// Makes a task whose attempt has ended wait for the first one of its step.
     pub(crate) fn follow(&mut self, id: TaskId) {
-        let Some(task) = self.tasks.get_mut(&id) else { return };
+        let Some(task) = self.tasks.by_id.get_mut(&id) else { return };
         (task.state, task.stage) = (TaskState::Queued, Some(FOLLOWING.to_string()));
-        match self.tasks.get(&id).and_then(|task| self.followed_by(task)) {
+        match self.tasks.by_id.get(&id).and_then(|task| self.followed_by(task)) {
             Some(first) if first != id => {
                 self.notify(Notice::Task(id));
                 self.end_like(id, first);
@@ -38,10 +38,14 @@ impl State {
 
     /// Ends the tasks that wait for `ended`.
     pub(crate) fn end_followers(&mut self, ended: TaskId) {
-        let step =
-            self.tasks.get(&ended).and_then(|task| self.runs.get(&task.run)?.steps.get(task.step as usize));
+        let step = self
+            .tasks
+            .by_id
+            .get(&ended)
+            .and_then(|task| self.runs.by_id().get(&task.run)?.steps.get(task.step as usize));
         let Some(step) = step.filter(|step| step.tasks.first == ended) else { return };
-        let follows = |id: &TaskId| self.tasks.get(id).is_some_and(|task| self.followed_by(task).is_some());
+        let follows =
+            |id: &TaskId| self.tasks.by_id.get(id).is_some_and(|task| self.followed_by(task).is_some());
         let followers: Vec<TaskId> = step.tasks.iter().filter(follows).collect();
         for id in followers {
             self.end_like(id, ended);
@@ -49,12 +53,14 @@ impl State {
     }
 
     fn first_of_step(&self, task: &Task) -> Option<TaskId> {
-        Some(self.runs.get(&task.run)?.steps.get(task.step as usize)?.tasks.first)
+        Some(self.runs.by_id().get(&task.run)?.steps.get(task.step as usize)?.tasks.first)
     }
 
     /// Ends a task with the result of `first`, if that has one.
     fn end_like(&mut self, id: TaskId, first: TaskId) {
-        let Some(first) = self.tasks.get(&first).filter(|first| first.state.is_final()) else { return };
+        let Some(first) = self.tasks.by_id.get(&first).filter(|first| first.state.is_final()) else {
+            return;
+        };
         let state = match first.state {
             TaskState::Succeeded | TaskState::Cancelled => first.state,
             _ => TaskState::Failed,
@@ -63,7 +69,7 @@ impl State {
             format!("the script ran for all hosts in task {}, which did not succeed: it may not have reached this one", first.id)
         });
         let exit_code = first.exit_code;
-        if let Some(task) = self.tasks.get_mut(&id) {
+        if let Some(task) = self.tasks.by_id.get_mut(&id) {
             (task.stage, task.exit_code, task.reason) = (None, exit_code, reason);
         }
         self.end_task(id, state);

@@ -7,6 +7,7 @@ pub(super) mod dispatch;
 pub(super) mod followers;
 pub(super) mod needs;
 pub(super) mod queue;
+mod tables;
 pub(super) mod task_files;
 
 #[cfg(test)]
@@ -17,7 +18,8 @@ mod tasks_test;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::runs::shares::Budget;
+pub(super) use tables::Tables;
+
 use super::{Notice, State};
 use rscaler_command::{Ending, EndingResult, Outcome, Progress, Rejection, Reply, TaskReport};
 use rscaler_model::{
@@ -54,10 +56,10 @@ pub(super) enum Loss {
 impl State {
     /// Takes a task from its executor, which then has room for another one. Returns the task as it was.
     fn release(&mut self, id: TaskId) -> Option<Arc<Task>> {
-        let was = Arc::clone(self.tasks.get(&id)?);
+        let was = Arc::clone(self.tasks.by_id.get(&id)?);
         let Some(executor) = was.executor else { return Some(was) };
         if let Some(deadline) = was.deadline {
-            self.indexes.deadlines.remove(&(deadline, id));
+            self.tasks.deadlines.remove(&(deadline, id));
         }
         self.count_released(id, executor);
         Some(was)
@@ -72,7 +74,7 @@ impl State {
     }
 
     fn take_report(&mut self, index: u64, report: &TaskReport) -> bool {
-        let current = self.tasks.get(&report.task).is_some_and(|task| {
+        let current = self.tasks.by_id.get(&report.task).is_some_and(|task| {
             is_planted(Bug::AnyAttemptReports)
                 || task.attempt == report.attempt
                     && task.executor.is_some_and(|executor| executor.session == report.session)
@@ -87,7 +89,7 @@ impl State {
                 true
             }
             Progress::Asks(question) => {
-                if let Some(task) = self.tasks.get_mut(&report.task) {
+                if let Some(task) = self.tasks.by_id.get_mut(&report.task) {
                     let short = |text: &String| shorten(text, Question::BYTES_MAX);
                     task.question = question.as_ref().map(|question| Question {
                         text: short(&question.text),
@@ -100,7 +102,7 @@ impl State {
                 true
             }
             Progress::Reached(stage) => {
-                if let Some(task) = self.tasks.get_mut(&report.task) {
+                if let Some(task) = self.tasks.by_id.get_mut(&report.task) {
                     task.stage = Some(shorten(stage, Task::STAGE_BYTES_MAX));
                 }
                 self.note_partial_delivery(report.task);
@@ -109,7 +111,7 @@ impl State {
             }
             Progress::Leaves(file) => self.keep_file(report.task, file),
             Progress::Machine(machine) => {
-                let task = self.tasks.get(&report.task).map(Arc::clone);
+                let task = self.tasks.by_id.get(&report.task).map(Arc::clone);
                 task.is_some_and(|task| self.take_machine_report(index, &task, machine))
             }
             Progress::Finished(ending) => {
@@ -123,7 +125,7 @@ impl State {
         let Some(action) = self.action_of(id) else { return false };
         let deadline = self.globals.clock.elapsed + action.timeout + END_GRACE;
         let now = self.globals.clock.wall;
-        let Some(task) = self.tasks.get_mut(&id) else { return false };
+        let Some(task) = self.tasks.by_id.get_mut(&id) else { return false };
         if task.state != TaskState::Assigned || task.cancel_requested {
             return false;
         }
@@ -136,8 +138,8 @@ impl State {
 
     /// The action a task carries out, as it was when its run was created.
     pub fn action_of(&self, id: TaskId) -> Option<Arc<Action>> {
-        let task = self.tasks.get(&id)?;
-        let run = self.runs.get(&task.run)?;
+        let task = self.tasks.by_id.get(&id)?;
+        let run = self.runs.by_id().get(&task.run)?;
         run.steps.get(task.step as usize).and_then(|step| self.plan(&step.plan)).map(Arc::clone)
     }
 
@@ -154,7 +156,7 @@ impl State {
         };
         let reason = ending.reason.as_ref().map(|reason| shorten(reason, REASON_BYTES_MAX));
         if let Some(node) = &ending.added_node
-            && let Some(task) = self.tasks.get_mut(&id)
+            && let Some(task) = self.tasks.by_id.get_mut(&id)
         {
             task.added_node = Some(node.clone());
         }
@@ -181,7 +183,7 @@ impl State {
         let exit_code = ending.and_then(|ending| ending.exit_code);
         let is_delivery = action.kind.content().is_message() && self.tracks_deliveries();
         let now = self.globals.clock;
-        let Some(task) = self.tasks.get_mut(&id) else { return };
+        let Some(task) = self.tasks.by_id.get_mut(&id) else { return };
         if let Some(executor) = was.executor {
             if let Some(earlier) = task.history.last_mut() {
                 earlier.reason = earlier.reason.take().map(|why| shorten(&why, EARLIER_REASON_BYTES_MAX));
@@ -274,7 +276,7 @@ impl State {
     pub(super) fn end_task(&mut self, id: TaskId, state: TaskState) {
         let now = self.globals.clock.wall;
         let output = self.output_place(id);
-        let Some(task) = self.tasks.get_mut(&id) else { return };
+        let Some(task) = self.tasks.by_id.get_mut(&id) else { return };
         task.state = state;
         task.finished = Some(now);
         task.executor = None;
@@ -285,10 +287,8 @@ impl State {
             self.record(Actor::System, EventKind::TaskLost(id), message);
         }
         self.move_output(id, output);
-        self.indexes.open_tasks.remove(&id);
-        if let Some(run) = self.runs.get(&run) {
-            self.indexes.shares.take(&run.cause.owner(), Budget::Tasks, 1);
-        }
+        self.tasks.open.remove(&id);
+        self.runs.release_task(run);
         self.unqueue(id);
         self.notify(Notice::Task(id));
         self.end_followers(id);
@@ -297,7 +297,7 @@ impl State {
 
     /// The tasks that a session has, oldest first.
     fn tasks_of_session(&self, session: u64) -> Vec<Arc<Task>> {
-        let held = self.indexes.deadlines.iter().filter_map(|(_, id)| self.tasks.get(id));
+        let held = self.tasks.deadlines.iter().filter_map(|(_, id)| self.tasks.by_id.get(id));
         let mut tasks: Vec<Arc<Task>> =
             held.filter(|task| task.executor.is_some_and(|e| e.session == session)).cloned().collect();
         tasks.sort_unstable_by_key(|task| task.id);
@@ -329,25 +329,26 @@ impl State {
     }
 
     fn move_deadline(&mut self, id: TaskId, deadline: Elapsed) {
-        let Some(task) = self.tasks.get_mut(&id) else { return };
+        let Some(task) = self.tasks.by_id.get_mut(&id) else { return };
         if let Some(old) = task.deadline.replace(deadline) {
-            self.indexes.deadlines.remove(&(old, id));
+            self.tasks.deadlines.remove(&(old, id));
         }
-        self.indexes.deadlines.insert((deadline, id));
+        self.tasks.deadlines.insert((deadline, id));
     }
 
     /// Ends tasks that their executors should have ended by now, and takes back tasks that they should have begun by now.
     pub(super) fn expire_tasks(&mut self) {
         let now = self.globals.clock.elapsed;
-        while let Some((at, id)) = self.indexes.deadlines.first().copied() {
+        while let Some((at, id)) = self.tasks.deadlines.first().copied() {
             if at > now {
                 break;
             }
-            let Some(task) = self.tasks.get(&id).map(Arc::clone) else {
-                self.indexes.deadlines.pop_first();
+            let Some(task) = self.tasks.by_id.get(&id).map(Arc::clone) else {
+                self.tasks.deadlines.pop_first();
                 continue;
             };
-            let is_stalled = task.executor.is_some_and(|executor| self.stalled.contains(&executor.peer));
+            let is_stalled =
+                task.executor.is_some_and(|executor| self.peers.stalled().contains(&executor.peer));
             if is_stalled
                 && task.cancel_requested
                 && self.action_of(id).is_some_and(|action| action.kind.content().is_resumable())
@@ -368,7 +369,7 @@ impl State {
     }
 
     pub(super) fn cancel_task(&mut self, origin: &Origin, id: TaskId) -> Outcome {
-        let Some(task) = self.tasks.get(&id) else { return Err(Rejection::not_found("task", id)) };
+        let Some(task) = self.tasks.by_id.get(&id) else { return Err(Rejection::not_found("task", id)) };
         if task.state.is_final() {
             return Err(Rejection::conflict(format!("task {id} has ended already")));
         }
@@ -381,7 +382,7 @@ impl State {
     pub(super) fn request_cancel(&mut self, id: TaskId) {
         let deadline = self.globals.clock.elapsed + END_GRACE;
         let outlasts_stalls = self.outlasts_stalls();
-        let Some(task) = self.tasks.get_mut(&id) else { return };
+        let Some(task) = self.tasks.by_id.get_mut(&id) else { return };
         if task.cancel_requested || task.state.is_final() {
             return;
         }
@@ -398,7 +399,7 @@ impl State {
 
     /// Adds a note of the control plane to a task's output.
     fn note(&mut self, id: TaskId, text: &str) {
-        let Some(attempt) = self.tasks.get(&id).map(|task| task.attempt) else { return };
+        let Some(attempt) = self.tasks.by_id.get(&id).map(|task| task.attempt) else { return };
         let chunk = OutputChunk { attempt, stream: Stream::Note, bytes: text.as_bytes().into() };
         self.keep_output(id, attempt, &[chunk], 0);
     }
@@ -406,7 +407,7 @@ impl State {
     fn keep_output(&mut self, id: TaskId, attempt: u32, chunks: &[OutputChunk], missed_bytes: u64) {
         let half = Task::OUTPUT_BYTES_MAX / 2;
         let before = self.output_place(id);
-        let Some(task) = self.tasks.get_mut(&id) else { return };
+        let Some(task) = self.tasks.by_id.get_mut(&id) else { return };
         let mut totals = task.output;
         totals.missed_bytes += missed_bytes;
         for chunk in chunks.iter().filter(|chunk| !chunk.bytes.is_empty()) {
@@ -426,12 +427,12 @@ impl State {
             } else {
                 totals.tail_bytes += bytes;
             }
-            self.outputs.insert((id, sequence), chunk);
+            self.tasks.outputs.insert((id, sequence), chunk);
             let too_much = |totals: &OutputTotals| {
                 totals.tail_bytes > half || totals.next - totals.tail_start > CHUNKS_KEPT_MAX
             };
             while totals.tail_start < totals.next && too_much(&totals) {
-                if let Some(chunk) = self.outputs.remove(&(id, totals.tail_start)) {
+                if let Some(chunk) = self.tasks.outputs.remove(&(id, totals.tail_start)) {
                     let cut = chunk.bytes.len() as u64;
                     totals.tail_bytes -= cut;
                     totals.cut_bytes += cut;
@@ -439,7 +440,7 @@ impl State {
                 totals.tail_start += 1;
             }
         }
-        if let Some(task) = self.tasks.get_mut(&id) {
+        if let Some(task) = self.tasks.by_id.get_mut(&id) {
             task.output = totals;
         }
         self.move_output(id, before);
@@ -448,42 +449,42 @@ impl State {
 
     /// The task with this id; `None` if it never existed or was deleted from the history.
     pub fn task(&self, id: TaskId) -> Option<&Arc<Task>> {
-        self.tasks.get(&id)
+        self.tasks.by_id.get(&id)
     }
 
     /// Tasks before `before`, or all if that is `None`; newest first.
     pub fn tasks_before(&self, before: Option<TaskId>) -> impl Iterator<Item = &Arc<Task>> {
         let end = before.map_or(std::ops::Bound::Unbounded, std::ops::Bound::Excluded);
-        self.tasks.range((std::ops::Bound::Unbounded, end)).rev().map(|(_, task)| task)
+        self.tasks.by_id.range((std::ops::Bound::Unbounded, end)).rev().map(|(_, task)| task)
     }
 
     /// Tasks that have not ended, oldest first.
     pub fn open_tasks(&self) -> impl Iterator<Item = &Arc<Task>> {
-        self.indexes.open_tasks.iter().filter_map(|id| self.tasks.get(id))
+        self.tasks.open.iter().filter_map(|id| self.tasks.by_id.get(id))
     }
 
     /// A task's kept output from sequence number `from` on, in order.
     pub fn output(&self, id: TaskId, from: u64) -> impl Iterator<Item = (u64, &Arc<OutputChunk>)> {
-        self.outputs.range((id, from)..=(id, u64::MAX)).map(|((_, sequence), chunk)| (*sequence, chunk))
+        self.tasks.outputs.range((id, from)..=(id, u64::MAX)).map(|((_, sequence), chunk)| (*sequence, chunk))
     }
 
     /// How many tasks of a run wait for a person to answer.
     pub fn questions_in(&self, run: RunId) -> usize {
-        self.indexes.asking.range((run, TaskId(0))..=(run, TaskId(u64::MAX))).count()
+        self.tasks.asking.range((run, TaskId(0))..=(run, TaskId(u64::MAX))).count()
     }
 
     /// Tasks that wait for a person to answer, oldest run first.
     pub fn asking_tasks(&self) -> impl Iterator<Item = &Arc<Task>> {
-        self.indexes.asking.iter().filter_map(|(_, id)| self.tasks.get(id))
+        self.tasks.asking.iter().filter_map(|(_, id)| self.tasks.by_id.get(id))
     }
 
     fn index_question(&mut self, id: TaskId) {
-        let Some(task) = self.tasks.get(&id) else { return };
+        let Some(task) = self.tasks.by_id.get(&id) else { return };
         let key = (task.run, id);
         let has_changed = if task.question.is_some() {
-            self.indexes.asking.insert(key)
+            self.tasks.asking.insert(key)
         } else {
-            self.indexes.asking.remove(&key)
+            self.tasks.asking.remove(&key)
         };
         if has_changed {
             // Lists of runs show how many tasks wait for an answer.
@@ -493,21 +494,19 @@ impl State {
 
     /// Rebuilds the indexes of tasks that [`State::dispatch`] uses.
     pub(super) fn index_tasks(&mut self) {
-        let tasks: Vec<Arc<Task>> = self.tasks.iter().map(|(_, task)| Arc::clone(task)).collect();
+        let tasks: Vec<Arc<Task>> = self.tasks.by_id.iter().map(|(_, task)| Arc::clone(task)).collect();
         for task in tasks {
             self.move_output(task.id, None);
             if task.state.is_final() {
                 continue;
             }
-            self.indexes.open_tasks.insert(task.id);
+            self.tasks.open.insert(task.id);
             self.index_question(task.id);
-            if let Some(run) = self.runs.get(&task.run) {
-                self.indexes.shares.add(&run.cause.owner(), Budget::Tasks, 1);
-            }
+            self.runs.count_task(task.run);
             if let Some(executor) = task.executor {
                 self.count_held(task.id, executor);
                 if let Some(deadline) = task.deadline {
-                    self.indexes.deadlines.insert((deadline, task.id));
+                    self.tasks.deadlines.insert((deadline, task.id));
                 }
             } else if self.is_released(&task) {
                 self.enqueue(task.id, task.not_before);

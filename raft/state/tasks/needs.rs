@@ -36,7 +36,7 @@ impl State {
                 jvm.map_or_else(Needs::new, |jvm| self.needs_of_jvm(jvm))
             }
         };
-        let joint = line.joint.and_then(|task| self.tasks.get(&task));
+        let joint = line.joint.and_then(|task| self.tasks.by_id.get(&task));
         // Without nodes the task fails, and says why.
         let joint = joint.and_then(|task| self.nodes_of_task(task).ok()).unwrap_or_default();
         let nodes = node.into_iter().chain(joint.iter().filter_map(|node| self.node(node)));

@@ -20,7 +20,7 @@ impl State {
             && (replaced.is_some() || count < TaskFile::PER_TASK_MAX);
         if fits {
             self.count_files(id, false);
-            self.task_files.insert((id, replaced.unwrap_or(count as u64)), file.clone());
+            self.tasks.files.insert((id, replaced.unwrap_or(count as u64)), file.clone());
             self.count_files(id, true);
         }
         fits
@@ -28,18 +28,18 @@ impl State {
 
     /// The files that a task has left behind, in the order in which they came.
     pub fn files_of(&self, id: TaskId) -> impl Iterator<Item = (u64, &Arc<TaskFile>)> {
-        self.task_files.range((id, 0)..=(id, u64::MAX)).map(|((_, at), file)| (*at, file))
+        self.tasks.files.range((id, 0)..=(id, u64::MAX)).map(|((_, at), file)| (*at, file))
     }
 
     /// Adds the files of a task to the history, or removes them there.
     fn count_files(&mut self, id: TaskId, add: bool) {
         let bytes = self.files_of(id).map(|(_, file)| file.content.len() as u64).sum();
-        let task = self.tasks.get(&id).and_then(|task| self.runs.get(&task.run));
+        let task = self.tasks.by_id.get(&id).and_then(|task| self.runs.by_id().get(&task.run));
         let Some(owner) = task.map(|run| run.cause.owner()) else { return };
         if self.files_of(id).next().is_none() {
             return;
         }
-        let files = &mut self.indexes.files;
+        let files = &mut self.tasks.with_files;
         if add { files.add(&owner, id, bytes) } else { files.remove(&owner, id, bytes) }
     }
 
@@ -48,14 +48,14 @@ impl State {
         self.count_files(id, false);
         let keys: Vec<_> = self.files_of(id).map(|(at, _)| (id, at)).collect();
         for key in &keys {
-            self.task_files.remove(key);
+            self.tasks.files.remove(key);
         }
         keys.len()
     }
 
     pub(crate) fn trim_task_files(&mut self) {
-        while self.task_files.settle() > limits::TASK_FILES_BYTES {
-            let Some(id) = self.indexes.files.next() else { break };
+        while self.tasks.settle_files() > limits::TASK_FILES_BYTES {
+            let Some(id) = self.tasks.with_files.next() else { break };
             self.forget_files(id);
         }
     }
@@ -63,7 +63,7 @@ impl State {
     /// Rebuilds what is derived from the files of tasks.
     pub(crate) fn index_task_files(&mut self) {
         let tasks: std::collections::BTreeSet<TaskId> =
-            self.task_files.iter().map(|((id, _), _)| *id).collect();
+            self.tasks.files.iter().map(|((id, _), _)| *id).collect();
         for id in tasks {
             self.count_files(id, true);
         }

@@ -59,7 +59,7 @@ impl State {
         if run.as_ref().is_err_and(|why| why.kind == RejectionKind::TooMany) {
             self.keep_due_run(due.clone());
         }
-        let Some(watch) = self.watching.watches.get_mut(&due.trigger) else { return };
+        let Some(watch) = self.triggers.watching.watches.get_mut(&due.trigger) else { return };
         match run {
             Ok(run) => watch.record_late_run(&due.unit, run, now),
             Err(why) => watch.record_run(&due.unit, Err(why.message)),
@@ -69,31 +69,33 @@ impl State {
     /// Keeps a firing until there is room for its run. Returns false if too many firings wait already.
     pub(crate) fn keep_due_run(&mut self, due: DueRun) -> bool {
         let alarm = (due.trigger.clone(), due.unit.clone());
-        if !self.indexes.due_runs.contains_key(&alarm) && self.due_runs.settle() >= DUE_RUNS_BYTES {
+        if !self.triggers.due_by_alarm.contains_key(&alarm)
+            && self.triggers.settle_due_runs() >= DUE_RUNS_BYTES
+        {
             return false;
         }
         // This is the number of the event that will record the firing, so the rows are in the order of the firings.
         let next = EventId(self.globals.next_event + 1);
-        let id = *self.indexes.due_runs.entry(alarm).or_insert(next);
-        self.indexes.due_of.entry(due.trigger.clone()).or_default().insert(id);
-        self.due_runs.insert(id, due);
+        let id = *self.triggers.due_by_alarm.entry(alarm).or_insert(next);
+        self.triggers.due_of.entry(due.trigger.clone()).or_default().insert(id);
+        self.triggers.due_runs.insert(id, due);
         true
     }
 
     pub(crate) fn forget_due_run(&mut self, alarm: &(Name, Unit)) {
-        let Some(id) = self.indexes.due_runs.remove(alarm) else { return };
-        self.due_runs.remove(&id);
-        if let Some(due) = self.indexes.due_of.get_mut(&alarm.0) {
+        let Some(id) = self.triggers.due_by_alarm.remove(alarm) else { return };
+        self.triggers.due_runs.remove(&id);
+        if let Some(due) = self.triggers.due_of.get_mut(&alarm.0) {
             due.remove(&id);
             if due.is_empty() {
-                self.indexes.due_of.remove(&alarm.0);
+                self.triggers.due_of.remove(&alarm.0);
             }
         }
     }
 
     /// Deletes up to `max` waiting runs of a trigger that was deleted or that watches something else now. Returns how many.
     pub(crate) fn forget_due_runs(&mut self, trigger: &Name, max: usize) -> usize {
-        let of_trigger = self.indexes.due_runs.range((trigger.clone(), None)..);
+        let of_trigger = self.triggers.due_by_alarm.range((trigger.clone(), None)..);
         let alarms = of_trigger.map(|(alarm, _)| alarm).take_while(|(name, _)| name == trigger);
         let alarms: Vec<_> = alarms.take(max).cloned().collect();
         alarms.iter().for_each(|alarm| self.forget_due_run(alarm));
@@ -105,10 +107,10 @@ impl State {
     pub(crate) fn begin_due_runs(&mut self) {
         // If there is no room for an owner without any runs, there is none for any trigger.
         let without_runs = RunOwner::Actor(Actor::System);
-        if self.due_runs.is_empty() || self.indexes.shares.check_run(&without_runs, 0).is_err() {
+        if self.triggers.due_runs.is_empty() || self.runs.shares().check_run(&without_runs, 0).is_err() {
             return;
         }
-        let triggers = self.indexes.due_of.iter();
+        let triggers = self.triggers.due_of.iter();
         let mut next: BTreeSet<(EventId, Name)> =
             triggers.filter_map(|(trigger, due)| Some((*due.first()?, trigger.clone()))).collect();
         let mut looked_at = 0;
@@ -117,7 +119,7 @@ impl State {
         {
             looked_at += 1;
             if self.begin_due_run(id) {
-                let oldest = self.indexes.due_of.get(&trigger).and_then(|due| due.first());
+                let oldest = self.triggers.due_of.get(&trigger).and_then(|due| due.first());
                 next.extend(oldest.map(|id| (*id, trigger)));
             }
         }
@@ -126,10 +128,10 @@ impl State {
     /// Begins a waiting run, or drops it if its node is gone or in maintenance. Returns false if it has to wait longer. Then
     /// all other runs of its trigger have to wait, too.
     fn begin_due_run(&mut self, id: EventId) -> bool {
-        let Some(due) = self.due_runs.get(&id).map(Arc::clone) else { return false };
-        let waits = self.watched.get(&due.trigger).is_none_or(|row| row.waits);
+        let Some(due) = self.triggers.due_runs.get(&id).map(Arc::clone) else { return false };
+        let waits = self.triggers.watched.get(&due.trigger).is_none_or(|row| row.waits);
         let owner = RunOwner::Trigger(due.trigger.clone());
-        if waits || self.indexes.shares.check_run(&owner, 0).is_err() {
+        if waits || self.runs.shares().check_run(&owner, 0).is_err() {
             return false;
         }
         let alarm = (due.trigger.clone(), due.unit.clone());
@@ -144,19 +146,19 @@ impl State {
         if let Some(window) = window {
             self.forget_due_run(&alarm);
             let mut found = Vec::new();
-            if let Some(watch) = self.watching.watches.get_mut(&due.trigger) {
+            if let Some(watch) = self.triggers.watching.watches.get_mut(&due.trigger) {
                 watch.hold_due(&due.unit, due.node.as_ref(), window, &mut found);
             }
             self.carry_out(found.into_iter().map(|found| (due.trigger.clone(), found)).collect());
         } else if let Some(window) = self.window_of_steps(&due) {
             self.forget_due_run(&alarm);
-            if let Some(watch) = self.watching.watches.get_mut(&due.trigger) {
+            if let Some(watch) = self.triggers.watching.watches.get_mut(&due.trigger) {
                 watch.hold_steps(&due.unit, window);
             }
         } else {
             let Ok(run) = self.begin_run_of(&due) else { return false };
             let now = self.globals.clock.wall;
-            if let Some(watch) = self.watching.watches.get_mut(&due.trigger) {
+            if let Some(watch) = self.triggers.watching.watches.get_mut(&due.trigger) {
                 watch.record_late_run(&due.unit, run, now);
             }
         }
@@ -166,9 +168,9 @@ impl State {
     }
 
     pub(crate) fn index_due_runs(&mut self) {
-        for (id, due) in self.due_runs.iter() {
-            self.indexes.due_runs.insert((due.trigger.clone(), due.unit.clone()), *id);
-            self.indexes.due_of.entry(due.trigger.clone()).or_default().insert(*id);
+        for (id, due) in self.triggers.due_runs.iter() {
+            self.triggers.due_by_alarm.insert((due.trigger.clone(), due.unit.clone()), *id);
+            self.triggers.due_of.entry(due.trigger.clone()).or_default().insert(*id);
         }
     }
 }

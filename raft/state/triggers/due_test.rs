@@ -108,7 +108,7 @@ fn a_run_that_is_due_goes_with_its_trigger_or_node() {
         driver.try_delete(gone.0, gone.1).unwrap();
         make_room(&mut driver);
         assert_eq!(runs(&driver), [], "{gone:?}");
-        assert!(driver.state.due_runs.is_empty());
+        assert!(driver.state.triggers.due_runs.is_empty());
     }
 }
 

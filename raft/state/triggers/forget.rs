@@ -39,18 +39,19 @@ impl State {
     /// Lets this entry and later ones delete what a trigger has tracked for `conditions`.
     pub(crate) fn start_forgetting(&mut self, trigger: &Name, conditions: u16, alarms: AlarmsLeft) {
         let mut all = Forgetting { conditions, alarms };
-        if let Some(before) = self.forgetting.get(trigger) {
+        if let Some(before) = self.triggers.forgetting.get(trigger) {
             all.conditions |= before.conditions;
             all.alarms = all.alarms.max(before.alarms.clone());
         }
-        self.forgetting.insert(trigger.clone(), all);
+        self.triggers.forgetting.insert(trigger.clone(), all);
     }
 
     /// Deletes what triggers have to forget, up to `max` rows. Returns how much of `max` was used.
     pub(crate) fn forget_some(&mut self, max: usize) -> usize {
         let mut done = 0;
         while done < max {
-            let first = self.forgetting.iter().next().map(|(name, left)| (name.clone(), (**left).clone()));
+            let first =
+                self.triggers.forgetting.iter().next().map(|(name, left)| (name.clone(), (**left).clone()));
             let Some((trigger, left)) = first else { break };
             // Looking for rows costs something even if there are none.
             done += 1 + self.forget_some_of(&trigger, left, max - done);
@@ -64,14 +65,14 @@ impl State {
             let subjects: Vec<_> = self.subjects_of(trigger, condition).take(left).cloned().collect();
             left -= subjects.len();
             for subject in subjects {
-                self.tracked.remove(&(trigger.clone(), subject));
+                self.triggers.tracked.remove(&(trigger.clone(), subject));
             }
         }
         // If nothing is left of `max`, there may be more subjects.
         if left > 0 && self.forget_alarms(trigger, &mut what.alarms, &mut left) {
-            self.forgetting.remove(trigger);
+            self.triggers.forgetting.remove(trigger);
         } else {
-            self.forgetting.insert(trigger.clone(), what);
+            self.triggers.forgetting.insert(trigger.clone(), what);
         }
         max - left
     }
@@ -87,19 +88,22 @@ impl State {
         if *left == 0 {
             return false;
         }
-        let alarms =
-            self.alarms.range((trigger.clone(), from)..).take_while(|((name, _), _)| name == trigger);
+        let alarms = self
+            .triggers
+            .alarms
+            .range((trigger.clone(), from)..)
+            .take_while(|((name, _), _)| name == trigger);
         let mut alarms: Vec<_> = alarms.take(*left + 1).map(|(key, _)| key.clone()).collect();
         let next = if alarms.len() > *left { alarms.pop() } else { None };
         for key in &alarms {
-            let has_fired = self.alarms.get(key).is_some_and(|alarm| alarm.fired.is_some());
+            let has_fired = self.triggers.alarms.get(key).is_some_and(|alarm| alarm.fired.is_some());
             if has_fired
                 && matches!(what, AlarmsLeft::Silenced(_))
-                && let Some(alarm) = self.alarms.get_mut(key)
+                && let Some(alarm) = self.triggers.alarms.get_mut(key)
             {
                 (alarm.raised, alarm.held) = (false, None);
             } else {
-                self.alarms.remove(key);
+                self.triggers.alarms.remove(key);
             }
         }
         *left -= alarms.len();
@@ -117,12 +121,12 @@ impl State {
         let silent = |condition| key(Subject::Silence { condition, node: None });
         let place = key(Subject::Place { node: Name::first(), jvm: None, instance: None });
         let of_several =
-            self.tracked.range(place..silent(0)).filter(move |((_, subject), _)| match subject {
+            self.triggers.tracked.range(place..silent(0)).filter(move |((_, subject), _)| match subject {
                 Subject::Cluster { condition: Some(other) } => *other == condition,
                 _ => true,
             });
-        let alone = self.tracked.range(series(0)..=series(u32::MAX));
-        let silent = self.tracked.range(silent(condition)..silent(condition + 1));
+        let alone = self.triggers.tracked.range(series(0)..=series(u32::MAX));
+        let silent = self.triggers.tracked.range(silent(condition)..silent(condition + 1));
         alone.chain(of_several).chain(silent).map(|((_, subject), _)| subject)
     }
 }
@@ -165,17 +169,17 @@ mod tests {
         driver.put("busy", busy(4.0, true));
         push(&mut driver, 10);
         assert_eq!(
-            (firings(&driver), driver.state.tracked.len(), driver.state.alarms.len()),
+            (firings(&driver), driver.state.triggers.tracked.len(), driver.state.triggers.alarms.len()),
             (NODES, NODES, NODES)
         );
         change(&mut driver);
         let mut entries = 0;
         while driver.state.has_work_left() {
             entries += 1;
-            let rows = driver.state.tracked.len() + driver.state.alarms.len();
+            let rows = driver.state.triggers.tracked.len() + driver.state.triggers.alarms.len();
             driver.restart();
             driver.pass(10);
-            let gone = rows - driver.state.tracked.len() - driver.state.alarms.len();
+            let gone = rows - driver.state.triggers.tracked.len() - driver.state.triggers.alarms.len();
             assert!(gone <= FORGOTTEN_MAX, "{gone} rows in one entry");
         }
         (driver, entries)
@@ -189,9 +193,13 @@ mod tests {
             assert_eq!(firings(driver), NODES, "it waits");
         });
         assert!(entries > NODES * 2 / FORGOTTEN_MAX - 3, "{entries}");
-        assert_eq!((driver.state.tracked.len(), driver.state.alarms.len()), (0, NODES));
+        assert_eq!((driver.state.triggers.tracked.len(), driver.state.triggers.alarms.len()), (0, NODES));
         push(&mut driver, 69);
-        assert_eq!((firings(&driver), driver.state.tracked.len()), (NODES, NODES), "the cooldowns go on");
+        assert_eq!(
+            (firings(&driver), driver.state.triggers.tracked.len()),
+            (NODES, NODES),
+            "the cooldowns go on"
+        );
         push(&mut driver, 70);
         assert_eq!(firings(&driver), NODES * 2);
     }
@@ -212,7 +220,11 @@ mod tests {
                 forget(driver);
                 driver.put("busy", busy(4.0, true));
             });
-            assert_eq!((driver.state.tracked.len(), driver.state.alarms.len()), (0, 0), "{case}");
+            assert_eq!(
+                (driver.state.triggers.tracked.len(), driver.state.triggers.alarms.len()),
+                (0, 0),
+                "{case}"
+            );
             push(&mut driver, 20);
             assert_eq!(firings(&driver), NODES * 2, "{case}: not even the cooldowns are left");
         }
@@ -230,7 +242,7 @@ mod tests {
             driver.put("load1", Spec::Counter(other));
         });
         assert!(entries > NODES / FORGOTTEN_MAX - 2, "{entries}");
-        assert_eq!(driver.state.tracked.len(), 0);
+        assert_eq!(driver.state.triggers.tracked.len(), 0);
         let recovered = driver.events(|kind| matches!(kind, EventKind::TriggerRecovered(_)));
         assert_eq!(recovered.len(), NODES);
     }

@@ -9,6 +9,7 @@
 pub(super) mod due;
 pub(super) mod firing;
 pub(super) mod forget;
+mod tables;
 pub(super) mod trigger_keys;
 pub(super) mod watches;
 pub(super) mod windows;
@@ -24,6 +25,8 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
+
+pub(super) use tables::Tables;
 
 use super::{Notice, State};
 use due::DueRun;
@@ -116,11 +119,11 @@ impl State {
     /// Evaluates triggers with samples that were just accepted. They are evaluated in the order of their times, not in
     /// the order in which they arrived.
     pub(super) fn observe(&mut self, mut accepted: Vec<(SeriesId, i64, f64)>) {
-        if self.watching.watches.is_empty() {
+        if self.triggers.watching.watches.is_empty() {
             return;
         }
         accepted.sort_by_key(|(_, at, _)| *at);
-        let mut watching = std::mem::take(&mut self.watching);
+        let mut watching = std::mem::take(&mut self.triggers.watching);
         let mut found = Vec::new();
         let mut changed = BTreeSet::new();
         let mut out = Vec::new();
@@ -138,7 +141,7 @@ impl State {
                 found.extend(out.drain(..).map(|event| (name.clone(), event)));
             }
         }
-        self.watching = watching;
+        self.triggers.watching = watching;
         let acted = !found.is_empty();
         self.carry_out(found);
         self.store_changes(changed);
@@ -149,9 +152,9 @@ impl State {
 
     /// Evaluates triggers by time alone: missing data, the end of cooldowns and of maintenance windows.
     pub(super) fn tick_triggers(&mut self) {
-        self.watching.discarded.pop();
+        self.triggers.watching.discarded.pop();
         self.settle_triggers();
-        let mut watching = std::mem::take(&mut self.watching);
+        let mut watching = std::mem::take(&mut self.triggers.watching);
         let mut found = Vec::new();
         let mut changed = BTreeSet::new();
         let mut out = Vec::new();
@@ -169,7 +172,7 @@ impl State {
             }
             found.extend(out.drain(..).map(|event| (name.clone(), event)));
         }
-        self.watching = watching;
+        self.triggers.watching = watching;
         self.carry_out(found);
         self.store_changes(changed);
     }
@@ -179,14 +182,14 @@ impl State {
     /// they track.
     pub(super) fn turn_triggers_back(&mut self) {
         let wall = self.globals.clock.wall;
-        for name in self.watched.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>() {
-            if let Some(row) = self.watched.get_mut(&name) {
+        for name in self.triggers.watched.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>() {
+            if let Some(row) = self.triggers.watched.get_mut(&name) {
                 *row = row.not_after(wall);
             }
             // The old watch must not write its wrong times into the rows again.
-            let discarded = self.watching.watches.remove(&name);
-            self.watching.discarded.extend(discarded);
-            self.watching.stale.insert(name);
+            let discarded = self.triggers.watching.watches.remove(&name);
+            self.triggers.watching.discarded.extend(discarded);
+            self.triggers.watching.stale.insert(name);
         }
     }
 
@@ -213,9 +216,9 @@ impl State {
                     Some(Spec::Node(node)) => Some(node.cluster.clone()),
                     _ => None,
                 };
-                self.watching.nodes.insert(key.1.clone(), cluster);
+                self.triggers.watching.nodes.insert(key.1.clone(), cluster);
             }
-            Kind::MaintenanceWindow => self.watching.windows_changed = true,
+            Kind::MaintenanceWindow => self.triggers.watching.windows_changed = true,
             _ => {}
         }
     }
@@ -223,7 +226,7 @@ impl State {
     /// If a trigger watches something else than before, it starts from the beginning. Only the cooldown of its last firing
     /// continues.
     fn trigger_changed(&mut self, name: &Name, before: Option<Trigger>, after: Option<Trigger>) {
-        self.watching.stale.insert(name.clone());
+        self.triggers.watching.stale.insert(name.clone());
         if let (Some(before), Some(after)) = (&before, &after)
             && watches_the_same(before, after)
         {
@@ -235,9 +238,9 @@ impl State {
         }
         if after.is_some() {
             let from = self.globals.clock.wall;
-            self.watched.insert(name.clone(), Watched { from, ..Watched::default() });
+            self.triggers.watched.insert(name.clone(), Watched { from, ..Watched::default() });
         } else {
-            self.watched.remove(name);
+            self.triggers.watched.remove(name);
         }
         self.notify(Notice::Trigger(name.clone()));
     }
@@ -258,7 +261,7 @@ impl State {
                 let conditions = reads.fold(0, |conditions, (position, _)| conditions | (1 << position));
                 self.start_forgetting(&trigger, conditions, AlarmsLeft::Stay);
             }
-            self.watching.stale.insert(trigger);
+            self.triggers.watching.stale.insert(trigger);
         }
     }
 
@@ -269,14 +272,16 @@ impl State {
         from: Subject,
     ) -> impl Iterator<Item = (&Subject, &Arc<rscaler_model::SubjectState>)> + use<'_> {
         let trigger = trigger.clone();
-        self.tracked
+        self.triggers
+            .tracked
             .range((trigger.clone(), from)..)
             .take_while(move |((name, _), _)| *name == trigger)
             .map(|((_, subject), tracked)| (subject, tracked))
     }
 
     pub(super) fn units_of(&self, trigger: &Name) -> Vec<Unit> {
-        self.alarms
+        self.triggers
+            .alarms
             .range((trigger.clone(), None)..)
             .take_while(|((name, _), _)| name == trigger)
             .map(|((_, unit), _)| unit.clone())
@@ -286,26 +291,26 @@ impl State {
     /// Writes the changes of watches to their rows.
     pub(super) fn store_changes(&mut self, names: impl IntoIterator<Item = Name>) {
         for name in names {
-            let Some(watch) = self.watching.watches.get_mut(&name) else { continue };
+            let Some(watch) = self.triggers.watching.watches.get_mut(&name) else { continue };
             let changes = watch.drain_changes();
             if !changes.subjects.is_empty() || !changes.alarms.is_empty() {
                 self.notify(Notice::Trigger(name.clone()));
             }
             if let Some(row) = changes.row {
-                self.watched.insert(name.clone(), row);
+                self.triggers.watched.insert(name.clone(), row);
             }
             for (subject, tracked) in changes.subjects {
                 let key = (name.clone(), subject);
                 match tracked {
-                    Some(tracked) => drop(self.tracked.insert(key, tracked)),
-                    None => drop(self.tracked.remove(&key)),
+                    Some(tracked) => drop(self.triggers.tracked.insert(key, tracked)),
+                    None => drop(self.triggers.tracked.remove(&key)),
                 }
             }
             for (unit, alarm) in changes.alarms {
                 let key = (name.clone(), unit);
                 match alarm {
-                    Some(alarm) => drop(self.alarms.insert(key, alarm)),
-                    None => drop(self.alarms.remove(&key)),
+                    Some(alarm) => drop(self.triggers.alarms.insert(key, alarm)),
+                    None => drop(self.triggers.alarms.remove(&key)),
                 }
             }
         }
@@ -366,10 +371,10 @@ impl State {
         let fired = EventKind::TriggerFired { trigger: name.clone(), run: started, evidence: due.evidence };
         self.record(Actor::System, fired, message);
         self.notify(Notice::Trigger(name.clone()));
-        if let Some((watch, run)) = self.watching.watches.get_mut(name).zip(run) {
+        if let Some((watch, run)) = self.triggers.watching.watches.get_mut(name).zip(run) {
             watch.record_run(unit, run.map_err(|why| why.message));
         }
-        if let Some((watch, window)) = self.watching.watches.get_mut(name).zip(window) {
+        if let Some((watch, window)) = self.triggers.watching.watches.get_mut(name).zip(window) {
             watch.hold_steps(unit, window);
         }
     }
@@ -390,8 +395,8 @@ impl State {
         report: impl Fn(&Watch, &Around<'_>) -> TriggerReport,
     ) -> Option<TriggerReport> {
         let trigger = self.trigger(name)?;
-        let waits = self.watched.get(name).is_some_and(|row| row.waits);
-        Some(match self.watching.watches.get(name).filter(|_| !waits) {
+        let waits = self.triggers.watched.get(name).is_some_and(|row| row.waits);
+        Some(match self.triggers.watching.watches.get(name).filter(|_| !waits) {
             Some(watch) => report(watch, &Around::new(self)),
             None => TriggerReport::unwatched(trigger.enabled),
         })

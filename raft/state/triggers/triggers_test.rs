@@ -191,7 +191,9 @@ fn a_deleted_trigger_leaves_no_rows() {
     driver.try_delete(Kind::Trigger, "busy").unwrap();
     assert!(driver.state.trigger_state(&name("busy")).is_none());
     assert!(
-        driver.state.watched.is_empty() && driver.state.tracked.is_empty() && driver.state.alarms.is_empty()
+        driver.state.triggers.watched.is_empty()
+            && driver.state.triggers.tracked.is_empty()
+            && driver.state.triggers.alarms.is_empty()
     );
     driver.restart();
 }
@@ -209,7 +211,7 @@ fn maintenance_holds_back_until_it_ends() {
     assert_eq!(report.alarms[0].alarm.held, Some(Held::Maintenance(name("upgrade"))));
     driver.until(29);
     assert!(driver.events(fired).is_empty());
-    let next = driver.state.watching.watches[&name("busy")].next_tick();
+    let next = driver.state.triggers.watching.watches[&name("busy")].next_tick();
     assert_eq!(next, Timestamp((BEGIN + 30) * 1000), "until the window ends no tick looks at it");
     driver.restart();
     driver.until(30);

@@ -60,27 +60,27 @@ impl State {
     pub(crate) fn settle_triggers(&mut self) {
         let mut found = Found::default();
         self.settle_nodes(&mut found);
-        for name in std::mem::take(&mut self.watching.stale) {
-            let discarded = self.watching.watches.remove(&name);
-            self.watching.discarded.extend(discarded);
-            self.partly_watched.remove(&name);
-            if self.watched.contains(&name) {
-                self.watching.waiting.insert(name);
+        for name in std::mem::take(&mut self.triggers.watching.stale) {
+            let discarded = self.triggers.watching.watches.remove(&name);
+            self.triggers.watching.discarded.extend(discarded);
+            self.triggers.partly_watched.remove(&name);
+            if self.triggers.watched.contains(&name) {
+                self.triggers.watching.waiting.insert(name);
             } else {
-                self.watching.waiting.remove(&name);
+                self.triggers.watching.waiting.remove(&name);
             }
         }
         self.make_watches(&mut found);
         self.carry_out(found.events);
         self.store_changes(found.changed);
-        if std::mem::take(&mut self.watching.windows_changed) {
-            self.watching.watches.values_mut().for_each(Watch::windows_changed);
+        if std::mem::take(&mut self.triggers.watching.windows_changed) {
+            self.triggers.watching.watches.values_mut().for_each(Watch::windows_changed);
         }
     }
 
     /// Updates changed nodes in their watches. If these are too many, the watches are built again.
     fn settle_nodes(&mut self, found: &mut Found) {
-        let nodes = std::mem::take(&mut self.watching.nodes);
+        let nodes = std::mem::take(&mut self.triggers.watching.nodes);
         if nodes.is_empty() {
             return;
         }
@@ -94,21 +94,21 @@ impl State {
                 }
             }
         }
-        let triggers_of = |cluster: &Name| self.indexes.triggers_of.get(cluster).into_iter().flatten();
+        let triggers_of = |cluster: &Name| self.objects.triggers_of().get(cluster).into_iter().flatten();
         let work: usize = clusters.iter().map(|(cluster, nodes)| nodes * triggers_of(cluster).count()).sum();
         if work > ROWS_MAX {
             let triggers = clusters.keys().flat_map(triggers_of).cloned().collect::<Vec<_>>();
-            self.watching.stale.extend(triggers);
+            self.triggers.watching.stale.extend(triggers);
             return;
         }
-        let mut watching = std::mem::take(&mut self.watching);
+        let mut watching = std::mem::take(&mut self.triggers.watching);
         for (node, before) in &nodes {
             let after = self.node(node).map(|node| &node.cluster);
             for cluster in after.into_iter().chain(before.as_ref().filter(|before| after != Some(*before))) {
-                for name in self.indexes.triggers_of.get(cluster).into_iter().flatten() {
+                for name in self.objects.triggers_of().get(cluster).into_iter().flatten() {
                     // A watch that is built in parts gets its other nodes when their turn comes.
                     let has_had_turn =
-                        self.partly_watched.get(name).is_none_or(|next| next.is_after_node(node));
+                        self.triggers.partly_watched.get(name).is_none_or(|next| next.is_after_node(node));
                     if has_had_turn && let Some(watch) = watching.watches.get_mut(name) {
                         self.node_changed(watch, name, node, cluster, found);
                     }
@@ -116,7 +116,7 @@ impl State {
             }
         }
         watching.generation += 1;
-        self.watching = watching;
+        self.triggers.watching = watching;
     }
 
     fn node_changed(
@@ -164,35 +164,35 @@ impl State {
 
     /// Builds watches that wait, as much as one entry may do.
     fn make_watches(&mut self, found: &mut Found) {
-        let waiting = std::mem::take(&mut self.watching.waiting);
+        let waiting = std::mem::take(&mut self.triggers.watching.waiting);
         if waiting.is_empty() {
             return;
         }
         // An entry that has changed thousands of objects has taken long enough.
         let mut left = if self.changes_made > ROWS_MAX / 8 { 0 } else { ROWS_MAX };
         for name in waiting {
-            if left > 0 && !self.forgetting.contains(&name) {
+            if left > 0 && !self.triggers.forgetting.contains(&name) {
                 found.changed.insert(name.clone());
                 if self.make_parts(&name, &mut left) {
                     self.begin_watch(&name, found);
                     continue;
                 }
             }
-            if self.watched.get(&name).is_some_and(|row| !row.waits)
-                && let Some(row) = self.watched.get_mut(&name)
+            if self.triggers.watched.get(&name).is_some_and(|row| !row.waits)
+                && let Some(row) = self.triggers.watched.get_mut(&name)
             {
                 row.waits = true;
             }
-            self.watching.waiting.insert(name);
+            self.triggers.watching.waiting.insert(name);
         }
-        self.watching.generation += 1;
+        self.triggers.watching.generation += 1;
     }
 
     /// Builds the next parts of a watch. Returns whether it is complete.
     fn make_parts(&mut self, name: &Name, left: &mut usize) -> bool {
-        let made = self.watching.watches.remove(name);
+        let made = self.triggers.watching.watches.remove(name);
         let Some(mut watch) = made.or_else(|| self.empty_watch(name)) else { return true };
-        let (node, subject) = match self.partly_watched.get(name).map(|next| (**next).clone()) {
+        let (node, subject) = match self.triggers.partly_watched.get(name).map(|next| (**next).clone()) {
             None => (Some(Name::first()), FIRST_SUBJECT),
             Some(NextPart::Node(next)) => (Some(next), FIRST_SUBJECT),
             Some(NextPart::Subject(next)) => (None, next),
@@ -202,11 +202,11 @@ impl State {
             Some(node) => Some(NextPart::Node(node)),
             None => self.restore_tracked(&mut watch, name, subject, left).map(NextPart::Subject),
         };
-        self.watching.watches.insert(name.clone(), watch);
+        self.triggers.watching.watches.insert(name.clone(), watch);
         let is_whole = next.is_none();
         match next {
-            Some(next) => drop(self.partly_watched.insert(name.clone(), next)),
-            None => drop(self.partly_watched.remove(name)),
+            Some(next) => drop(self.triggers.partly_watched.insert(name.clone(), next)),
+            None => drop(self.triggers.partly_watched.remove(name)),
         }
         is_whole
     }
@@ -239,7 +239,7 @@ impl State {
             // The wall clock may have been set back.
             let tracked = before.not_after(self.globals.clock.wall);
             if tracked != before {
-                self.tracked.insert((trigger.clone(), subject.clone()), tracked);
+                self.triggers.tracked.insert((trigger.clone(), subject.clone()), tracked);
             }
             watch.restore(subject, tracked);
         }
@@ -250,45 +250,45 @@ impl State {
     fn begin_watch(&mut self, name: &Name, found: &mut Found) {
         let now = self.globals.clock.wall;
         // Samples that came while it waited are not evaluated.
-        if self.watched.get(name).is_some_and(|row| row.waits)
-            && let Some(row) = self.watched.get_mut(name)
+        if self.triggers.watched.get(name).is_some_and(|row| row.waits)
+            && let Some(row) = self.triggers.watched.get_mut(name)
         {
             (row.waits, row.from) = (false, now);
         }
         for unit in self.units_of(name) {
             let key = (name.clone(), unit);
-            if self.alarms.get(&key).is_some_and(|alarm| alarm.fired > Some(now))
-                && let Some(alarm) = self.alarms.get_mut(&key)
+            if self.triggers.alarms.get(&key).is_some_and(|alarm| alarm.fired > Some(now))
+                && let Some(alarm) = self.triggers.alarms.get_mut(&key)
             {
                 alarm.fired = Some(now);
             }
         }
-        let Some(mut watch) = self.watching.watches.remove(name) else { return };
+        let Some(mut watch) = self.triggers.watching.watches.remove(name) else { return };
         self.complete(&mut watch, name);
         let mut out = Vec::new();
         watch.settle(now, &mut out);
         found.events.extend(out.into_iter().map(|event| (name.clone(), event)));
-        self.watching.watches.insert(name.clone(), watch);
+        self.triggers.watching.watches.insert(name.clone(), watch);
     }
 
     pub(crate) fn has_waiting_triggers(&self) -> bool {
-        !self.watching.waiting.is_empty()
+        !self.triggers.watching.waiting.is_empty()
     }
 
     /// Builds all watches again after the state was loaded, each as far as it was built before.
     pub(crate) fn rebuild_watches(&mut self) {
-        self.watching = Watching::default();
+        self.triggers.watching = Watching::default();
         let names: Vec<(Name, bool)> =
-            self.watched.iter().map(|(name, row)| (name.clone(), row.waits)).collect();
+            self.triggers.watched.iter().map(|(name, row)| (name.clone(), row.waits)).collect();
         for (name, waits) in names {
-            let next = self.partly_watched.get(&name).map(Arc::clone);
+            let next = self.triggers.partly_watched.get(&name).map(Arc::clone);
             if (next.is_some() || !waits)
                 && let Some(watch) = self.load_watch(&name, next.as_deref())
             {
-                self.watching.watches.insert(name.clone(), watch);
+                self.triggers.watching.watches.insert(name.clone(), watch);
             }
             if waits {
-                self.watching.waiting.insert(name);
+                self.triggers.watching.waiting.insert(name);
             }
         }
     }
@@ -314,7 +314,7 @@ impl State {
 
     /// A watch without nodes, which evaluates nothing.
     fn empty_watch(&self, name: &Name) -> Option<Watch> {
-        let row = Watched { waits: true, ..**self.watched.get(name)? };
+        let row = Watched { waits: true, ..**self.triggers.watched.get(name)? };
         Some(Watch::new(self.plan_of_watch(name)?, row, []))
     }
 
@@ -325,7 +325,7 @@ impl State {
 
     /// The nodes of a trigger's cluster from `from` on, each with when it was last changed.
     fn nodes_watched_by(&self, name: &Name, from: Name) -> impl Iterator<Item = (&Name, Timestamp)> {
-        let nodes = self.trigger(name).and_then(|trigger| self.indexes.nodes.get(&trigger.cluster));
+        let nodes = self.trigger(name).and_then(|trigger| self.objects.nodes().get(&trigger.cluster));
         let nodes = nodes.into_iter().flat_map(move |nodes| nodes.range(from.clone()..));
         nodes.map(|node| {
             let updated = self.object(Kind::Node, node).map(|object| object.meta.updated);
@@ -335,11 +335,11 @@ impl State {
 
     /// Adds the last part of a watch, its alarms, and lets it begin.
     fn complete(&self, watch: &mut Watch, name: &Name) {
-        if let Some(row) = self.watched.get(name) {
+        if let Some(row) = self.triggers.watched.get(name) {
             watch.begin(**row);
         }
         for unit in self.units_of(name) {
-            if let Some(alarm) = self.alarms.get(&(name.clone(), unit.clone())) {
+            if let Some(alarm) = self.triggers.alarms.get(&(name.clone(), unit.clone())) {
                 watch.restore_alarm(unit, (**alarm).clone());
             }
         }
@@ -354,7 +354,7 @@ impl State {
         }
         let mut readers = Vec::new();
         if let Some(key) = self.series.key(id)
-            && let Some(names) = self.indexes.triggers.get(&*key.counter)
+            && let Some(names) = self.objects.triggers_reading().get(&*key.counter)
         {
             for name in names {
                 if let Some(watch) = watching.watches.get_mut(name)
@@ -371,18 +371,18 @@ impl State {
 
     /// Moves what triggers have tracked of a series to the series that replaces it.
     pub(crate) fn series_replaced(&mut self, old: SeriesId, new: SeriesId, key: &SeriesKey) {
-        self.watching.readers.remove(&old);
+        self.triggers.watching.readers.remove(&old);
         let triggers: Vec<Name> =
-            self.indexes.triggers.get(&*key.counter).into_iter().flatten().cloned().collect();
+            self.objects.triggers_reading().get(&*key.counter).into_iter().flatten().cloned().collect();
         for name in triggers {
-            if let Some(watch) = self.watching.watches.get_mut(&name) {
+            if let Some(watch) = self.triggers.watching.watches.get_mut(&name) {
                 watch.replace_series(old, new);
             }
             let conditions = self.trigger(&name).map_or(0, |trigger| trigger.conditions.len());
             for condition in (0..conditions).filter_map(|position| u8::try_from(position).ok()) {
                 let row = |series| (name.clone(), Subject::Series { condition, series });
-                if let Some(tracked) = self.tracked.remove(&row(old)) {
-                    self.tracked.insert_shared(row(new), tracked);
+                if let Some(tracked) = self.triggers.tracked.remove(&row(old)) {
+                    self.triggers.tracked.insert_shared(row(new), tracked);
                 }
             }
         }
@@ -393,9 +393,9 @@ impl State {
         let now = self.globals.clock.wall;
         let mut found = Found::default();
         for (id, key) in gone {
-            self.watching.readers.remove(id);
-            for name in self.indexes.triggers.get(&*key.counter).into_iter().flatten() {
-                let Some(watch) = self.watching.watches.get_mut(name) else { continue };
+            self.triggers.watching.readers.remove(id);
+            for name in self.objects.triggers_reading().get(&*key.counter).into_iter().flatten() {
+                let Some(watch) = self.triggers.watching.watches.get_mut(name) else { continue };
                 let mut out = Vec::new();
                 watch.remove_series(*id, now, &mut out);
                 found.events.extend(out.into_iter().map(|event| (name.clone(), event)));
@@ -411,7 +411,7 @@ impl State {
     /// Removes the series of deleted nodes and counters from the cache of readers. Watches know already that they are gone.
     pub(crate) fn forget_readers(&mut self, gone: &[SeriesId]) {
         for id in gone {
-            self.watching.readers.remove(id);
+            self.triggers.watching.readers.remove(id);
         }
     }
 }
@@ -477,7 +477,7 @@ mod tests {
             driver.try_delete(Kind::Node, &format!("web10{entries}")).unwrap();
         }
         assert!((2..=9).contains(&entries), "{entries}");
-        assert!(driver.state.partly_watched.is_empty());
+        assert!(driver.state.triggers.partly_watched.is_empty());
         driver.restart();
         let all: Vec<_> = nodes.iter().map(|node| (node.as_str(), at + 2, 3.0)).collect();
         driver.push(&all);

@@ -12,10 +12,14 @@
 //! A client may take as much of a memory as is still free. So a single client can fill only half of it, and the next one
 //! finds room.
 
+mod tables;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+
+pub(super) use tables::Tables;
 
 use super::State;
 use crate::limits;
@@ -94,7 +98,7 @@ impl State {
     /// Refuses a request with the `Idempotency-Key` of an earlier one that asked for something else: the outcome of that one
     /// would be a wrong answer.
     pub(super) fn refuse_another(&self, request: RequestId) -> Result<(), Rejection> {
-        if request.is_passing() || self.requests.range(request.of_the_same_name()).next().is_none() {
+        if request.is_passing() || self.requests.by_id.range(request.of_the_same_name()).next().is_none() {
             return Ok(());
         }
         Err(Rejection::new(
@@ -112,8 +116,10 @@ impl State {
         let now = self.globals.clock.elapsed;
         let (_, kept_at_least) = memory.kept_for();
         loop {
-            let taken = self.memories.bytes.get(&memory).copied().unwrap_or(0);
-            let Some(share) = self.memories.shares.get(&(memory, actor.clone())) else { return Ok(()) };
+            let taken = self.requests.memories.bytes.get(&memory).copied().unwrap_or(0);
+            let Some(share) = self.requests.memories.shares.get(&(memory, actor.clone())) else {
+                return Ok(());
+            };
             let Some((at, oldest)) = share.kept.first().copied() else { return Ok(()) };
             if share.bytes < memory.bytes_max().saturating_sub(taken) {
                 return Ok(());
@@ -147,48 +153,50 @@ impl State {
         let at = self.globals.clock.elapsed;
         let remembered = Remembered { at, actor: proposal.origin.actor.clone(), outcome };
         self.index_request(request, &remembered);
-        self.requests.insert(request, remembered);
+        self.requests.by_id.insert(request, remembered);
     }
 
     fn index_request(&mut self, request: RequestId, remembered: &Remembered) {
         let memory = Memory::of(request, &remembered.actor);
         let bytes = size(remembered);
-        self.memories.expiry.insert((remembered.at + memory.kept_for().0, request));
-        *self.memories.bytes.entry(memory).or_default() += bytes;
-        let share = self.memories.shares.entry((memory, remembered.actor.clone())).or_default();
+        self.requests.memories.expiry.insert((remembered.at + memory.kept_for().0, request));
+        *self.requests.memories.bytes.entry(memory).or_default() += bytes;
+        let share = self.requests.memories.shares.entry((memory, remembered.actor.clone())).or_default();
         share.bytes += bytes;
         share.kept.insert((remembered.at, request));
     }
 
     fn forget_request(&mut self, request: RequestId) {
-        let Some(remembered) = self.requests.remove(&request) else { return };
+        let Some(remembered) = self.requests.by_id.remove(&request) else { return };
         let memory = Memory::of(request, &remembered.actor);
         let bytes = size(&remembered);
-        self.memories.expiry.remove(&(remembered.at + memory.kept_for().0, request));
-        if let Some(taken) = self.memories.bytes.get_mut(&memory) {
+        self.requests.memories.expiry.remove(&(remembered.at + memory.kept_for().0, request));
+        if let Some(taken) = self.requests.memories.bytes.get_mut(&memory) {
             *taken -= bytes;
         }
         let owner = (memory, remembered.actor.clone());
-        if let Some(share) = self.memories.shares.get_mut(&owner) {
+        if let Some(share) = self.requests.memories.shares.get_mut(&owner) {
             share.bytes -= bytes;
             share.kept.remove(&(remembered.at, request));
             if share.kept.is_empty() {
-                self.memories.shares.remove(&owner);
+                self.requests.memories.shares.remove(&owner);
             }
         }
     }
 
     pub(super) fn expire_requests(&mut self) {
         let now = self.globals.clock.elapsed;
-        while let Some((_, request)) = self.memories.expiry.first().copied().filter(|(at, _)| *at <= now) {
+        while let Some((_, request)) =
+            self.requests.memories.expiry.first().copied().filter(|(at, _)| *at <= now)
+        {
             self.forget_request(request);
         }
     }
 
     /// Rebuilds the indexes of the remembered outcomes.
     pub(super) fn index_requests(&mut self) {
-        self.memories = Memories::default();
-        let all: Vec<_> = self.requests.iter().map(|(id, row)| (*id, row.clone())).collect();
+        self.requests.memories = Memories::default();
+        let all: Vec<_> = self.requests.by_id.iter().map(|(id, row)| (*id, row.clone())).collect();
         for (request, remembered) in all {
             self.index_request(request, &remembered);
         }
@@ -196,6 +204,6 @@ impl State {
 
     /// How many bytes the remembered outcomes take.
     pub(super) fn request_bytes(&self) -> u64 {
-        Memory::EACH.iter().filter_map(|memory| self.memories.bytes.get(memory)).sum()
+        Memory::EACH.iter().filter_map(|memory| self.requests.memories.bytes.get(memory)).sum()
     }
 }

@@ -1,0 +1,18 @@
+//! The tables and indexes of the history. Only this folder can change them.
+
+use rscaler_model::{Event, EventId};
+
+use super::Retention;
+use crate::storage::prefix;
+use crate::storage::table::Table;
+use crate::storage::topic::tables;
+
+tables! {
+    stored {
+        events: Table<EventId, Event> = Table::new(prefix::EVENTS),
+    }
+    derived {
+        /// Finished runs, their output and events by owner, to decide what is deleted first.
+        retention: Retention,
+    }
+}

@@ -1,0 +1,34 @@
+//! The tables and indexes of messages. Only this folder can change them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rscaler_model::{Kind, Name, RunId};
+
+use super::alerts::Alert;
+use super::alerts::Alerting;
+use super::announcements::Announcement;
+use super::deliveries::Refusal;
+use super::notifications::Failures;
+use super::notifications::Line;
+use crate::storage::prefix;
+use crate::storage::table::Table;
+use crate::storage::topic::tables;
+
+tables! {
+    stored {
+        /// What the receivers of each trigger know about its alarms.
+        alerts: Table<(Name, Option<Name>), Alert> = Table::new(prefix::ALERTS),
+        /// Triggers that have alerts.
+        alerting: Table<Name, Alerting> = Table::new(prefix::ALERTING),
+        /// Failed runs that wait for their message, by what started them.
+        failures: Table<(Kind, Name), Failures> = Table::new(prefix::FAILURES),
+        /// Actions whose last message was not taken.
+        refusals: Table<Name, Refusal> = Table::new(prefix::REFUSALS),
+        /// What Alertmanagers were told, by trigger and incident.
+        announcements: Table<(Name, u64), Announcement> = Table::new(prefix::ANNOUNCEMENTS),
+    }
+    derived {
+        /// Runs that send a message and have not ended.
+        open_runs: BTreeMap<Line, BTreeSet<RunId>>,
+    }
+}

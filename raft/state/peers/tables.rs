@@ -1,0 +1,45 @@
+//! The tables and indexes of peers. Only this folder can change them.
+
+use rscaler_model::{Assignment, JoinToken, LogPosition, Name, Peer, PeerId, Session, Timestamp};
+
+use crate::storage::prefix;
+use crate::storage::table::Table;
+use crate::storage::topic::tables;
+
+tables! {
+    stored {
+        by_id: Table<PeerId, Peer> = Table::new(prefix::PEERS),
+        /// Drained peers, which get no new work, and since when.
+        drained: Table<PeerId, Timestamp> = Table::new(prefix::DRAINED),
+        /// The last committed entry that each peer is known to have on its disk. If a peer comes back with less, its disk was
+        /// replaced by an older copy.
+        acknowledged: Table<PeerId, LogPosition> = Table::new(prefix::ACKNOWLEDGED),
+        join_tokens: Table<[u8; 32], JoinToken> = Table::new(prefix::JOIN_TOKENS),
+        sessions: Table<PeerId, Session> = Table::new(prefix::SESSIONS),
+        /// Sessions that were not renewed in time. A peer has a row in at most one of the two tables.
+        stalled: Table<PeerId, Session> = Table::new(prefix::STALLED),
+        assignments: Table<Name, Assignment> = Table::new(prefix::ASSIGNMENTS),
+    }
+}
+
+impl Tables {
+    pub(crate) fn by_id(&self) -> &Table<PeerId, Peer> {
+        &self.by_id
+    }
+
+    pub(crate) fn sessions(&self) -> &Table<PeerId, Session> {
+        &self.sessions
+    }
+
+    pub(crate) fn stalled(&self) -> &Table<PeerId, Session> {
+        &self.stalled
+    }
+
+    pub(crate) fn assignments(&self) -> &Table<Name, Assignment> {
+        &self.assignments
+    }
+
+    pub(crate) fn import_join_token(&mut self, hash: [u8; 32], token: JoinToken) {
+        self.join_tokens.insert(hash, token);
+    }
+}

@@ -1,0 +1,102 @@
+//! The tables and indexes of runs. Only this folder can change them.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use rscaler_model::{Action, Elapsed, Name, PlanId, Run, RunId};
+
+use super::plans::PlanUses;
+use super::schedules::ScheduleProgress;
+use super::shares::{Budget, Shares};
+use crate::storage::prefix;
+use crate::storage::table::Table;
+use crate::storage::topic::tables;
+
+tables! {
+    stored {
+        by_id: Table<RunId, Run> = Table::sized(prefix::RUNS, 640),
+        plans: Table<PlanId, Action> = Table::sized(prefix::PLANS, 640),
+        /// How far each schedule has come.
+        schedules: Table<Name, ScheduleProgress> = Table::new(prefix::SCHEDULES),
+    }
+    derived {
+        /// Runs that have not ended.
+        open: BTreeSet<RunId>,
+        /// Runs that are paused.
+        paused: BTreeSet<RunId>,
+        /// Runs that wait for an approval, by when they stop waiting.
+        approvals: BTreeSet<(Elapsed, RunId)>,
+        /// Schedules with times that wait for their runs.
+        waiting_schedules: BTreeSet<Name>,
+        /// How much of the budgets for unfinished runs each caller and each trigger uses.
+        shares: Shares,
+        /// How many steps of runs use each plan.
+        plan_uses: PlanUses,
+    }
+}
+
+impl Tables {
+    pub(crate) fn by_id(&self) -> &Table<RunId, Run> {
+        &self.by_id
+    }
+
+    pub(crate) fn plans(&self) -> &Table<PlanId, Action> {
+        &self.plans
+    }
+
+    pub(crate) fn open(&self) -> &BTreeSet<RunId> {
+        &self.open
+    }
+
+    pub(crate) fn shares(&self) -> &Shares {
+        &self.shares
+    }
+
+    pub(crate) fn plan_uses(&self) -> &PlanUses {
+        &self.plan_uses
+    }
+
+    /// Says why a run is about to end.
+    pub(crate) fn set_reason(&mut self, id: RunId, reason: &str) {
+        if let Some(run) = self.by_id.get_mut(&id) {
+            run.reason = Some(reason.to_string());
+        }
+    }
+
+    /// Lets a run that has not begun end as cancelled.
+    pub(crate) fn mark_cancelled(&mut self, id: RunId) {
+        if let Some(run) = self.by_id.get_mut(&id) {
+            run.cancel_requested = true;
+        }
+    }
+
+    /// Deletes a run that has ended.
+    pub(crate) fn forget(&mut self, id: RunId) -> Option<Arc<Run>> {
+        self.by_id.remove(&id)
+    }
+
+    /// Counts an unfinished task of the run against its owner's share.
+    pub(crate) fn count_task(&mut self, id: RunId) {
+        if let Some(run) = self.by_id.get(&id) {
+            self.shares.add(&run.cause.owner(), Budget::Tasks, 1);
+        }
+    }
+
+    /// Gives back to the run's owner the share of a task that has ended.
+    pub(crate) fn release_task(&mut self, id: RunId) {
+        if let Some(run) = self.by_id.get(&id) {
+            self.shares.take(&run.cause.owner(), Budget::Tasks, 1);
+        }
+    }
+
+    /// Fills a budget without runs.
+    #[cfg(test)]
+    pub(crate) fn shares_mut(&mut self) -> &mut Shares {
+        &mut self.shares
+    }
+
+    /// Measures runs and their plans: see [`Table::settle`].
+    pub(crate) fn settle(&mut self) -> u64 {
+        self.by_id.settle() + self.plans.settle()
+    }
+}

@@ -1,0 +1,33 @@
+//! The tables and indexes of samples. Only this folder can change them.
+
+use rscaler_model::{CheckStatus, FormerNode, Name, SeriesId};
+
+use super::former_nodes::ByCluster;
+use super::sample_room::SampleRoom;
+use crate::storage::prefix;
+use crate::storage::table::Table;
+use crate::storage::topic::tables;
+
+tables! {
+    stored {
+        checks: Table<(Name, Name), CheckStatus> = Table::new(prefix::CHECKS),
+        /// Nodes that were removed or have moved and still have samples, by name and the number of their departure.
+        former_nodes: Table<(Name, u64), FormerNode> = Table::sized(prefix::FORMER_NODES, 256),
+        /// Series that wait to be deleted, in parts.
+        deletions: Table<u64, Vec<SeriesId>> = Table::new(prefix::SAMPLE_DELETIONS),
+        room: Table<(), SampleRoom> = Table::new(prefix::SAMPLE_ROOM),
+    }
+    derived {
+        former_by_cluster: ByCluster,
+    }
+}
+
+impl Tables {
+    pub(crate) fn checks(&self) -> &Table<(Name, Name), CheckStatus> {
+        &self.checks
+    }
+
+    pub(crate) fn forget_check(&mut self, key: &(Name, Name)) {
+        self.checks.remove(key);
+    }
+}

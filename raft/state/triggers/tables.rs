@@ -1,0 +1,76 @@
+//! The tables and indexes of triggers. Only this folder can change them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rscaler_model::{Alarm, EventId, Name, Subject, SubjectState, Timestamp, Watched};
+
+use super::Watching;
+use super::due::DueRun;
+use super::forget::Forgetting;
+use super::watches::NextPart;
+use crate::storage::prefix;
+use crate::storage::table::Table;
+use crate::storage::topic::tables;
+
+tables! {
+    stored {
+        watched: Table<Name, Watched> = Table::new(prefix::WATCHED),
+        tracked: Table<(Name, Subject), SubjectState> = Table::new(prefix::TRACKED),
+        alarms: Table<(Name, Option<Name>), Alarm> = Table::new(prefix::ALARMS),
+        /// Triggers whose watch is built over several entries, each with the part that comes next.
+        partly_watched: Table<Name, NextPart> = Table::new(prefix::PARTLY_WATCHED),
+        /// Triggers whose old tracking data still has to be deleted.
+        forgetting: Table<Name, Forgetting> = Table::new(prefix::FORGETTING),
+        /// Firings whose run waits for room, in the order in which they fired.
+        due_runs: Table<EventId, DueRun> = Table::sized(prefix::DUE_RUNS, 320),
+    }
+    derived {
+        /// The firing in `due_runs` of each alarm.
+        due_by_alarm: BTreeMap<(Name, Option<Name>), EventId>,
+        /// All firings in `due_runs` of each trigger, oldest first.
+        due_of: BTreeMap<Name, BTreeSet<EventId>>,
+        watching: Watching,
+    }
+}
+
+impl Tables {
+    pub(crate) fn watched(&self) -> &Table<Name, Watched> {
+        &self.watched
+    }
+
+    pub(crate) fn tracked(&self) -> &Table<(Name, Subject), SubjectState> {
+        &self.tracked
+    }
+
+    pub(crate) fn alarms(&self) -> &Table<(Name, Option<Name>), Alarm> {
+        &self.alarms
+    }
+
+    pub(crate) fn forgetting(&self) -> &Table<Name, Forgetting> {
+        &self.forgetting
+    }
+
+    #[cfg(test)]
+    pub(crate) fn due_runs(&self) -> &Table<EventId, DueRun> {
+        &self.due_runs
+    }
+
+    pub(crate) fn watching(&self) -> &Watching {
+        &self.watching
+    }
+
+    /// Lets a trigger start to watch again at this time.
+    pub(crate) fn watch_from(&mut self, name: Name, now: Timestamp) {
+        let Some(row) = self.watched.get_mut(&name) else { return };
+        row.from = now;
+        // The old watch must not write the earlier time into the row again.
+        let discarded = self.watching.watches.remove(&name);
+        self.watching.discarded.extend(discarded);
+        self.watching.stale.insert(name);
+    }
+
+    /// Measures the firings that wait: see [`Table::settle`].
+    pub(crate) fn settle_due_runs(&mut self) -> u64 {
+        self.due_runs.settle()
+    }
+}
