@@ -11,8 +11,8 @@ use super::OPERATE;
 use crate::caller::Caller;
 use crate::places;
 use crate::places::{PRESENT, Site};
-use rscaler_types::About;
 use rscaler_types::Problem;
+use rscaler_types::ResourceRef;
 
 impl Caller {
     /// Refuses a run with a step that the caller may not start.
@@ -34,7 +34,7 @@ impl Caller {
             };
             if let Target::These(nodes) = &step.target {
                 for node in nodes {
-                    self.need_for(state, OPERATE, &About::Object(Kind::Node, node.clone()))?;
+                    self.need_for(state, OPERATE, &ResourceRef::Object(Kind::Node, node.clone()))?;
                 }
             }
             let all =
@@ -80,7 +80,7 @@ impl Caller {
 
     /// A script can print the secrets that it gets, or send them anywhere.
     pub fn may_give(&self, state: &State, secret: &Name) -> Result<(), Problem> {
-        if self.has_for(state, Right::Secrets, &About::Object(Kind::Secret, secret.clone())) {
+        if self.has_for(state, Right::Secrets, &ResourceRef::Object(Kind::Secret, secret.clone())) {
             return Ok(());
         }
         let lack = self.lacks(Right::Secrets, " for that secret");
@@ -120,7 +120,7 @@ impl Caller {
         match kind {
             Kind::Secret => self.may_give(state, &name),
             Kind::SshProfile | Kind::JvmProfile | Kind::Ec2Profile => {
-                let about = About::Object(kind, name);
+                let about = ResourceRef::Object(kind, name);
                 if self.has_for(state, role, &about) {
                     return Ok(());
                 }

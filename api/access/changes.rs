@@ -7,13 +7,13 @@ use rscaler_state::State;
 use super::{ADMINISTER, Access, OPERATE, On, acts};
 use crate::caller::Caller;
 use crate::places;
-use rscaler_types::About;
 use rscaler_types::Problem;
+use rscaler_types::ResourceRef;
 
 /// Who may create, change and delete objects of a kind.
 pub fn right_to_change(kind: Kind) -> Access {
     let is_shared = !places::is_of_clusters(kind) && !matches!(kind, Kind::Counter | Kind::Secret);
-    Access::Needs(right(kind), if is_shared { On::Everything } else { On::Something })
+    Access::Needs(right(kind), if is_shared { On::Everything } else { On::Anywhere })
 }
 
 fn right(kind: Kind) -> Right {
@@ -89,7 +89,7 @@ impl Caller {
         for ((kind, name), _) in spec.references() {
             match kind {
                 Kind::Action => self.may_use_stored(state, &name)?,
-                Kind::Trigger => self.need_to_see(state, &About::Object(kind, name))?,
+                Kind::Trigger => self.need_to_see(state, &ResourceRef::Object(kind, name))?,
                 // The labels of a node must not open somebody else's cluster to it.
                 Kind::Cluster if matches!(spec, Spec::Node(_)) => {
                     let place = places::of_cluster(state, name.as_str());

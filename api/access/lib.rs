@@ -19,8 +19,8 @@ use rscaler_state::State;
 pub use self::changes::right_to_change;
 use crate::caller::Caller;
 pub use crate::starter::may_operate;
-use rscaler_types::About;
 use rscaler_types::Problem;
+use rscaler_types::ResourceRef;
 
 /// The right to read.
 pub const VIEW: Right = Right::Role(Role::Viewer);
@@ -29,11 +29,11 @@ pub const OPERATE: Right = Right::Role(Role::Operator);
 /// The right to change the configuration.
 pub const ADMINISTER: Right = Right::Role(Role::Admin);
 
-fn not_found(about: &About) -> Problem {
+fn not_found(about: &ResourceRef) -> Problem {
     match about {
-        About::Object(kind, name) => Problem::not_found(kind, name),
-        About::Run(id) => Problem::not_found("run", id),
-        About::Task(id) => Problem::not_found("task", id),
+        ResourceRef::Object(kind, name) => Problem::not_found(kind, name),
+        ResourceRef::Run(id) => Problem::not_found("run", id),
+        ResourceRef::Task(id) => Problem::not_found("task", id),
     }
 }
 
@@ -52,7 +52,7 @@ pub enum On {
     /// In the whole control plane.
     Everything,
     /// Somewhere. The handler checks the rest, and leaves out what the caller may not see.
-    Something,
+    Anywhere,
     /// For the object of this kind that the path names first.
     Object(Kind),
     /// For the run that the path names.
@@ -86,7 +86,7 @@ impl Access {
 
     /// The same right, in any place.
     pub const fn somewhere(self) -> Access {
-        self.on(On::Something)
+        self.on(On::Anywhere)
     }
 }
 
@@ -95,7 +95,7 @@ impl On {
     pub fn as_str(self) -> &'static str {
         match self {
             On::Everything => "everywhere",
-            On::Something => "somewhere",
+            On::Anywhere => "somewhere",
             On::Object(kind) => kind.as_str(),
             On::Run => "run",
             On::Task => "task",
@@ -123,12 +123,12 @@ impl Permit {
         let Permit { caller, right, on, parameter } = self;
         let about = match *on {
             _ if caller.has(*right) => return Ok(()),
-            On::Something if caller.has_somewhere(*right) => return Ok(()),
+            On::Anywhere if caller.has_somewhere(*right) => return Ok(()),
             _ if !caller.has_somewhere(*right) => return Err(caller.lacks(*right, "")),
-            On::Everything | On::Something => return caller.need(*right),
-            On::Object(kind) => Name::new(parameter).ok().map(|name| About::Object(kind, name)),
-            On::Run => parameter.parse().ok().map(About::Run),
-            On::Task => parameter.parse().ok().map(About::Task),
+            On::Everything | On::Anywhere => return caller.need(*right),
+            On::Object(kind) => Name::new(parameter).ok().map(|name| ResourceRef::Object(kind, name)),
+            On::Run => parameter.parse().ok().map(ResourceRef::Run),
+            On::Task => parameter.parse().ok().map(ResourceRef::Task),
         };
         let missing = || Problem::not_found(on.as_str(), parameter.chars().take(80).collect::<String>());
         caller.need_for(state, *right, &about.ok_or_else(missing)?)
@@ -171,7 +171,7 @@ impl Caller {
     }
 
     /// Refuses unless it has the right in all places of `about`.
-    pub fn need_for(&self, state: &State, right: Right, about: &About) -> Result<(), Problem> {
+    pub fn need_for(&self, state: &State, right: Right, about: &ResourceRef) -> Result<(), Problem> {
         if self.has(right) {
             return Ok(());
         }
@@ -184,33 +184,33 @@ impl Caller {
     }
 
     /// Whether it has the right in all places of `about`.
-    pub fn has_for(&self, state: &State, right: Right, about: &About) -> bool {
+    pub fn has_for(&self, state: &State, right: Right, about: &ResourceRef) -> bool {
         self.has(right) || places::of(state, about).is_some_and(|places| self.has_in_every(right, &places))
     }
 
     /// Whether the caller may read it. What all clusters share can be read by every caller, except for users and their rights.
     /// A cluster is shown to those who may see one of its nodes.
-    pub fn sees(&self, state: &State, about: &About) -> bool {
+    pub fn sees(&self, state: &State, about: &ResourceRef) -> bool {
         match about {
             _ if self.has_for(state, VIEW, about) => true,
-            About::Object(Kind::Cluster, cluster)
+            ResourceRef::Object(Kind::Cluster, cluster)
                 if self.grants.iter().any(|grant| !grant.labels.0.is_empty()) =>
             {
                 state.nodes_of(cluster).any(|node| self.sees_node(state, node))
             }
-            About::Object(kind, _) => !places::is_of_clusters(*kind) && !kind.is_of_access(),
-            About::Run(_) | About::Task(_) => false,
+            ResourceRef::Object(kind, _) => !places::is_of_clusters(*kind) && !kind.is_of_access(),
+            ResourceRef::Run(_) | ResourceRef::Task(_) => false,
         }
     }
 
     /// Refuses unless it [`sees`](Caller::sees) it.
-    pub fn need_to_see(&self, state: &State, about: &About) -> Result<(), Problem> {
+    pub fn need_to_see(&self, state: &State, about: &ResourceRef) -> Result<(), Problem> {
         if self.sees(state, about) { Ok(()) } else { self.need_for(state, VIEW, about) }
     }
 
     /// Whether it may read a node.
     pub fn sees_node(&self, state: &State, node: &Name) -> bool {
-        self.has(VIEW) || self.sees(state, &About::Object(Kind::Node, node.clone()))
+        self.has(VIEW) || self.sees(state, &ResourceRef::Object(Kind::Node, node.clone()))
     }
 
     /// Callers with limited rights see their own events, and those about their clusters and nodes.
@@ -223,12 +223,12 @@ impl Caller {
         {
             return !kind.is_of_access() && self.has_in_every(VIEW, &places::of_object(state, name, object));
         }
-        About::of_event(&event.kind).is_some_and(|about| {
+        ResourceRef::of_event(&event.kind).is_some_and(|about| {
             // The name may have belonged to somebody else's object.
             let is_same = |kind, name| state.object(kind, name).is_some_and(|it| it.meta.created <= event.at);
             let fits = match &about {
-                About::Object(kind, name) => !kind.is_of_access() && is_same(*kind, name),
-                About::Run(_) | About::Task(_) => true,
+                ResourceRef::Object(kind, name) => !kind.is_of_access() && is_same(*kind, name),
+                ResourceRef::Run(_) | ResourceRef::Task(_) => true,
             };
             fits && self.has_for(state, VIEW, &about)
         })

@@ -5,7 +5,7 @@ use rscaler_model::{
     WindowScope,
 };
 use rscaler_state::State;
-use rscaler_types::About;
+use rscaler_types::ResourceRef;
 
 /// The label that gives a secret or a profile to a cluster.
 const CLUSTER_LABEL: &str = "cluster";
@@ -23,11 +23,11 @@ pub(crate) fn is_of_clusters(kind: Kind) -> bool {
 }
 
 /// `None` if it does not exist.
-pub(crate) fn of<'a>(state: &'a State, about: &'a About) -> Option<Vec<Place<'a>>> {
+pub(crate) fn of<'a>(state: &'a State, about: &'a ResourceRef) -> Option<Vec<Place<'a>>> {
     match about {
-        About::Object(kind, name) => Some(of_object(state, name, state.object(*kind, name)?)),
-        About::Run(id) => state.run(*id).map(|run| of_run(state, run, run.created)),
-        About::Task(id) => {
+        ResourceRef::Object(kind, name) => Some(of_object(state, name, state.object(*kind, name)?)),
+        ResourceRef::Run(id) => state.run(*id).map(|run| of_run(state, run, run.created)),
+        ResourceRef::Task(id) => {
             let task = state.task(*id)?;
             match task.node.as_ref().and_then(|node| of_node(state, node, task.created)) {
                 Some(place) => Some(vec![place]),

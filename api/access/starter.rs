@@ -5,14 +5,14 @@ use rscaler_state::State;
 
 use super::caller;
 use super::places;
-use rscaler_types::About;
+use rscaler_types::ResourceRef;
 
 /// Whether the sender of a request may by now run commands on `node`. The control plane itself may everywhere.
 pub fn may_operate(state: &State, origin: &Origin, node: &Name) -> bool {
     if !origin.actor.is_client() {
         return true;
     }
-    let about = About::Object(Kind::Node, node.clone());
+    let about = ResourceRef::Object(Kind::Node, node.clone());
     let Some(places) = places::of(state, &about) else { return false };
     let covers = |grant: &Grant| {
         grant.gives(Right::Role(Role::Operator)) && places.iter().all(|place| grant.covers(place))

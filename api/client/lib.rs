@@ -365,7 +365,7 @@ impl Whole {
 }
 
 /// The result of sending a request to one peer once.
-enum Tried {
+enum AttemptResult {
     Answered(Response),
     /// The peer did not get the request. Nothing was changed.
     NotReached(NotReached),
@@ -408,14 +408,14 @@ impl Client {
             tries += 1;
             let mut wait = None;
             let last = match self.try_once(endpoint, &call).await {
-                Tried::Answered(response)
+                AttemptResult::Answered(response)
                     if response.status().is_success()
                         || [StatusCode::NOT_MODIFIED, StatusCode::SWITCHING_PROTOCOLS]
                             .contains(&response.status()) =>
                 {
                     return Ok(Answer { response, from: index });
                 }
-                Tried::Answered(response) => {
+                AttemptResult::Answered(response) => {
                     let is_busy = response.status() == StatusCode::TOO_MANY_REQUESTS;
                     let after = retry_after(&response)
                         .filter(|_| is_busy || response.status() == StatusCode::SERVICE_UNAVAILABLE);
@@ -424,7 +424,7 @@ impl Client {
                     wait = is_busy.then_some(after);
                     error
                 }
-                Tried::NotReached(why) => {
+                AttemptResult::NotReached(why) => {
                     failures.retain(|(known, _)| known != endpoint);
                     failures.push((endpoint.clone(), why));
                     let told = failures.iter().map(|(known, not)| (known.clone(), not.why.clone())).collect();
@@ -433,7 +433,7 @@ impl Client {
                     }
                     Error::Unreachable(told)
                 }
-                Tried::Broken(why) => {
+                AttemptResult::Broken(why) => {
                     // A peer that wakes from a stall closes the connections that have waited for it, and then answers again.
                     if tries == 1 && begun.elapsed() < ANSWER_MAX {
                         deadline = Instant::now() + self.patience;
@@ -475,7 +475,7 @@ impl Client {
         self.seen.fetch_max(index.unwrap_or(0), Ordering::Relaxed);
     }
 
-    async fn try_once(&self, endpoint: &str, call: &Call) -> Tried {
+    async fn try_once(&self, endpoint: &str, call: &Call) -> AttemptResult {
         let mut request = self
             .http
             .request(call.method.clone(), format!("{endpoint}{}", call.path))
@@ -492,18 +492,18 @@ impl Client {
         let sent = tokio::select! {
             biased;
             sent = tokio::time::timeout(begin_max, request.send()) => sent,
-            () = self.stands_still(endpoint) => return Tried::Broken("it stands still".to_string()),
+            () = self.stands_still(endpoint) => return AttemptResult::Broken("it stands still".to_string()),
         };
         match sent {
             Ok(Ok(response)) => {
                 self.note_seen(applied(&response));
-                Tried::Answered(response)
+                AttemptResult::Answered(response)
             }
             Ok(Err(error)) if error.is_connect() || error.is_builder() || speaks_no_http(&error) => {
-                Tried::NotReached(not_reached(&error))
+                AttemptResult::NotReached(not_reached(&error))
             }
-            Ok(Err(error)) => Tried::Broken(chain(&error)),
-            Err(_) => Tried::Broken(format!("no answer within {} s", begin_max.as_secs())),
+            Ok(Err(error)) => AttemptResult::Broken(chain(&error)),
+            Err(_) => AttemptResult::Broken(format!("no answer within {} s", begin_max.as_secs())),
         }
     }
 

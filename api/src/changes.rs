@@ -26,14 +26,14 @@ const PAUSE: Duration = Duration::from_millis(20);
 /// The last changes, in log order. The index of a batch is that of its last log entry. Other peers may form different
 /// batches, so a client that comes from another peer may see a change twice, but misses none.
 pub(crate) struct Ring {
-    kept: Mutex<Kept>,
+    kept: Mutex<Buffer>,
     /// The index of the newest batch.
     newest: watch::Sender<u64>,
     /// The index of the newest batch that may have changed a token or a user.
     credentials: watch::Sender<u64>,
 }
 
-struct Kept {
+struct Buffer {
     batches: VecDeque<Arc<Changes>>,
     changes: usize,
     /// Changes up to this index are no longer kept.
@@ -41,7 +41,7 @@ struct Kept {
 }
 
 /// The changes after an index.
-pub(crate) enum Found {
+pub(crate) enum ChangesSince {
     /// The batches, in order. May be empty.
     Batches(Vec<Arc<Changes>>),
     /// Some changes are no longer kept. The client must assume that anything up to this index may have changed.
@@ -50,7 +50,7 @@ pub(crate) enum Found {
 
 impl Ring {
     pub(crate) fn new(floor: u64) -> Ring {
-        let kept = Kept { batches: VecDeque::new(), changes: 0, floor };
+        let kept = Buffer { batches: VecDeque::new(), changes: 0, floor };
         Ring {
             kept: Mutex::new(kept),
             newest: watch::Sender::new(floor),
@@ -74,13 +74,13 @@ impl Ring {
     }
 
     /// Returns at most `max` batches after `index`.
-    pub(crate) fn after(&self, index: u64, max: usize) -> Found {
+    pub(crate) fn after(&self, index: u64, max: usize) -> ChangesSince {
         let kept = self.kept.lock();
         if index < kept.floor {
-            return Found::Missed(kept.batches.back().map_or(kept.floor, |batch| batch.index));
+            return ChangesSince::Missed(kept.batches.back().map_or(kept.floor, |batch| batch.index));
         }
         let start = kept.batches.partition_point(|batch| batch.index <= index);
-        Found::Batches(kept.batches.range(start..).take(max).cloned().collect())
+        ChangesSince::Batches(kept.batches.range(start..).take(max).cloned().collect())
     }
 
     fn push(&self, committed: &Committed) {
@@ -195,8 +195,8 @@ mod tests {
 
     fn found(ring: &Ring, after: u64) -> Result<Vec<u64>, u64> {
         match ring.after(after, 10) {
-            Found::Batches(batches) => Ok(batches.iter().map(|batch| batch.index).collect()),
-            Found::Missed(index) => Err(index),
+            ChangesSince::Batches(batches) => Ok(batches.iter().map(|batch| batch.index).collect()),
+            ChangesSince::Missed(index) => Err(index),
         }
     }
 

@@ -22,8 +22,8 @@ pub use crate::limits::Limits;
 use crate::limits::bodies::Bodies;
 use crate::limits::fair::FairSemaphore;
 use crate::limits::rates::Limiter;
+use crate::limits::response_budget::ResponseBudget;
 use crate::limits::streams::Streams;
-use crate::limits::untaken::Untaken;
 use crate::metrics::Metrics;
 use crate::node_access::NodeAccess;
 use crate::puts::Puts;
@@ -78,7 +78,7 @@ struct Inner {
     ring: Arc<Ring>,
     puts: Arc<Puts>,
     streams: Arc<Streams>,
-    untaken: Arc<Untaken>,
+    response_budget: Arc<ResponseBudget>,
     login_failures: LoginFailures,
     refusals: RefusedRequests,
     hashing: Arc<Semaphore>,
@@ -116,7 +116,7 @@ impl Context {
                 ring,
                 puts: Arc::default(),
                 streams: Arc::new(Streams::new(&limits)),
-                untaken: Arc::new(Untaken::new(&limits)),
+                response_budget: Arc::new(ResponseBudget::new(&limits)),
                 login_failures: LoginFailures::default(),
                 refusals: RefusedRequests::default(),
                 hashing: Arc::new(Semaphore::new(HASHING_MAX)),
@@ -165,8 +165,8 @@ impl Context {
         &self.inner.streams
     }
 
-    pub(crate) fn untaken(&self) -> &Arc<Untaken> {
-        &self.inner.untaken
+    pub(crate) fn response_budget(&self) -> &Arc<ResponseBudget> {
+        &self.inner.response_budget
     }
 
     pub(crate) fn login_failures(&self) -> &LoginFailures {

@@ -28,7 +28,7 @@ mod refusals;
 mod request;
 mod routes;
 mod sample_usage;
-mod shared;
+mod sync_stream;
 mod upgrade;
 
 pub use context::Context;

@@ -23,7 +23,7 @@ pub(crate) struct Puts {
 
 #[derive(Default)]
 struct Queue {
-    waiting: VecDeque<Waiting>,
+    waiting: VecDeque<QueuedPuts>,
     /// Whether a batch is being committed. The task that commits it then continues with the next one.
     under_way: bool,
 }
@@ -31,7 +31,7 @@ struct Queue {
 /// One result per put, in the same order.
 type Outcomes = Result<Vec<Result<Stored, Rejection>>, SubmitError>;
 
-struct Waiting {
+struct QueuedPuts {
     origin: Origin,
     puts: Vec<FilePut>,
     answer: oneshot::Sender<Outcomes>,
@@ -48,7 +48,7 @@ impl Puts {
         let (answer, answered) = oneshot::channel();
         let begin = {
             let mut queue = self.queue.lock();
-            queue.waiting.push_back(Waiting { origin, puts, answer });
+            queue.waiting.push_back(QueuedPuts { origin, puts, answer });
             !std::mem::replace(&mut queue.under_way, true)
         };
         if begin {
@@ -73,9 +73,9 @@ impl Puts {
     }
 
     /// Takes the next batch from the queue. All its writes have the same origin. Empty if no write is waiting.
-    fn take(&self) -> Vec<Waiting> {
+    fn take(&self) -> Vec<QueuedPuts> {
         let mut queue = self.queue.lock();
-        let mut batch: Vec<Waiting> = Vec::new();
+        let mut batch: Vec<QueuedPuts> = Vec::new();
         let (mut puts, mut bytes) = (0, 0);
         while let Some(next) = queue.waiting.front() {
             let fits = bytes < BATCH_BYTES && puts + next.puts.len() <= FilePut::PUTS_MAX;
@@ -116,7 +116,7 @@ async fn commit(puts: Arc<Puts>, handle: Handle) {
         let origin = first.origin.clone();
         let mut contents = Vec::new();
         let mut answers = Vec::new();
-        for Waiting { puts, answer, .. } in batch {
+        for QueuedPuts { puts, answer, .. } in batch {
             answers.push((puts.len(), answer));
             contents.extend(puts);
         }

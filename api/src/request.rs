@@ -22,7 +22,7 @@ use crate::auth;
 use crate::context::Context;
 use crate::limits::bodies::{BodyRoom, Client};
 pub(crate) use crate::query::{Query, unescape};
-use crate::shared::Shared;
+use crate::sync_stream::SyncStream;
 use rscaler_access::caller::Caller;
 use rscaler_access::{ADMINISTER, Access, Permit};
 use rscaler_documents::Node;
@@ -294,7 +294,7 @@ impl Request {
             )));
         }
         let Some(mut body) = self.body.take() else { return Ok(Bytes::new()) };
-        let patience = self.ctx.limits().body_timeout;
+        let timeout = self.ctx.limits().body_timeout;
         let read = async {
             let mut whole = BytesMut::new();
             while let Some(chunk) = body.next().await {
@@ -308,7 +308,7 @@ impl Request {
             }
             Ok(whole.freeze())
         };
-        let read = tokio::time::timeout(patience, read).await.map_err(|_| {
+        let read = tokio::time::timeout(timeout, read).await.map_err(|_| {
             Problem::new(
                 warp::http::StatusCode::REQUEST_TIMEOUT,
                 "body_timeout",
@@ -402,7 +402,7 @@ pub(crate) fn body_stream<B: Buf>(
     body: impl Stream<Item = Result<B, warp::Error>> + Send + 'static,
 ) -> BodyStream {
     let body = body.map(|chunk| chunk.map(|mut chunk| chunk.copy_to_bytes(chunk.remaining())));
-    Box::pin(Shared::new(Box::pin(body)))
+    Box::pin(SyncStream::new(Box::pin(body)))
 }
 
 fn parse_tag(tag: &str) -> Option<u64> {

@@ -7,7 +7,6 @@
 //! ([`Span`]), timestamps are RFC 3339 ([`Time`]). Some texts may refer to a secret or a file instead:
 //! `{secret: NAME}`, `{file: NAME}` ([`Text`]).
 
-mod about;
 pub mod cron;
 mod deprecated;
 mod documents;
@@ -15,11 +14,11 @@ mod monitoring;
 mod objects;
 mod plane;
 mod problem;
+mod resource_ref;
 mod runs;
 
 mod scaling;
 
-pub use about::About;
 #[allow(deprecated)]
 pub use deprecated::{ActionType, CounterType};
 pub use documents::apply::{Applied, ApplyAnswer, ApplyOptions, Difference};
@@ -89,6 +88,7 @@ pub use plane::steadiness::{LikelyCause, Steadiness};
 pub use plane::usage::{Counts, Usage};
 pub use plane::watch::{Change, Changes};
 pub use problem::Problem;
+pub use resource_ref::ResourceRef;
 pub use runs::fabric_tasks::{FabricArgument, FabricTask, FabricTasks};
 pub use runs::question::{GivenAnswer, ListedTasks, PeerQuestion, Subject, TaskInput};
 pub use runs::run::{

@@ -94,19 +94,19 @@ impl Handle {
         self.submit_within(TIMEOUT, Some(request), origin, command).await
     }
 
-    /// Commits a command and retries for up to `patience`. Without a `request` id, applying the command twice must do no
+    /// Commits a command and retries for up to `timeout`. Without a `request` id, applying the command twice must do no
     /// harm, because it is proposed again if the result of a try is not known.
     ///
     /// # Errors
     /// [`SubmitError`].
     pub async fn submit_within(
         &self,
-        patience: Duration,
+        timeout: Duration,
         request: Option<RequestId>,
         origin: impl Into<Origin>,
         command: Command,
     ) -> Result<Reply, SubmitError> {
-        let deadline = Instant::now() + patience;
+        let deadline = Instant::now() + timeout;
         self.commit(Proposal { request, origin: origin.into(), command }, |payload| {
             self.engine.propose(payload, deadline)
         })
@@ -120,12 +120,12 @@ impl Handle {
     /// [`SubmitError`].
     pub async fn submit_unhurried(
         &self,
-        patience: Duration,
+        timeout: Duration,
         origin: impl Into<Origin>,
         command: Command,
     ) -> Result<Reply, SubmitError> {
         let (deadline, proposal) =
-            (Instant::now() + patience, Proposal { request: None, origin: origin.into(), command });
+            (Instant::now() + timeout, Proposal { request: None, origin: origin.into(), command });
         self.commit(proposal, |payload| self.engine.propose_unhurried(payload, deadline)).await
     }
 
@@ -184,8 +184,8 @@ impl Handle {
     pub async fn linearize(&self) -> Result<u64, EngineError> {
         let deadline = Instant::now() + TIMEOUT;
         let index = self.engine.read_index(deadline).await?;
-        let patience = deadline.saturating_duration_since(Instant::now());
-        if self.replica.wait_applied(index, patience).await {
+        let timeout = deadline.saturating_duration_since(Instant::now());
+        if self.replica.wait_applied(index, timeout).await {
             Ok(index)
         } else {
             Err(EngineError::Unavailable("this peer lags behind the leader".to_string()))
@@ -197,9 +197,9 @@ impl Handle {
         self.replica.applied()
     }
 
-    /// Waits until this peer has applied the entry at `index`. Returns false if that takes longer than `patience`.
-    pub async fn wait_applied(&self, index: u64, patience: Duration) -> bool {
-        self.replica.wait_applied(index, patience).await
+    /// Waits until this peer has applied the entry at `index`. Returns false if that takes longer than `timeout`.
+    pub async fn wait_applied(&self, index: u64, timeout: Duration) -> bool {
+        self.replica.wait_applied(index, timeout).await
     }
 
     /// Whether checkpoints lag behind, so that senders of bulk data should wait; see [`SharedState::is_storage_behind`].
@@ -270,9 +270,9 @@ impl Handle {
         &self,
         peer: PeerId,
         question: Vec<u8>,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<Vec<u8>, EngineError> {
-        self.engine.ask(peer, question, Instant::now() + patience).await
+        self.engine.ask(peer, question, Instant::now() + timeout).await
     }
 
     /// Sets what answers the questions of other peers. Only the first call has an effect.

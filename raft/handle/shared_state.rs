@@ -122,10 +122,10 @@ impl SharedState {
         *self.applied.borrow()
     }
 
-    /// Waits until the entry at `index` is applied. Returns false if that takes longer than `patience`.
-    pub async fn wait_applied(&self, index: u64, patience: Duration) -> bool {
+    /// Waits until the entry at `index` is applied. Returns false if that takes longer than `timeout`.
+    pub async fn wait_applied(&self, index: u64, timeout: Duration) -> bool {
         let mut applied = self.applied.subscribe();
-        tokio::time::timeout(patience, applied.wait_for(|now| *now >= index)).await.is_ok_and(|r| r.is_ok())
+        tokio::time::timeout(timeout, applied.wait_for(|now| *now >= index)).await.is_ok_and(|r| r.is_ok())
     }
 
     /// Notices of all changes from now on. A subscriber that is too slow gets `Lagged` and must read the whole state again.

@@ -57,10 +57,10 @@ impl Notify {
         }
         if let Some(Escalation { after, to }) = &self.escalate {
             errors.duration("/escalate/after", *after, minute, DAY * 30);
-            errors.need(!to.is_empty(), "/escalate/to", "name at least one action");
+            errors.require(!to.is_empty(), "/escalate/to", "name at least one action");
         }
-        errors.need(self.depends_on.len() <= NAMES_MAX, "/depends_on", "at most 16 triggers");
-        errors.need(
+        errors.require(self.depends_on.len() <= NAMES_MAX, "/depends_on", "at most 16 triggers");
+        errors.require(
             self.flapping == 0 || (3..=30).contains(&self.flapping),
             "/flapping",
             "3 to 30, or 0 for never",

@@ -154,20 +154,20 @@ impl Rights {
     pub(super) fn check(&self, errors: &mut ValidationErrors) {
         if let Some(grant) = self.everywhere.as_ref().filter(|grant| grant.role == Role::Admin) {
             let why = "an admin has this right, because an admin could give it to anybody";
-            errors.need(grant.terminals, "/terminals", why);
-            errors.need(grant.secrets, "/secrets", why);
+            errors.require(grant.terminals, "/terminals", why);
+            errors.require(grant.secrets, "/secrets", why);
         }
-        errors.need(self.groups.len() <= PARTS_MAX, "/groups", "give at most 32 groups");
-        errors.need(self.limited.len() <= PARTS_MAX, "/grants", "give at most 32 grants");
+        errors.require(self.groups.len() <= PARTS_MAX, "/groups", "give at most 32 groups");
+        errors.require(self.limited.len() <= PARTS_MAX, "/grants", "give at most 32 grants");
         for (position, grant) in self.limited.iter().enumerate() {
             let at = |field: &str| format!("/grants/{position}/{field}");
             let everywhere = "give `clusters` or `labels`; a role that holds everywhere is written as `role`, outside of `grants`";
-            errors.need(grant.is_limited(), &at("clusters"), everywhere);
-            errors.need(grant.clusters.len() <= PARTS_MAX, &at("clusters"), "give at most 32 clusters");
+            errors.require(grant.is_limited(), &at("clusters"), everywhere);
+            errors.require(grant.clusters.len() <= PARTS_MAX, &at("clusters"), "give at most 32 clusters");
             let conditions = &grant.labels.0;
             let are_equal = conditions.iter().all(|(_, one)| matches!(one, LabelCondition::Is(_)));
             let only_equal = "give up to 32 conditions of the form `key=value`; a negation would also cover every host that lacks the label";
-            errors.need(are_equal && conditions.len() <= PARTS_MAX, &at("labels"), only_equal);
+            errors.require(are_equal && conditions.len() <= PARTS_MAX, &at("labels"), only_equal);
         }
     }
 }

@@ -109,18 +109,22 @@ impl NodeSelector {
         let NodeSelector { cluster, names, labels } = self;
         // A variable that is empty by mistake must not choose the whole fleet.
         let is_empty = cluster.is_none() && names.is_empty() && labels.0.is_empty();
-        errors.need(!is_empty, pointer, "give `cluster`, `nodes` or `labels`; `*` as a node stands for all");
+        errors.require(
+            !is_empty,
+            pointer,
+            "give `cluster`, `nodes` or `labels`; `*` as a node stands for all",
+        );
         let is_pattern = |name: &String| {
             let is_allowed = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || b"._-*?".contains(&b);
             (1..=PART_BYTES_MAX).contains(&name.len()) && name.bytes().all(is_allowed)
         };
-        errors.need(
+        errors.require(
             names.len() <= PARTS_MAX && names.iter().all(is_pattern),
             &format!("{pointer}/nodes"),
             "give up to 32 names of nodes; they may contain `*` and `?`",
         );
         let fits = labels.0.len() <= PARTS_MAX && labels.to_string().len() <= PARTS_MAX * PART_BYTES_MAX;
-        errors.need(fits, &format!("{pointer}/labels"), "give up to 32 short conditions");
+        errors.require(fits, &format!("{pointer}/labels"), "give up to 32 short conditions");
     }
 }
 

@@ -22,10 +22,15 @@ impl ValidationErrors {
     }
 
     /// Adds an error unless `holds` is true.
-    pub fn need(&mut self, holds: bool, pointer: &str, detail: &str) {
+    pub fn require(&mut self, holds: bool, pointer: &str, detail: &str) {
         if !holds {
             self.fail(pointer, detail);
         }
+    }
+
+    /// The name of [`Self::require`] in earlier releases.
+    pub fn need(&mut self, holds: bool, pointer: &str, detail: &str) {
+        self.require(holds, pointer, detail);
     }
 
     /// Checks that a duration is from `least` to `most`.
@@ -39,16 +44,16 @@ impl ValidationErrors {
     /// Checks the labels that something asks of a peer.
     pub fn peer_labels(&mut self, labels: &BTreeSet<String>) {
         let fits = labels.len() <= 16 && labels.iter().all(|label| Capabilities::is_label(label));
-        self.need(fits, "/peer_labels", "at most 16 labels such as `zone=eu-1`");
+        self.require(fits, "/peer_labels", "at most 16 labels such as `zone=eu-1`");
     }
 
     /// Checks a script that runs on a node.
     pub fn script(&mut self, pointer: &str, script: &Value) {
         match script {
             Value::Inline(text) => {
-                self.need(!text.trim().is_empty(), pointer, "this is empty: write the script");
-                self.need(text.len() <= SCRIPT_BYTES_MAX, pointer, "a script takes at most 1 MiB");
-                self.need(!text.contains('\0'), pointer, "a script holds no NUL byte");
+                self.require(!text.trim().is_empty(), pointer, "this is empty: write the script");
+                self.require(text.len() <= SCRIPT_BYTES_MAX, pointer, "a script takes at most 1 MiB");
+                self.require(!text.contains('\0'), pointer, "a script holds no NUL byte");
             }
             Value::Secret(_) => self.fail(pointer, "a script is text or a `{file: NAME}`, not a secret"),
             Value::File(_) => {}
@@ -58,7 +63,7 @@ impl ValidationErrors {
     /// Checks that a value is not in the document or in a file, where every viewer could read it.
     pub fn secret(&mut self, pointer: &str, value: Option<&Value>) {
         let is_hidden = value.is_none_or(|value| matches!(value, Value::Secret(_)));
-        self.need(
+        self.require(
             is_hidden,
             pointer,
             "every viewer could read this: store it with `rscaler secret set`, and write `{secret: NAME}`",
@@ -68,7 +73,7 @@ impl ValidationErrors {
     /// Checks a name that is not an rscaler object's, such as that of a Java operation: 1 to 1024 bytes on one line.
     pub fn word(&mut self, pointer: &str, text: &str) {
         let fits = !text.is_empty() && text.len() <= WORD_BYTES_MAX && !text.contains(char::is_control);
-        self.need(fits, pointer, "1 to 1024 bytes without control characters");
+        self.require(fits, pointer, "1 to 1024 bytes without control characters");
     }
 
     /// Checks the object name of an MBean, or a pattern for one, as far as that is possible without Java: a domain, and keys
@@ -81,7 +86,7 @@ impl ValidationErrors {
             && name
                 .split_once(':')
                 .is_some_and(|(_, keys)| !keys.is_empty() && keys.split(',').next().is_some_and(is_pair));
-        self.need(fits, pointer, "an object name such as `java.lang:type=Memory`");
+        self.require(fits, pointer, "an object name such as `java.lang:type=Memory`");
     }
 }
 

@@ -16,7 +16,7 @@ impl State {
             return remembered.outcome.clone();
         }
         if let Some(request) = proposal.request {
-            self.refuse_another(request)?;
+            self.check_key_reuse(request)?;
             self.make_room(request, &proposal.origin.actor)?;
         }
         let outcome = limits::check(&proposal.command).and_then(|()| self.apply_command(index, proposal));

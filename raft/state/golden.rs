@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::messages::alerts;
 use super::messages::alerts::{Alert, Alerting, Incident};
 use super::objects::pending_deletions::PendingDeletion;
-use super::requests::Remembered;
+use super::requests::CachedOutcome;
 use super::storage::table::{RowKey, Rows, Table};
 use super::triggers::due::DueRun;
 use super::triggers::forget::{AlarmsLeft, Forgetting};
@@ -263,8 +263,11 @@ pub(crate) fn family() -> Vec<Entry> {
     };
     let pending = PendingDeletion { next_node: Some(name("web01")) };
     let chunk = OutputChunk { attempt: 2, stream: Stream::Stderr, bytes: (*b"hello\n").into() };
-    let remembered =
-        Remembered { at: Elapsed(300), actor: Actor::User(name("ada")), outcome: Ok(Reply::Run(RunId(7))) };
+    let remembered = CachedOutcome {
+        at: Elapsed(300),
+        actor: Actor::User(name("ada")),
+        outcome: Ok(Reply::Run(RunId(7))),
+    };
     let assignment = Assignment { peer: PeerId(3), epoch: 4 };
     let token = JoinToken {
         expires: Elapsed(300),

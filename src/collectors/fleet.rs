@@ -20,11 +20,11 @@ use tracing::{debug, error, info, warn};
 use super::Options;
 use super::clock::Clock;
 use super::jmx::Rates;
-use super::outbox::{Backlog, Parcel, Row};
+use super::outbox::{Backlog, OutboxItem, Sample};
 use super::plan::{Job, NodePlan, Planner};
-use super::read_result::Measured;
-use super::round::{Due, Ended, Pace, Results, Round};
-use super::schedule::{Agenda, Cadence};
+use super::read_result::SampleValue;
+use super::round::{Due, Ended, Results, Round, ScriptPriority};
+use super::schedule::{Cadence, TimerQueue};
 use super::ssh::Reader;
 use super::status::{CheckLog, Urgency, calm_pause};
 use rscaler_lease::Lease;
@@ -51,12 +51,12 @@ pub(super) struct Fleet {
     reader: Arc<Reader>,
     options: Options,
     metrics: Arc<Metrics>,
-    parcels: mpsc::Sender<Parcel>,
+    items: mpsc::Sender<OutboxItem>,
     backlog: Backlog,
     planner: Planner,
     nodes: BTreeMap<Name, Node>,
     /// Has each node at its [`Node::due_ms`], and perhaps at earlier plans' times, when nothing of it is due.
-    agenda: Agenda<Name>,
+    timers: TimerQueue<Name>,
     rounds: JoinSet<()>,
     results: Results,
     ended: mpsc::UnboundedReceiver<(Name, Vec<Ended>)>,
@@ -74,7 +74,7 @@ struct Node {
     counters: BTreeMap<Name, Watched>,
     /// When its next reading is due.
     due_ms: Option<i64>,
-    turns: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
     /// Cancels the node's readings.
     left: CancellationToken,
     reviewed: Option<Instant>,
@@ -88,18 +88,18 @@ struct Watched {
     cadence: Cadence,
     /// When its next reading is due.
     due_ms: i64,
-    is_going_on: bool,
-    pace: Pace,
+    in_flight: bool,
+    pace: ScriptPriority,
     log: CheckLog,
     rates: Arc<Rates>,
 }
 
 impl Node {
     /// Puts the node on the agenda for its next reading.
-    fn schedule(&mut self, name: &Name, agenda: &mut Agenda<Name>) {
+    fn schedule(&mut self, name: &Name, timers: &mut TimerQueue<Name>) {
         let next = self.counters.values().map(|watched| watched.due_ms).min();
         if let Some(at) = next.filter(|_| next != self.due_ms) {
-            agenda.add(at, name.clone());
+            timers.add(at, name.clone());
         }
         self.due_ms = next;
     }
@@ -121,7 +121,7 @@ impl Fleet {
         reader: Arc<Reader>,
         options: Options,
         metrics: Arc<Metrics>,
-        parcels: mpsc::Sender<Parcel>,
+        items: mpsc::Sender<OutboxItem>,
         backlog: Backlog,
     ) -> Fleet {
         let (now, (results, ended)) = (Instant::now(), mpsc::unbounded_channel());
@@ -132,11 +132,11 @@ impl Fleet {
             reader,
             options,
             metrics,
-            parcels,
+            items,
             backlog,
             planner: Planner::default(),
             nodes: BTreeMap::new(),
-            agenda: Agenda::new(),
+            timers: TimerQueue::new(),
             rounds: JoinSet::new(),
             results,
             ended,
@@ -169,8 +169,8 @@ impl Fleet {
             let until_batch = Timestamp(self.next_batch_ms.min(now.0 + BATCH_MS)).since(now);
             let shortest = if may_read { until_batch } else { COLLECT_AFTER };
             let until_next =
-                self.agenda.next_at().map_or(SLEEP_MAX, |at| Timestamp(at).since(now).max(shortest));
-            let is_busy = has_begun && self.agenda.next_at().is_some_and(|at| at < self.next_batch_ms);
+                self.timers.next_at().map_or(SLEEP_MAX, |at| Timestamp(at).since(now).max(shortest));
+            let is_busy = has_begun && self.timers.next_at().is_some_and(|at| at < self.next_batch_ms);
             let pause = until_next.min(if is_busy { COLLECT_AFTER } else { SLEEP_MAX });
             tokio::select! {
                 biased;
@@ -236,14 +236,14 @@ impl Fleet {
         } else {
             self.handle.read(|state| newest_samples(state, name, plan.jobs.keys()))
         };
-        let turns = self.options.readings_per_node;
+        let permits = self.options.readings_per_node;
         let node = self.nodes.entry(name.clone()).or_insert_with(|| {
             debug!(node = %name, epoch = plan.epoch, "node is collected here");
             Node {
                 epoch: plan.epoch,
                 counters: BTreeMap::new(),
                 due_ms: None,
-                turns: Arc::new(Semaphore::new(turns)),
+                permits: Arc::new(Semaphore::new(permits)),
                 left: CancellationToken::new(),
                 reviewed: None,
             }
@@ -262,14 +262,14 @@ impl Fleet {
                 job,
                 cadence,
                 due_ms: cadence.first_due(now, newest.get(&counter).copied()),
-                is_going_on: false,
-                pace: Pace::default(),
+                in_flight: false,
+                pace: ScriptPriority::default(),
                 log: CheckLog::default(),
                 rates: Arc::default(),
             };
             node.counters.insert(counter, watched);
         }
-        node.schedule(name, &mut self.agenda);
+        node.schedule(name, &mut self.timers);
     }
 
     /// Stops reading a node. Its connection is closed soon, unless tasks use it or it is read here again.
@@ -278,7 +278,7 @@ impl Fleet {
             debug!(node = %name, "node is not collected here any more");
             node.left.cancel();
             self.reader.pool.release(name.as_str());
-            self.send(Parcel::Forget(name.clone()));
+            self.send(OutboxItem::Forget(name.clone()));
         }
     }
 
@@ -287,7 +287,7 @@ impl Fleet {
             self.reader.pool.release(name.as_str());
             node.left.cancel();
         }
-        self.agenda.clear();
+        self.timers.clear();
         self.metrics.nodes_collected.set(0);
     }
 
@@ -308,11 +308,11 @@ impl Fleet {
         let Some(moved) = self.clock.was_set() else { return };
         warn!(?moved, "the clock was set: all readings are scheduled again");
         let now = self.clock.now().as_millis();
-        self.agenda.clear();
+        self.timers.clear();
         for (name, node) in &mut self.nodes {
             node.counters.values_mut().for_each(|watched| watched.due_ms = watched.cadence.next_due(now));
             node.due_ms = None;
-            node.schedule(name, &mut self.agenda);
+            node.schedule(name, &mut self.timers);
         }
     }
 
@@ -320,11 +320,11 @@ impl Fleet {
     fn begin_due(&mut self) -> bool {
         let now = self.clock.now().as_millis();
         let next_batch_ms = (now.div_euclid(BATCH_MS) + 1) * BATCH_MS;
-        if next_batch_ms == self.next_batch_ms || self.agenda.next_at().is_none_or(|at| at > now) {
+        if next_batch_ms == self.next_batch_ms || self.timers.next_at().is_none_or(|at| at > now) {
             return false;
         }
         self.next_batch_ms = next_batch_ms;
-        while let Some(name) = self.agenda.pop_due(now) {
+        while let Some(name) = self.timers.pop_due(now) {
             let Some(node) = self.nodes.get_mut(&name) else { continue };
             let mut readings = Vec::new();
             for watched in node.counters.values_mut().filter(|watched| watched.due_ms <= now) {
@@ -333,23 +333,23 @@ impl Fleet {
                 self.metrics.checks_overrun.add(watched.cadence.between(watched.due_ms, tick.0));
                 watched.due_ms = watched.cadence.next_due(now);
                 let late = Timestamp(now).since(tick);
-                if watched.is_going_on || late > LATE_MAX.max(watched.job.interval / 2) {
+                if watched.in_flight || late > LATE_MAX.max(watched.job.interval / 2) {
                     self.metrics.checks_overrun.add_one();
                 } else if self.backlog.is_high() {
                     self.metrics.checks_shed.add_one();
                 } else {
                     self.metrics.lag_ms.add(u64::try_from(late.as_millis()).unwrap_or(0));
-                    watched.is_going_on = true;
+                    watched.in_flight = true;
                     let (job, rates) = (Arc::clone(&watched.job), Arc::clone(&watched.rates));
                     readings.push(Due { id: watched.id, job, rates, tick, pace: watched.pace });
                 }
             }
-            node.schedule(&name, &mut self.agenda);
+            node.schedule(&name, &mut self.timers);
             if readings.is_empty() {
                 continue;
             }
             let (round, left) =
-                (Round { node: name, turns: Arc::clone(&node.turns), readings }, node.left.clone());
+                (Round { node: name, permits: Arc::clone(&node.permits), readings }, node.left.clone());
             let (reader, metrics, results) =
                 (Arc::clone(&self.reader), Arc::clone(&self.metrics), self.results.clone());
             self.rounds.spawn(async move {
@@ -368,7 +368,7 @@ impl Fleet {
             let Some(watched) = node.counters.get_mut(counter).filter(|watched| watched.id == id) else {
                 continue;
             };
-            watched.is_going_on = false;
+            watched.in_flight = false;
             let Some(outcome) = outcome else { continue };
             self.metrics.checks.add_one();
             self.metrics.check_ms.add(u64::try_from(duration.as_millis()).unwrap_or(0));
@@ -378,9 +378,15 @@ impl Fleet {
                 reports.extend(watched.log.take(counter, now));
             }
             match outcome.result {
-                Ok(readings) => rows.extend(readings.into_iter().map(|Measured { jvm, instance, value }| {
-                    Row { counter: counter.clone(), jvm, instance, at: tick.as_millis(), value }
-                })),
+                Ok(readings) => {
+                    rows.extend(readings.into_iter().map(|SampleValue { jvm, instance, value }| Sample {
+                        counter: counter.clone(),
+                        jvm,
+                        instance,
+                        at: tick.as_millis(),
+                        value,
+                    }))
+                }
                 Err(failure) => {
                     self.metrics.checks_failed.add_one();
                     debug!(node = %name, %counter, ?failure, "reading failed");
@@ -388,10 +394,10 @@ impl Fleet {
             }
         }
         if !rows.is_empty() {
-            self.send(Parcel::Samples { node: name.clone(), epoch, rows });
+            self.send(OutboxItem::Samples { node: name.clone(), epoch, rows });
         }
         if !reports.is_empty() {
-            self.send(Parcel::Checks { node: name, epoch, reports });
+            self.send(OutboxItem::Checks { node: name, epoch, reports });
         }
     }
 
@@ -404,7 +410,7 @@ impl Fleet {
         self.reviewed = instant;
         let now = self.began.elapsed();
         let calm = calm_pause(self.nodes.values().map(|node| node.counters.len()).sum());
-        let mut parcels = Vec::new();
+        let mut items = Vec::new();
         for (name, node) in &mut self.nodes {
             let recently = node.reviewed.is_some_and(|at| instant.duration_since(at) < NODE_REVIEW_EVERY);
             if recently || !node.counters.values().any(|watched| watched.log.is_due(now, calm)) {
@@ -413,17 +419,17 @@ impl Fleet {
             node.reviewed = Some(instant);
             let due = node.counters.iter_mut().filter(|(_, watched)| watched.log.is_due(now, calm));
             let reports = due.filter_map(|(counter, watched)| watched.log.take(counter, now)).collect();
-            parcels.push(Parcel::Checks { node: name.clone(), epoch: node.epoch, reports });
+            items.push(OutboxItem::Checks { node: name.clone(), epoch: node.epoch, reports });
         }
-        for parcel in parcels {
-            self.send(parcel);
+        for item in items {
+            self.send(item);
         }
     }
 
-    fn send(&self, parcel: Parcel) {
-        match self.parcels.try_send(parcel) {
+    fn send(&self, item: OutboxItem) {
+        match self.items.try_send(item) {
             Ok(()) => {}
-            Err(TrySendError::Full(Parcel::Samples { rows, .. })) => {
+            Err(TrySendError::Full(OutboxItem::Samples { rows, .. })) => {
                 self.metrics.samples_dropped.add(rows.len() as u64);
             }
             Err(TrySendError::Full(_)) => info!("a report on readings was dropped: too many wait"),

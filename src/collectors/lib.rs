@@ -78,7 +78,7 @@ impl Collectors {
         options: Options,
         metrics: Arc<Metrics>,
     ) -> Collectors {
-        let (parcels, receive) = mpsc::channel(PARCELS_MAX);
+        let (items, receive) = mpsc::channel(PARCELS_MAX);
         let outbox = Outbox::new(handle.clone(), Arc::clone(&metrics), receive);
         let reader = Arc::new(Reader {
             handle: handle.clone(),
@@ -86,7 +86,7 @@ impl Collectors {
             pool,
             jmx: JmxReader { targets: jvms.0, jvms: jvms.1 },
         });
-        let fleet = Fleet::new(handle, lease, reader, options, metrics, parcels, outbox.backlog());
+        let fleet = Fleet::new(handle, lease, reader, options, metrics, items, outbox.backlog());
         Collectors { fleet, outbox }
     }
 

@@ -41,12 +41,12 @@ const RETRY_PAUSE: Duration = Duration::from_millis(250);
 const END_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A message to the outbox.
-pub(super) enum Parcel {
+pub(super) enum OutboxItem {
     /// The samples of some readings.
     Samples {
         node: Name,
         epoch: u64,
-        rows: Vec<Row>,
+        rows: Vec<Sample>,
     },
     Checks {
         node: Name,
@@ -59,7 +59,7 @@ pub(super) enum Parcel {
 
 /// A sample, with the names that identify its series.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Row {
+pub(super) struct Sample {
     pub(super) counter: Name,
     pub(super) jvm: Option<Name>,
     pub(super) instance: Option<Arc<str>>,
@@ -82,7 +82,7 @@ impl Backlog {
 #[derive(Default)]
 struct Pending {
     epoch: u64,
-    rows: VecDeque<Row>,
+    rows: VecDeque<Sample>,
     reports: BTreeMap<Name, CheckReport>,
 }
 
@@ -101,17 +101,17 @@ struct Queue {
 type Batch = Vec<(Name, Pending)>;
 
 impl Queue {
-    fn add(&mut self, parcel: Parcel) {
-        match parcel {
-            Parcel::Samples { node, epoch, rows } => {
+    fn add(&mut self, item: OutboxItem) {
+        match item {
+            OutboxItem::Samples { node, epoch, rows } => {
                 self.change(node, epoch, |pending| pending.rows.extend(rows))
             }
-            Parcel::Checks { node, epoch, reports } => {
+            OutboxItem::Checks { node, epoch, reports } => {
                 self.change(node, epoch, |pending| {
                     reports.into_iter().for_each(|report| pending.add_report(report))
                 });
             }
-            Parcel::Forget(node) => {
+            OutboxItem::Forget(node) => {
                 if let Some(pending) = self.nodes.get_mut(&node) {
                     self.rows -= std::mem::take(pending).rows.len() as u64;
                 }
@@ -202,14 +202,14 @@ impl Pending {
 pub(super) struct Outbox {
     handle: Handle,
     metrics: Arc<Metrics>,
-    parcels: mpsc::Receiver<Parcel>,
+    items: mpsc::Receiver<OutboxItem>,
     backlog: Backlog,
     queue: Queue,
 }
 
 impl Outbox {
-    pub(super) fn new(handle: Handle, metrics: Arc<Metrics>, parcels: mpsc::Receiver<Parcel>) -> Outbox {
-        Outbox { handle, metrics, parcels, backlog: Backlog::default(), queue: Queue::default() }
+    pub(super) fn new(handle: Handle, metrics: Arc<Metrics>, items: mpsc::Receiver<OutboxItem>) -> Outbox {
+        Outbox { handle, metrics, items, backlog: Backlog::default(), queue: Queue::default() }
     }
 
     pub(super) fn backlog(&self) -> Backlog {
@@ -220,8 +220,8 @@ impl Outbox {
     pub(super) async fn run(mut self, stop: CancellationToken) {
         let sending = async {
             let mut next = Instant::now();
-            while let Some(Some(parcel)) = stop.run_until_cancelled(self.parcels.recv()).await {
-                self.queue.add(parcel);
+            while let Some(Some(item)) = stop.run_until_cancelled(self.items.recv()).await {
+                self.queue.add(item);
                 stop.run_until_cancelled(sleep_until(next)).await;
                 self.send_all().await;
                 next = Instant::now() + LINGER;
@@ -251,8 +251,8 @@ impl Outbox {
     }
 
     fn receive(&mut self) {
-        while let Ok(parcel) = self.parcels.try_recv() {
-            self.queue.add(parcel);
+        while let Ok(item) = self.items.try_recv() {
+            self.queue.add(item);
         }
         self.count();
     }
@@ -321,7 +321,7 @@ fn collected(state: &State, batch: &Batch) -> Collected {
 }
 
 /// Lists each series only once: by its id if it already exists, otherwise by its key.
-fn encode(state: &State, node: &Name, epoch: u64, rows: &VecDeque<Row>) -> SampleBatch {
+fn encode(state: &State, node: &Name, epoch: u64, rows: &VecDeque<Sample>) -> SampleBatch {
     let mut keys: Vec<SeriesKey> = Vec::new();
     let mut named: BTreeMap<(&Name, Option<&Name>, Option<&str>), RowSeries> = BTreeMap::new();
     let mut out = Vec::with_capacity(rows.len());
@@ -362,10 +362,10 @@ mod tests {
 
     use super::*;
 
-    fn samples(node: u8, times: std::ops::Range<i64>) -> Parcel {
+    fn samples(node: u8, times: std::ops::Range<i64>) -> OutboxItem {
         let counter = Name::new("load").unwrap();
-        let row = |at| Row { counter: counter.clone(), jvm: None, instance: None, at, value: 1.0 };
-        Parcel::Samples {
+        let row = |at| Sample { counter: counter.clone(), jvm: None, instance: None, at, value: 1.0 };
+        OutboxItem::Samples {
             node: Name::new(&format!("n{node}")).unwrap(),
             epoch: 1,
             rows: times.map(row).collect(),

@@ -31,24 +31,24 @@ pub(super) struct Due {
     pub(super) rates: Arc<Rates>,
     /// The timestamp of its samples.
     pub(super) tick: Timestamp,
-    pub(super) pace: Pace,
+    pub(super) pace: ScriptPriority,
 }
 
 /// Orders the scripts of a round. Slow ones come last, or they would take all turns from quick ones. Among each of the two, those
 /// come first that did not get their turn the last time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
-pub(super) struct Pace {
+pub(super) struct ScriptPriority {
     is_slow: bool,
     has_run: bool,
 }
 
-impl Pace {
+impl ScriptPriority {
     const SLOW_MS: u32 = 100;
 
     /// Records how long the script ran, or that it did not.
     pub(super) fn observe(&mut self, took_ms: Option<u32>) {
-        *self = Pace {
-            is_slow: took_ms.map_or(self.is_slow, |ms| ms >= Pace::SLOW_MS),
+        *self = ScriptPriority {
+            is_slow: took_ms.map_or(self.is_slow, |ms| ms >= ScriptPriority::SLOW_MS),
             has_run: took_ms.is_some(),
         };
     }
@@ -69,14 +69,14 @@ pub(super) type Results = mpsc::UnboundedSender<(Name, Vec<Ended>)>;
 pub(super) struct Round {
     pub(super) node: Name,
     /// Limits the readings of the node that run at once, in all of its rounds.
-    pub(super) turns: Arc<Semaphore>,
+    pub(super) permits: Arc<Semaphore>,
     pub(super) readings: Vec<Due>,
 }
 
 impl Round {
     /// Cancel safe: if the future is dropped, the scripts are killed.
     pub(super) async fn run(self, reader: &Reader, metrics: &Metrics, results: &Results) {
-        let visit = &Visit::new(reader, &self.node, &self.turns);
+        let visit = &Visit::new(reader, &self.node, &self.permits);
         let read = |due: Due| async move {
             let (_level, begun) = (metrics.checks_in_flight.enter(), Instant::now());
             // Otherwise the other readings of the round would never end.
@@ -133,7 +133,7 @@ mod tests {
     #[test]
     fn quick_scripts_come_before_slow_ones_even_if_these_got_no_turn() {
         let after = |runs: &[Option<u32>]| {
-            let mut pace = Pace::default();
+            let mut pace = ScriptPriority::default();
             runs.iter().for_each(|took_ms| pace.observe(*took_ms));
             pace
         };

@@ -63,15 +63,15 @@ fn hash(name: &str) -> u64 {
     hash ^ (hash >> 33)
 }
 
-/// A queue of keys, ordered by time. One agenda holds all nodes of this peer.
-pub(super) struct Agenda<K> {
+/// A queue of keys, ordered by time. One queue holds all nodes of this peer.
+pub(super) struct TimerQueue<K> {
     heap: BinaryHeap<Reverse<(i64, u64, K)>>,
     next: u64,
 }
 
-impl<K: Ord> Agenda<K> {
-    pub(super) fn new() -> Agenda<K> {
-        Agenda { heap: BinaryHeap::new(), next: 0 }
+impl<K: Ord> TimerQueue<K> {
+    pub(super) fn new() -> TimerQueue<K> {
+        TimerQueue { heap: BinaryHeap::new(), next: 0 }
     }
 
     pub(super) fn add(&mut self, at_ms: i64, key: K) {
@@ -135,16 +135,16 @@ mod tests {
 
     #[test]
     fn the_agenda_gives_what_is_due_in_order() {
-        let mut agenda = Agenda::new();
-        agenda.add(30, "c");
-        agenda.add(10, "a");
-        agenda.add(10, "b");
-        assert_eq!(agenda.next_at(), Some(10));
-        assert_eq!(agenda.pop_due(9), None);
-        let due: Vec<_> = std::iter::from_fn(|| agenda.pop_due(20)).collect();
+        let mut timers = TimerQueue::new();
+        timers.add(30, "c");
+        timers.add(10, "a");
+        timers.add(10, "b");
+        assert_eq!(timers.next_at(), Some(10));
+        assert_eq!(timers.pop_due(9), None);
+        let due: Vec<_> = std::iter::from_fn(|| timers.pop_due(20)).collect();
         assert_eq!(due, ["a", "b"]);
-        assert_eq!(agenda.pop_due(30), Some("c"));
-        assert_eq!(agenda.next_at(), None);
+        assert_eq!(timers.pop_due(30), Some("c"));
+        assert_eq!(timers.next_at(), None);
     }
 
     proptest! {

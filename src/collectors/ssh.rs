@@ -36,15 +36,15 @@ pub(super) struct Reader {
 pub(super) struct Visit<'a> {
     reader: &'a Reader,
     node: &'a Name,
-    turns: &'a Semaphore,
+    permits: &'a Semaphore,
     /// How to reach the node, and the secrets that must not appear in anything that is shown of it: the credentials of its
     /// connection, and the sudo password. Determined when the first script needs them.
     target: OnceLock<Result<(Arc<Endpoint>, Secrets), Failure>>,
 }
 
 impl<'a> Visit<'a> {
-    pub(super) fn new(reader: &'a Reader, node: &'a Name, turns: &'a Semaphore) -> Visit<'a> {
-        Visit { reader, node, turns, target: OnceLock::new() }
+    pub(super) fn new(reader: &'a Reader, node: &'a Name, permits: &'a Semaphore) -> Visit<'a> {
+        Visit { reader, node, permits, target: OnceLock::new() }
     }
 
     /// Reads a counter; `tick` is when the reading was due. Returns `None` if the peer is shutting down. Takes at most three
@@ -110,7 +110,7 @@ impl<'a> Visit<'a> {
                 return Err(Some(Failure::new(FailureKind::Unreachable, reason)));
             }
         };
-        let Ok(Ok(_turn)) = timeout(job.timeout, self.turns.acquire()).await else {
+        let Ok(Ok(_turn)) = timeout(job.timeout, self.permits.acquire()).await else {
             let reason = format!("waited {:?} for other readings of this node", job.timeout);
             return Err(Some(Failure::new(FailureKind::TimedOut, reason)));
         };

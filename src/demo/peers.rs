@@ -187,14 +187,14 @@ impl Peers {
         }
     }
 
-    /// Asks all peers to stop. Kills those that still run after `patience`, or as soon as `hurry` is ready. Returns the names
+    /// Asks all peers to stop. Kills those that still run after `timeout`, or as soon as `hurry` is ready. Returns the names
     /// of killed peers.
-    pub(super) async fn stop(&mut self, patience: Duration, hurry: impl Future<Output = ()>) -> Vec<String> {
+    pub(super) async fn stop(&mut self, timeout: Duration, hurry: impl Future<Output = ()>) -> Vec<String> {
         let running = || self.peers.iter().filter_map(|peer| Some((peer, peer.running.as_ref()?)));
         for (_, running) in running() {
             signal(running.pid, Signal::TERM);
         }
-        let deadline = Instant::now() + patience;
+        let deadline = Instant::now() + timeout;
         tokio::select! {
             biased;
             () = self.wait_for_all(deadline) => {}

@@ -496,8 +496,8 @@ impl Demo {
         // Ignore errors: the demo must also stop if its terminal is closed.
         let _ = screen.line(&Line::now(Tag::Demo, "ending"));
         let is_temporary = self.directory.is_temporary();
-        let patience = if is_temporary { STOP_TIMEOUT_TEMPORARY } else { STOP_TIMEOUT };
-        let killed = self.peers.stop(patience, signals.next()).await;
+        let timeout = if is_temporary { STOP_TIMEOUT_TEMPORARY } else { STOP_TIMEOUT };
+        let killed = self.peers.stop(timeout, signals.next()).await;
         if !killed.is_empty() && !is_temporary {
             let text = format!("{} did not end in time and was killed; no data is lost", killed.join(", "));
             let _ = screen.line(&Line::now(Tag::Peer, text));
@@ -537,5 +537,5 @@ fn is_output_closed(error: &anyhow::Error) -> bool {
 
 /// A client for short requests to one peer.
 fn short_client(url: &str) -> anyhow::Result<Client> {
-    Ok(Client::builder().endpoint(url).patience(SHORT_TIMEOUT).build()?)
+    Ok(Client::builder().endpoint(url).timeout(SHORT_TIMEOUT).build()?)
 }

@@ -10,7 +10,7 @@ use rscaler_model::{Balancer, Registration};
 
 use super::Ec2;
 use super::error::failure;
-use super::health::Standing;
+use super::health::TargetState;
 use rscaler_cloud::ProviderError;
 
 /// Codes which mean that the load balancer does not exist.
@@ -132,16 +132,16 @@ impl Ec2 {
         for registration in registrations {
             let balancer = called(&registration.balancer);
             let why = match self.standing(registration).await? {
-                Standing::Healthy => continue,
-                Standing::Unusable(why) => {
+                TargetState::Healthy => continue,
+                TargetState::Unusable(why) => {
                     return Err(ProviderError::Refused(format!(
                         "{balancer} will send it no requests: {why}. A load balancer must use the group, and have the \
                          zones of all `subnets` enabled"
                     )));
                 }
-                Standing::Absent => "the instance is not registered yet".to_string(),
-                Standing::Draining => "it is still draining".to_string(),
-                Standing::Failing { why, .. } | Standing::Out(why) | Standing::Undecided(why) => why,
+                TargetState::Absent => "the instance is not registered yet".to_string(),
+                TargetState::Draining => "it is still draining".to_string(),
+                TargetState::Failing { why, .. } | TargetState::Out(why) | TargetState::Undecided(why) => why,
             };
             return Ok(Some(format!("{balancer}: {why}")));
         }
@@ -157,11 +157,11 @@ impl Ec2 {
         for registration in registrations {
             let balancer = called(&registration.balancer);
             return Ok(Some(match self.standing(registration).await? {
-                Standing::Absent | Standing::Unusable(_) | Standing::Out(_) => continue,
-                Standing::Failing { is_out: true, .. } => continue,
-                Standing::Draining => format!("{balancer} waits until connections end"),
-                Standing::Healthy | Standing::Failing { .. } => format!("{balancer} still lists it"),
-                Standing::Undecided(why) => format!("{balancer} has not let it go yet: {why}"),
+                TargetState::Absent | TargetState::Unusable(_) | TargetState::Out(_) => continue,
+                TargetState::Failing { is_out: true, .. } => continue,
+                TargetState::Draining => format!("{balancer} waits until connections end"),
+                TargetState::Healthy | TargetState::Failing { .. } => format!("{balancer} still lists it"),
+                TargetState::Undecided(why) => format!("{balancer} has not let it go yet: {why}"),
             }));
         }
         Ok(None)

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use super::error::last_cause;
 use super::http;
 use super::launch::NoRetryWithoutCapacity;
-use super::pace::Pace;
+use super::rate_limit::RateLimit;
 use rscaler_cloud::ProviderError;
 
 /// How long the SDK waits for an answer. Then it asks again, at most twice.
@@ -31,7 +31,7 @@ pub(super) struct Clients {
     /// For target groups.
     pub(super) groups: aws_sdk_elasticloadbalancingv2::Client,
     /// The clients keep to it by themselves, except for the bucket of launches.
-    pub(super) pace: Arc<Pace>,
+    pub(super) pace: Arc<RateLimit>,
 }
 
 impl Clients {
@@ -66,7 +66,7 @@ impl Clients {
         })?;
         let config = with_role(config, profile).await?;
 
-        let pace = Pace::of(profile, other_cloud);
+        let pace = RateLimit::of(profile, other_cloud);
         let mut ec2 = aws_sdk_ec2::config::Builder::from(&config)
             .http_client(http::paced(&http, &pace, |pace| &pace.ec2))
             .retry_classifier(NoRetryWithoutCapacity);

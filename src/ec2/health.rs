@@ -15,7 +15,7 @@ use rscaler_cloud::ProviderError;
 
 /// What a load balancer says about a target. The texts are its reasons.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Standing {
+pub(super) enum TargetState {
     /// It gets requests.
     Healthy,
     /// It fails its health checks. A classic load balancer has then taken it out; the others may still send it requests.
@@ -35,16 +35,18 @@ pub(super) enum Standing {
 }
 
 /// The standing of targets by their ids. `None` if the request was refused because one of them is unknown.
-pub(super) type Standings = Result<Option<BTreeMap<String, Standing>>, ProviderError>;
+pub(super) type Standings = Result<Option<BTreeMap<String, TargetState>>, ProviderError>;
 
 impl Ec2 {
     /// Shares its request with other callers.
-    pub(super) async fn standing(&self, registration: &Registration) -> Result<Standing, ProviderError> {
+    pub(super) async fn standing(&self, registration: &Registration) -> Result<TargetState, ProviderError> {
         let Registration { balancer, target } = registration;
         let batch = Arc::clone(self.reads.health.lock().entry(balancer.clone()).or_default());
         let (shared, is_shared) = batch.read(target, |ids| self.standings(balancer, ids)).await;
         let of_target = |all: &Standings| match all {
-            Ok(all) => Ok(all.as_ref().and_then(|all| all.get(target)).cloned().unwrap_or(Standing::Absent)),
+            Ok(all) => {
+                Ok(all.as_ref().and_then(|all| all.get(target)).cloned().unwrap_or(TargetState::Absent))
+            }
             Err(error) => Err(error.clone()),
         };
         if is_shared && matches!(*shared, Ok(None)) {
@@ -95,33 +97,33 @@ where
     }
 }
 
-fn of_target(health: &TargetHealth) -> Standing {
+fn of_target(health: &TargetHealth) -> TargetState {
     use {TargetHealthReasonEnum as Reason, TargetHealthStateEnum as State};
     let state = health.state().map_or("unknown", State::as_str);
     let why = health.description().map_or_else(|| state.to_string(), |text| format!("{state}: {text}"));
     match (health.state(), health.reason()) {
-        (Some(State::Healthy), _) | (_, Some(Reason::HealthCheckDisabled)) => Standing::Healthy,
-        (Some(State::Draining | State::UnhealthyDraining), _) => Standing::Draining,
-        (_, Some(Reason::NotRegistered)) => Standing::Absent,
-        (_, Some(Reason::NotInUse | Reason::IpUnusable)) => Standing::Unusable(why),
-        (Some(State::Unused), _) => Standing::Out(why),
-        (_, Some(Reason::InternalError)) => Standing::Undecided(why),
-        (Some(State::Unhealthy), _) => Standing::Failing { why, is_out: false },
-        _ => Standing::Undecided(why),
+        (Some(State::Healthy), _) | (_, Some(Reason::HealthCheckDisabled)) => TargetState::Healthy,
+        (Some(State::Draining | State::UnhealthyDraining), _) => TargetState::Draining,
+        (_, Some(Reason::NotRegistered)) => TargetState::Absent,
+        (_, Some(Reason::NotInUse | Reason::IpUnusable)) => TargetState::Unusable(why),
+        (Some(State::Unused), _) => TargetState::Out(why),
+        (_, Some(Reason::InternalError)) => TargetState::Undecided(why),
+        (Some(State::Unhealthy), _) => TargetState::Failing { why, is_out: false },
+        _ => TargetState::Undecided(why),
     }
 }
 
 /// Classic load balancers give their reasons only as sentences, which their API lists.
-fn of_member(member: &InstanceState) -> Standing {
+fn of_member(member: &InstanceState) -> TargetState {
     let why = member.description().unwrap_or_default().to_string();
     match member.state().unwrap_or_default() {
-        _ if why.contains("deregistration currently in progress") => Standing::Draining,
-        _ if why.contains("transient error") => Standing::Undecided(why),
-        "InService" => Standing::Healthy,
-        _ if why.is_empty() || why.contains("not currently registered") => Standing::Absent,
-        _ if why.contains("not configured to route traffic") => Standing::Unusable(why),
-        "OutOfService" if why.contains("UnhealthyThreshold") => Standing::Failing { why, is_out: true },
-        "OutOfService" => Standing::Out(why),
-        _ => Standing::Undecided(why),
+        _ if why.contains("deregistration currently in progress") => TargetState::Draining,
+        _ if why.contains("transient error") => TargetState::Undecided(why),
+        "InService" => TargetState::Healthy,
+        _ if why.is_empty() || why.contains("not currently registered") => TargetState::Absent,
+        _ if why.contains("not configured to route traffic") => TargetState::Unusable(why),
+        "OutOfService" if why.contains("UnhealthyThreshold") => TargetState::Failing { why, is_out: true },
+        "OutOfService" => TargetState::Out(why),
+        _ => TargetState::Undecided(why),
     }
 }

@@ -15,7 +15,7 @@ use aws_smithy_runtime_api::client::http::{
 use aws_smithy_runtime_api::client::orchestrator::HttpRequest;
 use parking_lot::Mutex;
 
-use super::pace::{Bucket, Pace};
+use super::rate_limit::{Bucket, RateLimit};
 
 /// A client that obeys `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`. The SDK's default client does, too, but needs a second
 /// cryptography library.
@@ -63,8 +63,8 @@ fn is_metadata(url: &str) -> bool {
 /// A client that takes a token from one of the buckets of `pace` for each request, including those that the SDK repeats.
 pub(super) fn paced(
     http: &SharedHttpClient,
-    pace: &Arc<Pace>,
-    bucket: fn(&Pace) -> &Bucket,
+    pace: &Arc<RateLimit>,
+    bucket: fn(&RateLimit) -> &Bucket,
 ) -> SharedHttpClient {
     let (http, pace) = (http.clone(), Arc::clone(pace));
     http_client_fn(move |settings, components| {
@@ -76,8 +76,8 @@ pub(super) fn paced(
 #[derive(Clone, Debug)]
 struct Paced {
     connector: SharedHttpConnector,
-    pace: Arc<Pace>,
-    bucket: fn(&Pace) -> &Bucket,
+    pace: Arc<RateLimit>,
+    bucket: fn(&RateLimit) -> &Bucket,
 }
 
 impl HttpConnector for Paced {

@@ -10,7 +10,7 @@ use tracing::warn;
 
 use super::balancers::called;
 use super::error::failure;
-use super::health::Standing;
+use super::health::TargetState;
 use super::{Ec2, PROFILE, own_instance, tag_filter};
 use rscaler_cloud::survey::{Health, Sight, Survey, Watched};
 use rscaler_cloud::{InstanceState, ProviderError};
@@ -28,7 +28,7 @@ const INTERRUPTED: [&str; 6] = [
 const SPOT_PAGE_SIZE: i32 = 1000;
 
 /// What each load balancer that answers says about its targets.
-type Balanced = BTreeMap<Balancer, BTreeMap<String, Standing>>;
+type Balanced = BTreeMap<Balancer, BTreeMap<String, TargetState>>;
 
 /// The part of a [`Survey`] about one zone.
 struct ZoneLook {
@@ -192,11 +192,11 @@ fn health(registered: &[Registration], status: Option<&InstanceStatus>, balanced
     let mut health = Health::Good;
     for registration in registered {
         match balanced.get(&registration.balancer).map(|all| all.get(&registration.target)) {
-            Some(Some(Standing::Failing { why, .. })) => {
+            Some(Some(TargetState::Failing { why, .. })) => {
                 return Health::Bad(format!("{}: {why}", called(&registration.balancer)));
             }
             // A network load balancer drains an unhealthy target, too.
-            None | Some(Some(Standing::Undecided(_) | Standing::Draining)) => health = Health::Unknown,
+            None | Some(Some(TargetState::Undecided(_) | TargetState::Draining)) => health = Health::Unknown,
             Some(_) => {}
         }
     }

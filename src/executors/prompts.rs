@@ -25,10 +25,10 @@ use rscaler_ssh::Secret;
 
 /// The tasks of this peer that wait for an answer.
 #[derive(Clone, Default, Debug)]
-pub struct Prompts(Arc<Mutex<HashMap<TaskId, Waiting>>>);
+pub struct Prompts(Arc<Mutex<HashMap<TaskId, OpenQuestion>>>);
 
 #[derive(Debug)]
-struct Waiting {
+struct OpenQuestion {
     number: u32,
     answer: oneshot::Sender<Answer>,
 }
@@ -91,7 +91,7 @@ impl Asker {
         let number = self.asked.fetch_add(1, Ordering::Relaxed) + 1;
         let (send, answer) = oneshot::channel();
         let task = self.reports.task;
-        self.prompts.0.lock().insert(task, Waiting { number, answer: send });
+        self.prompts.0.lock().insert(task, OpenQuestion { number, answer: send });
         let _forget = Forget { prompts: &self.prompts, task };
         let question = Question {
             number,

@@ -166,7 +166,7 @@ impl ReportLoop {
         let actor = Actor::Peer(self.handle.local());
         // A large file takes its time on a slow network.
         let bytes: usize = batch.iter().map(|item| item.bytes).sum();
-        let patience = TIMEOUT + Duration::from_secs((bytes >> 20) as u64);
+        let timeout = TIMEOUT + Duration::from_secs((bytes >> 20) as u64);
         loop {
             let session = self.lease.tenure();
             if batch.iter().all(|item| Some(item.report.session) != session) {
@@ -174,7 +174,7 @@ impl ReportLoop {
             }
             let reports = batch.iter().map(|item| item.report.clone()).collect();
             let command = Command::TaskReports(reports);
-            let submitted = self.handle.submit_within(patience, Some(request), actor.clone(), command).await;
+            let submitted = self.handle.submit_within(timeout, Some(request), actor.clone(), command).await;
             match submitted {
                 Ok(Reply::Reports(taken)) => {
                     return answer(batch, |index| match taken.get(index) {

@@ -29,7 +29,7 @@ const END_TIMEOUT: Duration = Duration::from_secs(1);
 pub(super) struct Node {
     pub(super) endpoint: Arc<Endpoint>,
     pool: Pool,
-    places: [Place; CONNECTIONS_MAX],
+    places: [ConnectionSlot; CONNECTIONS_MAX],
     /// How many of the places are used. Fewer if the server refused a further connection.
     usable: Mutex<usize>,
     /// The right to a connection without other channels. Closed if the server refused a further connection.
@@ -37,7 +37,7 @@ pub(super) struct Node {
 }
 
 #[derive(Default)]
-struct Place {
+struct ConnectionSlot {
     /// Each channel holds a clone.
     channels: Arc<()>,
     connection: tokio::sync::Mutex<Option<Connection>>,
@@ -142,7 +142,7 @@ impl Node {
     }
 
     /// The connection of a place. Dials if there is none.
-    async fn connection(&self, place: &Place) -> Result<Connection, Error> {
+    async fn connection(&self, place: &ConnectionSlot) -> Result<Connection, Error> {
         let mut kept = place.connection.lock().await;
         if let Some(connection) = kept.as_ref().filter(|connection| connection.is_open()) {
             return Ok(connection.clone());

@@ -17,19 +17,19 @@ use rscaler_test_support::sshd::{Setup, Sshd, eventually, odd_seconds, sleepers,
 
 const LIMIT: Duration = Duration::from_secs(30);
 
-struct Place {
+struct Fixture {
     sshd: Sshd,
     gateway: Gateway,
     _directory: tempfile::TempDir,
 }
 
-impl Place {
+impl Fixture {
     /// A gateway that leads to a node with the name `web01`.
-    fn start(setup: Setup) -> Place {
-        Place::start_as(Sshd::start(setup), user_name())
+    fn start(setup: Setup) -> Fixture {
+        Fixture::start_as(Sshd::start(setup), user_name())
     }
 
-    fn start_as(sshd: Sshd, user: String) -> Place {
+    fn start_as(sshd: Sshd, user: String) -> Fixture {
         let directory = tempfile::tempdir().unwrap();
         let endpoint = Arc::new(Endpoint { user, ..sshd.endpoint() });
         let options = Options {
@@ -41,7 +41,7 @@ impl Place {
             }),
             allows_tcp: true,
         };
-        Place { sshd, gateway: Gateway::open(options).unwrap(), _directory: directory }
+        Fixture { sshd, gateway: Gateway::open(options).unwrap(), _directory: directory }
     }
 
     async fn dial(&self, token: &str, purpose: &str) -> UnixStream {
@@ -89,7 +89,7 @@ async fn read_until(channel: &mut Channel<Msg>, end: &str) -> (String, Option<u3
 
 #[tokio::test(flavor = "multi_thread")]
 async fn clients_without_the_token_keep_nobody_out() {
-    let place = Place::start(Setup::default());
+    let place = Fixture::start(Setup::default());
     let mut silent = Vec::new();
     for _ in 0..300 {
         silent.push(UnixStream::connect(&place.gateway.path).await.unwrap());
@@ -101,7 +101,7 @@ async fn clients_without_the_token_keep_nobody_out() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_gateway_relays_channels_that_do_not_disturb_each_other() {
-    let place = Place::start(Setup { max_sessions: 2, ..Setup::default() });
+    let place = Fixture::start(Setup { max_sessions: 2, ..Setup::default() });
     let client = place.log_in().await;
 
     // Nobody reads this output. This needs a client of its own, because the library's client then stands still.
@@ -157,7 +157,7 @@ async fn a_terminal_has_a_size_and_programs_end_with_their_gateway() {
         Some((sshd, user)) => (sshd, user.name),
         None => (Sshd::start(Setup::default()), user_name()),
     };
-    let place = Place::start_as(sshd, user);
+    let place = Fixture::start_as(sshd, user);
     let client = place.log_in().await;
 
     let mut terminal = client.channel_open_session().await.unwrap();
@@ -190,7 +190,7 @@ async fn a_terminal_has_a_size_and_programs_end_with_their_gateway() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_gateway_needs_its_token_and_has_a_control_stream() {
-    let place = Place::start(Setup::default());
+    let place = Fixture::start(Setup::default());
     let mut stranger = place.dial("wrong", "ssh web01").await;
     assert_eq!(stranger.read(&mut [0; 9]).await.unwrap_or(0), 0);
 

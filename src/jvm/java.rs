@@ -144,7 +144,7 @@ struct Child {
     process: Process,
     frames: mpsc::Sender<Vec<u8>>,
     events: mpsc::Receiver<Event>,
-    waiting: HashMap<u64, Waiting>,
+    waiting: HashMap<u64, QueuedCall>,
     /// Requests that timed out but are still not answered: since when, and for which target.
     overdue: HashMap<u64, (Instant, Arc<Target>)>,
     /// Whether the child answered a probe since the first of these requests became overdue.
@@ -158,7 +158,7 @@ struct Child {
     _pipes: JoinSet<()>,
 }
 
-struct Waiting {
+struct QueuedCall {
     target: Arc<Target>,
     until: Instant,
     limit: Duration,
@@ -247,7 +247,9 @@ impl Supervisor {
             }
         }
         let until = now + ask.limit + GRACE;
-        child.waiting.insert(id, Waiting { target: ask.target, until, limit: ask.limit, answer: ask.answer });
+        child
+            .waiting
+            .insert(id, QueuedCall { target: ask.target, until, limit: ask.limit, answer: ask.answer });
     }
 
     fn start(&mut self) -> Result<(), Fault> {

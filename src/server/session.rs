@@ -267,9 +267,9 @@ impl Session {
         warn!(session, draining, "the session could not be closed: the others must wait until it expires");
     }
 
-    async fn submit(&self, patience: Duration, command: Command) -> Result<Reply, SubmitError> {
+    async fn submit(&self, timeout: Duration, command: Command) -> Result<Reply, SubmitError> {
         let actor = Actor::Peer(self.handle.local());
-        self.handle.submit_within(patience, None, actor, command).await
+        self.handle.submit_within(timeout, None, actor, command).await
     }
 }
 

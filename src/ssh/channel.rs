@@ -41,7 +41,7 @@ pub(super) enum Event {
 /// when the server has closed it, and would leak a little memory. So we only close sessions that don't end.
 pub(super) struct Session {
     halves: Option<(ChannelReadHalf, Arc<Writer>)>,
-    place: Option<Place>,
+    place: Option<SessionSlot>,
     held: Vec<OwnedSemaphorePermit>,
     /// Whether the process that sshd started has ended.
     exited: bool,
@@ -55,20 +55,20 @@ pub(super) struct Session {
 pub(super) type Writer = ChannelWriteHalf<Msg>;
 
 /// Counts one session of the server. The count goes down when this is dropped.
-pub(super) struct Place {
+pub(super) struct SessionSlot {
     sessions: SessionCount,
     /// Keeps the connection alive until the session has ended.
     _connection: Arc<dyn Send + Sync>,
 }
 
-impl Place {
+impl SessionSlot {
     pub(super) fn take(sessions: &SessionCount, connection: Arc<dyn Send + Sync>) -> Self {
         sessions.send_modify(|count| *count += 1);
         Self { sessions: sessions.clone(), _connection: connection }
     }
 }
 
-impl Drop for Place {
+impl Drop for SessionSlot {
     fn drop(&mut self) {
         self.sessions.send_modify(|count| *count -= 1);
     }
@@ -78,7 +78,7 @@ impl Drop for Place {
 pub(super) type SessionCount = watch::Sender<usize>;
 
 impl Session {
-    pub(super) fn new(channel: Channel<Msg>, place: Place) -> Self {
+    pub(super) fn new(channel: Channel<Msg>, place: SessionSlot) -> Self {
         let (read, write) = channel.split();
         Self {
             halves: Some((read, Arc::new(write))),

@@ -11,7 +11,7 @@ use tokio::sync::{Semaphore, oneshot, watch};
 use tokio::time::{Instant, timeout_at};
 use tracing::debug;
 
-use super::channel::{Event, Place, Session, SessionCount};
+use super::channel::{Event, Session, SessionCount, SessionSlot};
 use super::dial::{Dialer, Dialled};
 use super::endpoint::Endpoint;
 use super::error::{Error, SAID_CHARS_MAX};
@@ -246,7 +246,7 @@ impl Inner {
 
     async fn start_session(self: &Arc<Self>, command: &str) -> Result<Session, OpenError> {
         for _ in 0..SESSION_TRIES_MAX {
-            let place = Place::take(&self.sessions, self.clone());
+            let place = SessionSlot::take(&self.sessions, self.clone());
             let channel = self.dialled.handle.channel_open_session().await.map_err(|error| match error {
                 russh::Error::ChannelOpenFailure(
                     ChannelOpenFailure::ConnectFailed | ChannelOpenFailure::ResourceShortage,

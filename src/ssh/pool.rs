@@ -375,8 +375,8 @@ impl Shared {
             let mut retries = 0;
             loop {
                 let mut result = match this.find_or_dial(&key, &endpoint, urgency, depth)? {
-                    Found::Ready(connection) => return Ok(connection),
-                    Found::Dialling(result) => result,
+                    Lookup::Ready(connection) => return Ok(connection),
+                    Lookup::Dialling(result) => result,
                 };
                 if let Ok(answered) = result.wait_for(Option::is_some).await
                     && let Some(dialled) = &*answered
@@ -401,7 +401,7 @@ impl Shared {
         endpoint: &Arc<Endpoint>,
         urgency: Urgency,
         depth: usize,
-    ) -> Result<Found, Error> {
+    ) -> Result<Lookup, Error> {
         if self.shut_down.is_cancelled() {
             return Err(Error::ShutDown);
         }
@@ -417,10 +417,10 @@ impl Shared {
         slot.drop_if_dead(&self.dialer.options);
         slot.retire_if_stale(urgency, &self.dialer.options);
         if let Some((inner, _)) = &slot.ready {
-            return Ok(Found::Ready(Connection::from_inner(inner)));
+            return Ok(Lookup::Ready(Connection::from_inner(inner)));
         }
         if let Some(dialling) = &slot.dialling {
-            return Ok(Found::Dialling(dialling.result.clone()));
+            return Ok(Lookup::Dialling(dialling.result.clone()));
         }
         if let Some((until, error)) = &slot.last_failure
             && urgency == Urgency::Background
@@ -442,7 +442,7 @@ impl Shared {
         };
         let this = self.clone();
         tokio::spawn(async move { this.dial(dial, send).await });
-        Ok(Found::Dialling(result))
+        Ok(Lookup::Dialling(result))
     }
 
     async fn dial(self: Arc<Self>, dial: Dial, send: watch::Sender<DialResult>) {
@@ -531,7 +531,7 @@ impl Shared {
     }
 }
 
-enum Found {
+enum Lookup {
     Ready(Connection),
     Dialling(watch::Receiver<DialResult>),
 }

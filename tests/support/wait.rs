@@ -4,10 +4,10 @@ use std::fmt::Debug;
 use std::future::Future;
 use std::time::{Duration, Instant};
 
-/// Calls `look` until it returns `Ok`, for at most `patience`. Then panics with the last result.
+/// Calls `look` until it returns `Ok`, for at most `timeout`. Then panics with the last result.
 pub async fn until<T, E: Debug, F: Future<Output = Result<T, E>>>(
     what: &str,
-    patience: Duration,
+    timeout: Duration,
     mut look: impl FnMut() -> F,
 ) -> T {
     let began = Instant::now();
@@ -16,7 +16,7 @@ pub async fn until<T, E: Debug, F: Future<Output = Result<T, E>>>(
             Ok(seen) => return seen,
             Err(last) => last,
         };
-        assert!(began.elapsed() < patience, "waited {patience:?} for {what}; last: {last:?}");
+        assert!(began.elapsed() < timeout, "waited {timeout:?} for {what}; last: {last:?}");
         tokio::time::sleep(Duration::from_millis(25)).await;
     }
 }

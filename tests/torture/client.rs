@@ -111,11 +111,11 @@ pub(crate) struct Client {
 const TIMEOUT: Duration = Duration::from_secs(6);
 
 /// An HTTP client that accepts self-signed certificates.
-pub(crate) fn http(patience: Duration) -> reqwest::Client {
+pub(crate) fn http(timeout: Duration) -> reqwest::Client {
     reqwest::Client::builder()
         .tls_danger_accept_invalid_certs(true)
         .connect_timeout(Duration::from_millis(800))
-        .timeout(patience)
+        .timeout(timeout)
         .build()
         .unwrap()
 }

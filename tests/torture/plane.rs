@@ -233,7 +233,7 @@ impl Plane {
     }
 
     /// Waits until a peer reports that it is ready. An error contains its last answer.
-    pub(crate) async fn ready(&mut self, place: usize, patience: Duration) -> Result<(), String> {
+    pub(crate) async fn ready(&mut self, place: usize, timeout: Duration) -> Result<(), String> {
         let began = Instant::now();
         loop {
             let url = format!("{}/readyz", self.peers[place].url());
@@ -246,8 +246,8 @@ impl Plane {
             if let Some(end) = self.peers[place].ended() {
                 return Err(format!("{name} ended by itself: {end}"));
             }
-            if began.elapsed() > patience {
-                return Err(format!("{name} was not ready within {patience:?}: {last}"));
+            if began.elapsed() > timeout {
+                return Err(format!("{name} was not ready within {timeout:?}: {last}"));
             }
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
@@ -308,7 +308,7 @@ impl Plane {
 
     /// Starts all peers, ends all network faults, and waits until all peers are ready and have applied the same entries.
     /// Returns an error if that takes too long.
-    pub(crate) async fn converge(&mut self, patience: Duration) -> Result<Duration, String> {
+    pub(crate) async fn converge(&mut self, timeout: Duration) -> Result<Duration, String> {
         let began = Instant::now();
         self.net.heal_all();
         for peer in self.peers.iter_mut().filter(|peer| !peer.is_gone) {
@@ -318,7 +318,7 @@ impl Plane {
             }
         }
         for place in self.places() {
-            self.ready(place, patience.saturating_sub(began.elapsed())).await?;
+            self.ready(place, timeout.saturating_sub(began.elapsed())).await?;
         }
         loop {
             let mut applied = BTreeSet::new();
@@ -337,9 +337,9 @@ impl Plane {
             if least > 0 && most - least < 60 {
                 return Ok(began.elapsed());
             }
-            if began.elapsed() > patience {
+            if began.elapsed() > timeout {
                 return Err(format!(
-                    "peers had not applied the same within {patience:?}: {}",
+                    "peers had not applied the same within {timeout:?}: {}",
                     said.join(", ")
                 ));
             }
@@ -520,10 +520,10 @@ pub(crate) fn binary() -> PathBuf {
     std::env::var_os("RSCALER_BIN").map_or_else(|| env!("CARGO_BIN_EXE_rscaler").into(), PathBuf::from)
 }
 
-/// Calls `look` until it returns `Ok`. After `patience`, panics with its last result.
+/// Calls `look` until it returns `Ok`. After `timeout`, panics with its last result.
 pub(crate) async fn until<T, E: std::fmt::Debug>(
     what: &str,
-    patience: Duration,
+    timeout: Duration,
     mut look: impl AsyncFnMut() -> Result<T, E>,
 ) -> T {
     let began = Instant::now();
@@ -532,7 +532,7 @@ pub(crate) async fn until<T, E: std::fmt::Debug>(
             Ok(seen) => return seen,
             Err(last) => last,
         };
-        assert!(began.elapsed() < patience, "waited {patience:?} for {what}; last: {last:?}");
+        assert!(began.elapsed() < timeout, "waited {timeout:?} for {what}; last: {last:?}");
         tokio::time::sleep(Duration::from_millis(25)).await;
     }
 }

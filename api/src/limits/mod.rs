@@ -3,8 +3,8 @@
 pub(crate) mod bodies;
 pub(crate) mod fair;
 pub(crate) mod rates;
+pub(crate) mod response_budget;
 pub(crate) mod streams;
-pub(crate) mod untaken;
 
 use std::time::Duration;
 

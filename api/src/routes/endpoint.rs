@@ -49,7 +49,7 @@ pub(crate) struct Endpoint {
     pub(crate) operation: Operation,
     pub(crate) components: Vec<fn() -> Components>,
     /// How long it may take until the answer starts, if the default is too short.
-    patience: Option<Duration>,
+    timeout: Option<Duration>,
     /// Whether "too many requests" has status 503 instead of 429.
     avoids_429: bool,
     handler: Handler,
@@ -93,7 +93,7 @@ impl Endpoint {
             access,
             operation,
             components: Vec::new(),
-            patience: None,
+            timeout: None,
             avoids_429: false,
             handler: Arc::new(move |request| Box::pin(handler(request))),
         };
@@ -158,8 +158,8 @@ impl Endpoint {
     }
 
     /// Sets how long it may take until the answer starts.
-    pub(crate) fn within(mut self, patience: Duration) -> Endpoint {
-        self.patience = Some(patience);
+    pub(crate) fn within(mut self, timeout: Duration) -> Endpoint {
+        self.timeout = Some(timeout);
         self
     }
 
@@ -283,7 +283,7 @@ impl Endpoint {
 pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Option<RequestName>) -> Response {
     let ctx = request.ctx.clone();
     let reads = endpoint.method == Method::GET;
-    let patience = endpoint.patience.unwrap_or(ctx.limits().request_timeout);
+    let timeout = endpoint.timeout.unwrap_or(ctx.limits().request_timeout);
     let (mut sender, path) = (None, request.path.clone());
     let work = async {
         match endpoint.access {
@@ -314,13 +314,13 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
         let bytes = response.body().size_hint().exact();
         // Only reads can be refused here: a write has already been applied, so its answer must be sent.
         if let (true, Some(actor), Some(bytes)) = (reads, actor, bytes)
-            && let Some(charge) = ctx.untaken().charge(&actor, bytes)?
+            && let Some(charge) = ctx.response_budget().charge(&actor, bytes)?
         {
             response.extensions_mut().insert(charge);
         }
         Ok((response, if reads { applied } else { ctx.handle().applied() }))
     };
-    let answered = match tokio::time::timeout(patience, work).await {
+    let answered = match tokio::time::timeout(timeout, work).await {
         Ok(answered) => answered,
         Err(_) if reads => Err(Problem::unavailable("the answer took too long")),
         Err(_) => Err(Problem::unknown(

@@ -1,4 +1,4 @@
-//! Responses that stay open: watches, followed outputs, backups, puts and terminals. A handler needs a [`Place`] to return one. So
+//! Responses that stay open: watches, followed outputs, backups, puts and terminals. A handler needs a [`StreamPermit`] to return one. So
 //! every stream is counted, and it ends when the peer stops or the caller loses the required rights.
 
 use std::pin::Pin;
@@ -15,7 +15,7 @@ use warp::sse::Event;
 use crate::limits::streams::Held;
 use crate::metrics::Metrics;
 use crate::request::Request;
-use crate::shared::Shared;
+use crate::sync_stream::SyncStream;
 use crate::upgrade::{Upgrade, UpgradedStream};
 use rscaler_types::Problem;
 
@@ -73,7 +73,7 @@ impl Form {
 }
 
 /// The right to answer with a stream.
-pub(crate) struct Place {
+pub(crate) struct StreamPermit {
     held: Held,
     ended: oneshot::Receiver<Problem>,
     closing: CancellationToken,
@@ -93,11 +93,11 @@ impl Drop for Level {
 ///
 /// # Errors
 /// The caller or this peer has too many open streams.
-pub(crate) fn place(request: &Request) -> Result<Place, Problem> {
+pub(crate) fn place(request: &Request) -> Result<StreamPermit, Problem> {
     let (held, ended) = request.ctx.streams().open(request.permit()?)?;
     let metrics = request.ctx.metrics().clone();
     metrics.streams(1);
-    Ok(Place { held, ended, closing: request.ctx.closing().clone(), level: Level(metrics) })
+    Ok(StreamPermit { held, ended, closing: request.ctx.closing().clone(), level: Level(metrics) })
 }
 
 /// The state of a streamed response: open, or sending its last bytes after it was ended.
@@ -106,10 +106,10 @@ enum Body {
     Last(std::vec::IntoIter<Result<Bytes, StreamError>>),
 }
 
-impl Place {
+impl StreamPermit {
     /// What holds the place, and why it must be given up: the caller has lost its rights, or the peer stops.
     fn split(self) -> ((Held, Level), BoxFuture<'static, Problem>) {
-        let Place { held, ended, closing, level } = self;
+        let StreamPermit { held, ended, closing, level } = self;
         let end = async move {
             tokio::select! {
                 biased;
@@ -163,7 +163,7 @@ impl Place {
             };
             Some((rest.next()?, Body::Last(rest)))
         });
-        let mut response = warp::reply::stream(Shared::new(items.boxed())).into_response();
+        let mut response = warp::reply::stream(SyncStream::new(items.boxed())).into_response();
         let headers = response.headers_mut();
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(form.media()));
         headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));

@@ -21,7 +21,7 @@ use super::idle::{Presence, Taken};
 use super::pending_upgrade::PendingUpgrade;
 use super::upload::Upload;
 use crate::context::Context;
-use crate::limits::untaken::Charge;
+use crate::limits::response_budget::Charge;
 use crate::request::RequestName;
 use crate::routes::endpoint::Matched;
 use rscaler_types::APPLIED;

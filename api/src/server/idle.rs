@@ -15,14 +15,14 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::limits::rates::network;
-use crate::limits::untaken::Charge;
+use crate::limits::response_budget::Charge;
 
 /// The idle connections, ordered by when they became idle. Cheap to clone.
 #[derive(Clone, Default)]
-pub(super) struct Idle(Arc<Mutex<Waiting>>);
+pub(super) struct Idle(Arc<Mutex<IdleConnections>>);
 
 #[derive(Default)]
-struct Waiting {
+struct IdleConnections {
     next: u64,
     connections: BTreeMap<u64, (IpAddr, CancellationToken)>,
 }

@@ -1,10 +1,10 @@
 //! The API server: accepts connections and serves HTTP/1.1 and HTTP/2, with or without TLS.
 
 mod connection;
-mod crowd;
 mod guard;
 mod idle;
 mod pending_upgrade;
+mod per_address;
 mod tls;
 mod upload;
 mod waiting;
@@ -28,8 +28,8 @@ pub use waiting::answer_not_ready;
 use crate::context::Context;
 use crate::routes;
 use connection::Connection;
-use crowd::Crowd;
 use idle::Idle;
+use per_address::ConnectionsPerAddress;
 
 /// How long to wait after an error of the operating system, such as too many open files, before accepting again.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
@@ -88,7 +88,7 @@ impl Server {
 async fn serve(listener: TcpListener, tls: Option<TlsAcceptor>, ctx: &Context, shutdown: &CancellationToken) {
     let service = TowerToHyperService::new(warp::service(routes::filter(ctx)));
     let places = Arc::new(Semaphore::new(ctx.limits().connections_max));
-    let (idle, crowd) = (Idle::default(), Crowd::default());
+    let (idle, per_address) = (Idle::default(), ConnectionsPerAddress::default());
     let of_one_max = ctx.limits().connections_per_address_max;
     let graceful = GracefulShutdown::new();
     let mut connections = JoinSet::new();
@@ -102,7 +102,7 @@ async fn serve(listener: TcpListener, tls: Option<TlsAcceptor>, ctx: &Context, s
             accepted = accept(&listener, &places, &idle) => accepted,
         };
         let Some((stream, address, place)) = accepted else { continue };
-        let (member, of_one) = crowd.enter(address.ip());
+        let (member, of_one) = per_address.enter(address.ip());
         // If the address has too many connections, close an idle one of them to make room for the new one.
         let is_crowd = of_one > of_one_max && !idle.cut_one_of(address.ip());
         if is_crowd && of_one > of_one_max + REFUSED_MAX {

@@ -2,7 +2,7 @@ use rscaler_model::{ChainedFields, EventKind, Name};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::About;
+use crate::ResourceRef;
 use crate::{Difference, Time};
 
 /// Something that happened, such as a change of the configuration, a login, or a trigger that fired. What people and their programs
@@ -266,12 +266,12 @@ impl From<&rscaler_model::Event> for Event {
                 hash: hex::encode(link.hash),
             }),
         };
-        match About::of_event(&event.kind) {
-            Some(About::Object(kind, name)) => {
+        match ResourceRef::of_event(&event.kind) {
+            Some(ResourceRef::Object(kind, name)) => {
                 (shown.object, shown.name) = (Some(kind.to_string()), Some(name))
             }
-            Some(About::Run(run)) => shown.run = Some(run.0),
-            Some(About::Task(task)) => shown.task = Some(task.0),
+            Some(ResourceRef::Run(run)) => shown.run = Some(run.0),
+            Some(ResourceRef::Task(task)) => shown.task = Some(task.0),
             None => {}
         }
         match &event.kind {

@@ -1,13 +1,13 @@
 //! Alarms: see "What fires" in the documentation of [`super`].
 
-use super::{EVIDENCE_MAX, Environment, Subject, TriggerEvent, Unit, Watch, evidence};
+use super::{AlarmKey, EVIDENCE_MAX, Environment, Subject, TriggerEvent, Watch, evidence};
 use rscaler_model::{Aggregate, Evidence, Held, Name, Operator, Phase, RunId, Timestamp};
 
 impl Watch {
     /// Raises an alarm because `subject` fires, unless the alarm is already raised or something holds it back.
     pub(super) fn raise(
         &mut self,
-        unit: &Unit,
+        unit: &AlarmKey,
         subject: &Subject,
         at: Timestamp,
         env: &impl Environment,
@@ -36,14 +36,14 @@ impl Watch {
         }
     }
 
-    fn hold_back(&mut self, unit: &Unit, node: Option<Name>, held: Held, out: &mut Vec<TriggerEvent>) {
+    fn hold_back(&mut self, unit: &AlarmKey, node: Option<Name>, held: Held, out: &mut Vec<TriggerEvent>) {
         if let Held::Maintenance(window) = &held {
             out.push(TriggerEvent::Silenced { unit: unit.clone(), node, window: window.clone() });
         }
         self.set_held(unit, held);
     }
 
-    fn set_held(&mut self, unit: &Unit, held: Held) {
+    fn set_held(&mut self, unit: &AlarmKey, held: Held) {
         self.alarms.entry(unit.clone()).or_default().held = Some(held);
         self.held.insert(unit.clone());
         self.changed.alarms.insert(unit.clone());
@@ -51,7 +51,7 @@ impl Watch {
 
     fn fire(
         &mut self,
-        unit: &Unit,
+        unit: &AlarmKey,
         node: Option<Name>,
         subjects: &[Subject],
         at: Timestamp,
@@ -70,7 +70,7 @@ impl Watch {
     }
 
     /// Marks an alarm as recovered if none of its subjects is active any more.
-    pub(super) fn recover(&mut self, unit: &Unit, at: Timestamp, out: &mut Vec<TriggerEvent>) {
+    pub(super) fn recover(&mut self, unit: &AlarmKey, at: Timestamp, out: &mut Vec<TriggerEvent>) {
         if self.active.contains_key(unit) {
             return;
         }
@@ -105,7 +105,7 @@ impl Watch {
     pub(super) fn raise_held(&mut self, env: &impl Environment, out: &mut Vec<TriggerEvent>) {
         let alarms = &self.alarms;
         self.held.retain(|unit| alarms.get(unit).is_some_and(|alarm| alarm.held.is_some()));
-        let held: Vec<Unit> = self.held.iter().cloned().collect();
+        let held: Vec<AlarmKey> = self.held.iter().cloned().collect();
         for unit in &held {
             self.look_again(unit, env, out);
         }
@@ -114,7 +114,7 @@ impl Watch {
     }
 
     /// When an alarm may no longer be held back, even if no sample comes.
-    fn due_again(&self, unit: &Unit, env: &impl Environment) -> Timestamp {
+    fn due_again(&self, unit: &AlarmKey, env: &impl Environment) -> Timestamp {
         let never = Timestamp(i64::MAX);
         let Some(alarm) = self.alarms.get(unit) else { return never };
         // After a cooldown, an alarm is raised when the next sample comes. But if missing data is what fires, there is none.
@@ -132,7 +132,7 @@ impl Watch {
         }
     }
 
-    fn look_again(&mut self, unit: &Unit, env: &impl Environment, out: &mut Vec<TriggerEvent>) {
+    fn look_again(&mut self, unit: &AlarmKey, env: &impl Environment, out: &mut Vec<TriggerEvent>) {
         let Some(active) = self.active.get(unit) else { return };
         let Some(alarm) = self.alarms.get(unit) else { return };
         if alarm.raised {
@@ -182,14 +182,14 @@ impl Watch {
     }
 
     /// Records that an alarm was raised without a run, because `window` holds back its steps.
-    pub fn hold_steps(&mut self, unit: &Unit, window: Name) {
+    pub fn hold_steps(&mut self, unit: &AlarmKey, window: Name) {
         if let Some(alarm) = self.alarms.get_mut(unit).filter(|alarm| alarm.raised) {
             alarm.refused = None;
             self.set_held(unit, Held::Maintenance(window));
         }
     }
 
-    fn release_steps(&mut self, unit: &Unit, env: &impl Environment, out: &mut Vec<TriggerEvent>) {
+    fn release_steps(&mut self, unit: &AlarmKey, env: &impl Environment, out: &mut Vec<TriggerEvent>) {
         let window = |node: Option<&Name>| {
             env.steps_silenced(self.plan.name.as_ref(), &self.plan.trigger.cluster, node)
         };
@@ -211,7 +211,7 @@ impl Watch {
     /// The node and the evidence of the first subject of an alarm that fires, and whose node `is_wanted`.
     pub fn first_firing(
         &self,
-        unit: &Unit,
+        unit: &AlarmKey,
         is_wanted: impl Fn(Option<&Name>) -> bool,
         env: &impl Environment,
     ) -> Option<(Option<Name>, Vec<Evidence>)> {
@@ -219,7 +219,7 @@ impl Watch {
         Some((self.node_of(subject).cloned(), self.evidence_of(std::slice::from_ref(subject), env)))
     }
 
-    fn firing(&self, unit: &Unit) -> impl Iterator<Item = &Subject> {
+    fn firing(&self, unit: &AlarmKey) -> impl Iterator<Item = &Subject> {
         let is_firing = |subject: &&Subject| {
             self.tracked.get(*subject).is_some_and(|tracked| matches!(tracked.phase, Phase::Firing { .. }))
         };
@@ -227,7 +227,7 @@ impl Watch {
     }
 
     /// Records the run that a firing has started, or why there is none.
-    pub fn record_run(&mut self, unit: &Unit, run: Result<RunId, String>) {
+    pub fn record_run(&mut self, unit: &AlarmKey, run: Result<RunId, String>) {
         let Some(alarm) = self.alarms.get_mut(unit) else { return };
         match run {
             Ok(run) => alarm.run = Some(run),
@@ -237,7 +237,7 @@ impl Watch {
     }
 
     /// Records a run that began only now, because there was no room when its alarm was raised. The cooldown counts from now.
-    pub fn record_late_run(&mut self, unit: &Unit, run: RunId, now: Timestamp) {
+    pub fn record_late_run(&mut self, unit: &AlarmKey, run: RunId, now: Timestamp) {
         let Some(alarm) = self.alarms.get_mut(unit) else { return };
         alarm.fired = alarm.fired.max(Some(now));
         alarm.run = Some(run);
@@ -247,7 +247,13 @@ impl Watch {
 
     /// Called if there is room now for a run that had to wait, but a maintenance window is open. The alarm is then held back
     /// as if it was raised now for the first time. It has no cooldown, because the earlier firing led to no run.
-    pub fn hold_due(&mut self, unit: &Unit, node: Option<&Name>, window: Name, out: &mut Vec<TriggerEvent>) {
+    pub fn hold_due(
+        &mut self,
+        unit: &AlarmKey,
+        node: Option<&Name>,
+        window: Name,
+        out: &mut Vec<TriggerEvent>,
+    ) {
         self.alarms.remove(unit);
         self.hold_back(unit, node.cloned(), Held::Maintenance(window), out);
         if !self.active.contains_key(unit) {

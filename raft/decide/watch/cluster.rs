@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Environment, Member, Mode, Sample, Subject, TriggerEvent, Watch, bits, hold, short};
+use super::{Environment, Member, Mode, Sample, Subject, TriggerEvent, Watch, bits, hold, to_u8};
 use crate::threshold;
 use crate::threshold::{Measure, Verdict};
 use rscaler_model::{Aggregate, Matching, Timestamp};
@@ -55,7 +55,7 @@ impl Watch {
             self.step_joint(subject, threshold::all(verdicts), at, env, out);
         } else {
             for (position, verdict) in verdicts.into_iter().enumerate() {
-                let subject = Subject::Cluster { condition: Some(short(position)) };
+                let subject = Subject::Cluster { condition: Some(to_u8(position)) };
                 self.step_joint(subject, verdict, at, env, out);
             }
         }

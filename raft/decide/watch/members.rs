@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::ops::Bound;
 
-use super::{Member, Mode, Place, Subject, Timestamp, Touched, TriggerEvent, Watch, bits, short};
+use super::{Member, Mode, Subject, Timestamp, Touched, TriggerEvent, Watch, WatchedNode, bits, to_u8};
 use rscaler_model::{Name, NoData, SeriesId};
 
 impl Watch {
@@ -22,7 +22,7 @@ impl Watch {
         if let NoData::FireAfter(after) = self.plan.trigger.no_data {
             let conditions = 0..self.plan.trigger.conditions.len();
             let mut silences =
-                conditions.map(|p| Subject::Silence { condition: short(p), node: Some(node.clone()) });
+                conditions.map(|p| Subject::Silence { condition: to_u8(p), node: Some(node.clone()) });
             // The change may mean that the counter is no longer measured on the node. Then its data is no longer missing.
             let is_silent = silences.any(|silence| self.tracked.contains_key(&silence));
             self.silence_due =
@@ -34,7 +34,7 @@ impl Watch {
                 false
             }
             None => {
-                self.nodes.insert(node.clone(), Place { since, series: BTreeSet::new() });
+                self.nodes.insert(node.clone(), WatchedNode { since, series: BTreeSet::new() });
                 true
             }
         }
@@ -65,7 +65,7 @@ impl Watch {
             .cloned()
             .collect();
         let conditions = 0..self.plan.trigger.conditions.len();
-        gone.extend(conditions.map(|p| Subject::Silence { condition: short(p), node: Some(node.clone()) }));
+        gone.extend(conditions.map(|p| Subject::Silence { condition: to_u8(p), node: Some(node.clone()) }));
         for subject in gone {
             self.drop_subject(&subject, at, out);
         }
@@ -82,7 +82,7 @@ impl Watch {
         self.newest_is_known &= member.latest.is_none_or(|latest| latest.at < self.newest);
         self.check_soon();
         for position in bits(conditions) {
-            self.drop_subject(&Subject::Series { condition: short(position), series: id }, at, out);
+            self.drop_subject(&Subject::Series { condition: to_u8(position), series: id }, at, out);
         }
         self.members.remove(&id);
         if let Some(place) = self.nodes.get_mut(&node) {
@@ -98,7 +98,7 @@ impl Watch {
             place.series.insert(new);
         }
         for position in bits(member.conditions) {
-            let subject = |series| Subject::Series { condition: short(position), series };
+            let subject = |series| Subject::Series { condition: to_u8(position), series };
             if self.changed.subjects.remove(&subject(old)) {
                 self.changed.subjects.insert(subject(new));
             }

@@ -124,7 +124,7 @@ pub enum TriggerEvent {
     /// The conditions have held for long enough, and nothing holds the alarm back.
     Fired {
         /// The alarm that is raised.
-        unit: Unit,
+        unit: AlarmKey,
         /// The node whose subject fired; `None` if the cluster did.
         node: Option<Name>,
         /// The time of the sample, or of the tick if missing data is the cause.
@@ -135,7 +135,7 @@ pub enum TriggerEvent {
     /// The trigger would fire, but a maintenance window holds it back.
     Silenced {
         /// The alarm that is held back.
-        unit: Unit,
+        unit: AlarmKey,
         /// The node whose subject would fire.
         node: Option<Name>,
         /// The name of the maintenance window that is in effect.
@@ -144,14 +144,14 @@ pub enum TriggerEvent {
     /// The trigger had fired, and now all subjects of the alarm have recovered.
     Recovered {
         /// The alarm that has recovered.
-        unit: Unit,
+        unit: AlarmKey,
         /// When the last of them recovered.
         at: Timestamp,
     },
     /// The trigger still fires, and no maintenance window holds back its steps any more.
     StepsDue {
         /// The alarm that is raised.
-        unit: Unit,
+        unit: AlarmKey,
         /// The node whose subject fires.
         node: Option<Name>,
         /// The samples by which it fires.
@@ -160,7 +160,9 @@ pub enum TriggerEvent {
 }
 
 /// The key of an [`Alarm`]: with `per: node` the node, otherwise `None`.
-pub type Unit = Option<Name>;
+pub type AlarmKey = Option<Name>;
+/// The name of [`AlarmKey`] in earlier releases.
+pub type Unit = AlarmKey;
 
 /// What the subjects are: see "What is evaluated" above.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -225,7 +227,7 @@ struct Member {
 
 /// A node of the cluster.
 #[derive(Default)]
-struct Place {
+struct WatchedNode {
     /// When it was last changed.
     since: Timestamp,
     /// Its watched series, in series order.
@@ -244,13 +246,13 @@ pub struct Watch {
     plan: Plan,
     row: Watched,
     members: BTreeMap<SeriesId, Member>,
-    nodes: BTreeMap<Name, Place>,
+    nodes: BTreeMap<Name, WatchedNode>,
     tracked: BTreeMap<Subject, SubjectState>,
     /// Subjects that have fired and not recovered, by the alarm they belong to.
-    active: BTreeMap<Unit, BTreeSet<Subject>>,
-    alarms: BTreeMap<Unit, Alarm>,
+    active: BTreeMap<AlarmKey, BTreeSet<Subject>>,
+    alarms: BTreeMap<AlarmKey, Alarm>,
     /// All alarms that are held back, and perhaps some that no longer are.
-    held: BTreeSet<Unit>,
+    held: BTreeSet<AlarmKey>,
     touched: Touched,
     /// The time of the newest sample of any member.
     newest: Timestamp,
@@ -269,7 +271,7 @@ pub struct Watch {
 struct Changed {
     row: bool,
     subjects: BTreeSet<Subject>,
-    alarms: BTreeSet<Unit>,
+    alarms: BTreeSet<AlarmKey>,
 }
 
 /// The rows of a watch that have changed. `None` for a subject or alarm means that its row is deleted.
@@ -280,14 +282,14 @@ pub struct Changes {
     /// The rows of subjects.
     pub subjects: Vec<(Subject, Option<SubjectState>)>,
     /// The rows of alarms.
-    pub alarms: Vec<(Unit, Option<Alarm>)>,
+    pub alarms: Vec<(AlarmKey, Option<Alarm>)>,
 }
 
 impl Watch {
     /// A watch of `nodes`, each with when it was last changed. Series, subjects and alarms have to be added to it.
     pub fn new(plan: Plan, row: Watched, nodes: impl IntoIterator<Item = (Name, Timestamp)>) -> Watch {
         let nodes =
-            nodes.into_iter().map(|(n, since)| (n, Place { since, series: BTreeSet::new() })).collect();
+            nodes.into_iter().map(|(n, since)| (n, WatchedNode { since, series: BTreeSet::new() })).collect();
         Watch {
             plan,
             row,
@@ -357,7 +359,7 @@ impl Watch {
     }
 
     /// Adds a stored alarm, or deletes it if its node is gone. Must be called after all subjects were restored.
-    pub fn restore_alarm(&mut self, unit: Unit, alarm: Alarm) {
+    pub fn restore_alarm(&mut self, unit: AlarmKey, alarm: Alarm) {
         let fits = match (&unit, self.is_per_node()) {
             (None, false) => true,
             (Some(node), true) => self.nodes.contains_key(node),
@@ -425,7 +427,7 @@ impl Watch {
                         Some(Measure::Value(sample.value)),
                     );
                     let gap = hold::gap(last, sample.at, self.plan.intervals[position]);
-                    let subject = Subject::Series { condition: short(position), series: id };
+                    let subject = Subject::Series { condition: to_u8(position), series: id };
                     self.step(subject, verdict, sample.at, gap, env, out);
                 }
             }
@@ -523,7 +525,7 @@ impl Watch {
         self.plan.trigger.per == rscaler_model::Per::Node && self.plan.mode != Mode::Cluster
     }
 
-    fn unit_of(&self, subject: &Subject) -> Unit {
+    fn unit_of(&self, subject: &Subject) -> AlarmKey {
         if self.is_per_node() { self.node_of(subject).cloned() } else { None }
     }
 
@@ -564,7 +566,7 @@ fn bits(mask: u16) -> impl Iterator<Item = usize> {
     (0..16).filter(move |position| mask & (1 << position) != 0)
 }
 
-fn short(position: usize) -> u8 {
+fn to_u8(position: usize) -> u8 {
     u8::try_from(position).unwrap_or(u8::MAX)
 }
 

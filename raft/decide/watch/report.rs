@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::super::hold;
-use super::{Environment, Mode, Subject, Watch, bits, short};
+use super::{Environment, Mode, Subject, Watch, bits, to_u8};
 use rscaler_model::{
     AlarmReport, Data, Matching, Phase, Standing, SubjectReport, SubjectState, Timestamp, TriggerReport,
 };
@@ -92,7 +92,7 @@ impl Watch {
                 .iter()
                 .flat_map(|(id, member)| {
                     bits(member.conditions)
-                        .map(|position| Subject::Series { condition: short(position), series: *id })
+                        .map(|position| Subject::Series { condition: to_u8(position), series: *id })
                 })
                 .collect(),
             Mode::Places => self.nodes.keys().flat_map(|node| self.places_of(node)).collect(),
@@ -110,7 +110,7 @@ impl Watch {
         if self.plan.trigger.matching == Matching::All && count > 1 {
             vec![Subject::Cluster { condition: None }]
         } else {
-            (0..count).map(|p| Subject::Cluster { condition: Some(short(p)) }).collect()
+            (0..count).map(|p| Subject::Cluster { condition: Some(to_u8(p)) }).collect()
         }
     }
 

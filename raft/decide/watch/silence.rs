@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::{
     Environment, Mode, Phase, SUBJECTS_AT_ONCE_MAX, SeriesKey, Subject, SubjectState, TriggerEvent, Watch,
-    bits, hold, short,
+    bits, hold, to_u8,
 };
 use rscaler_model::{Aggregate, Data, Name, NoData, Timestamp};
 
@@ -90,12 +90,12 @@ impl Watch {
         let positions = 0..self.plan.trigger.conditions.len();
         match self.plan.mode {
             Mode::Cluster => {
-                positions.map(|p| Subject::Silence { condition: short(p), node: None }).collect()
+                positions.map(|p| Subject::Silence { condition: to_u8(p), node: None }).collect()
             }
             _ => positions
                 .flat_map(|p| {
                     let silence =
-                        move |node: &Name| Subject::Silence { condition: short(p), node: Some(node.clone()) };
+                        move |node: &Name| Subject::Silence { condition: to_u8(p), node: Some(node.clone()) };
                     self.nodes.keys().map(silence)
                 })
                 .collect(),
@@ -117,7 +117,7 @@ impl Watch {
         }
         let node = (self.plan.mode != Mode::Cluster).then(|| node.clone());
         for position in bits(conditions) {
-            let subject = Subject::Silence { condition: short(position), node: node.clone() };
+            let subject = Subject::Silence { condition: to_u8(position), node: node.clone() };
             if self.tracked.contains_key(&subject) {
                 self.silence_due = self.silence_due.min(at + after);
                 self.enter(subject, SubjectState { phase: Phase::Ok, seen: None }, at, env, out);
@@ -176,7 +176,7 @@ impl Watch {
             let counter = &conditions[position].counter;
             if self.plan.mode != Mode::Cluster {
                 let silence = |node: Option<&Name>| Subject::Silence {
-                    condition: short(position),
+                    condition: to_u8(position),
                     node: node.cloned(),
                 };
                 let is_read = |node: &&Name| env.is_read(counter, node);
@@ -202,7 +202,7 @@ impl Watch {
         let series = self.nodes.get(node).into_iter().flat_map(|place| &place.series);
         let read = series
             .filter(move |id| self.members.get(id).is_some_and(|m| m.conditions & (1 << position) != 0));
-        read.map(move |id| Subject::Series { condition: short(position), series: *id })
+        read.map(move |id| Subject::Series { condition: to_u8(position), series: *id })
     }
 
     /// A key that stands for all series of a condition on a node or, without a node, in the cluster.

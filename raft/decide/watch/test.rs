@@ -104,7 +104,7 @@ struct Rig {
     watch: Watch,
     row: Watched,
     subjects: BTreeMap<Subject, SubjectState>,
-    alarms: BTreeMap<Unit, Alarm>,
+    alarms: BTreeMap<AlarmKey, Alarm>,
     said: Vec<TriggerEvent>,
 }
 
@@ -914,7 +914,7 @@ proptest! {
         });
         let found = replay(&trigger, series, &[], &BTreeSet::new(), Timestamp(0), live.world.wall);
         let mut expected = Vec::new();
-        let mut open: BTreeMap<Unit, usize> = BTreeMap::new();
+        let mut open: BTreeMap<AlarmKey, usize> = BTreeMap::new();
         for event in &live.said {
             match event {
                 TriggerEvent::Fired { unit, node, at, evidence } => {
@@ -934,8 +934,8 @@ proptest! {
         trigger in any_trigger(), coming in coming(),
     ) {
         let rig = play(&trigger, &coming, &BTreeSet::new(), false);
-        let mut raised: BTreeMap<Unit, bool> = BTreeMap::new();
-        let mut last: BTreeMap<Unit, Timestamp> = BTreeMap::new();
+        let mut raised: BTreeMap<AlarmKey, bool> = BTreeMap::new();
+        let mut last: BTreeMap<AlarmKey, Timestamp> = BTreeMap::new();
         for event in &rig.said {
             match event {
                 TriggerEvent::Fired { unit, at, evidence, .. } => {

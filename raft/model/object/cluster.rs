@@ -45,6 +45,6 @@ impl ObjectContent for Cluster {
     fn check(&self, errors: &mut ValidationErrors) {
         let Some(FollowedTag { key, value, .. }) = &self.follow else { return };
         let fits = (1..=128).contains(&key.chars().count()) && value.chars().count() <= 256;
-        errors.need(fits, "/follow/tag", "a key of 1 to 128 characters, and a value of up to 256");
+        errors.require(fits, "/follow/tag", "a key of 1 to 128 characters, and a value of up to 256");
     }
 }

@@ -66,8 +66,8 @@ impl ObjectContent for Counter {
     fn check(&self, errors: &mut ValidationErrors) {
         errors.duration("/interval", self.interval, Duration::from_secs(1), DAY);
         errors.duration("/timeout", self.timeout, Duration::from_millis(100), Duration::from_secs(600));
-        errors.need(self.unit.len() <= 32, "/unit", "at most 32 bytes");
-        errors.need(self.clusters.len() <= 1000, "/clusters", "at most 1000; `[\"*\"]` means all");
+        errors.require(self.unit.len() <= 32, "/unit", "at most 32 bytes");
+        errors.require(self.clusters.len() <= 1000, "/clusters", "at most 1000; `[\"*\"]` means all");
         match &self.source {
             CounterSource::Ssh(ssh) => ssh.check(errors),
             CounterSource::Jmx(jmx) => jmx.check(errors),
@@ -120,7 +120,7 @@ impl SshCounter {
         errors.script("/script", &self.script);
         if let Parse::Regex(pattern) = &self.parse {
             match regex::RegexBuilder::new(pattern).size_limit(1 << 20).build() {
-                Ok(regex) => errors.need(
+                Ok(regex) => errors.require(
                     regex.capture_names().flatten().next().is_some(),
                     "/parse/regex",
                     "it needs a named group, such as `(?P<value>[0-9.]+)`",

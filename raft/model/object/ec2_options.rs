@@ -71,24 +71,24 @@ impl Ec2Profile {
                 role.splitn(6, ':').collect::<Vec<_>>()[..],
                 ["arn", _, "iam", "", _, name] if name.starts_with("role/")
             );
-            errors.need(is_role, "/role_arn", "an ARN such as `arn:aws:iam::123456789012:role/rscaler`");
+            errors.require(is_role, "/role_arn", "an ARN such as `arn:aws:iam::123456789012:role/rscaler`");
         }
         if let Some(id) = &options.external_id {
             errors.word("/external_id", id);
-            errors.need(options.role_arn.is_some(), "/external_id", "this needs a `role_arn`");
+            errors.require(options.role_arn.is_some(), "/external_id", "this needs a `role_arn`");
         }
         let needs_spot = "this needs `spot: true`; without it, all instances are on demand";
-        errors.need(self.spot || options.on_demand_base == 0, "/on_demand_base", needs_spot);
-        errors.need(self.spot || !options.on_demand_fallback, "/on_demand_fallback", needs_spot);
+        errors.require(self.spot || options.on_demand_base == 0, "/on_demand_base", needs_spot);
+        errors.require(self.spot || !options.on_demand_fallback, "/on_demand_fallback", needs_spot);
         if let Some(after) = options.replace_unhealthy {
             errors.duration("/replace_unhealthy", after, UNHEALTHY_MIN, UNHEALTHY_MAX);
-            errors.need(
+            errors.require(
                 !self.target_groups.is_empty() || !self.load_balancers.is_empty(),
                 "/replace_unhealthy",
                 "this needs `target_groups` or `load_balancers`, which say what is unhealthy",
             );
         }
-        errors.need(
+        errors.require(
             options.public_ip != Some(false) || !self.has_public_address(),
             "/public_ip",
             "the `address` is a public one, so instances need a public IP address",
@@ -108,11 +108,11 @@ impl Ec2DiskOptions {
     fn check(&self, pointer: &str, disk: &Ec2Disk, errors: &mut ValidationErrors) {
         for (field, number) in [("iops", self.iops), ("throughput", self.throughput)] {
             let fits = number.is_none_or(|number| number > 0 && i32::try_from(number).is_ok());
-            errors.need(fits, &format!("{pointer}/{field}"), "a number from 1 to 2147483647");
+            errors.require(fits, &format!("{pointer}/{field}"), "a number from 1 to 2147483647");
         }
         if let Some(key) = &self.kms_key {
             errors.word(&format!("{pointer}/kms_key"), key);
-            errors.need(disk.encrypted, &format!("{pointer}/kms_key"), "this needs `encrypted: true`");
+            errors.require(disk.encrypted, &format!("{pointer}/kms_key"), "this needs `encrypted: true`");
         }
     }
 }

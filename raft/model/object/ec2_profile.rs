@@ -116,9 +116,9 @@ impl ObjectContent for Ec2Profile {
     fn check(&self, errors: &mut ValidationErrors) {
         errors.word("/region", &self.region);
         let has_image = self.image_id.is_some() || self.launch_template.is_some();
-        errors.need(has_image, "/image_id", "give an `image_id`, or a `launch_template` that has one");
+        errors.require(has_image, "/image_id", "give an `image_id`, or a `launch_template` that has one");
         let has_type = !self.instance_types.is_empty() || self.launch_template.is_some();
-        errors.need(
+        errors.require(
             has_type,
             "/instance_type",
             "give an `instance_type`, or a `launch_template` that has one",
@@ -143,7 +143,7 @@ impl ObjectContent for Ec2Profile {
             ("/target_groups", &self.target_groups),
         ];
         for (pointer, list) in lists {
-            errors.need(list.len() <= LIST_MAX, pointer, "at most 50");
+            errors.require(list.len() <= LIST_MAX, pointer, "at most 50");
             for (position, text) in list.iter().take(LIST_MAX).enumerate() {
                 errors.word(&format!("{pointer}/{position}"), text);
             }
@@ -152,25 +152,25 @@ impl ObjectContent for Ec2Profile {
             self.check_ids(errors);
         }
         for (position, group) in self.target_groups.iter().enumerate() {
-            errors.need(
+            errors.require(
                 group.starts_with("arn:"),
                 &format!("/target_groups/{position}"),
                 "the ARN of the target group, which begins with `arn:`",
             );
         }
         if let Some(Value::Inline(text)) = &self.user_data {
-            errors.need(text.len() <= USER_DATA_BYTES_MAX, "/user_data", "EC2 accepts at most 16 KiB");
+            errors.require(text.len() <= USER_DATA_BYTES_MAX, "/user_data", "EC2 accepts at most 16 KiB");
         }
-        errors.need(self.disks.len() <= DISKS_MAX, "/disks", "at most 20 disks");
+        errors.require(self.disks.len() <= DISKS_MAX, "/disks", "at most 20 disks");
         for (position, disk) in self.disks.iter().enumerate() {
             errors.word(&format!("/disks/{position}/device"), &disk.device);
-            errors.need(disk.size_gib > 0, &format!("/disks/{position}/size_gib"), "at least 1 GiB");
+            errors.require(disk.size_gib > 0, &format!("/disks/{position}/size_gib"), "at least 1 GiB");
         }
-        errors.need(self.tags.len() <= TAGS_MAX, "/tags", "at most 40 tags");
+        errors.require(self.tags.len() <= TAGS_MAX, "/tags", "at most 40 tags");
         for (key, value) in &self.tags {
             let fits = !key.is_empty() && key.len() <= 128 && value.len() <= 256;
             let is_free = !key.starts_with("aws:") && !key.starts_with("rscaler:");
-            errors.need(
+            errors.require(
                 fits && is_free,
                 "/tags",
                 "a key takes 1 to 128 bytes and does not begin with `aws:` or `rscaler:`; a value takes up to 256 bytes",
@@ -178,7 +178,11 @@ impl ObjectContent for Ec2Profile {
         }
         if let Some(url) = &self.endpoint_url {
             let is_url = url.starts_with("http://") || url.starts_with("https://");
-            errors.need(is_url && url.len() <= KIB, "/endpoint_url", "a URL such as https://ec2.example.org");
+            errors.require(
+                is_url && url.len() <= KIB,
+                "/endpoint_url",
+                "a URL such as https://ec2.example.org",
+            );
         }
         self.check_options(errors);
     }
@@ -188,17 +192,17 @@ impl Ec2Profile {
     /// Names in place of ids are the usual mistake. Other clouds may have other ids.
     fn check_ids(&self, errors: &mut ValidationErrors) {
         let is_region = self.region.ends_with(|end: char| end.is_ascii_digit());
-        errors.need(is_region, "/region", "a region such as `eu-west-1`, without the letter of a zone");
+        errors.require(is_region, "/region", "a region such as `eu-west-1`, without the letter of a zone");
         if let Some(image) = &self.image_id {
             let is_id = image.starts_with("ami-") || image.starts_with("resolve:ssm:");
-            errors.need(is_id, "/image_id", "the id of the image, which begins with `ami-`");
+            errors.require(is_id, "/image_id", "the id of the image, which begins with `ami-`");
         }
         for (field, ids, begin) in
             [("subnets", &self.subnets, "subnet-"), ("security_groups", &self.security_groups, "sg-")]
         {
             for (position, id) in ids.iter().enumerate() {
                 let detail = format!("an id, which begins with `{begin}`");
-                errors.need(id.starts_with(begin), &format!("/{field}/{position}"), &detail);
+                errors.require(id.starts_with(begin), &format!("/{field}/{position}"), &detail);
             }
         }
     }

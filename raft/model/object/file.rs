@@ -27,7 +27,7 @@ impl ObjectContent for File {
     }
 
     fn check(&self, errors: &mut ValidationErrors) {
-        errors.need(
+        errors.require(
             self.content.len() <= File::BYTES_MAX,
             "/content",
             "a file takes at most 8 MiB: put larger things where nodes can fetch them",

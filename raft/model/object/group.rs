@@ -22,6 +22,6 @@ impl ObjectContent for Group {
 
     fn check(&self, errors: &mut ValidationErrors) {
         self.rights.check(errors);
-        errors.need(self.rights.groups.is_empty(), "/groups", "a group can't belong to other groups");
+        errors.require(self.rights.groups.is_empty(), "/groups", "a group can't belong to other groups");
     }
 }

@@ -58,16 +58,16 @@ impl ObjectContent for IdentityProvider {
             ("/groups_claim", &self.groups_claim),
         ];
         for (pointer, text) in texts {
-            errors.need((1..=255).contains(&text.len()), pointer, "give 1 to 255 bytes");
+            errors.require((1..=255).contains(&text.len()), pointer, "give 1 to 255 bytes");
         }
         let is_scope =
             |scope: &String| !scope.is_empty() && scope.bytes().all(|byte| byte.is_ascii_graphic());
-        errors.need(
+        errors.require(
             self.scopes.iter().all(is_scope),
             "/scopes",
             "give a list of words, such as [email, groups]",
         );
-        errors.need(
+        errors.require(
             (1..=256).contains(&self.groups.len()),
             "/groups",
             "say which group here each of up to 256 groups of the provider becomes, such as {\"Platform Team\": ops}",

@@ -96,7 +96,7 @@ impl ObjectContent for JvmProfile {
         match (&self.url, self.port) {
             (Some(_), Some(_)) => errors.fail("/url", "give `port` or `url`, not both"),
             (None, None) => errors.fail("/port", "give `port`, or `url` if a port is not enough"),
-            (None, Some(port)) => errors.need(port != 0, "/port", "give a port, 1 to 65535"),
+            (None, Some(port)) => errors.require(port != 0, "/port", "give a port, 1 to 65535"),
             (Some(url), None) => {
                 let fits = url.len() <= URL_BYTES_MAX
                     && match self.transport {
@@ -118,26 +118,26 @@ impl ObjectContent for JvmProfile {
                 }
             }
         }
-        errors.need(
+        errors.require(
             self.user.is_some() == self.password.is_some(),
             if self.user.is_some() { "/password" } else { "/user" },
             "user and password go together",
         );
         let fits = |user: &String| !user.is_empty() && user.len() <= 255 && !user.contains(char::is_control);
-        errors.need(self.user.as_ref().is_none_or(fits), "/user", "a name of 1 to 255 bytes");
-        errors.need(
+        errors.require(self.user.as_ref().is_none_or(fits), "/user", "a name of 1 to 255 bytes");
+        errors.require(
             self.tls || self.trust_store.is_none(),
             "/trust_store",
             "certificates are checked only with `tls: true`",
         );
-        errors.need(
+        errors.require(
             self.trust_store.is_some() || self.trust_store_password.is_none(),
             "/trust_store_password",
             "a password needs the `trust_store` that it opens",
         );
         if let Some(name) = &self.tls_server_name {
-            errors.need(self.tls, "/tls_server_name", "certificates are checked only with `tls: true`");
-            errors.need(
+            errors.require(self.tls, "/tls_server_name", "certificates are checked only with `tls: true`");
+            errors.require(
                 is_dns_name(&name.replace("{host}", "host")),
                 "/tls_server_name",
                 "a DNS name such as `jmx.example.org`; `{host}` stands for the node's host name",

@@ -113,9 +113,9 @@ impl ObjectContent for MaintenanceWindow {
     }
 
     fn check(&self, errors: &mut ValidationErrors) {
-        errors.need(self.from < self.to, "/to", "it must be after `from`");
+        errors.require(self.from < self.to, "/to", "it must be after `from`");
         let is_all = matches!(&self.scope, WindowScope::Labels(labels) if labels.0.is_empty());
-        errors.need(!is_all, "/node_labels", "give at least one condition, such as `zone=b`");
-        errors.need(self.reason.len() <= 1024, "/reason", "at most 1024 bytes");
+        errors.require(!is_all, "/node_labels", "give at least one condition, such as `zone=b`");
+        errors.require(self.reason.len() <= 1024, "/reason", "at most 1024 bytes");
     }
 }

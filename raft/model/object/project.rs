@@ -92,7 +92,7 @@ impl ObjectContent for Project {
                 && !text.contains(|c: char| c.is_control() || c.is_whitespace())
         };
         let is_open = git.repository.starts_with("git://");
-        errors.need(
+        errors.require(
             is_word(&git.repository, REPOSITORY_BYTES_MAX) && (git.is_ssh() || git.is_http() || is_open),
             "/repository",
             "a URL that every peer reaches, such as `https://git.example.com/shop.git` or `git@git.example.com:shop.git`; \
@@ -105,7 +105,7 @@ impl ObjectContent for Project {
             );
         } else {
             // GitHub and others take a token in the place of the user.
-            errors.need(
+            errors.require(
                 git.login().is_none() || !git.is_http() || git.secret.is_some(),
                 "/repository",
                 "remove the part before `@`, or add `secret`. If it is a token, every viewer could read it: store it with \
@@ -117,16 +117,20 @@ impl ObjectContent for Project {
                 && !text.starts_with('+')
                 && !text.contains([':', '*', '?', '[', '\\', '~', '^'])
         };
-        errors.need(
+        errors.require(
             git.reference.as_deref().is_none_or(is_reference),
             "/ref",
             "a branch, a tag or a whole commit hash, such as `main`",
         );
-        errors.need(git.secret.is_none() || !is_open, "/secret", "`git://` has no login: use HTTPS or SSH");
-        errors.need(git.ca.is_none() || git.is_http(), "/ca", "this goes with a repository on HTTPS");
+        errors.require(
+            git.secret.is_none() || !is_open,
+            "/secret",
+            "`git://` has no login: use HTTPS or SSH",
+        );
+        errors.require(git.ca.is_none() || git.is_http(), "/ca", "this goes with a repository on HTTPS");
         if let Some(lines) = &git.known_hosts {
-            errors.need(git.is_ssh(), "/known_hosts", "this goes with a repository on SSH");
-            errors.need(
+            errors.require(git.is_ssh(), "/known_hosts", "this goes with a repository on SSH");
+            errors.require(
                 (1..=GitSource::KNOWN_HOSTS_BYTES_MAX).contains(&lines.len()),
                 "/known_hosts",
                 "up to 16 KiB of lines as `ssh-keyscan` prints them",

@@ -145,9 +145,9 @@ impl ObjectContent for ScalingPolicy {
 
     /// `state/validate/scaling_policy.rs` validates the rules together with their counters and actions.
     fn check(&self, errors: &mut ValidationErrors) {
-        errors.need(self.min <= self.max, "/min", "it must not be greater than `max`");
-        errors.need((1..=NODES_MAX).contains(&self.max), "/max", "give 1 to 10000");
-        errors.need(self.rules.len() <= RULES_MAX, "/rules", "at most 16 rules");
+        errors.require(self.min <= self.max, "/min", "it must not be greater than `max`");
+        errors.require((1..=NODES_MAX).contains(&self.max), "/max", "give 1 to 10000");
+        errors.require(self.rules.len() <= RULES_MAX, "/rules", "at most 16 rules");
         errors.duration("/cooldown_out", self.cooldown_out, Duration::ZERO, DAY);
         errors.duration("/cooldown_in", self.cooldown_in, Duration::ZERO, DAY);
         errors.duration("/warm_up", self.warm_up, Duration::ZERO, DAY);
@@ -158,12 +158,16 @@ impl ObjectContent for ScalingPolicy {
             if let ScalingRule::Schedule { min: Some(min), max, .. } = rule {
                 let most = max.unwrap_or(self.max);
                 let at = format!("/rules/{position}/min");
-                errors.need(*min <= most, &at, "it is more than `max`: give the rule a greater `max`, too");
+                errors.require(
+                    *min <= most,
+                    &at,
+                    "it is more than `max`: give the rule a greater `max`, too",
+                );
             }
             if matches!(rule, ScalingRule::Forecast { .. }) {
                 let has_target = self.rules.iter().any(|rule| matches!(rule, ScalingRule::Target { .. }));
                 let detail = "a forecast learns from a rule of type target: add one";
-                errors.need(has_target, &format!("/rules/{position}/type"), detail);
+                errors.require(has_target, &format!("/rules/{position}/type"), detail);
             }
             check_rule(&format!("/rules/{position}"), rule, errors);
         }
@@ -172,10 +176,10 @@ impl ObjectContent for ScalingPolicy {
 
 fn check_rule(at: &str, rule: &ScalingRule, errors: &mut ValidationErrors) {
     if let Some(instance) = rule.measure().and_then(|measure| measure.instance.as_ref()) {
-        errors.need(instance.len() <= 200, &format!("{at}/instance"), "at most 200 bytes");
+        errors.require(instance.len() <= 200, &format!("{at}/instance"), "at most 200 bytes");
     }
     if let Some(measure) = rule.measure() {
-        errors.need(
+        errors.require(
             measure.aggregate != Aggregate::Each,
             &format!("{at}/aggregate"),
             "a rule needs one value for the cluster: avg, min, max, sum or count",
@@ -184,15 +188,15 @@ fn check_rule(at: &str, rule: &ScalingRule, errors: &mut ValidationErrors) {
     match rule {
         ScalingRule::Target { measure, value } => {
             let fits = value.is_finite() && *value > 0.0;
-            errors.need(fits, &format!("{at}/value"), "a number above 0");
-            errors.need(
+            errors.require(fits, &format!("{at}/value"), "a number above 0");
+            errors.require(
                 measure.aggregate != Aggregate::Count,
                 &format!("{at}/aggregate"),
                 "with a target: avg, min, max or sum",
             );
         }
         ScalingRule::Step { threshold, hold, change, .. } => {
-            errors.need(threshold.is_finite(), &format!("{at}/threshold"), "a finite number");
+            errors.require(threshold.is_finite(), &format!("{at}/threshold"), "a finite number");
             errors.duration(&format!("{at}/for"), *hold, Duration::ZERO, DAY);
             let (field, number, most) = match change {
                 ScalingChange::Add(number) => ("add", number, 1000),
@@ -201,7 +205,7 @@ fn check_rule(at: &str, rule: &ScalingRule, errors: &mut ValidationErrors) {
                 ScalingChange::RemovePercent(share) => ("remove", share, 100),
             };
             let fits = (1..=most).contains(number);
-            errors.need(fits, &format!("{at}/{field}"), "1 to 1000 nodes, or a share such as `50%`");
+            errors.require(fits, &format!("{at}/{field}"), "1 to 1000 nodes, or a share such as `50%`");
         }
         ScalingRule::Forecast { ahead, .. } => {
             errors.duration(&format!("{at}/ahead"), *ahead, Duration::ZERO, DAY)
@@ -210,9 +214,9 @@ fn check_rule(at: &str, rule: &ScalingRule, errors: &mut ValidationErrors) {
             errors.word(&format!("{at}/cron"), cron);
             errors.word(&format!("{at}/time_zone"), time_zone);
             let gives = min.is_some() || max.is_some() || desired.is_some();
-            errors.need(gives, at, "a schedule sets `min`, `max` or `desired`");
+            errors.require(gives, at, "a schedule sets `min`, `max` or `desired`");
             for (field, number) in [("min", min), ("max", max), ("desired", desired)] {
-                errors.need(
+                errors.require(
                     number.is_none_or(|number| number <= NODES_MAX),
                     &format!("{at}/{field}"),
                     "at most 10000",

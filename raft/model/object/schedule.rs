@@ -86,16 +86,16 @@ impl ObjectContent for Schedule {
     fn check(&self, errors: &mut ValidationErrors) {
         match &self.times {
             Times::Every(interval) => errors.duration("/every", *interval, Duration::from_secs(1), DAY * 366),
-            Times::Cron { cron, .. } => errors.need(cron.len() <= 256, "/cron", "at most 256 bytes"),
+            Times::Cron { cron, .. } => errors.require(cron.len() <= 256, "/cron", "at most 256 bytes"),
         }
-        errors.need(!self.steps.is_empty(), "/steps", "give 1 to 64 steps");
+        errors.require(!self.steps.is_empty(), "/steps", "give 1 to 64 steps");
         Step::check_all(&self.steps, errors);
         for (position, Step { target, .. }) in self.steps.iter().enumerate() {
             let pointer = format!("/steps/{position}/target");
             let detail = "no node fires in a schedule: write `cluster`, `{node: NAME}` or a selector";
-            errors.need(!target.needs_run_node(), &pointer, detail);
+            errors.require(!target.needs_run_node(), &pointer, detail);
             let needs_cluster = matches!(target, Target::Cluster | Target::LastNode);
-            errors.need(
+            errors.require(
                 !needs_cluster || self.cluster.is_some(),
                 &pointer,
                 "give the schedule a `cluster` for this",

@@ -24,6 +24,6 @@ impl ObjectContent for Secret {
     }
 
     fn check(&self, errors: &mut ValidationErrors) {
-        errors.need(self.sealed.ciphertext.len() <= 64 * KIB, "/value", "a secret takes at most 64 KiB");
+        errors.require(self.sealed.ciphertext.len() <= 64 * KIB, "/value", "a secret takes at most 64 KiB");
     }
 }

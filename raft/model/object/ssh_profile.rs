@@ -154,22 +154,22 @@ impl ObjectContent for SshProfile {
     fn check(&self, errors: &mut ValidationErrors) {
         let user = self.user.as_str();
         let fits = !user.is_empty() && user.len() <= 64 && user.bytes().all(|b| b.is_ascii_graphic());
-        errors.need(fits, "/user", "an account name of 1 to 64 characters without blanks");
-        errors.need(self.port != 0, "/port", "give a port, 1 to 65535");
-        errors.need(
+        errors.require(fits, "/user", "an account name of 1 to 64 characters without blanks");
+        errors.require(self.port != 0, "/port", "give a port, 1 to 65535");
+        errors.require(
             self.key.is_some() || self.password.is_some(),
             "/key",
             "give `key`, `password` or both: without them nobody can log in",
         );
-        errors.need(
+        errors.require(
             self.key.is_some() || self.passphrase.is_none(),
             "/passphrase",
             "a passphrase needs the key that it opens",
         );
         if let HostKeyPolicy::Pinned(keys) = &self.host_key {
-            errors.need((1..=8).contains(&keys.len()), "/host_key/pinned", "1 to 8 keys");
+            errors.require((1..=8).contains(&keys.len()), "/host_key/pinned", "1 to 8 keys");
             for key in keys {
-                errors.need(
+                errors.require(
                     is_public_key(key),
                     "/host_key/pinned",
                     "a key as in a .pub file: `ssh-ed25519 AAAA...`",
@@ -177,27 +177,27 @@ impl ObjectContent for SshProfile {
             }
         }
         let SshOptions { certificate, host_authorities, legacy_algorithms } = &self.options;
-        errors.need(
+        errors.require(
             self.key.is_some() || certificate.is_none(),
             "/certificate",
             "a certificate needs the private key that it was made for",
         );
         if let Some(Value::Inline(text)) = certificate {
-            errors.need(
+            errors.require(
                 is_certificate(text),
                 "/certificate",
                 "the content of a -cert.pub file: `ssh-ed25519-cert-v01@openssh.com AAAA...`",
             );
         }
-        errors.need(host_authorities.len() <= 16, "/host_authorities", "at most 16 keys");
+        errors.require(host_authorities.len() <= 16, "/host_authorities", "at most 16 keys");
         for (position, key) in host_authorities.iter().enumerate().take(16) {
-            errors.need(
+            errors.require(
                 is_public_key(key) && !is_certificate(key) && key.lines().count() == 1,
                 &format!("/host_authorities/{position}"),
                 "one public key of an authority, as in its .pub file: `ssh-ed25519 AAAA...`, without `@cert-authority` and host names",
             );
         }
-        errors.need(legacy_algorithms.len() <= 32, "/legacy_algorithms", "at most 32 names");
+        errors.require(legacy_algorithms.len() <= 32, "/legacy_algorithms", "at most 32 names");
     }
 }
 

@@ -52,9 +52,9 @@ impl ObjectContent for Trigger {
 
     /// `state/validate/trigger.rs` validates the conditions and steps, together with their counters and actions.
     fn check(&self, errors: &mut ValidationErrors) {
-        errors.need((1..=16).contains(&self.conditions.len()), "/when", "give 1 to 16 conditions");
+        errors.require((1..=16).contains(&self.conditions.len()), "/when", "give 1 to 16 conditions");
         let notifies = self.notify.to.as_ref().is_some_and(|to| !to.is_empty());
-        errors.need(!self.steps.is_empty() || notifies, "/steps", "give 1 to 64 steps, or `notify`");
+        errors.require(!self.steps.is_empty() || notifies, "/steps", "give 1 to 64 steps, or `notify`");
         self.notify.check(errors);
         Step::check_all(&self.steps, errors);
         errors.duration("/for", self.hold, Duration::ZERO, DAY * 7);
@@ -62,7 +62,7 @@ impl ObjectContent for Trigger {
         if let NoData::FireAfter(after) = self.no_data {
             errors.duration("/no_data/fire_after", after, Duration::from_secs(1), DAY * 7);
         }
-        errors.need(
+        errors.require(
             self.per == Per::Trigger || self.aggregate == Aggregate::Each,
             "/per",
             "one value over the cluster belongs to no node: `per: node` needs `aggregate: each`",

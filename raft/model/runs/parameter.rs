@@ -80,20 +80,20 @@ impl Parameter {
 
     /// Adds what is wrong with the parameters of an action. `is_free` tells whether a name can be that of a variable.
     pub(crate) fn check_all(all: &[Parameter], is_free: fn(&str) -> bool, errors: &mut ValidationErrors) {
-        errors.need(all.len() <= PARAMETERS_MAX, "/parameters", "at most 32 parameters");
+        errors.require(all.len() <= PARAMETERS_MAX, "/parameters", "at most 32 parameters");
         let mut names = BTreeSet::new();
         for (position, parameter) in all.iter().take(PARAMETERS_MAX).enumerate() {
             let at = |field: &str| format!("/parameters/{position}/{field}");
             let Parameter { name, description, default, choices, pattern, secret, .. } = parameter;
             let detail = "a variable's name such as `version`; those that the shell or rscaler sets, such as `PATH`, are reserved";
-            errors.need(is_free(name), &at("name"), detail);
-            errors.need(names.insert(name), &at("name"), "another parameter has this name");
-            errors.need(description.len() <= 1024, &at("description"), "at most 1024 bytes");
+            errors.require(is_free(name), &at("name"), detail);
+            errors.require(names.insert(name), &at("name"), "another parameter has this name");
+            errors.require(description.len() <= 1024, &at("description"), "at most 1024 bytes");
             let fits = choices.len() <= CHOICES_MAX && choices.iter().all(|choice| choice.len() <= 255);
-            errors.need(fits, &at("choices"), "at most 100 choices of 255 bytes");
+            errors.require(fits, &at("choices"), "at most 100 choices of 255 bytes");
             let detail = "every viewer could read it: a secret parameter has no default and no choices";
-            errors.need(!secret || default.is_none(), &at("default"), detail);
-            errors.need(!secret || choices.is_empty(), &at("choices"), detail);
+            errors.require(!secret || default.is_none(), &at("default"), detail);
+            errors.require(!secret || choices.is_empty(), &at("choices"), detail);
             if let Some(Err(why)) = pattern.as_deref().map(compile) {
                 errors.fail(&at("pattern"), why);
             } else if let Some(Err(why)) = default.as_deref().map(|default| parameter.accept(default)) {

@@ -93,20 +93,20 @@ impl Step {
 
     /// Adds what is wrong with the field `steps` of an object. `state/validate/steps.rs` checks them with their actions.
     pub(crate) fn check_all(steps: &[Step], errors: &mut ValidationErrors) {
-        errors.need(steps.len() <= STEPS_MAX, "/steps", "give at most 64 steps");
+        errors.require(steps.len() <= STEPS_MAX, "/steps", "give at most 64 steps");
         for (position, Step { target, options, .. }) in steps.iter().enumerate() {
             let at = |field: &str| format!("/steps/{position}/{field}");
             if let Target::Selected(selector) = target {
                 selector.check(&at("target"), errors);
             }
-            errors.need(
+            errors.require(
                 position > 0 || options.when != When::Failed,
                 &at("when"),
                 "no step comes before this one",
             );
             if let Some(approval) = options.approval {
                 errors.duration(&at("approve_within"), approval.within, Duration::from_secs(1), DAY * 30);
-                errors.need(approval.role != Role::Viewer, &at("approve_role"), "`operator` or `admin`");
+                errors.require(approval.role != Role::Viewer, &at("approve_role"), "`operator` or `admin`");
             }
             if let Some(timeout) = options.timeout {
                 errors.duration(&at("timeout"), timeout, Duration::from_secs(1), DAY);

@@ -3,7 +3,7 @@
 //! checking a budget costs nothing.
 
 pub(super) mod events;
-pub(super) mod kept;
+pub(super) mod retention;
 mod tables;
 
 #[cfg(test)]
@@ -16,7 +16,7 @@ pub(super) use tables::Tables;
 
 use super::{Notice, State};
 use crate::limits;
-use kept::Kept;
+use retention::FairRetention;
 use rscaler_model::{
     Event, EventId, EventSource, OutputTotals, PlanId, Run, RunId, RunOwner, RunState, RunStep, TaskId,
     Timestamp,
@@ -42,17 +42,17 @@ const CHUNK_BYTES: u64 = 128;
 /// Everything that may be deleted, by owner. Derived from the tables.
 #[derive(Default)]
 pub(super) struct Retention {
-    runs: Kept<RunOwner, (Timestamp, RunId)>,
+    runs: FairRetention<RunOwner, (Timestamp, RunId)>,
     /// How many steps of an owner's finished runs use a plan. The plan's size counts only once.
     plans: BTreeMap<(RunOwner, PlanId), u32>,
     /// The run whose tasks are being deleted over several entries.
     half_forgotten: Option<RunId>,
-    outputs: Kept<RunOwner, (Timestamp, TaskId)>,
+    outputs: FairRetention<RunOwner, (Timestamp, TaskId)>,
     /// The events outside of the audit trail.
-    events: Kept<EventSource, EventId>,
-    audit: Kept<EventSource, EventId>,
+    events: FairRetention<EventSource, EventId>,
+    audit: FairRetention<EventSource, EventId>,
     /// The details of the events of `audit`. An owner loses the large ones first.
-    audit_details: Kept<EventSource, (DetailsSize, EventId)>,
+    audit_details: FairRetention<EventSource, (DetailsSize, EventId)>,
     /// The events of `audit`, oldest first.
     audit_by_age: BTreeSet<EventId>,
 }

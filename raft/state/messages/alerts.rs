@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::triggers::Around;
 use crate::triggers::firing;
-use crate::triggers::windows::About;
+use crate::triggers::windows::WindowTarget;
 use crate::{Notice, State};
 use rscaler_command::{Outcome, Rejection, RejectionKind, Reply};
-use rscaler_decide::watch::Unit;
+use rscaler_decide::watch::AlarmKey;
 use rscaler_model::{
     Acknowledgement, Detail, Elapsed, EventKind, Held, Kind, Name, Notification, Notify, Occasion, Origin,
     Status, Timestamp, WindowPart,
@@ -75,7 +75,7 @@ pub(crate) struct Incident {
 }
 
 /// An alert as it is now, and whether it is kept from the receivers.
-type Seen = (Unit, Alert, bool);
+type Seen = (AlarmKey, Alert, bool);
 
 impl Alert {
     fn change(&mut self, phase: Phase, now: Elapsed, flapping: u8) {
@@ -101,7 +101,7 @@ impl Alert {
 }
 
 impl State {
-    pub(crate) fn raise_alert(&mut self, name: &Name, unit: &Unit, detail: Detail) {
+    pub(crate) fn raise_alert(&mut self, name: &Name, unit: &AlarmKey, detail: Detail) {
         let Some(notify) = self.notify_of(name) else { return };
         let key = (name.clone(), unit.clone());
         let (phase, told, changes) = self
@@ -115,7 +115,7 @@ impl State {
         self.look_soon(name);
     }
 
-    pub(crate) fn lower_alert(&mut self, name: &Name, unit: &Unit) {
+    pub(crate) fn lower_alert(&mut self, name: &Name, unit: &AlarmKey) {
         let flapping = self.trigger(name).map_or(0, |trigger| trigger.notify.flapping);
         if let Some(alert) = self.messages.alerts.get_mut(&(name.clone(), unit.clone())) {
             alert.change(Phase::Ok, self.globals.clock.elapsed, flapping);
@@ -263,11 +263,11 @@ impl State {
 
     fn alerts_now(&self, name: &Name, notify: &Notify) -> Vec<Seen> {
         let (now, around) = (self.globals.clock.elapsed, Around::new(self));
-        let is_raised = |trigger: &Name, unit: &Unit| {
+        let is_raised = |trigger: &Name, unit: &AlarmKey| {
             self.triggers.alarms().get(&(trigger.clone(), unit.clone())).is_some_and(|alarm| alarm.raised)
         };
         // Whoever mutes the cause does not want to hear of its effects instead.
-        let explains = |trigger: &Name, unit: &Unit| {
+        let explains = |trigger: &Name, unit: &AlarmKey| {
             let alarm = self.triggers.alarms().get(&(trigger.clone(), unit.clone()));
             alarm.is_some_and(|alarm| alarm.raised || matches!(alarm.held, Some(Held::Maintenance(_))))
         };
@@ -278,7 +278,7 @@ impl State {
             .alerts
             .range((name.clone(), None)..)
             .take_while(|((trigger, _), _)| trigger == name);
-        let seen = |((_, unit), alert): (&(Name, Unit), &Arc<Alert>)| {
+        let seen = |((_, unit), alert): (&(Name, AlarmKey), &Arc<Alert>)| {
             let mut alert = (**alert).clone();
             if alert.phase != Phase::Flapping || cluster.is_none() || alert.unchanged_for(now) >= CALM {
                 if alert.phase == Phase::Flapping {
@@ -299,16 +299,17 @@ impl State {
 
     /// Whether a maintenance window keeps an alert from the receivers. If an alarm of the whole cluster began on a muted
     /// node, and fires on another one too, the alert is changed to name that one.
-    fn is_muted(&self, name: &Name, unit: &Unit, alert: &mut Alert, around: &Around<'_>) -> bool {
+    fn is_muted(&self, name: &Name, unit: &AlarmKey, alert: &mut Alert, around: &Around<'_>) -> bool {
         let Some(trigger) = self.trigger(name) else { return false };
         let (windows, about) =
-            (around.windows(), About { trigger: Some(name), cluster: &trigger.cluster, node: None });
-        let is_loud =
-            |node: Option<&Name>| windows.of_part(WindowPart::Messages, About { node, ..about }).is_none();
+            (around.windows(), WindowTarget { trigger: Some(name), cluster: &trigger.cluster, node: None });
+        let is_loud = |node: Option<&Name>| {
+            windows.of_part(WindowPart::Messages, WindowTarget { node, ..about }).is_none()
+        };
         if !is_loud(unit.as_ref()) {
             return true;
         }
-        if !windows.holds_only_messages(About { node: alert.detail.node.as_ref(), ..about }) {
+        if !windows.holds_only_messages(WindowTarget { node: alert.detail.node.as_ref(), ..about }) {
             return false;
         }
         let waits = self.triggers.watched().get(name).is_none_or(|row| row.waits);

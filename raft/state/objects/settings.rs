@@ -34,14 +34,14 @@ impl State {
         ];
         let mut errors = ValidationErrors::default();
         for (pointer, kept) in kept {
-            errors.need(
+            errors.require(
                 (KEEP_LEAST..=KEEP_MOST).contains(&kept),
                 pointer,
                 "samples are kept for an hour to ten years",
             );
         }
         errors.duration("/keep_audit", settings.keep_audit, DAY, KEEP_MOST);
-        errors.need(
+        errors.require(
             keep_bytes.is_none_or(|bytes| bytes >= SampleRoom::KEEP_BYTES_MIN),
             "/keep_bytes",
             "at least 64KiB; write it with a unit, such as 10GB, or leave it empty for no limit",
@@ -54,7 +54,7 @@ impl State {
         }
         let is_url =
             |url: &String| url.len() <= 255 && (url.starts_with("https://") || url.starts_with("http://"));
-        errors.need(
+        errors.require(
             settings.public_url.iter().all(is_url),
             "/public_url",
             "an address such as https://rscaler.example.com",

@@ -30,8 +30,8 @@ pub(crate) fn object(
 ) {
     let mut errors = ValidationErrors::default();
     let meta = &object.meta;
-    errors.need(meta.description.len() <= 4096, "/description", "at most 4096 bytes");
-    errors.need(meta.labels.len() <= 64, "/labels", "at most 64 labels");
+    errors.require(meta.description.len() <= 4096, "/description", "at most 4096 bytes");
+    errors.require(meta.labels.len() <= 64, "/labels", "at most 64 labels");
     for (key, value) in &meta.labels {
         if key.is_empty() || key.len() > 63 || value.len() > 255 {
             errors.fail("/labels", format!("`{key}`: a key takes 1 to 63 bytes, a value up to 255"));
@@ -48,7 +48,7 @@ pub(crate) fn object(
     for (field, credential) in object.spec.credentials() {
         if let Credential::Sealed(sealed) = credential {
             let fits = sealed.ciphertext.len() <= CREDENTIAL_BYTES_MAX;
-            errors.need(fits, &format!("/{field}"), "a credential takes at most 64 KiB");
+            errors.require(fits, &format!("/{field}"), "a credential takes at most 64 KiB");
         }
     }
     object.spec.content().check(&mut errors);

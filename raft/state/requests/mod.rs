@@ -31,7 +31,7 @@ const ROW_BYTES: usize = 320;
 
 /// The outcome of a request.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub(super) struct Remembered {
+pub(super) struct CachedOutcome {
     /// When it was applied.
     pub(super) at: Elapsed,
     pub(super) actor: Actor,
@@ -39,19 +39,19 @@ pub(super) struct Remembered {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-enum Memory {
-    Named,
-    Passing,
+enum Pool {
+    Keyed,
+    Unkeyed,
     Peers,
 }
 
 /// Indexes that are derived from the remembered outcomes.
 #[derive(Default)]
-pub(super) struct Memories {
+pub(super) struct DedupIndex {
     /// By when each outcome is deleted.
     expiry: BTreeSet<(Elapsed, RequestId)>,
-    shares: BTreeMap<(Memory, Actor), Share>,
-    bytes: BTreeMap<Memory, u64>,
+    shares: BTreeMap<(Pool, Actor), Share>,
+    bytes: BTreeMap<Pool, u64>,
 }
 
 /// The outcomes that are remembered for one client or peer.
@@ -62,42 +62,42 @@ struct Share {
     kept: BTreeSet<(Elapsed, RequestId)>,
 }
 
-impl Memory {
-    const EACH: [Memory; 3] = [Memory::Named, Memory::Passing, Memory::Peers];
+impl Pool {
+    const EACH: [Pool; 3] = [Pool::Keyed, Pool::Unkeyed, Pool::Peers];
 
-    fn of(request: RequestId, actor: &Actor) -> Memory {
+    fn of(request: RequestId, actor: &Actor) -> Pool {
         match actor {
-            _ if !request.is_passing() => Memory::Named,
-            Actor::User(_) | Actor::Token(_) | Actor::Federated(..) => Memory::Passing,
-            Actor::Peer(_) | Actor::System => Memory::Peers,
+            _ if !request.is_passing() => Pool::Keyed,
+            Actor::User(_) | Actor::Token(_) | Actor::Federated(..) => Pool::Unkeyed,
+            Actor::Peer(_) | Actor::System => Pool::Peers,
         }
     }
 
     fn bytes_max(self) -> u64 {
         match self {
-            Memory::Named | Memory::Passing => limits::REQUESTS_BYTES / 5 * 2,
-            Memory::Peers => limits::REQUESTS_BYTES / 5,
+            Pool::Keyed | Pool::Unkeyed => limits::REQUESTS_BYTES / 5 * 2,
+            Pool::Peers => limits::REQUESTS_BYTES / 5,
         }
     }
 
     /// For how long an outcome is remembered, and for how long at least, if the share is full.
     fn kept_for(self) -> (Duration, Duration) {
         match self {
-            Memory::Named => (Duration::from_secs(24 * 3600), Duration::from_secs(600)),
-            Memory::Passing => (Duration::from_secs(30), Duration::from_secs(30)),
-            Memory::Peers => (Duration::from_secs(60), Duration::ZERO),
+            Pool::Keyed => (Duration::from_secs(24 * 3600), Duration::from_secs(600)),
+            Pool::Unkeyed => (Duration::from_secs(30), Duration::from_secs(30)),
+            Pool::Peers => (Duration::from_secs(60), Duration::ZERO),
         }
     }
 }
 
-fn size(remembered: &Remembered) -> u64 {
+fn size(remembered: &CachedOutcome) -> u64 {
     (rscaler_codec::size_plain(remembered) + ROW_BYTES) as u64
 }
 
 impl State {
     /// Refuses a request with the `Idempotency-Key` of an earlier one that asked for something else: the outcome of that one
     /// would be a wrong answer.
-    pub(super) fn refuse_another(&self, request: RequestId) -> Result<(), Rejection> {
+    pub(super) fn check_key_reuse(&self, request: RequestId) -> Result<(), Rejection> {
         if request.is_passing() || self.requests.by_id.range(request.of_the_same_name()).next().is_none() {
             return Ok(());
         }
@@ -112,16 +112,16 @@ impl State {
     /// # Errors
     /// [`RejectionKind::Later`] if a client has filled its share. The request is then not carried out.
     pub(super) fn make_room(&mut self, request: RequestId, actor: &Actor) -> Result<(), Rejection> {
-        let memory = Memory::of(request, actor);
+        let pool = Pool::of(request, actor);
         let now = self.globals.clock.elapsed;
-        let (_, kept_at_least) = memory.kept_for();
+        let (_, kept_at_least) = pool.kept_for();
         loop {
-            let taken = self.requests.memories.bytes.get(&memory).copied().unwrap_or(0);
-            let Some(share) = self.requests.memories.shares.get(&(memory, actor.clone())) else {
+            let taken = self.requests.dedup.bytes.get(&pool).copied().unwrap_or(0);
+            let Some(share) = self.requests.dedup.shares.get(&(pool, actor.clone())) else {
                 return Ok(());
             };
             let Some((at, oldest)) = share.kept.first().copied() else { return Ok(()) };
-            if share.bytes < memory.bytes_max().saturating_sub(taken) {
+            if share.bytes < pool.bytes_max().saturating_sub(taken) {
                 return Ok(());
             }
             let until = at + kept_at_least;
@@ -151,35 +151,35 @@ impl State {
         // There is no earlier outcome, unless a test has planted a bug. Even then the indexes must be right.
         self.forget_request(request);
         let at = self.globals.clock.elapsed;
-        let remembered = Remembered { at, actor: proposal.origin.actor.clone(), outcome };
+        let remembered = CachedOutcome { at, actor: proposal.origin.actor.clone(), outcome };
         self.index_request(request, &remembered);
         self.requests.by_id.insert(request, remembered);
     }
 
-    fn index_request(&mut self, request: RequestId, remembered: &Remembered) {
-        let memory = Memory::of(request, &remembered.actor);
+    fn index_request(&mut self, request: RequestId, remembered: &CachedOutcome) {
+        let pool = Pool::of(request, &remembered.actor);
         let bytes = size(remembered);
-        self.requests.memories.expiry.insert((remembered.at + memory.kept_for().0, request));
-        *self.requests.memories.bytes.entry(memory).or_default() += bytes;
-        let share = self.requests.memories.shares.entry((memory, remembered.actor.clone())).or_default();
+        self.requests.dedup.expiry.insert((remembered.at + pool.kept_for().0, request));
+        *self.requests.dedup.bytes.entry(pool).or_default() += bytes;
+        let share = self.requests.dedup.shares.entry((pool, remembered.actor.clone())).or_default();
         share.bytes += bytes;
         share.kept.insert((remembered.at, request));
     }
 
     fn forget_request(&mut self, request: RequestId) {
         let Some(remembered) = self.requests.by_id.remove(&request) else { return };
-        let memory = Memory::of(request, &remembered.actor);
+        let pool = Pool::of(request, &remembered.actor);
         let bytes = size(&remembered);
-        self.requests.memories.expiry.remove(&(remembered.at + memory.kept_for().0, request));
-        if let Some(taken) = self.requests.memories.bytes.get_mut(&memory) {
+        self.requests.dedup.expiry.remove(&(remembered.at + pool.kept_for().0, request));
+        if let Some(taken) = self.requests.dedup.bytes.get_mut(&pool) {
             *taken -= bytes;
         }
-        let owner = (memory, remembered.actor.clone());
-        if let Some(share) = self.requests.memories.shares.get_mut(&owner) {
+        let owner = (pool, remembered.actor.clone());
+        if let Some(share) = self.requests.dedup.shares.get_mut(&owner) {
             share.bytes -= bytes;
             share.kept.remove(&(remembered.at, request));
             if share.kept.is_empty() {
-                self.requests.memories.shares.remove(&owner);
+                self.requests.dedup.shares.remove(&owner);
             }
         }
     }
@@ -187,7 +187,7 @@ impl State {
     pub(super) fn expire_requests(&mut self) {
         let now = self.globals.clock.elapsed;
         while let Some((_, request)) =
-            self.requests.memories.expiry.first().copied().filter(|(at, _)| *at <= now)
+            self.requests.dedup.expiry.first().copied().filter(|(at, _)| *at <= now)
         {
             self.forget_request(request);
         }
@@ -195,7 +195,7 @@ impl State {
 
     /// Rebuilds the indexes of the remembered outcomes.
     pub(super) fn index_requests(&mut self) {
-        self.requests.memories = Memories::default();
+        self.requests.dedup = DedupIndex::default();
         let all: Vec<_> = self.requests.by_id.iter().map(|(id, row)| (*id, row.clone())).collect();
         for (request, remembered) in all {
             self.index_request(request, &remembered);
@@ -204,6 +204,6 @@ impl State {
 
     /// How many bytes the remembered outcomes take.
     pub(super) fn request_bytes(&self) -> u64 {
-        Memory::EACH.iter().filter_map(|memory| self.requests.memories.bytes.get(memory)).sum()
+        Pool::EACH.iter().filter_map(|pool| self.requests.dedup.bytes.get(pool)).sum()
     }
 }

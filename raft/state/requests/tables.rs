@@ -2,23 +2,23 @@
 
 use rscaler_model::RequestId;
 
-use super::Memories;
-use super::Remembered;
+use super::CachedOutcome;
+use super::DedupIndex;
 use crate::storage::prefix;
 use crate::storage::table::Table;
 use crate::storage::topic::tables;
 
 tables! {
     stored {
-        by_id: Table<RequestId, Remembered> = Table::new(prefix::REQUESTS),
+        by_id: Table<RequestId, CachedOutcome> = Table::new(prefix::REQUESTS),
     }
     derived {
-        memories: Memories,
+        dedup: DedupIndex,
     }
 }
 
 impl Tables {
-    pub(crate) fn by_id(&self) -> &Table<RequestId, Remembered> {
+    pub(crate) fn by_id(&self) -> &Table<RequestId, CachedOutcome> {
         &self.by_id
     }
 }

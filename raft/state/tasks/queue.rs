@@ -33,19 +33,19 @@ pub(crate) struct Line {
 
 /// Lines that compete with each other: all lines of a node or, if the tasks need no node, all lines of an owner.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-enum Place {
+enum LineGroup {
     Node(Name),
     Nowhere(RunOwner),
 }
 
-struct Waiting {
+struct QueuedTasks {
     tasks: BTreeSet<TaskId>,
     needs: Needs,
 }
 
 #[derive(Default)]
 pub(crate) struct TaskQueue {
-    lines: BTreeMap<Line, Waiting>,
+    lines: BTreeMap<Line, QueuedTasks>,
     /// How many tasks are active on each node, by owner.
     acting: BTreeMap<Name, BTreeMap<RunOwner, u32>>,
     /// How many tasks are active in all, by owner.
@@ -61,11 +61,11 @@ pub(crate) struct TaskQueue {
 #[derive(Default)]
 struct Turns {
     /// The tasks that may be next at each place. Outdated for places in `changed`.
-    heads: BTreeMap<Place, Vec<(RunOwner, TaskId)>>,
+    heads: BTreeMap<LineGroup, Vec<(RunOwner, TaskId)>>,
     /// The same by owner.
     heads_of: BTreeMap<RunOwner, BTreeSet<TaskId>>,
     /// Places for which `heads` has to be found out again.
-    changed: BTreeSet<Place>,
+    changed: BTreeSet<LineGroup>,
 }
 
 /// The owner that sorts before all others.
@@ -77,10 +77,10 @@ impl Line {
         Line { node, owner, needs: BTreeSet::new(), joint: None }
     }
 
-    fn place(&self) -> Place {
+    fn place(&self) -> LineGroup {
         match &self.node {
-            Some(node) => Place::Node(node.clone()),
-            None => Place::Nowhere(self.owner.clone()),
+            Some(node) => LineGroup::Node(node.clone()),
+            None => LineGroup::Nowhere(self.owner.clone()),
         }
     }
 }
@@ -90,7 +90,7 @@ impl TaskQueue {
         match self.lines.entry(line.clone()) {
             Entry::Vacant(place) => {
                 *self.needs.entry(needs.clone()).or_default() += 1;
-                place.insert(Waiting { tasks: BTreeSet::from([task]), needs });
+                place.insert(QueuedTasks { tasks: BTreeSet::from([task]), needs });
             }
             Entry::Occupied(mut place) => _ = place.get_mut().tasks.insert(task),
         }
@@ -201,7 +201,7 @@ impl TaskQueue {
 impl Turns {
     /// Finds out which tasks may be next at the places that have changed. Looks at each place once, however often it has
     /// changed.
-    fn settle(&mut self, next_at: impl Fn(&Place) -> Vec<(RunOwner, TaskId)>) {
+    fn settle(&mut self, next_at: impl Fn(&LineGroup) -> Vec<(RunOwner, TaskId)>) {
         for place in std::mem::take(&mut self.changed) {
             for (owner, task) in self.heads.remove(&place).unwrap_or_default() {
                 if let Some(tasks) = self.heads_of.get_mut(&owner) {
@@ -225,14 +225,14 @@ impl Turns {
 /// The tasks that may be next at a place. On a node that has room, these are the oldest tasks of the owners with the fewest
 /// active tasks there. If no node is needed, it is the owner's oldest task.
 fn next_at(
-    lines: &BTreeMap<Line, Waiting>,
+    lines: &BTreeMap<Line, QueuedTasks>,
     acting: &BTreeMap<Name, BTreeMap<RunOwner, u32>>,
-    place: &Place,
+    place: &LineGroup,
     full: &BTreeSet<Needs>,
 ) -> Vec<(RunOwner, TaskId)> {
     let (node, owner) = match place {
-        Place::Node(node) => (Some(node), FIRST_OWNER),
-        Place::Nowhere(owner) => (None, owner.clone()),
+        LineGroup::Node(node) => (Some(node), FIRST_OWNER),
+        LineGroup::Nowhere(owner) => (None, owner.clone()),
     };
     let acting = node.and_then(|node| acting.get(node));
     if acting.is_some_and(|owners| owners.values().sum::<u32>() >= TASKS_PER_NODE_MAX) {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rscaler_model::{Elapsed, OutputChunk, PeerId, RunId, RunOwner, Task, TaskFile, TaskId};
 
 use super::queue::TaskQueue;
-use crate::history::kept::Kept;
+use crate::history::retention::FairRetention;
 use crate::storage::prefix;
 use crate::storage::table::Table;
 use crate::storage::topic::tables;
@@ -22,7 +22,7 @@ tables! {
         /// Tasks that wait for a person to answer, with their runs.
         asking: BTreeSet<(RunId, TaskId)>,
         /// Tasks that have left files behind, by owner.
-        with_files: Kept<RunOwner, TaskId>,
+        with_files: FairRetention<RunOwner, TaskId>,
         /// Tasks that wait for a peer.
         queue: TaskQueue,
         /// Tasks that wait for their back-off to pass, by when that is.

@@ -13,7 +13,7 @@ use super::Around;
 use crate::limits::DUE_RUNS_BYTES;
 use crate::{Notice, State};
 use rscaler_command::{Rejection, RejectionKind};
-use rscaler_decide::watch::{Environment, Unit};
+use rscaler_decide::watch::{AlarmKey, Environment};
 use rscaler_model::{Actor, Cause, EventId, Evidence, Name, RunId, RunOwner, Scope};
 
 /// The most runs that one tick begins, or tries to begin.
@@ -24,7 +24,7 @@ const BEGUN_MAX: usize = if cfg!(test) { 32 } else { 500 };
 pub(crate) struct DueRun {
     pub(crate) trigger: Name,
     /// The alarm that fired.
-    pub(crate) unit: Unit,
+    pub(crate) unit: AlarmKey,
     /// The node whose subject fired.
     pub(crate) node: Option<Name>,
     pub(crate) evidence: Vec<Evidence>,
@@ -82,7 +82,7 @@ impl State {
         true
     }
 
-    pub(crate) fn forget_due_run(&mut self, alarm: &(Name, Unit)) {
+    pub(crate) fn forget_due_run(&mut self, alarm: &(Name, AlarmKey)) {
         let Some(id) = self.triggers.due_by_alarm.remove(alarm) else { return };
         self.triggers.due_runs.remove(&id);
         if let Some(due) = self.triggers.due_of.get_mut(&alarm.0) {

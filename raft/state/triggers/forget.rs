@@ -8,7 +8,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::State;
-use rscaler_decide::watch::Unit;
+use rscaler_decide::watch::AlarmKey;
 use rscaler_model::{Name, SeriesId, Subject};
 
 /// The most rows that one entry deletes here. Takes about 5 ms.
@@ -31,7 +31,7 @@ pub(crate) enum AlarmsLeft {
     /// They stay. Those without a subject recover when the trigger is watched again.
     Stay,
     /// They no longer fire, but their cooldowns continue. Holds the next alarm to change.
-    Silenced(Unit),
+    Silenced(AlarmKey),
     Deleted,
 }
 

@@ -32,13 +32,13 @@ use super::{Notice, State};
 use due::DueRun;
 use forget::{ALL_CONDITIONS, AlarmsLeft};
 use rscaler_command::RejectionKind;
-use rscaler_decide::watch::{Environment, Sample, TriggerEvent, Unit, Watch};
+use rscaler_decide::watch::{AlarmKey, Environment, Sample, TriggerEvent, Watch};
 use rscaler_model::{
     Actor, CounterSource, EventKind, Evidence, Kind, Name, Object, SeriesId, Spec, Subject, Timestamp,
     Trigger, TriggerReport, Watched, WindowPart,
 };
 use watches::ChangedNodes;
-use windows::{About, OpenWindows};
+use windows::{OpenWindows, WindowTarget};
 
 /// Once triggers have caused this many events in a tick, the other triggers wait for the next tick.
 const TRIGGER_EVENTS_MAX: usize = if cfg!(test) { 1 } else { 1_000 };
@@ -89,11 +89,11 @@ impl Environment for Around<'_> {
     }
 
     fn silenced(&self, trigger: Option<&Name>, cluster: &Name, node: Option<&Name>) -> Option<Name> {
-        self.windows().of_firing(About { trigger, cluster, node }).cloned()
+        self.windows().of_firing(WindowTarget { trigger, cluster, node }).cloned()
     }
 
     fn steps_silenced(&self, trigger: Option<&Name>, cluster: &Name, node: Option<&Name>) -> Option<Name> {
-        self.windows().of_part(WindowPart::Steps, About { trigger, cluster, node }).cloned()
+        self.windows().of_part(WindowPart::Steps, WindowTarget { trigger, cluster, node }).cloned()
     }
 
     fn windows_change(&self) -> Timestamp {
@@ -279,7 +279,7 @@ impl State {
             .map(|((_, subject), tracked)| (subject, tracked))
     }
 
-    pub(super) fn units_of(&self, trigger: &Name) -> Vec<Unit> {
+    pub(super) fn units_of(&self, trigger: &Name) -> Vec<AlarmKey> {
         self.triggers
             .alarms
             .range((trigger.clone(), None)..)
@@ -344,7 +344,7 @@ impl State {
         }
     }
 
-    fn fire(&mut self, name: &Name, unit: &Unit, node: Option<Name>, evidence: Vec<Evidence>) {
+    fn fire(&mut self, name: &Name, unit: &AlarmKey, node: Option<Name>, evidence: Vec<Evidence>) {
         let Some(trigger) = self.trigger(name).cloned() else { return };
         let due = DueRun { trigger: name.clone(), unit: unit.clone(), node, evidence };
         let has_steps = !trigger.steps.is_empty();

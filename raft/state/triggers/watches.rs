@@ -50,7 +50,7 @@ impl NextPart {
 
 /// What watches have found in an entry, and which of them have changes to store.
 #[derive(Default)]
-struct Found {
+struct WatchResults {
     events: Vec<(Name, TriggerEvent)>,
     changed: BTreeSet<Name>,
 }
@@ -58,7 +58,7 @@ struct Found {
 impl State {
     /// Updates watches after an entry has changed objects.
     pub(crate) fn settle_triggers(&mut self) {
-        let mut found = Found::default();
+        let mut found = WatchResults::default();
         self.settle_nodes(&mut found);
         for name in std::mem::take(&mut self.triggers.watching.stale) {
             let discarded = self.triggers.watching.watches.remove(&name);
@@ -79,7 +79,7 @@ impl State {
     }
 
     /// Updates changed nodes in their watches. If these are too many, the watches are built again.
-    fn settle_nodes(&mut self, found: &mut Found) {
+    fn settle_nodes(&mut self, found: &mut WatchResults) {
         let nodes = std::mem::take(&mut self.triggers.watching.nodes);
         if nodes.is_empty() {
             return;
@@ -125,7 +125,7 @@ impl State {
         trigger: &Name,
         node: &Name,
         cluster: &Name,
-        found: &mut Found,
+        found: &mut WatchResults,
     ) {
         let object =
             self.object(Kind::Node, node).filter(|_| self.node(node).is_some_and(|n| n.cluster == *cluster));
@@ -163,7 +163,7 @@ impl State {
     }
 
     /// Builds watches that wait, as much as one entry may do.
-    fn make_watches(&mut self, found: &mut Found) {
+    fn make_watches(&mut self, found: &mut WatchResults) {
         let waiting = std::mem::take(&mut self.triggers.watching.waiting);
         if waiting.is_empty() {
             return;
@@ -247,7 +247,7 @@ impl State {
     }
 
     /// Lets a complete watch begin to evaluate.
-    fn begin_watch(&mut self, name: &Name, found: &mut Found) {
+    fn begin_watch(&mut self, name: &Name, found: &mut WatchResults) {
         let now = self.globals.clock.wall;
         // Samples that came while it waited are not evaluated.
         if self.triggers.watched.get(name).is_some_and(|row| row.waits)
@@ -391,7 +391,7 @@ impl State {
     /// Removes series from watches. They were deleted by the control plane itself, not together with a node or a counter.
     pub(crate) fn series_forgotten(&mut self, gone: &[(SeriesId, Arc<SeriesKey>)]) {
         let now = self.globals.clock.wall;
-        let mut found = Found::default();
+        let mut found = WatchResults::default();
         for (id, key) in gone {
             self.triggers.watching.readers.remove(id);
             for name in self.objects.triggers_reading().get(&*key.counter).into_iter().flatten() {

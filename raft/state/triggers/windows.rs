@@ -13,7 +13,7 @@ pub(crate) struct OpenWindows<'a> {
 
 /// What a window may apply to: a cluster, and perhaps one of its triggers and one of its nodes.
 #[derive(Clone, Copy)]
-pub(crate) struct About<'a> {
+pub(crate) struct WindowTarget<'a> {
     pub(crate) trigger: Option<&'a Name>,
     pub(crate) cluster: &'a Name,
     pub(crate) node: Option<&'a Name>,
@@ -35,21 +35,21 @@ impl<'a> OpenWindows<'a> {
     }
 
     /// A window that holds back the whole firing.
-    pub(crate) fn of_firing(&self, about: About<'_>) -> Option<&'a Name> {
+    pub(crate) fn of_firing(&self, about: WindowTarget<'_>) -> Option<&'a Name> {
         self.find(about, |only| only.is_none())
     }
 
     /// A window that holds back `part`, alone or with the whole firing.
-    pub(crate) fn of_part(&self, part: WindowPart, about: About<'_>) -> Option<&'a Name> {
+    pub(crate) fn of_part(&self, part: WindowPart, about: WindowTarget<'_>) -> Option<&'a Name> {
         self.find(about, |only| only.is_none_or(|only| only == part))
     }
 
     /// Whether a window holds back the messages, and lets the steps run.
-    pub(crate) fn holds_only_messages(&self, about: About<'_>) -> bool {
+    pub(crate) fn holds_only_messages(&self, about: WindowTarget<'_>) -> bool {
         self.find(about, |only| only == Some(WindowPart::Messages)).is_some()
     }
 
-    fn find(&self, about: About<'_>, counts: impl Fn(Option<WindowPart>) -> bool) -> Option<&'a Name> {
+    fn find(&self, about: WindowTarget<'_>, counts: impl Fn(Option<WindowPart>) -> bool) -> Option<&'a Name> {
         let covers = |window: &MaintenanceWindow| match &window.scope {
             WindowScope::Cluster(name) => name == about.cluster,
             WindowScope::Node(name) => Some(name) == about.node,
@@ -69,7 +69,7 @@ impl State {
         let (Cause::Trigger { trigger, .. }, Some(cluster)) = (&run.cause, &run.scope.cluster) else {
             return false;
         };
-        let about = About { trigger: Some(trigger), cluster, node: run.scope.node.as_ref() };
+        let about = WindowTarget { trigger: Some(trigger), cluster, node: run.scope.node.as_ref() };
         OpenWindows::new(self).holds_only_messages(about)
     }
 }

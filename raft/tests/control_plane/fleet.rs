@@ -231,20 +231,20 @@ pub(crate) async fn propose(peer: &Peer, command: Command) -> Result<Reply, Engi
 pub(crate) async fn propose_within(
     peer: &Peer,
     command: Command,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<Reply, EngineError> {
-    propose_to(&peer.engine(), command, patience).await
+    propose_to(&peer.engine(), command, timeout).await
 }
 
 pub(crate) async fn propose_to(
     engine: &Arc<dyn Engine>,
     command: Command,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<Reply, EngineError> {
     static REQUESTS: AtomicU64 = AtomicU64::new(1);
     let request = Some(RequestId(u128::from(REQUESTS.fetch_add(1, Ordering::Relaxed)) << 32));
     let payload = Payload::encode(&Proposal { request, origin: Actor::System.into(), command }).unwrap();
-    let outcome = engine.propose(payload, Instant::now() + patience).await?;
+    let outcome = engine.propose(payload, Instant::now() + timeout).await?;
     outcome.map_err(|rejection| EngineError::Refused(rejection.message))
 }
 

@@ -17,12 +17,12 @@ const UNTRIED: &str = "AWS has no dry run for the permissions";
 
 /// Where instances are launched, as far as the credentials may read it.
 #[derive(Default)]
-struct Place {
+struct LaunchSite {
     vpc: Option<String>,
     zones: BTreeSet<String>,
 }
 
-impl Place {
+impl LaunchSite {
     /// Fails if something is in another VPC than the instances.
     fn in_vpc(&self, vpc: Option<&str>) -> Result<(), String> {
         match self.vpc.as_deref().zip(vpc) {
@@ -67,14 +67,14 @@ impl Ec2 {
         findings
     }
 
-    async fn check_subnets(&self, template: Template<'_>, findings: &mut Vec<Finding>) -> Place {
+    async fn check_subnets(&self, template: Template<'_>, findings: &mut Vec<Finding>) -> LaunchSite {
         let profile = &self.profile;
         let primary = template::primary(template);
         let mut ids: Vec<&str> = profile.subnets.iter().map(String::as_str).collect();
         if ids.is_empty() {
             ids.extend(primary.and_then(|interface| interface.subnet_id()));
         }
-        let mut place = Place::default();
+        let mut place = LaunchSite::default();
         // A template that can't be read may name a subnet.
         if ids.is_empty() && (template.is_some() || profile.launch_template.is_none()) {
             let is_default = Filter::builder().name("default-for-az").values("true").build();
@@ -100,7 +100,7 @@ impl Ec2 {
         place
     }
 
-    async fn check_classic(&self, name: &str, place: &Place) -> Vec<Finding> {
+    async fn check_classic(&self, name: &str, place: &LaunchSite) -> Vec<Finding> {
         let health = self.clients.classic.describe_instance_health().load_balancer_name(name).send().await;
         let lacking = lacking("elasticloadbalancing:DescribeInstanceHealth", &health);
         let described = self.clients.classic.describe_load_balancers().load_balancer_names(name).send().await;
@@ -117,7 +117,7 @@ impl Ec2 {
         lacking.into_iter().chain([found]).collect()
     }
 
-    async fn check_target_group(&self, arn: &str, place: &Place) -> Vec<Finding> {
+    async fn check_target_group(&self, arn: &str, place: &LaunchSite) -> Vec<Finding> {
         let health = self.clients.groups.describe_target_health().target_group_arn(arn).send().await;
         let lacking = lacking("elasticloadbalancing:DescribeTargetHealth", &health);
         let answer = self.clients.groups.describe_target_groups().target_group_arns(arn).send().await;
@@ -152,7 +152,7 @@ fn room(subnet: &Subnet) -> Verdict {
     }
 }
 
-fn judge_target_group(group: &TargetGroup, zones: &[&str], place: &Place) -> Verdict {
+fn judge_target_group(group: &TargetGroup, zones: &[&str], place: &LaunchSite) -> Verdict {
     let kind = group.target_type().unwrap_or(&TargetTypeEnum::Instance);
     if !matches!(kind, TargetTypeEnum::Instance | TargetTypeEnum::Ip) {
         return Err(format!("its targets are of type `{kind}`, not `instance` or `ip`"));

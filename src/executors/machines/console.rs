@@ -7,7 +7,7 @@ use rscaler_command::Command;
 use rscaler_model::Actor;
 use russh::keys::PublicKey;
 
-use super::patience::pause;
+use super::polling::pause;
 use super::{Job, MachineExecutor};
 use crate::Work;
 

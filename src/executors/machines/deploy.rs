@@ -9,7 +9,7 @@ use rscaler_util::backoff::varied_pause;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::cloud_init::{NotPrepared, until_prepared};
-use super::patience::{Looks, pause, until};
+use super::polling::{Looks, pause, until};
 use super::{Job, MachineExecutor, reached, report};
 use crate::{Executor, Work, ending};
 use rscaler_cloud::InstanceState;

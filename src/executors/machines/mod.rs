@@ -5,7 +5,7 @@ mod cloud_init;
 mod console;
 mod deploy;
 mod order;
-mod patience;
+mod polling;
 mod remove;
 
 use std::sync::Arc;

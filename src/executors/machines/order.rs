@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use rscaler_model::{MachineChoice, MachineReport, OrderMiss};
 
-use super::patience::pause;
+use super::polling::pause;
 use super::{Job, MachineExecutor, report};
 use crate::Work;
 use rscaler_cloud::{LaunchResult, Launched, Order, ProviderError};

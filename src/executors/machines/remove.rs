@@ -7,7 +7,7 @@ use rscaler_command::{Ending, EndingResult};
 use rscaler_model::{MachineReport, Registration, RemoveNodeAction, RemovePart};
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::patience::{Looks, until};
+use super::polling::{Looks, until};
 use super::{Job, MachineExecutor, report};
 use crate::{Executor, Work, ending};
 use rscaler_cloud::{InstanceState, ProviderError};

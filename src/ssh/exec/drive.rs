@@ -48,7 +48,7 @@ pub(super) fn spawn(inner: Arc<Inner>, session: Session, request: Request, ready
         request,
         group: ready.group,
         cancel: cancel.clone(),
-        waiting: Waiting::default(),
+        waiting: OutputBuffer::default(),
         output_bytes: 0,
         exit: None,
         stop: None,
@@ -67,7 +67,7 @@ struct Drive {
     started: Instant,
     /// When the next step is due: the time limit, the end of the grace, of the wait after SIGKILL, or of [`LINGER`].
     deadline: Instant,
-    waiting: Waiting,
+    waiting: OutputBuffer,
     output_bytes: u64,
     exit: Option<CommandEnd>,
     stop: Option<Stop>,
@@ -281,7 +281,7 @@ enum Stream {
 
 /// Output that waits for the caller. Its size is limited; small pieces are joined.
 #[derive(Default)]
-struct Waiting {
+struct OutputBuffer {
     pieces: VecDeque<Piece>,
     bytes: usize,
     /// The caller has dropped the receiver.
@@ -297,7 +297,7 @@ enum Piece {
     Gap(u64),
 }
 
-impl Waiting {
+impl OutputBuffer {
     fn is_empty(&self) -> bool {
         self.pieces.is_empty()
     }
@@ -371,7 +371,7 @@ mod tests {
 
     #[test]
     fn small_pieces_are_joined_and_streams_stay_apart() {
-        let mut waiting = Waiting::default();
+        let mut waiting = OutputBuffer::default();
         waiting.put(Stream::Stdout, b"a");
         waiting.put(Stream::Stdout, b"b");
         waiting.put(Stream::Stderr, b"c");
@@ -387,7 +387,7 @@ mod tests {
 
     #[test]
     fn a_byte_here_and_a_byte_there_are_bounded_too() {
-        let mut waiting = Waiting::default();
+        let mut waiting = OutputBuffer::default();
         for _ in 0..WAITING_PIECES_MAX {
             waiting.put(Stream::Stdout, b"a");
             waiting.put(Stream::Stderr, b"b");
@@ -400,7 +400,7 @@ mod tests {
 
     #[test]
     fn what_does_not_fit_is_one_gap_in_its_place() {
-        let mut waiting = Waiting::default();
+        let mut waiting = OutputBuffer::default();
         waiting.put(Stream::Stdout, &vec![0; WAITING_BYTES_MAX]);
         waiting.put(Stream::Stdout, b"lost");
         waiting.put(Stream::Stderr, b"too");

@@ -22,14 +22,14 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(2);
 /// # Errors
 /// The node could not be asked, or the signal could not be sent. The state of the command is then unknown.
 pub(crate) async fn end(inner: &Arc<Inner>, command: &Marked) -> Result<bool, Error> {
-    for (signal, patience) in [("TERM", command.grace), ("KILL", KILL_TIMEOUT)] {
+    for (signal, timeout) in [("TERM", command.grace), ("KILL", KILL_TIMEOUT)] {
         let Some(group) = running(inner, command).await? else { return Ok(true) };
         // If it has no process group yet, it still waits for the script. That will not arrive any more, so the command
         // ends by itself.
         if let Some(group) = group {
             drive::send_signal(inner.clone(), signal, group, command.sudo.clone()).await;
         }
-        let until = Instant::now() + patience;
+        let until = Instant::now() + timeout;
         while Instant::now() < until {
             sleep(ASK_EVERY).await;
             if running(inner, command).await?.is_none() {

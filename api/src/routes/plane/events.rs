@@ -18,8 +18,8 @@ use crate::routes::runs::is_about;
 use crate::routes::samples::moment;
 use crate::routes::stream::{Form, StreamError, place};
 use rscaler_access::Access;
-use rscaler_types::About;
 use rscaler_types::Problem;
+use rscaler_types::ResourceRef;
 use rscaler_types::{Event, EventType, List};
 
 /// How many events are looked at while the state is locked.
@@ -98,27 +98,29 @@ impl Filter {
         }
         let about = match &event.kind {
             rscaler_model::EventKind::LoginFailed(Some(user)) => {
-                Some(About::Object(Kind::User, user.clone()))
+                Some(ResourceRef::Object(Kind::User, user.clone()))
             }
             rscaler_model::EventKind::LoggedIn | rscaler_model::EventKind::LoggedOut => {
                 match &event.origin.actor {
-                    Actor::User(user) => Some(About::Object(Kind::User, user.clone())),
+                    Actor::User(user) => Some(ResourceRef::Object(Kind::User, user.clone())),
                     _ => None,
                 }
             }
-            other => About::of_event(other),
+            other => ResourceRef::of_event(other),
         };
         match (about, self.object, &self.name) {
-            (Some(About::Object(kind, name)), object, wanted) => {
+            (Some(ResourceRef::Object(kind, name)), object, wanted) => {
                 object.is_none_or(|object| object == kind)
                     && wanted.as_ref().is_none_or(|wanted| *wanted == name)
             }
-            (Some(About::Run(run)), Some(kind), Some(name)) => state.run(run).is_some_and(|run| match kind {
-                Kind::Node => is_about(run, name) || includes(state, run, name),
-                Kind::Cluster => run.scope.cluster.as_ref() == Some(name),
-                Kind::Action => run.steps.iter().any(|step| step.action.as_ref() == Some(name)),
-                _ => false,
-            }),
+            (Some(ResourceRef::Run(run)), Some(kind), Some(name)) => {
+                state.run(run).is_some_and(|run| match kind {
+                    Kind::Node => is_about(run, name) || includes(state, run, name),
+                    Kind::Cluster => run.scope.cluster.as_ref() == Some(name),
+                    Kind::Action => run.steps.iter().any(|step| step.action.as_ref() == Some(name)),
+                    _ => false,
+                })
+            }
             _ => false,
         }
     }

@@ -4,7 +4,7 @@ use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use rscaler_access::Access;
-use rscaler_types::About;
+use rscaler_types::ResourceRef;
 use rscaler_types::{Counts, Kind, List, Usage};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
@@ -37,7 +37,7 @@ async fn count(request: Request) -> Answer {
         let seen = |kind| {
             state
                 .objects_of(kind)
-                .filter(|(name, _)| caller.sees(state, &About::Object(kind, (*name).clone())))
+                .filter(|(name, _)| caller.sees(state, &ResourceRef::Object(kind, (*name).clone())))
                 .count()
         };
         Counts { clusters: seen(Kind::Cluster), nodes: seen(Kind::Node) }

@@ -12,15 +12,15 @@ use rscaler_state::State;
 use tokio::sync::watch;
 use warp::sse::Event;
 
-use crate::changes::{Found, Ring};
+use crate::changes::{ChangesSince, Ring};
 use crate::context::Context;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::stream::{Form, place};
 use rscaler_access::caller::Caller;
 use rscaler_access::{Access, VIEW};
-use rscaler_types::About;
 use rscaler_types::Problem;
+use rscaler_types::ResourceRef;
 use rscaler_types::{Change, Changes, Kind};
 
 /// How many batches of changes are processed at once.
@@ -176,11 +176,11 @@ impl Watcher {
         loop {
             self.newest.borrow_and_update();
             match self.ring.after(self.cursor, BATCHES_AT_ONCE) {
-                Found::Missed(index) => {
+                ChangesSince::Missed(index) => {
                     (self.cursor, self.sent) = (index, 0);
                     return event("reset", &Changes { index, changes: Vec::new() });
                 }
-                Found::Batches(batches) => {
+                ChangesSince::Batches(batches) => {
                     let text = self.tell(&batches)?;
                     if !text.is_empty() {
                         return Some(Bytes::from(text));
@@ -245,12 +245,12 @@ impl Watcher {
 
 /// A change as a caller with limited rights gets it. It is not known whose a deleted object was, so its name is left out.
 fn seen(state: &State, caller: &Caller, change: Change) -> Option<Change> {
-    let object = |kind| change.name.clone().map(|name| About::Object(kind, name));
+    let object = |kind| change.name.clone().map(|name| ResourceRef::Object(kind, name));
     let about = match change.kind.as_str() {
         "peer" | "session" => return Some(change),
         "event" => return caller.sees_event(state, state.event(EventId(change.id?))?).then_some(change),
-        "run" => About::Run(RunId(change.id?)),
-        "task" | "output" => About::Task(TaskId(change.id?)),
+        "run" => ResourceRef::Run(RunId(change.id?)),
+        "task" | "output" => ResourceRef::Task(TaskId(change.id?)),
         "assignment" | "host-keys" | "samples" | "check" | "machine" => object(Kind::Node)?,
         "trigger-state" => object(Kind::Trigger)?,
         "schedule-state" => object(Kind::Schedule)?,
@@ -259,7 +259,7 @@ fn seen(state: &State, caller: &Caller, change: Change) -> Option<Change> {
     };
     match &about {
         _ if caller.sees(state, &about) => Some(change),
-        About::Object(kind, name) if state.object(*kind, name).is_none() => {
+        ResourceRef::Object(kind, name) if state.object(*kind, name).is_none() => {
             Some(Change { name: None, counter: None, ..change })
         }
         _ => None,

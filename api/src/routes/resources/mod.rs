@@ -40,8 +40,8 @@ use super::endpoint::{Answer, Endpoint};
 use super::reply;
 use crate::request::{Query, Request, missing};
 use rscaler_access::{Access, right_to_change};
-use rscaler_types::About;
 use rscaler_types::Problem;
+use rscaler_types::ResourceRef;
 use rscaler_types::{Document, List, Patch, Resource};
 
 /// The approximate maximum size of a page.
@@ -124,7 +124,7 @@ async fn list<T: Document>(request: Request) -> Answer {
                 let content = object.spec.get::<T::Content>();
                 content.is_some_and(|it| filters.iter().all(|(passes, wanted)| passes(it, state, wanted)))
             })
-            .filter(|(name, _)| caller.sees(state, &About::Object(T::KIND, (*name).clone())))
+            .filter(|(name, _)| caller.sees(state, &ResourceRef::Object(T::KIND, (*name).clone())))
             .take(limit + 1)
             .map(|(name, object)| (name.clone(), Arc::clone(object)))
             .collect()
@@ -175,7 +175,7 @@ async fn show(kind: Kind, request: Request) -> Answer {
     request.query()?.finish()?;
     let caller = request.caller()?;
     let object = request.ctx.handle().read(|state| {
-        caller.need_to_see(state, &About::Object(kind, name.clone()))?;
+        caller.need_to_see(state, &ResourceRef::Object(kind, name.clone()))?;
         state.object(kind, &name).cloned().ok_or_else(|| missing(kind, &name))
     })?;
     if request.has_version(object.meta.version) {

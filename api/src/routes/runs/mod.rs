@@ -23,8 +23,8 @@ use super::reply;
 use super::resources::cursor;
 use crate::request::{Query, Request};
 use rscaler_access::{Access, On};
-use rscaler_types::About;
 use rscaler_types::Problem;
+use rscaler_types::ResourceRef;
 use rscaler_types::{
     Decision, List, RetryRequest, Run, RunStarted, RunState, Task, TaskState, UsedProject, read,
 };
@@ -156,9 +156,10 @@ async fn list_runs(request: Request) -> Answer {
     };
     let caller = request.caller()?;
     let (found, next) = request.ctx.handle().read(|state| {
-        let passes = |run: &&Arc<rscaler_model::Run>| passes(run) && caller.sees(state, &About::Run(run.id));
+        let passes =
+            |run: &&Arc<rscaler_model::Run>| passes(run) && caller.sees(state, &ResourceRef::Run(run.id));
         let page = page(state.runs_before(before).map(|run| (run.id.0, run)), limit, passes);
-        (page.found.into_iter().map(|run| Found::new(state, run)).collect::<Vec<_>>(), page.next)
+        (page.found.into_iter().map(|run| RunRows::new(state, run)).collect::<Vec<_>>(), page.next)
     });
     let items: Vec<Run> = found
         .into_iter()
@@ -178,7 +179,7 @@ pub(super) fn is_about(run: &rscaler_model::Run, node: &Name) -> bool {
 }
 
 /// A run with the actions of its steps. Collected while the state is locked, converted afterwards.
-struct Found {
+struct RunRows {
     run: Arc<rscaler_model::Run>,
     asking: u32,
     clock: rscaler_model::Clock,
@@ -186,13 +187,13 @@ struct Found {
     projects: Vec<UsedProject>,
 }
 
-impl Found {
-    fn new(state: &State, run: &Arc<rscaler_model::Run>) -> Found {
+impl RunRows {
+    fn new(state: &State, run: &Arc<rscaler_model::Run>) -> RunRows {
         let actions = run.steps.iter().map(|step| state.plan(&step.plan).cloned()).collect();
         let asking = u32::try_from(state.questions_in(run.id)).unwrap_or(u32::MAX);
         let projects =
             state.used_versions(run.id).into_iter().map(|(name, used)| UsedProject::new(name, &used));
-        Found { run: Arc::clone(run), asking, clock: state.clock(), actions, projects: projects.collect() }
+        RunRows { run: Arc::clone(run), asking, clock: state.clock(), actions, projects: projects.collect() }
     }
 }
 
@@ -203,7 +204,7 @@ async fn show_run(request: Request) -> Answer {
 }
 
 fn find_run(request: &Request, id: RunId) -> Result<Run, Problem> {
-    let found = request.ctx.handle().read(|state| state.run(id).map(|run| Found::new(state, run)));
+    let found = request.ctx.handle().read(|state| state.run(id).map(|run| RunRows::new(state, run)));
     let found = found.ok_or_else(|| Problem::not_found("run", id))?;
     Ok(Run {
         projects: found.projects,
@@ -266,7 +267,10 @@ async fn decide(mut request: Request, approved: bool) -> Answer {
     };
     let (step, rule) = request.referred(rule).await?;
     let caller = request.caller()?;
-    request.ctx.handle().read(|state| caller.need_for(state, Right::Role(rule.role), &About::Run(id)))?;
+    request
+        .ctx
+        .handle()
+        .read(|state| caller.need_for(state, Right::Role(rule.role), &ResourceRef::Run(id)))?;
     request.submit(0, Command::DecideStep { run: id, step, approved }).await?;
     let is_decided = |state: &State| {
         state.run(id)?.steps.get(step as usize)?.approval.as_ref()?.decision.as_ref().map(drop)
@@ -329,7 +333,7 @@ async fn list_tasks(request: Request) -> Answer {
                     let step = state.run(task.run).and_then(|run| run.steps.get(task.step as usize));
                     step.is_some_and(|step| step.action.as_ref() == Some(wanted))
                 })
-                && caller.sees(state, &About::Task(task.id))
+                && caller.sees(state, &ResourceRef::Task(task.id))
         };
         let earlier = |task: &TaskId| before.is_none_or(|before| *task < before);
         let page = match (run, &wanted) {

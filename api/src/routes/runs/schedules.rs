@@ -8,7 +8,7 @@ use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::cursor;
 use rscaler_access::Access;
-use rscaler_types::About;
+use rscaler_types::ResourceRef;
 use rscaler_types::cron::Calendar;
 use rscaler_types::{LastRun, List, ScheduleState};
 
@@ -37,7 +37,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 async fn next(request: Request) -> Answer {
     let name = request.name(0, Kind::Schedule)?;
     request.query()?.finish()?;
-    let found = request.ctx.handle().read(|state| Found::new(state, &name));
+    let found = request.ctx.handle().read(|state| ScheduleRows::new(state, &name));
     reply::ok(&found.ok_or_else(|| missing(Kind::Schedule, &name))?.show())
 }
 
@@ -47,29 +47,30 @@ async fn list(request: Request) -> Answer {
     let after = cursor::<Name>(&mut query)?;
     query.finish()?;
     let caller = request.caller()?;
-    let found: Vec<Found> = request.ctx.handle().read(|state| {
+    let found: Vec<ScheduleRows> = request.ctx.handle().read(|state| {
         let names = state.objects_of(Kind::Schedule).map(|(name, _)| name);
         let names = names.filter(|name| after.as_ref().is_none_or(|after| *name > after));
-        let names = names.filter(|name| caller.sees(state, &About::Object(Kind::Schedule, (*name).clone())));
-        names.take(limit).filter_map(|name| Found::new(state, name)).collect()
+        let names =
+            names.filter(|name| caller.sees(state, &ResourceRef::Object(Kind::Schedule, (*name).clone())));
+        names.take(limit).filter_map(|name| ScheduleRows::new(state, name)).collect()
     });
     let next = found.last().filter(|_| found.len() == limit).map(|last| last.state.name.to_string());
-    reply::ok(&List { items: found.into_iter().map(Found::show).collect::<Vec<_>>(), next })
+    reply::ok(&List { items: found.into_iter().map(ScheduleRows::show).collect::<Vec<_>>(), next })
 }
 
 /// Collected while the state is locked. The times are computed afterwards.
-struct Found {
+struct ScheduleRows {
     state: ScheduleState,
     times: Times,
     after: Timestamp,
 }
 
-impl Found {
-    fn new(state: &State, name: &Name) -> Option<Found> {
+impl ScheduleRows {
+    fn new(state: &State, name: &Name) -> Option<ScheduleRows> {
         let schedule: &Schedule = state.spec(Kind::Schedule, name)?.get()?;
         let progress = state.schedule_progress(name)?;
         let run = progress.run.and_then(|run| state.run(run));
-        Some(Found {
+        Some(ScheduleRows {
             state: ScheduleState {
                 name: name.clone(),
                 enabled: schedule.enabled,

@@ -11,8 +11,8 @@ use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::cursor;
 use rscaler_access::{Access, On};
-use rscaler_types::About;
 use rscaler_types::Problem;
+use rscaler_types::ResourceRef;
 use rscaler_types::{List, TerminalSession};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
@@ -74,7 +74,7 @@ async fn list(request: Request) -> Answer {
         let runs = state.runs_before(before).map(|run| {
             let is_wanted = node.is_none() || run.scope.node == node;
             let found = if is_wanted { session(state, run) } else { None };
-            (run.id.0, found.filter(|_| caller.sees(state, &About::Run(run.id))))
+            (run.id.0, found.filter(|_| caller.sees(state, &ResourceRef::Run(run.id))))
         });
         page(runs, limit, Option::is_some)
     });

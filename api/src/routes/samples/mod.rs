@@ -17,8 +17,8 @@ use crate::context::Context;
 use crate::limits::fair::FairPermit;
 use crate::request::{Query, Request, missing};
 use rscaler_access::{Access, On, VIEW};
-use rscaler_types::About;
 use rscaler_types::Problem;
+use rscaler_types::ResourceRef;
 use rscaler_types::{
     Agg, List, Pushed, RolledUp, SamplesAnswer, SamplesPushed, SeriesInfo, SeriesPoints, Span, Time,
 };
@@ -60,7 +60,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .query("counter", "Only series of this counter.")
             .answers::<List<SeriesInfo>>(200, "One page of the list."),
         samples(
-            "/api/v1/clusters/{name}/counters/{counter}/samples", On::Something,
+            "/api/v1/clusters/{name}/counters/{counter}/samples", On::Anywhere,
             "Returns the samples of a counter on all nodes of a cluster",
             of_cluster,
         )
@@ -78,7 +78,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
              service), `desired`, and one for each measure, such as `avg(load1)`.",
         ),
         samples(
-            "/api/v1/nodes/{name}/counters/{counter}/samples", On::Something,
+            "/api/v1/nodes/{name}/counters/{counter}/samples", On::Anywhere,
             "Returns the samples of a counter on a node",
             of_node,
         )
@@ -87,7 +87,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
              They have `former`, and need the right for the cluster in which they were measured.",
         ),
         samples(
-            "/api/v1/nodes/{name}/jvms/{jvm}/counters/{counter}/samples", On::Something,
+            "/api/v1/nodes/{name}/jvms/{jvm}/counters/{counter}/samples", On::Anywhere,
             "Returns the samples of a counter from a JVM of a node",
             of_jvm,
         ),
@@ -115,21 +115,21 @@ const LOOKED_AT_MAX: usize = 10_000;
 
 /// The end of a page of series: the node, and the number of its last series.
 #[derive(Clone)]
-struct Place(Name, u32);
+struct SeriesCursor(Name, u32);
 
-impl FromStr for Place {
+impl FromStr for SeriesCursor {
     type Err = ();
 
-    fn from_str(text: &str) -> Result<Place, ()> {
+    fn from_str(text: &str) -> Result<SeriesCursor, ()> {
         let (node, id) = text.split_once('/').ok_or(())?;
-        Ok(Place(Name::new(node).map_err(|_| ())?, id.parse().map_err(|_| ())?))
+        Ok(SeriesCursor(Name::new(node).map_err(|_| ())?, id.parse().map_err(|_| ())?))
     }
 }
 
 async fn list(request: Request) -> Answer {
     let mut query = request.query()?;
     let limit = query.limit()?;
-    let after = super::resources::cursor::<Place>(&mut query)?;
+    let after = super::resources::cursor::<SeriesCursor>(&mut query)?;
     let cluster = query.value::<Name>("cluster")?;
     let node = query.value::<Name>("node")?;
     let jvm = query.text("jvm");
@@ -152,7 +152,7 @@ async fn list(request: Request) -> Answer {
         let mut last: Option<(Name, u32)> = None;
         let mut looked_at = 0;
         for name in nodes.iter().filter(|name| in_cluster(name) && caller.sees_node(state, name)) {
-            if after.as_ref().is_some_and(|Place(node, _)| name < node) {
+            if after.as_ref().is_some_and(|SeriesCursor(node, _)| name < node) {
                 continue;
             }
             let ids = match &counter {
@@ -160,7 +160,7 @@ async fn list(request: Request) -> Answer {
                 None => store.of_node(name.as_str()),
             };
             for id in ids {
-                if after.as_ref().is_some_and(|Place(node, after)| name == node && id.0 <= *after) {
+                if after.as_ref().is_some_and(|SeriesCursor(node, after)| name == node && id.0 <= *after) {
                     continue;
                 }
                 if found.len() == limit || looked_at == LOOKED_AT_MAX {
@@ -201,8 +201,8 @@ async fn of_cluster(request: Request) -> Answer {
     samples(&request, &counter, None, |state, since| {
         let sees = |former: &&Arc<FormerNode>| caller.has_for_former(state, VIEW, former);
         let present = state.object(Kind::Cluster, &cluster).ok_or_else(|| missing(Kind::Cluster, &cluster));
-        if let Err(problem) =
-            present.and_then(|_| caller.need_to_see(state, &About::Object(Kind::Cluster, cluster.clone())))
+        if let Err(problem) = present
+            .and_then(|_| caller.need_to_see(state, &ResourceRef::Object(Kind::Cluster, cluster.clone())))
         {
             state.former_nodes_of(&cluster, Timestamp(i64::MIN)).find(sees).ok_or(problem)?;
         }
@@ -244,7 +244,7 @@ fn namesakes(request: &Request, state: &State, node: &Name) -> Result<Vec<String
     let former = state.former_nodes_named(node).filter(|former| caller.has_for_former(state, VIEW, former));
     let mut places: Vec<String> = former.map(|former| former.place()).collect();
     let present = state.node(node).ok_or_else(|| missing(Kind::Node, node));
-    match present.and_then(|_| caller.need_for(state, VIEW, &About::Object(Kind::Node, node.clone()))) {
+    match present.and_then(|_| caller.need_for(state, VIEW, &ResourceRef::Object(Kind::Node, node.clone()))) {
         Ok(()) => places.push(node.to_string()),
         Err(problem) if places.is_empty() => return Err(problem),
         Err(_) => {}
@@ -410,7 +410,7 @@ pub(crate) fn fuzz_queries(data: &[u8]) {
     let ways: [fn(&mut Query) -> bool; 14] = [
         |query| query.limit().is_ok(),
         |query| query.flag("follow").is_ok(),
-        |query| super::resources::cursor::<Place>(query).is_ok(),
+        |query| super::resources::cursor::<SeriesCursor>(query).is_ok(),
         |query| super::resources::cursor::<Name>(query).is_ok(),
         |query| super::resources::cursor::<rscaler_model::EventId>(query).is_ok(),
         |query| super::resources::cursor::<u64>(query).is_ok(),

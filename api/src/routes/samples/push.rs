@@ -14,8 +14,8 @@ use crate::request::Request;
 use crate::routes::endpoint::Answer;
 use crate::routes::reply;
 use rscaler_access::OPERATE;
-use rscaler_types::About;
 use rscaler_types::Problem;
+use rscaler_types::ResourceRef;
 use rscaler_types::{FieldError, Pushed, Sample, SamplesPushed};
 
 /// The size of a full batch with long names.
@@ -40,7 +40,7 @@ pub(crate) async fn push(mut request: Request) -> Answer {
         Ok(pushed) => pushed,
         Err(_) => {
             let pushed: Pushed = crate::request::read_as(crate::request::json_of(&body)?)?;
-            let samples: Vec<_> = pushed.samples.iter().map(Measured::from).collect();
+            let samples: Vec<_> = pushed.samples.iter().map(PushedSample::from).collect();
             return reply::ok(&store(&request, 0, &samples, Sender::Json).await?);
         }
     };
@@ -55,7 +55,7 @@ pub(crate) enum Sender {
 }
 
 impl Sender {
-    fn name(self, position: usize, sample: &Measured<'_>) -> String {
+    fn name(self, position: usize, sample: &PushedSample<'_>) -> String {
         match self {
             Sender::Json => format!("samples/{position}"),
             Sender::Agent => format!("a sample of `{}` of `{}`", sample.counter, sample.node),
@@ -85,7 +85,7 @@ impl Sender {
 pub(crate) async fn store(
     request: &Request,
     part: u32,
-    samples: &[Measured<'_>],
+    samples: &[PushedSample<'_>],
     sender: Sender,
 ) -> Result<SamplesPushed, Problem> {
     if samples.is_empty() || samples.len() > SampleBatch::ROWS_MAX {
@@ -127,13 +127,13 @@ pub(crate) async fn store(
     }
 }
 
-fn authorize(request: &Request, samples: &[Measured<'_>]) -> Result<(), Problem> {
+fn authorize(request: &Request, samples: &[PushedSample<'_>]) -> Result<(), Problem> {
     let caller = request.caller()?;
     if caller.has(OPERATE) {
         return Ok(());
     }
     let nodes: BTreeSet<Name> = samples.iter().filter_map(|sample| Name::new(&sample.node).ok()).collect();
-    let mut nodes = nodes.into_iter().map(|node| About::Object(Kind::Node, node));
+    let mut nodes = nodes.into_iter().map(|node| ResourceRef::Object(Kind::Node, node));
     request.ctx.handle().read(|state| nodes.try_for_each(|node| caller.need_for(state, OPERATE, &node)))
 }
 
@@ -176,13 +176,13 @@ fn why_late(state: &State, series: SeriesId, t: i64, looked_up: &mut u32) -> Opt
 #[serde(deny_unknown_fields)]
 struct Borrowed<'a> {
     #[serde(borrow)]
-    samples: Vec<Measured<'a>>,
+    samples: Vec<PushedSample<'a>>,
 }
 
 /// Like [`Sample`], but with borrowed texts.
 #[derive(serde::Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Measured<'a> {
+pub(crate) struct PushedSample<'a> {
     #[serde(borrow)]
     pub(crate) counter: Cow<'a, str>,
     #[serde(borrow)]
@@ -196,9 +196,9 @@ pub(crate) struct Measured<'a> {
     pub(crate) v: f64,
 }
 
-impl<'a> From<&'a Sample> for Measured<'a> {
-    fn from(sample: &'a Sample) -> Measured<'a> {
-        Measured {
+impl<'a> From<&'a Sample> for PushedSample<'a> {
+    fn from(sample: &'a Sample) -> PushedSample<'a> {
+        PushedSample {
             counter: Cow::Borrowed(&sample.counter),
             node: Cow::Borrowed(&sample.node),
             jvm: sample.jvm.as_deref().map(Cow::Borrowed),
@@ -209,7 +209,7 @@ impl<'a> From<&'a Sample> for Measured<'a> {
     }
 }
 
-impl Measured<'_> {
+impl PushedSample<'_> {
     fn key(&self) -> KeyRef<'_> {
         KeyRef {
             counter: &self.counter,
@@ -223,7 +223,7 @@ impl Measured<'_> {
 /// Converts the samples to a batch, with their series looked up.
 fn batch(
     state: &State,
-    samples: &[Measured<'_>],
+    samples: &[PushedSample<'_>],
     sender: Sender,
     now: i64,
     latest: i64,
@@ -285,7 +285,7 @@ fn batch(
     if errors.is_empty() { Ok((batch, untimely)) } else { Err(errors) }
 }
 
-fn too_long(sample: &Measured<'_>) -> Option<&'static str> {
+fn too_long(sample: &PushedSample<'_>) -> Option<&'static str> {
     let fits = |text: &Option<Cow<'_, str>>| {
         text.as_ref().is_none_or(|text| (1..=INSTANCE_BYTES_MAX).contains(&text.len()))
     };
@@ -357,7 +357,7 @@ pub(crate) fn fuzz_pushed(body: &[u8]) {
     let Ok(short) = serde_json::from_slice::<Borrowed<'_>>(body) else { return };
     let long: Pushed = crate::request::read_as(crate::request::json_of(body).unwrap()).unwrap();
     assert_eq!(short.samples.len(), long.samples.len());
-    for (short, long) in short.samples.iter().zip(long.samples.iter().map(Measured::from)) {
+    for (short, long) in short.samples.iter().zip(long.samples.iter().map(PushedSample::from)) {
         assert_eq!((short.key(), short.t, short.v.to_bits()), (long.key(), long.t, long.v.to_bits()));
     }
 }
@@ -370,6 +370,6 @@ mod tests {
     #[test]
     fn a_value_is_read_to_its_last_bit() {
         let text = r#"{"counter": "queue", "node": "web01", "v": 51.248178375505404}"#;
-        assert_eq!(serde_json::from_str::<Measured<'_>>(text).unwrap().v, 51.248178375505404);
+        assert_eq!(serde_json::from_str::<PushedSample<'_>>(text).unwrap().v, 51.248178375505404);
     }
 }

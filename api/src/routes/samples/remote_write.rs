@@ -17,14 +17,14 @@ use rscaler_model::{ClusterSelector, CounterSource, Kind, Name};
 use rscaler_state::State;
 use warp::http::header;
 
-use super::push::{INSTANCE_BYTES_MAX, Measured, Sender, store};
+use super::push::{INSTANCE_BYTES_MAX, PushedSample, Sender, store};
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use rscaler_access::caller::Caller;
 use rscaler_access::{Access, OPERATE};
-use rscaler_types::About;
 use rscaler_types::Problem;
+use rscaler_types::ResourceRef;
 use rscaler_types::SamplesPushed;
 
 /// Log filters know this module by this path.
@@ -73,7 +73,7 @@ impl Written {
         let series =
             self.series.iter().map(|it| size_of::<Series>() + it.instance.as_ref().map_or(0, String::len));
         names.chain(series).sum::<usize>()
-            + self.samples.len() * (size_of::<Sample>() + size_of::<Measured<'_>>())
+            + self.samples.len() * (size_of::<Sample>() + size_of::<PushedSample<'_>>())
     }
 }
 
@@ -139,7 +139,7 @@ async fn write(mut request: Request) -> Answer {
                         .get_or_insert_with(|| format!("`{counter}` of `{node}`: its value is infinite"));
                 }
                 let measured = own.iter().filter(|it| it.value.is_finite());
-                samples.extend(measured.map(|it| Measured {
+                samples.extend(measured.map(|it| PushedSample {
                     counter: counter.as_str().into(),
                     node: node.as_str().into(),
                     jvm: None,
@@ -375,7 +375,7 @@ fn push_counter(state: &State, metric: &str) -> Found<Vec<ClusterSelector>> {
 /// The caller's node with this name or hostname, with its cluster.
 fn own_node(state: &State, caller: &Caller, host: &str) -> Found<Name> {
     let own = |name: &Name| {
-        let may = || caller.has_for(state, OPERATE, &About::Object(Kind::Node, name.clone()));
+        let may = || caller.has_for(state, OPERATE, &ResourceRef::Object(Kind::Node, name.clone()));
         state.node(name).filter(|_| may()).map(|node| (name.clone(), node.cluster.clone()))
     };
     if let Some(named) = Name::new(host).ok().as_ref().and_then(own) {

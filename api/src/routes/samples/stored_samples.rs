@@ -14,8 +14,8 @@ use crate::routes::resources::cursor;
 use crate::sample_usage::sample_usage;
 use rscaler_access::caller::Caller;
 use rscaler_access::{ADMINISTER, Access, VIEW};
-use rscaler_types::About;
 use rscaler_types::Problem;
+use rscaler_types::ResourceRef;
 use rscaler_types::{DeleteSamples, FormerNode, List, SampleUsage, SamplesDeleted};
 
 /// The series of this many nodes are looked up at once, because the state is locked meanwhile.
@@ -168,12 +168,12 @@ fn places(state: &State, caller: &Caller, asked: &DeleteSamples) -> Result<(Vec<
     for (kind, name) in named.into_iter().filter_map(|(kind, name)| Some((kind, name.as_ref()?))) {
         state.object(kind, name).ok_or_else(|| missing(kind, name))?;
         if kind != Kind::Counter {
-            caller.need_for(state, ADMINISTER, &About::Object(kind, name.clone()))?;
+            caller.need_for(state, ADMINISTER, &ResourceRef::Object(kind, name.clone()))?;
         }
     }
     let mut places = Vec::new();
     for node in present.into_iter().filter(|_| !asked.former) {
-        caller.need_for(state, ADMINISTER, &About::Object(Kind::Node, node.clone()))?;
+        caller.need_for(state, ADMINISTER, &ResourceRef::Object(Kind::Node, node.clone()))?;
         places.push(node.to_string());
     }
     for former in former {
@@ -185,7 +185,7 @@ fn places(state: &State, caller: &Caller, asked: &DeleteSamples) -> Result<(Vec<
     }
     // The recorded sizes of a cluster go with all of its samples.
     if let DeleteSamples { cluster: Some(cluster), node: None, counter: None, former: false, .. } = asked
-        && caller.has_for(state, ADMINISTER, &About::Object(Kind::Cluster, cluster.clone()))
+        && caller.has_for(state, ADMINISTER, &ResourceRef::Object(Kind::Cluster, cluster.clone()))
     {
         places.push(scaling_place(cluster));
     }

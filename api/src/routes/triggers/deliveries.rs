@@ -6,7 +6,7 @@ use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use rscaler_access::Access;
-use rscaler_types::About;
+use rscaler_types::ResourceRef;
 use rscaler_types::{DeliveryTrouble, List};
 
 pub(crate) fn endpoints() -> Vec<Endpoint> {
@@ -27,11 +27,12 @@ async fn list(request: Request) -> Answer {
     let caller = request.caller()?;
     let troubles: Vec<DeliveryTrouble> = request.ctx.handle().read(|state| {
         let seen = state.delivery_troubles().into_iter().filter_map(|(action, trouble)| {
-            let run =
-                trouble.run.filter(|run| caller.sees(state, &About::Run(*run)) && state.run(*run).is_some());
+            let run = trouble
+                .run
+                .filter(|run| caller.sees(state, &ResourceRef::Run(*run)) && state.run(*run).is_some());
             // The answer of a receiver may quote a message about a cluster that the caller may not see.
             let reason = match trouble.run {
-                Some(run) if !caller.sees(state, &About::Run(run)) => {
+                Some(run) if !caller.sees(state, &ResourceRef::Run(run)) => {
                     "a message was not delivered".to_string()
                 }
                 _ => trouble.reason,
@@ -43,7 +44,7 @@ async fn list(request: Request) -> Answer {
                 run: run.map(|run| run.0),
                 waiting: trouble.waiting,
             };
-            caller.sees(state, &About::Object(Kind::Action, action)).then_some(shown)
+            caller.sees(state, &ResourceRef::Object(Kind::Action, action)).then_some(shown)
         });
         seen.collect()
     });

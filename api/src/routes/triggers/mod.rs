@@ -16,7 +16,7 @@ use super::resources::cursor;
 use super::runs::act;
 use crate::request::{Request, missing};
 use rscaler_access::Access;
-use rscaler_types::About;
+use rscaler_types::ResourceRef;
 use rscaler_types::{
     Acknowledge, Acknowledgement, ExecuteTrigger, List, RunStarted, Standing, TestTrigger, TriggerFiring,
     TriggerState, TriggerSubject, TriggerTest,
@@ -77,7 +77,7 @@ async fn state(request: Request) -> Answer {
     let name = request.name(0, Kind::Trigger)?;
     request.query()?.finish()?;
     let found =
-        request.ctx.handle().read(|state| Some(Found::new(state, &name, state.trigger_state(&name)?)));
+        request.ctx.handle().read(|state| Some(TriggerRows::new(state, &name, state.trigger_state(&name)?)));
     let found = found.ok_or_else(|| missing(Kind::Trigger, &name))?;
     reply::ok(&show(name, found))
 }
@@ -101,7 +101,7 @@ async fn states(request: Request) -> Answer {
         let triggers = state.objects_of(Kind::Trigger).map(|(name, _)| name);
         let triggers = triggers.filter(|name| after.as_ref().is_none_or(|after| *name > after));
         let triggers =
-            triggers.filter(|name| caller.sees(state, &About::Object(Kind::Trigger, (*name).clone())));
+            triggers.filter(|name| caller.sees(state, &ResourceRef::Object(Kind::Trigger, (*name).clone())));
         triggers.filter(|name| cluster.as_ref().is_none_or(|cluster| is_of(name, cluster))).cloned().collect()
     });
     // Locks the state for each trigger separately. There may be thousands, and the state cannot change while it is
@@ -110,7 +110,7 @@ async fn states(request: Request) -> Answer {
         let found = request
             .ctx
             .handle()
-            .read(|state| Some(Found::new(state, &name, state.trigger_summary(&name)?)))?;
+            .read(|state| Some(TriggerRows::new(state, &name, state.trigger_summary(&name)?)))?;
         Some((name, found))
     });
     let found = found.filter(|(_, found)| wanted.is_none_or(|wanted| found.report.standing() == wanted));
@@ -130,7 +130,7 @@ async fn states(request: Request) -> Answer {
 
 /// The state of a trigger, and the runs that it started if they are still stored. Collected while the state is locked,
 /// converted afterwards.
-struct Found {
+struct TriggerRows {
     report: TriggerReport,
     /// One entry for each of the report's `alarms`.
     runs: Vec<Option<Arc<rscaler_model::Run>>>,
@@ -138,14 +138,14 @@ struct Found {
     acknowledged: Option<Option<Acknowledgement>>,
 }
 
-impl Found {
-    fn new(state: &State, name: &Name, report: TriggerReport) -> Found {
+impl TriggerRows {
+    fn new(state: &State, name: &Name, report: TriggerReport) -> TriggerRows {
         let runs = report.alarms.iter().map(|one| state.run(one.alarm.run?).cloned()).collect();
-        Found { report, runs, acknowledged: state.acknowledgement(name).map(|one| one.map(Into::into)) }
+        TriggerRows { report, runs, acknowledged: state.acknowledgement(name).map(|one| one.map(Into::into)) }
     }
 }
 
-fn show(trigger: Name, Found { report, runs, acknowledged }: Found) -> TriggerState {
+fn show(trigger: Name, TriggerRows { report, runs, acknowledged }: TriggerRows) -> TriggerState {
     let firing =
         |(report, run): (rscaler_model::AlarmReport, Option<Arc<rscaler_model::Run>>)| TriggerFiring {
             node: report.node,

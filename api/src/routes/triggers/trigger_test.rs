@@ -19,8 +19,8 @@ use crate::routes::endpoint::Answer;
 use crate::routes::{reply, samples};
 use rscaler_access::VIEW;
 use rscaler_access::caller::Caller;
-use rscaler_types::About;
 use rscaler_types::Problem;
+use rscaler_types::ResourceRef;
 use rscaler_types::{FieldError, Span, TestFiring, TestTrigger, Trigger, TriggerTest, read_document};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
@@ -43,7 +43,7 @@ pub(crate) async fn test(mut request: Request) -> Answer {
             stored.ok_or_else(|| missing(Kind::Trigger, &name))?
         }
     };
-    let (caller, cluster) = (request.caller()?, About::Object(Kind::Cluster, trigger.cluster.clone()));
+    let (caller, cluster) = (request.caller()?, ResourceRef::Object(Kind::Cluster, trigger.cluster.clone()));
     request.ctx.handle().read(|state| caller.need_for(state, VIEW, &cluster))?;
     let to = request.ctx.now();
     let from = to - since;

@@ -4,7 +4,7 @@ use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::in_project::{Place, is_no_script, no_script};
+use super::in_project::{ScriptSource, is_no_script, no_script};
 use crate::Text;
 
 /// Runs an Ansible playbook once for all nodes of a step. Each cluster is a group of the inventory, and so is each label, such as
@@ -65,8 +65,8 @@ pub struct AnsibleAction {
 }
 
 impl AnsibleAction {
-    pub(super) fn place(&self) -> Place {
-        Place {
+    pub(super) fn place(&self) -> ScriptSource {
+        ScriptSource {
             project: self.project.clone(),
             path: self.path.clone(),
             directory: self.directory.clone(),

@@ -2,7 +2,7 @@ use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::in_project::{Place, is_no_script, no_script};
+use super::in_project::{ScriptSource, is_no_script, no_script};
 use crate::Text;
 
 /// Runs tasks of a Fabric script for a node. Scripts for Fabric 1 and for Fabric 2 and 3 run unchanged. They need no keys,
@@ -42,13 +42,13 @@ pub struct FabricAction {
 }
 
 impl FabricAction {
-    pub(super) fn place(&self) -> Place {
-        Place {
+    pub(super) fn place(&self) -> ScriptSource {
+        ScriptSource {
             project: self.project.clone(),
             path: self.path.clone(),
             directory: self.directory.clone(),
             requirements: self.requirements.clone(),
-            ..Place::default()
+            ..ScriptSource::default()
         }
     }
 }

@@ -20,7 +20,7 @@ pub(super) fn is_no_script(script: &Text) -> bool {
 
 /// The fields of a document that say where its script is.
 #[derive(Default)]
-pub(super) struct Place {
+pub(super) struct ScriptSource {
     pub project: Option<Name>,
     pub path: Option<String>,
     pub directory: Option<String>,
@@ -28,10 +28,10 @@ pub(super) struct Place {
     pub requirements: Option<String>,
 }
 
-impl Place {
+impl ScriptSource {
     /// Converts the action to which these fields belong.
     pub(super) fn with(self, tool: Tool) -> rscaler_model::ActionKind {
-        let Place { project, path, directory, inventory, requirements } = self;
+        let ScriptSource { project, path, directory, inventory, requirements } = self;
         match (project, tool) {
             (Some(project), tool) => rscaler_model::ActionKind::InProject(Box::new(ProjectAction {
                 project,

@@ -4,7 +4,7 @@ use rscaler_model::Name;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::in_project::{Place, is_no_script, no_script};
+use super::in_project::{ScriptSource, is_no_script, no_script};
 use crate::Text;
 
 /// Applies a Puppet manifest to a node. The output shows each resource that changed or failed, with its difference. The action's
@@ -57,12 +57,12 @@ fn yes() -> bool {
 }
 
 impl PuppetAction {
-    pub(super) fn place(&self) -> Place {
-        Place {
+    pub(super) fn place(&self) -> ScriptSource {
+        ScriptSource {
             project: self.project.clone(),
             path: self.path.clone(),
             directory: self.directory.clone(),
-            ..Place::default()
+            ..ScriptSource::default()
         }
     }
 }

@@ -54,7 +54,7 @@ impl ActionContent for AddNodeAction {
     }
 
     fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
-        errors.need(
+        errors.require(
             super::is_variable(&self.hostname_from),
             "/hostname_from",
             "the `result` of an earlier step's action, such as `address`",

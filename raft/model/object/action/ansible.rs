@@ -80,13 +80,13 @@ impl ActionContent for AnsibleAction {
 
     fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
         errors.script("/playbook", &self.playbook);
-        errors.need(self.files.len() <= FILES_MAX, "/files", "at most 100 files");
+        errors.require(self.files.len() <= FILES_MAX, "/files", "at most 100 files");
         let is_hidden = !matches!(self.vault_password, Some(Value::Inline(_) | Value::File(_)));
-        errors.need(is_hidden, "/vault_password", "name a secret: `{secret: NAME}`");
-        errors.need(self.variables.len() <= VARIABLES_MAX, "/variables", "at most 100 variables");
+        errors.require(is_hidden, "/vault_password", "name a secret: `{secret: NAME}`");
+        errors.require(self.variables.len() <= VARIABLES_MAX, "/variables", "at most 100 variables");
         for (name, value) in &self.variables {
             let is_short = !matches!(value, Value::Inline(text) if text.len() > TEXT_BYTES_MAX);
-            errors.need(
+            errors.require(
                 super::is_variable(name) && is_short,
                 "/variables",
                 "a variable's name has letters, digits and `_`; its value takes at most 4 KiB",
@@ -95,7 +95,7 @@ impl ActionContent for AnsibleAction {
         for (tags, pointer) in [(&self.tags, "/tags"), (&self.skip_tags, "/skip_tags")] {
             let is_tag =
                 |tag: &String| !tag.is_empty() && tag.len() <= 128 && !tag.contains(char::is_control);
-            errors.need(
+            errors.require(
                 tags.len() <= TAGS_MAX && tags.iter().all(is_tag),
                 pointer,
                 "at most 100 tags, such as `config`",

@@ -71,8 +71,8 @@ impl ActionContent for CommandAction {
 
     fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
         errors.script("/script", &self.script);
-        errors.need(self.args.len() <= VALUES_MAX, "/args", "at most 256 arguments");
-        errors.need(self.env.len() <= VALUES_MAX, "/env", "at most 256 variables");
+        errors.require(self.args.len() <= VALUES_MAX, "/args", "at most 256 arguments");
+        errors.require(self.env.len() <= VALUES_MAX, "/env", "at most 256 variables");
         for name in self.env.keys().filter(|name| !is_variable(name)) {
             let name = name.escape_debug();
             errors.fail("/env", format!("`{name}` can't be a variable's name: use letters, digits and `_`"));
@@ -80,8 +80,8 @@ impl ActionContent for CommandAction {
         for value in self.args.iter().chain(self.env.values()) {
             if let Value::Inline(text) = value {
                 let fits = text.len() <= VALUE_BYTES_MAX;
-                errors.need(fits, "/args", "a value takes at most 64 KiB; use `stdin` or a file");
-                errors.need(!text.contains('\0'), "/args", "a value holds no NUL byte");
+                errors.require(fits, "/args", "a value takes at most 64 KiB; use `stdin` or a file");
+                errors.require(!text.contains('\0'), "/args", "a value holds no NUL byte");
             }
         }
     }

@@ -53,10 +53,10 @@ impl ActionContent for CopyAction {
             && !self.to.ends_with('/')
             && !self.to.contains(['\0', '\n'])
             && self.to.len() <= PATH_BYTES_MAX;
-        errors.need(is_path, "/to", "a whole path with the file's name, such as `/etc/app.conf`");
+        errors.require(is_path, "/to", "a whole path with the file's name, such as `/etc/app.conf`");
         let is_mode =
             matches!(self.mode.len(), 3 | 4) && self.mode.bytes().all(|b| (b'0'..=b'7').contains(&b));
-        errors.need(is_mode, "/mode", "octal digits in quotes, such as `\"0644\"`");
+        errors.require(is_mode, "/mode", "octal digits in quotes, such as `\"0644\"`");
         let is_owner = |owner: &String| {
             let is_known = |c: char| c.is_ascii_alphanumeric() || "._-$:".contains(c);
             !owner.is_empty()
@@ -64,6 +64,6 @@ impl ActionContent for CopyAction {
                 && !owner.starts_with('-')
                 && owner.chars().all(is_known)
         };
-        errors.need(self.owner.iter().all(is_owner), "/owner", "a user, and a group if wanted: `app:app`");
+        errors.require(self.owner.iter().all(is_owner), "/owner", "a user, and a group if wanted: `app:app`");
     }
 }

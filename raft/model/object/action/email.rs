@@ -70,20 +70,20 @@ impl ActionContent for EmailAction {
 
     fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
         errors.word("/host", &self.host);
-        errors.need((1..=50).contains(&self.to.len()), "/to", "give 1 to 50 addresses");
+        errors.require((1..=50).contains(&self.to.len()), "/to", "give 1 to 50 addresses");
         let is_address = |text: &String| {
             text.len() <= 320 && text.matches('@').count() == 1 && !text.contains(char::is_control)
         };
         let detail = "an address such as ops@example.com or Ops <ops@example.com>";
-        errors.need(is_address(&self.from), "/from", detail);
-        errors.need(self.to.iter().all(is_address), "/to", detail);
-        errors.need(
+        errors.require(is_address(&self.from), "/from", detail);
+        errors.require(self.to.iter().all(is_address), "/to", detail);
+        errors.require(
             self.username.is_some() == self.password.is_some(),
             "/password",
             "give `username` and `password`, or neither",
         );
         errors.secret("/password", self.password.as_ref());
         let is_exposed = self.password.is_some() && self.security == SmtpSecurity::None;
-        errors.need(!is_exposed, "/security", "a password is only sent with `starttls` or `tls`");
+        errors.require(!is_exposed, "/security", "a password is only sent with `starttls` or `tls`");
     }
 }

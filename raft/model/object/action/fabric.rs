@@ -49,7 +49,7 @@ impl ActionContent for FabricAction {
 
     fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
         errors.script("/fabfile", &self.fabfile);
-        errors.need(
+        errors.require(
             !self.tasks.is_empty() && self.tasks.len() <= TASKS_MAX,
             "/tasks",
             "1 to 100 tasks of the script, such as `deploy:version=2.5`",
@@ -61,12 +61,12 @@ impl ActionContent for FabricAction {
                 && !task.contains(char::is_control)
         };
         for (position, task) in self.tasks.iter().enumerate() {
-            errors.need(
+            errors.require(
                 is_task(task),
                 &format!("/tasks/{position}"),
                 "a task as on the command line of `fab`, such as `deploy:version=2.5`",
             );
         }
-        errors.need(self.files.len() <= FILES_MAX, "/files", "at most 100 files");
+        errors.require(self.files.len() <= FILES_MAX, "/files", "at most 100 files");
     }
 }

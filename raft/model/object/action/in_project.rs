@@ -103,22 +103,22 @@ impl ActionContent for ProjectAction {
         let mut of_tool = ValidationErrors::default();
         self.tool.content().check(timeout, &mut of_tool);
         errors.found.extend(of_tool.found.into_iter().filter(|(pointer, _)| pointer != field));
-        errors.need(
+        errors.require(
             matches!(script, Value::Inline(text) if text.is_empty()),
             field,
             "with `project`, the script is named by `path`: remove this field",
         );
         let inside = "a path from the project's root, without `..`";
-        errors.need(!self.path.is_empty(), "/path", "name the script in the project, such as `site.yml`");
-        errors.need(is_inside(&self.path), "/path", inside);
-        errors.need(is_inside(&self.directory), "/directory", inside);
-        errors.need(
+        errors.require(!self.path.is_empty(), "/path", "name the script in the project, such as `site.yml`");
+        errors.require(is_inside(&self.path), "/path", inside);
+        errors.require(is_inside(&self.directory), "/directory", inside);
+        errors.require(
             self.inventory.iter().all(|path| !path.is_empty() && is_inside(path)),
             "/inventory",
             inside,
         );
-        errors.need(self.requirements.as_deref().is_none_or(is_inside), "/requirements", inside);
-        errors.need(self.inventory.len() <= INVENTORIES_MAX, "/inventory", "at most 16 paths");
+        errors.require(self.requirements.as_deref().is_none_or(is_inside), "/requirements", inside);
+        errors.require(self.inventory.len() <= INVENTORIES_MAX, "/inventory", "at most 16 paths");
     }
 }
 

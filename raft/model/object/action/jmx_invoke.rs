@@ -55,20 +55,20 @@ impl ActionContent for JmxInvokeAction {
 
     fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
         errors.object_name("/mbean", &self.mbean);
-        errors.need(
+        errors.require(
             !self.mbean.contains(['*', '?']) || self.mbean.contains('"'),
             "/mbean",
             "one MBean: an operation is not invoked on a pattern",
         );
         errors.word("/operation", &self.operation);
-        errors.need(self.args.len() <= ARGS_MAX, "/args", "at most 32 arguments");
+        errors.require(self.args.len() <= ARGS_MAX, "/args", "at most 32 arguments");
         for (position, value) in self.args.iter().enumerate() {
             if let Value::Inline(text) = value {
                 let pointer = format!("/args/{position}");
-                errors.need(text.len() <= ARG_BYTES_MAX, &pointer, "a value takes at most 64 KiB");
+                errors.require(text.len() <= ARG_BYTES_MAX, &pointer, "a value takes at most 64 KiB");
             }
         }
-        errors.need(
+        errors.require(
             self.signature.is_empty() || self.signature.len() == self.args.len(),
             "/signature",
             "one type for each argument, or none at all",

@@ -120,12 +120,12 @@ impl ObjectContent for Action {
         Parameter::check_all(&self.parameters, |name| is_variable(name) && !is_reserved(name), errors);
         errors.peer_labels(&self.peer_labels);
         if let Some(variable) = &self.result {
-            errors.need(
+            errors.require(
                 !is_reserved(variable),
                 "/result",
                 "the shell needs this variable itself: choose another name",
             );
-            errors.need(
+            errors.require(
                 is_variable(variable),
                 "/result",
                 "a variable's name has letters, digits and `_`, such as `version`",
@@ -313,7 +313,7 @@ pub struct Retry {
 
 impl Retry {
     pub(crate) fn check(&self, pointer: &str, errors: &mut ValidationErrors) {
-        errors.need((1..=100).contains(&self.attempts), &format!("{pointer}/attempts"), "give 1 to 100");
+        errors.require((1..=100).contains(&self.attempts), &format!("{pointer}/attempts"), "give 1 to 100");
         errors.duration(
             &format!("{pointer}/backoff"),
             self.backoff,

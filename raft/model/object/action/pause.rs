@@ -43,6 +43,6 @@ impl ActionContent for PauseAction {
 
     fn check(&self, timeout: Duration, errors: &mut ValidationErrors) {
         errors.duration("/for", self.time, Duration::ZERO, TIME_MAX);
-        errors.need(self.time < timeout, "/timeout", "longer than the pause");
+        errors.require(self.time < timeout, "/timeout", "longer than the pause");
     }
 }

@@ -72,13 +72,13 @@ impl ActionContent for PuppetAction {
 
     fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
         errors.script("/manifest", &self.manifest);
-        errors.need(self.modules.len() <= MODULES_MAX, "/modules", "at most 100 modules");
-        errors.need(self.facts.len() <= FACTS_MAX, "/facts", "at most 100 facts");
+        errors.require(self.modules.len() <= MODULES_MAX, "/modules", "at most 100 modules");
+        errors.require(self.facts.len() <= FACTS_MAX, "/facts", "at most 100 facts");
         for (name, value) in &self.facts {
             let is_name = !name.is_empty()
                 && name.len() <= 128
                 && name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_');
-            errors.need(
+            errors.require(
                 is_name && value.len() <= FACT_BYTES_MAX,
                 "/facts",
                 "a fact's name has lower-case letters, digits and `_`; its value takes at most 4 KiB",

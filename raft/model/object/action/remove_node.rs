@@ -97,6 +97,6 @@ impl ActionContent for RemoveNodeAction {
     }
 
     fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
-        errors.need(self.steps.len() <= INNER_STEPS_MAX, "/steps", "at most 16 steps");
+        errors.require(self.steps.len() <= INNER_STEPS_MAX, "/steps", "at most 16 steps");
     }
 }

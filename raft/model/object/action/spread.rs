@@ -72,21 +72,21 @@ impl Spread {
     }
 
     pub(super) fn check(&self, kind: &ActionKind, errors: &mut ValidationErrors) {
-        errors.need(self.max_failures_percent <= 100, "/max_failures", "a share from 0 to 100 percent");
+        errors.require(self.max_failures_percent <= 100, "/max_failures", "a share from 0 to 100 percent");
         errors.duration("/batch_pause", self.pause, Duration::ZERO, Duration::from_secs(12 * 3600));
         let has_groups = self.batch > 0 || self.canary > 0;
-        errors.need(self.pause.is_zero() || has_groups, "/batch_pause", "this needs `batch` or `canary`");
+        errors.require(self.pause.is_zero() || has_groups, "/batch_pause", "this needs `batch` or `canary`");
         let is_key = |label: &String| (1..=63).contains(&label.len());
-        errors.need(
+        errors.require(
             self.order.label.iter().all(is_key),
             "/order",
             "`name` or the key of a label, after `-` to reverse it",
         );
         let is_by_node = kind.content().needs_node() && !kind.content().is_joint() && !kind.changes_nodes();
         let detail = "this type of action does not go from node to node; in a playbook, use `serial`";
-        errors.need(is_by_node || self.canary == 0, "/canary", detail);
+        errors.require(is_by_node || self.canary == 0, "/canary", detail);
         if let Some(health) = &self.health {
-            errors.need(is_by_node, "/health", detail);
+            errors.require(is_by_node, "/health", detail);
             errors.script("/health", health);
         }
     }

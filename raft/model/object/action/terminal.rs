@@ -50,6 +50,6 @@ impl ActionContent for TerminalAction {
     }
 
     fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
-        errors.need(false, "/type", "a terminal can't be stored or run: open one with `rscaler ssh NODE`");
+        errors.require(false, "/type", "a terminal can't be stored or run: open one with `rscaler ssh NODE`");
     }
 }

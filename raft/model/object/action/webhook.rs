@@ -98,20 +98,20 @@ impl ActionContent for WebhookAction {
 
     fn check(&self, _timeout: Duration, errors: &mut ValidationErrors) {
         let needs_token = self.preset.and_then(Preset::url).is_some();
-        errors.need(self.url.is_some() || needs_token, "/url", "give the address to post to");
-        errors.need(
+        errors.require(self.url.is_some() || needs_token, "/url", "give the address to post to");
+        errors.require(
             self.token.is_some() || !needs_token,
             "/token",
             "this service needs its key: write `{secret: NAME}`",
         );
         let is_telegram = self.preset == Some(Preset::Telegram);
-        errors.need(
+        errors.require(
             self.chat.is_some() == is_telegram,
             "/chat",
             "the preset `telegram` needs this, and no other takes it",
         );
         let is_key_in_body = is_telegram || self.preset == Some(Preset::Pagerduty);
-        errors.need(
+        errors.require(
             self.body.is_none() || !is_key_in_body,
             "/body",
             "this service needs the body of its preset",
@@ -121,7 +121,7 @@ impl ActionContent for WebhookAction {
         match &self.url {
             Some(Value::Inline(url)) if !is_chat && !url.contains('@') => {
                 let is_http = url.starts_with("https://") || url.starts_with("http://");
-                errors.need(
+                errors.require(
                     is_http && url.len() <= 2048,
                     "/url",
                     "an address such as https://example.com/hook",
@@ -131,11 +131,11 @@ impl ActionContent for WebhookAction {
         }
         errors.secret("/token", self.token.as_ref());
         errors.secret("/signing_key", self.signing_key.as_ref());
-        errors.need(self.headers.len() <= 32, "/headers", "at most 32 headers");
+        errors.require(self.headers.len() <= 32, "/headers", "at most 32 headers");
         for (name, value) in &self.headers {
             let is_name = !name.is_empty()
                 && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
-            errors.need(is_name, "/headers", "the name of a header has letters, digits, `-` and `_`");
+            errors.require(is_name, "/headers", "the name of a header has letters, digits, `-` and `_`");
             if name.eq_ignore_ascii_case("authorization") {
                 errors.secret(&format!("/headers/{name}"), Some(value));
             }

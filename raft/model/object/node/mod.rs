@@ -57,6 +57,6 @@ impl ObjectContent for Node {
         if let Err(why) = host::check(&self.hostname) {
             errors.fail("/hostname", why);
         }
-        errors.need(self.port != Some(0), "/port", "give a port, 1 to 65535");
+        errors.require(self.port != Some(0), "/port", "give a port, 1 to 65535");
     }
 }

@@ -27,9 +27,9 @@ use rscaler_model::level;
 use rscaler_state::limits;
 use rscaler_util::backoff;
 
-/// The size of all proposals in progress on this peer, in units of [`BYTES_UNIT`]: 64 MiB.
-pub(super) const ROOM_UNITS: usize = 64 << 10;
-const BYTES_UNIT: usize = 1 << 10;
+/// The size of all proposals in progress on this peer: 64 MiB.
+pub(super) const IN_FLIGHT_KIB_MAX: usize = 64 << 10;
+const KIB: usize = 1 << 10;
 /// How long to keep trying if the leader refuses writes, since another leader may accept them.
 const REFUSAL_TIMEOUT: Duration = Duration::from_secs(2);
 const RETRY_MIN: Duration = Duration::from_millis(5);
@@ -37,29 +37,29 @@ const RETRY_MAX: Duration = Duration::from_millis(100);
 
 /// Whether a proposal may wait at the leader ([`super::commit`]). Only its first attempt does.
 #[derive(Clone, Copy)]
-enum Pace {
+enum Urgency {
     Now,
-    Unhurried,
+    Deferred,
 }
 
 /// The result of one attempt to commit.
-enum Tried {
+enum AttemptResult {
     Applied(Outcome),
     /// It was certainly not committed. Another attempt may succeed.
     Retry(String),
     /// It may have been committed. Another attempt finds out.
-    Maybe(String),
+    Unknown(String),
     /// The leader refuses writes. Another leader may accept them.
     Refused(String),
 }
 
-impl From<Proposed> for Tried {
-    fn from(proposed: Proposed) -> Tried {
+impl From<Proposed> for AttemptResult {
+    fn from(proposed: Proposed) -> AttemptResult {
         match proposed {
-            Proposed::Applied(outcome) => Tried::Applied(outcome),
-            Proposed::NotLeader => Tried::Retry("the leader is changing".to_string()),
-            Proposed::Refused(reason) => Tried::Refused(reason),
-            Proposed::Unknown(reason) => Tried::Maybe(reason),
+            Proposed::Applied(outcome) => AttemptResult::Applied(outcome),
+            Proposed::NotLeader => AttemptResult::Retry("the leader is changing".to_string()),
+            Proposed::Refused(reason) => AttemptResult::Refused(reason),
+            Proposed::Unknown(reason) => AttemptResult::Unknown(reason),
         }
     }
 }
@@ -67,7 +67,7 @@ impl From<Proposed> for Tried {
 impl RaftEngine {
     async fn propose_until(
         &self,
-        mut pace: Pace,
+        mut pace: Urgency,
         payload: Payload,
         deadline: Instant,
     ) -> Result<Outcome, EngineError> {
@@ -75,7 +75,7 @@ impl RaftEngine {
         if bytes > limits::COMMAND_BYTES_MAX {
             return Err(EngineError::Refused(limits::too_large(bytes).message));
         }
-        let units = u32::try_from(bytes / BYTES_UNIT + 1).unwrap_or(u32::MAX);
+        let units = u32::try_from(bytes / KIB + 1).unwrap_or(u32::MAX);
         let Ok(Ok(_room)) = tokio::time::timeout_at(deadline, self.room.acquire_many(units)).await else {
             return Err(EngineError::Unavailable("too many proposals are in progress".to_string()));
         };
@@ -87,19 +87,19 @@ impl RaftEngine {
         let mut reason = "no leader is known".to_string();
         loop {
             let now = *leadership.borrow_and_update();
-            if let Some(leader) = now.leader.or_else(|| self.rumoured_leader()) {
+            if let Some(leader) = now.leader.or_else(|| self.leader_hint()) {
                 let attempt = tokio::select! {
                     biased;
                     attempt = self.try_propose(leader, pace, &payload, deadline) => attempt,
-                    () = tokio::time::sleep_until(deadline) => Tried::Maybe("no answer in time".to_string()),
+                    () = tokio::time::sleep_until(deadline) => AttemptResult::Unknown("no answer in time".to_string()),
                     // A leader that is gone will not answer. Ask the next one, with the same payload.
-                    () = replaced(&mut leadership, now) => Tried::Maybe("the leader changed".to_string()),
+                    () = replaced(&mut leadership, now) => AttemptResult::Unknown("the leader changed".to_string()),
                 };
                 match attempt {
-                    Tried::Applied(outcome) => return Ok(outcome),
-                    Tried::Retry(why) => reason = why,
-                    Tried::Maybe(why) => maybe = Some(why),
-                    Tried::Refused(why) => {
+                    AttemptResult::Applied(outcome) => return Ok(outcome),
+                    AttemptResult::Retry(why) => reason = why,
+                    AttemptResult::Unknown(why) => maybe = Some(why),
+                    AttemptResult::Refused(why) => {
                         let since = *refused_since.get_or_insert_with(Instant::now);
                         if since.elapsed() > REFUSAL_TIMEOUT && maybe.is_none() {
                             // This is temporary: there may be disk space later, or another leader.
@@ -117,7 +117,7 @@ impl RaftEngine {
             }
             // A change of leadership ends the wait immediately.
             tries += 1;
-            pace = Pace::Now;
+            pace = Urgency::Now;
             let until = deadline.min(Instant::now() + backoff::pause(tries, RETRY_MIN, RETRY_MAX));
             if tokio::time::timeout_at(until, leadership.changed()).await.is_ok_and(|r| r.is_err()) {
                 return Err(EngineError::Unavailable("this peer is stopping".to_string()));
@@ -125,22 +125,28 @@ impl RaftEngine {
         }
     }
 
-    async fn try_propose(&self, leader: PeerId, pace: Pace, payload: &Payload, deadline: Instant) -> Tried {
+    async fn try_propose(
+        &self,
+        leader: PeerId,
+        pace: Urgency,
+        payload: &Payload,
+        deadline: Instant,
+    ) -> AttemptResult {
         let payload = payload.clone();
         let answer = match (leader == self.local, pace) {
-            (true, Pace::Now) => Ok(self.commit(payload).await),
-            (true, Pace::Unhurried) => Ok(self.commit_unhurried(payload).await),
-            (false, Pace::Now) => {
+            (true, Urgency::Now) => Ok(self.commit(payload).await),
+            (true, Urgency::Deferred) => Ok(self.commit_unhurried(payload).await),
+            (false, Urgency::Now) => {
                 let (answer, answered) = tokio::sync::oneshot::channel();
                 if self.forward.send(Forward { leader, payload, deadline, answer }).await.is_err() {
-                    return Tried::Retry("this peer is stopping".to_string());
+                    return AttemptResult::Retry("this peer is stopping".to_string());
                 }
                 let Ok(answer) = answered.await else {
-                    return Tried::Maybe("this peer is stopping".to_string());
+                    return AttemptResult::Unknown("this peer is stopping".to_string());
                 };
                 answer
             }
-            (false, Pace::Unhurried) => match self.link(leader, Lane::Control) {
+            (false, Urgency::Deferred) => match self.link(leader, Lane::Control) {
                 Some(link) => {
                     link.call(GROUP, &ProposeUnhurried { payload: Blob(payload.0) }, deadline).await
                 }
@@ -149,8 +155,10 @@ impl RaftEngine {
         };
         match answer {
             Ok(proposed) => proposed.into(),
-            Err(error) if error.is_unsent() => Tried::Retry(format!("the leader, peer {leader}: {error}")),
-            Err(error) => Tried::Maybe(format!("the leader, peer {leader}: {error}")),
+            Err(error) if error.is_unsent() => {
+                AttemptResult::Retry(format!("the leader, peer {leader}: {error}"))
+            }
+            Err(error) => AttemptResult::Unknown(format!("the leader, peer {leader}: {error}")),
         }
     }
 }
@@ -158,13 +166,13 @@ impl RaftEngine {
 #[async_trait::async_trait]
 impl Engine for RaftEngine {
     async fn propose(&self, payload: Payload, deadline: Instant) -> Result<Outcome, EngineError> {
-        self.propose_until(Pace::Now, payload, deadline).await
+        self.propose_until(Urgency::Now, payload, deadline).await
     }
 
     async fn propose_unhurried(&self, payload: Payload, deadline: Instant) -> Result<Outcome, EngineError> {
         let is_understood = self.replica.read(|state| state.check_level(level::COMPACT).is_ok());
         let may_wait = is_understood && payload.0.len() <= SMALL_BYTES_MAX;
-        self.propose_until(if may_wait { Pace::Unhurried } else { Pace::Now }, payload, deadline).await
+        self.propose_until(if may_wait { Urgency::Deferred } else { Urgency::Now }, payload, deadline).await
     }
 
     async fn ask(&self, peer: PeerId, question: Vec<u8>, deadline: Instant) -> Result<Vec<u8>, EngineError> {

@@ -198,7 +198,7 @@ impl RaftEngine {
 
     /// The leader according to other peers. Needed if the leader can't reach this peer, for example because this peer
     /// has a new address.
-    pub(super) fn rumoured_leader(&self) -> Option<PeerId> {
+    pub(super) fn leader_hint(&self) -> Option<PeerId> {
         let statuses = self.statuses.lock();
         let known = statuses.values().filter(|status| status.is_alive() && status.pong.leader.is_some());
         let newest = known.max_by_key(|status| status.pong.term)?;
@@ -269,11 +269,11 @@ impl RaftEngine {
         let Some(link) = self.link(to, Lane::Control) else {
             return refused(format!("the address of peer {to} is not known"));
         };
-        let patience = deadline.min(Instant::now() + ANSWER_TIMEOUT);
+        let until = deadline.min(Instant::now() + ANSWER_TIMEOUT);
         let applied = self.replica.applied();
         loop {
-            let answer = link.call(GROUP, &Ping {}, patience).await;
-            let may_wait = Instant::now() + ANSWER_PAUSE * 2 < patience;
+            let answer = link.call(GROUP, &Ping {}, until).await;
+            let may_wait = Instant::now() + ANSWER_PAUSE * 2 < until;
             match answer {
                 Ok(Pong { refuses: Some(reason), .. }) => {
                     return refused(format!("peer {to} refuses writes: {reason}"));
@@ -298,9 +298,9 @@ impl RaftEngine {
                 .transfer_leader(to.0)
                 .await
                 .map_err(|error| EngineError::Unavailable(error.to_string()))?;
-            let patience = deadline.min(Instant::now() + TRANSFER_TRY);
+            let until = deadline.min(Instant::now() + TRANSFER_TRY);
             let moved = leadership.wait_for(|now| now.leader.is_some_and(|leader| leader != self.local));
-            let moved = tokio::time::timeout_at(patience, moved).await;
+            let moved = tokio::time::timeout_at(until, moved).await;
             if let Some(leader) = moved.ok().and_then(|known| known.ok().and_then(|now| now.leader)) {
                 return if leader == to {
                     Ok(())

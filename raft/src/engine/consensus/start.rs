@@ -18,7 +18,7 @@ use tracing::{info, warn};
 use super::commit_notices::Forwarded;
 use super::engine::{Raft, RaftEngine};
 use super::integrity::mend;
-use super::interface::ROOM_UNITS;
+use super::interface::IN_FLIGHT_KIB_MAX;
 use super::log::LogStore;
 use super::machine::Applier;
 use super::network::NetworkFactory;
@@ -112,7 +112,7 @@ impl RaftEngine {
             last_forwarded,
             forward,
             reads,
-            room: Semaphore::new(ROOM_UNITS),
+            room: Semaphore::new(IN_FLIGHT_KIB_MAX),
             space: parts.space,
             fatal: parts.fatal,
             stop: CancellationToken::new(),

@@ -431,8 +431,8 @@ impl TlsWire {
                 return Err(describe("refused", &error));
             }
         }
-        let (tls, is_judged) = (Arc::clone(&self.tls), noted.judges());
-        let refused = async move { tls.known().refused(&certificate, is_judged).await }.boxed();
+        let (tls, is_verified) = (Arc::clone(&self.tls), noted.judges());
+        let refused = async move { tls.known().refused(&certificate, is_verified).await }.boxed();
         Ok(Connected { stream: Box::new(stream), refused })
     }
 }
@@ -470,7 +470,7 @@ pub(super) async fn exchange<R: Request, E>(
     stream: &mut (impl tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin),
     request: &R,
     bytes_max: usize,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<R::Answer, E>
 where
     E: From<frame::Error> + From<rscaler_codec::Error> + From<Failure> + From<Closed>,
@@ -479,7 +479,7 @@ where
     let body = message::encode(R::SCHEMA, request)?;
     frame::write(stream, &Frame::request(0, R::KIND, frame::GROUP, body)).await?;
     stream.flush().await.map_err(frame::Error::from)?;
-    let bounds = Bounds { bytes_max, idle_max: patience, stall_max: patience };
+    let bounds = Bounds { bytes_max, idle_max: timeout, stall_max: timeout };
     let answer = frame::read(stream, bounds).await?.ok_or(Closed)?;
     Ok(read_answer::<R>(answer.kind, &answer.body)??)
 }

@@ -143,15 +143,15 @@ impl KnownPeers {
     }
 
     /// Returns when a connection with this certificate must close: the peer is no longer trusted, or has to greet
-    /// again. `is_judged` says whether this peer already knew what others have acknowledged when the connection was
+    /// again. `is_verified` says whether this peer already knew what others have acknowledged when the connection was
     /// made.
-    pub async fn refused(&self, certificate: &PeerCertificate, is_judged: bool) {
+    pub async fn refused(&self, certificate: &PeerCertificate, is_verified: bool) {
         let mut keys = self.keys.subscribe();
         // The sender lives as long as `self`, so only a change of the keys ends the wait.
         let refused = |keys: &Keys| !keys.standing(certificate.peer, certificate.key).is_trusted();
         tokio::select! {
             _ = keys.wait_for(refused) => {}
-            () = self.acknowledged.begun(), if !is_judged => {}
+            () = self.acknowledged.begun(), if !is_verified => {}
         }
     }
 }

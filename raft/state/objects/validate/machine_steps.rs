@@ -10,7 +10,7 @@ pub(super) fn check(draft: &Draft<'_>, action: &Action, errors: &mut ValidationE
                 ActionKind::DeployNode(_) | ActionKind::RemoveNode(_) | ActionKind::AddNode(_)
             );
             let detail = "such an action can't be a step here: it deploys or removes a node itself";
-            errors.need(!makes_nodes, &format!("/steps/{position}/action"), detail);
+            errors.require(!makes_nodes, &format!("/steps/{position}/action"), detail);
         }
     }
 }

@@ -33,9 +33,9 @@ fn check_jvms(draft: &Draft<'_>, node: &Node, errors: &mut ValidationErrors) {
         } else if is_out_of_reach(draft, node, jvm) {
             errors.fail(&pointer, "it is reached over SSH, and the node has no ssh_profile");
         }
-        errors.need(!node.jvms[..position].contains(jvm), &pointer, "it is listed twice");
+        errors.require(!node.jvms[..position].contains(jvm), &pointer, "it is listed twice");
     }
-    errors.need(node.jvms.len() <= JVMS_MAX, "/jvms", "at most 64");
+    errors.require(node.jvms.len() <= JVMS_MAX, "/jvms", "at most 64");
 }
 
 /// The first JVM of a node that can't be reached, because it needs SSH and the node has no SSH profile.

@@ -13,7 +13,7 @@ pub(crate) fn check<'a>(
     pointer: &str,
     errors: &mut ValidationErrors,
 ) {
-    errors.need(actions.len() <= Notification::RECEIVERS_MAX, pointer, "at most 16 actions");
+    errors.require(actions.len() <= Notification::RECEIVERS_MAX, pointer, "at most 16 actions");
     for name in actions.iter().take(Notification::RECEIVERS_MAX) {
         let Some(action) = find(name).and_then(Spec::get::<Action>) else { continue };
         if !action.kind.content().is_message() {

@@ -9,10 +9,10 @@ pub(super) fn check(draft: &Draft<'_>, name: &Name, policy: &ScalingPolicy, erro
         _ => true,
     };
     let deploys = is_kind(&policy.deploy, |action| matches!(action.kind, ActionKind::DeployNode(_)));
-    errors.need(deploys, "/deploy", "this action has another type: name one of type deploy-node");
+    errors.require(deploys, "/deploy", "this action has another type: name one of type deploy-node");
     if let Some(remove) = &policy.remove {
         let removes = is_kind(remove, |action| matches!(action.kind, ActionKind::RemoveNode(_)));
-        errors.need(removes, "/remove", "this action has another type: name one of type remove-node");
+        errors.require(removes, "/remove", "this action has another type: name one of type remove-node");
     }
     check_parameters(draft, policy, errors);
     for (position, rule) in policy.rules.iter().enumerate() {

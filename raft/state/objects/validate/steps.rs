@@ -12,24 +12,24 @@ pub(super) fn check(draft: &Draft<'_>, steps: &[Step], errors: &mut ValidationEr
     for (position, Step { action, target, options, .. }) in steps.iter().enumerate() {
         let Some(action) = action_named(action) else { continue };
         let at = |field: &str| format!("/steps/{position}/{field}");
-        errors.need(
+        errors.require(
             *target != Target::Nowhere || !action.kind.content().needs_node(),
             &at("target"),
             "a command needs a target: cluster, firing-node, last-node or a node",
         );
-        errors.need(
+        errors.require(
             !action.kind.changes_nodes() || !matches!(target, Target::Selected(_) | Target::OtherNodes),
             &at("target"),
             "this action adds or removes one node: write `cluster`, or name the node",
         );
         let takes_place = matches!(action.kind, ActionKind::DeployNode(_) | ActionKind::RemoveNode(_));
-        errors.need(
+        errors.require(
             !takes_place || options.when != When::Failed,
             &at("when"),
             "its node would be counted as coming or leaving from the start of each run: use a trigger of its own",
         );
         if let Some(timeout) = options.timeout {
-            errors.need(
+            errors.require(
                 timeout >= action.kind.content().timeout_min(),
                 &at("timeout"),
                 "this is too short for its action",
@@ -38,7 +38,7 @@ pub(super) fn check(draft: &Draft<'_>, steps: &[Step], errors: &mut ValidationEr
         Parameter::check_arguments(&action.all_parameters(action_named), &options.with, &at("with"), errors);
         // Only credentials of objects are sealed again when the keys change.
         let is_sealed = |argument: &Argument| matches!(argument, Argument::Hidden(Credential::Sealed(_)));
-        errors.need(!options.with.values().any(is_sealed), &at("with"), "write `{secret: NAME}`");
+        errors.require(!options.with.values().any(is_sealed), &at("with"), "write `{secret: NAME}`");
     }
 }
 

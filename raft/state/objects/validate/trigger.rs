@@ -5,8 +5,8 @@ use rscaler_model::{Aggregate, Kind, Name, Spec, Trigger, ValidationErrors};
 pub(super) fn check(draft: &Draft<'_>, trigger: &Trigger, errors: &mut ValidationErrors) {
     for (position, condition) in trigger.conditions.iter().enumerate() {
         let pointer = |field: &str| format!("/when/{position}/{field}");
-        errors.need(condition.threshold.is_finite(), &pointer("threshold"), "a finite number");
-        errors.need(condition.recover.is_none_or(f64::is_finite), &pointer("recover"), "a finite number");
+        errors.require(condition.threshold.is_finite(), &pointer("threshold"), "a finite number");
+        errors.require(condition.recover.is_none_or(f64::is_finite), &pointer("recover"), "a finite number");
         if let Some(recover) = condition.recover
             && recover != condition.threshold
             && condition.op.holds(recover, condition.threshold)

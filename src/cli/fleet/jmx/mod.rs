@@ -24,7 +24,7 @@ pub enum JmxCommand {
     Browse {
         /// The node and its JVM, such as web01/tomcat
         #[arg(value_name = "NODE/JVM", value_parser = place)]
-        at: Place,
+        at: NodeJvm,
         /// Only MBeans whose names match this pattern, such as 'java.lang:*'
         pattern: Option<String>,
         /// Also show operations
@@ -38,7 +38,7 @@ pub enum JmxCommand {
     AddCounter {
         /// The node and its JVM, such as web01/tomcat
         #[arg(value_name = "NODE/JVM", value_parser = place)]
-        at: Place,
+        at: NodeJvm,
         /// Name of the MBean, or a pattern: each MBean that matches becomes an instance
         mbean: String,
         /// The attribute
@@ -77,15 +77,15 @@ pub enum JmxCommand {
 
 /// A JVM of a node.
 #[derive(Clone, Debug)]
-pub struct Place {
+pub struct NodeJvm {
     node: String,
     jvm: String,
 }
 
-fn place(text: &str) -> Result<Place, String> {
+fn place(text: &str) -> Result<NodeJvm, String> {
     match text.split_once('/') {
         Some((node, jvm)) if !node.is_empty() && !jvm.is_empty() && !jvm.contains('/') => {
-            Ok(Place { node: node.to_string(), jvm: jvm.to_string() })
+            Ok(NodeJvm { node: node.to_string(), jvm: jvm.to_string() })
         }
         _ => Err("a node and its JVM with a slash between them, such as web01/tomcat".to_string()),
     }
@@ -142,7 +142,7 @@ pub(crate) async fn run(
 
 async fn mbeans(
     client: &Client,
-    at: &Place,
+    at: &NodeJvm,
     pattern: Option<&str>,
     values: bool,
 ) -> Result<Vec<Mbean>, Error> {

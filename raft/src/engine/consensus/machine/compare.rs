@@ -38,14 +38,14 @@ pub(crate) struct Comparer {
 
 /// The digests and row hashes. Shared with the code that proposes digests and the code that reports differences.
 pub struct Comparison {
-    rows: Mutex<Kept>,
+    rows: Mutex<DigestAt>,
     known: Mutex<KnownDigests>,
     newest: watch::Sender<Option<Digest>>,
     differs: watch::Sender<Option<u64>>,
 }
 
 #[derive(Default)]
-struct Kept {
+struct DigestAt {
     /// The entry to which the hashes of the rows belong.
     index: u64,
     state: StateDigest,
@@ -130,7 +130,7 @@ impl Comparison {
             Job::Begin(read) => {
                 let Some(state) = read() else { return };
                 let mut kept = self.rows.lock();
-                *kept = Kept::default();
+                *kept = DigestAt::default();
                 kept.state.absorb(state);
                 *self.known.lock() = KnownDigests::default();
             }

@@ -197,8 +197,8 @@ async fn a_state_that_differs_from_the_leaders_is_noticed() {
     apply(&mut parts.machine, entries(0..21)).await;
     // The digest is computed on another thread.
     let made = |digest: &Option<Digest>| digest.is_some_and(|digest| digest.index == 20);
-    let patience = Duration::from_secs(20);
-    let made = tokio::time::timeout(patience, digests.wait_for(made)).await.unwrap().unwrap().unwrap();
+    let timeout = Duration::from_secs(20);
+    let made = tokio::time::timeout(timeout, digests.wait_for(made)).await.unwrap().unwrap().unwrap();
     assert_eq!(made.digest, digest(&parts.machine), "what follows the changes is what encodes everything");
     apply(&mut parts.machine, entries(21..25)).await;
     let verify = |at, index, digest| entry(at, Command::VerifyDigest { index, digest });
@@ -211,7 +211,7 @@ async fn a_state_that_differs_from_the_leaders_is_noticed() {
     assert_eq!(*comparison.differs().borrow(), None);
     apply(&mut parts.machine, entries(30..31)).await;
     let mut differs = comparison.differs();
-    tokio::time::timeout(patience, differs.wait_for(|index| *index == Some(30))).await.unwrap().unwrap();
+    tokio::time::timeout(timeout, differs.wait_for(|index| *index == Some(30))).await.unwrap().unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -301,10 +301,10 @@ async fn upkeep_checkpoints_and_asks_for_snapshots_by_size() {
         }))
     };
     apply(&mut parts.machine, vec![file(0, "small", 20_000)]).await;
-    let patience = Duration::from_secs(20);
-    tokio::time::timeout(patience, checkpointed.wait_for(|next| *next == 1)).await.unwrap().unwrap();
+    let timeout = Duration::from_secs(20);
+    tokio::time::timeout(timeout, checkpointed.wait_for(|next| *next == 1)).await.unwrap().unwrap();
     apply(&mut parts.machine, vec![file(1, "large", 100_000)]).await;
-    tokio::time::timeout(patience, asked.notified()).await.unwrap();
+    tokio::time::timeout(timeout, asked.notified()).await.unwrap();
     running.abort();
     // The store is in use until then.
     assert!(running.await.unwrap_err().is_cancelled());

@@ -45,11 +45,11 @@ pub(super) struct Connection {
     queue: mpsc::Sender<(Frame, OwnedSemaphorePermit)>,
     room: Arc<Semaphore>,
     next: AtomicU64,
-    waiting: Mutex<Waiting>,
+    waiting: Mutex<PendingCalls>,
     closed: CancellationToken,
 }
 
-struct Waiting {
+struct PendingCalls {
     answers: HashMap<u64, oneshot::Sender<Answer>>,
     /// Since when the peer has sent nothing although it owes an answer. Stays set if the caller stops waiting for that
     /// answer.
@@ -71,7 +71,7 @@ impl Connection {
             queue,
             room: Arc::new(Semaphore::new(QUEUE_UNITS_MAX as usize)),
             next: AtomicU64::new(1),
-            waiting: Mutex::new(Waiting { answers: HashMap::new(), owed_since: None, ended: None }),
+            waiting: Mutex::new(PendingCalls { answers: HashMap::new(), owed_since: None, ended: None }),
             closed: CancellationToken::new(),
         });
         let (input, output) = tokio::io::split(stream);

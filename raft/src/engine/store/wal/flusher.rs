@@ -21,7 +21,7 @@ pub(super) struct Turns {
     queue: Mutex<Queue>,
     wake: Condvar,
     unflushed_bytes: AtomicU64,
-    patience: Duration,
+    timeout: Duration,
     fatal: Fatal,
 }
 
@@ -55,9 +55,9 @@ impl Queue {
 }
 
 impl Turns {
-    pub(super) fn new(patience: Duration, fatal: Fatal) -> Arc<Turns> {
+    pub(super) fn new(timeout: Duration, fatal: Fatal) -> Arc<Turns> {
         let (queue, wake) = (Mutex::default(), Condvar::new());
-        Arc::new(Turns { queue, wake, unflushed_bytes: AtomicU64::new(0), patience, fatal })
+        Arc::new(Turns { queue, wake, unflushed_bytes: AtomicU64::new(0), timeout, fatal })
     }
 
     pub(super) fn unflushed_bytes(&self) -> u64 {
@@ -99,17 +99,17 @@ impl Turns {
                 return None;
             }
             match queue.under_way {
-                Some(since) if since.elapsed() > self.patience => {
+                Some(since) if since.elapsed() > self.timeout => {
                     queue.failed = true;
                     drop(queue);
                     self.fatal.report(format!(
                         "syncing the log: the disk has not answered for {} s",
-                        self.patience.as_secs()
+                        self.timeout.as_secs()
                     ));
                     return None;
                 }
                 // Check regularly, since a hanging sync gives no other sign.
-                Some(_) => drop(self.wake.wait_for(&mut queue, self.patience / 4)),
+                Some(_) => drop(self.wake.wait_for(&mut queue, self.timeout / 4)),
                 None if !queue.is_idle() => return Some(queue.take(self)),
                 None if queue.closing => return None,
                 None => self.wake.wait(&mut queue),

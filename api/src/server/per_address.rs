@@ -10,28 +10,28 @@ use crate::limits::rates::network;
 
 /// The number of connections per address. Cheap to clone.
 #[derive(Clone, Default)]
-pub(super) struct Crowd(Arc<Mutex<HashMap<IpAddr, usize>>>);
+pub(super) struct ConnectionsPerAddress(Arc<Mutex<HashMap<IpAddr, usize>>>);
 
 /// One counted connection. It counts until this is dropped.
-pub(super) struct Member {
-    crowd: Crowd,
+pub(super) struct CountedConnection {
+    per_address: ConnectionsPerAddress,
     whose: IpAddr,
 }
 
-impl Crowd {
+impl ConnectionsPerAddress {
     /// Counts a new connection, and returns how many the address has now.
-    pub(super) fn enter(&self, address: IpAddr) -> (Member, usize) {
+    pub(super) fn enter(&self, address: IpAddr) -> (CountedConnection, usize) {
         let whose = network(address);
         let mut counts = self.0.lock();
         let count = counts.entry(whose).or_default();
         *count += 1;
-        (Member { crowd: self.clone(), whose }, *count)
+        (CountedConnection { per_address: self.clone(), whose }, *count)
     }
 }
 
-impl Drop for Member {
+impl Drop for CountedConnection {
     fn drop(&mut self) {
-        let mut counts = self.crowd.0.lock();
+        let mut counts = self.per_address.0.lock();
         if let Some(count) = counts.get_mut(&self.whose) {
             *count -= 1;
             if *count == 0 {
@@ -48,15 +48,19 @@ mod tests {
 
     #[test]
     fn connections_are_counted_by_who_has_them() {
-        let crowd = Crowd::default();
+        let per_address = ConnectionsPerAddress::default();
         let address = |text: &str| text.parse::<IpAddr>().unwrap();
-        let first = crowd.enter(address("10.0.0.1"));
-        assert_eq!(crowd.enter(address("::ffff:10.0.0.1")).1, 2, "the same address, written in the new way");
-        assert_eq!(crowd.enter(address("10.0.0.2")).1, 1);
-        let _other = crowd.enter(address("2001:db8::1"));
-        assert_eq!(crowd.enter(address("2001:db8::ffff")).1, 2, "one network");
-        assert_eq!(crowd.enter(address("2001:db8:0:1::1")).1, 1);
+        let first = per_address.enter(address("10.0.0.1"));
+        assert_eq!(
+            per_address.enter(address("::ffff:10.0.0.1")).1,
+            2,
+            "the same address, written in the new way"
+        );
+        assert_eq!(per_address.enter(address("10.0.0.2")).1, 1);
+        let _other = per_address.enter(address("2001:db8::1"));
+        assert_eq!(per_address.enter(address("2001:db8::ffff")).1, 2, "one network");
+        assert_eq!(per_address.enter(address("2001:db8:0:1::1")).1, 1);
         drop(first);
-        assert_eq!(crowd.enter(address("10.0.0.1")).1, 1);
+        assert_eq!(per_address.enter(address("10.0.0.1")).1, 1);
     }
 }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Finished runs, outputs or events, in the order in which they ended. The owner who has the most loses its oldest item
 /// first. The newest item of each owner stays as long as any owner has more than one, because the owner wants to see how it
 /// went.
-pub(crate) struct Kept<Owner, Id> {
+pub(crate) struct FairRetention<Owner, Id> {
     owners: BTreeMap<Owner, Own<Id>>,
     /// Owners by how much they have. The last one loses its oldest item next.
     order: BTreeSet<(u64, Reverse<Id>, Owner)>,
@@ -19,9 +19,9 @@ struct Own<Id> {
     bytes: u64,
 }
 
-impl<Owner, Id> Default for Kept<Owner, Id> {
+impl<Owner, Id> Default for FairRetention<Owner, Id> {
     fn default() -> Self {
-        Kept { owners: BTreeMap::new(), order: BTreeSet::new(), count: 0, bytes: 0 }
+        FairRetention { owners: BTreeMap::new(), order: BTreeSet::new(), count: 0, bytes: 0 }
     }
 }
 
@@ -32,7 +32,7 @@ impl<Id: Ord + Copy> Own<Id> {
     }
 }
 
-impl<Owner: Ord + Clone, Id: Ord + Copy> Kept<Owner, Id> {
+impl<Owner: Ord + Clone, Id: Ord + Copy> FairRetention<Owner, Id> {
     pub(crate) fn add(&mut self, owner: &Owner, id: Id, bytes: u64) {
         self.change(owner, |own| {
             own.bytes += bytes;
@@ -84,7 +84,7 @@ mod tests {
 
     #[test]
     fn whoever_has_most_loses_the_oldest_and_everybodys_newest_stays() {
-        let mut kept = Kept::default();
+        let mut kept = FairRetention::default();
         for (owner, id, bytes) in
             [("ada", 1, 10), ("bob", 2, 10), ("bob", 3, 10), ("eve", 4, 900), ("bob", 5, 10)]
         {

@@ -6,7 +6,7 @@ use rscaler_model::{EventKind, Kind, Name, RunId, TaskId};
 
 /// An object, a run or a task.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum About {
+pub enum ResourceRef {
     /// A configuration object.
     Object(Kind, Name),
     /// A run.
@@ -15,21 +15,21 @@ pub enum About {
     Task(TaskId),
 }
 
-impl fmt::Display for About {
+impl fmt::Display for ResourceRef {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            About::Object(kind, name) => write!(f, "{kind} `{name}`"),
-            About::Run(id) => write!(f, "all nodes of run {id}"),
-            About::Task(id) => write!(f, "task {id}"),
+            ResourceRef::Object(kind, name) => write!(f, "{kind} `{name}`"),
+            ResourceRef::Run(id) => write!(f, "all nodes of run {id}"),
+            ResourceRef::Task(id) => write!(f, "task {id}"),
         }
     }
 }
 
-impl About {
+impl ResourceRef {
     /// `None` for events of the control plane itself.
-    pub fn of_event(event: &EventKind) -> Option<About> {
+    pub fn of_event(event: &EventKind) -> Option<ResourceRef> {
         use EventKind as E;
-        let object = |kind, name: &Name| Some(About::Object(kind, name.clone()));
+        let object = |kind, name: &Name| Some(ResourceRef::Object(kind, name.clone()));
         match event {
             E::Created(kind, name)
             | E::Updated(kind, name)
@@ -44,8 +44,8 @@ impl About {
             }
             E::Scaled(cluster) => object(Kind::Cluster, cluster),
             E::ScheduleSkipped(schedule) => object(Kind::Schedule, schedule),
-            E::RunStarted(run) | E::RunFinished(run) | E::RunChanged(run) => Some(About::Run(*run)),
-            E::TaskLost(task) | E::TaskChanged(task) => Some(About::Task(*task)),
+            E::RunStarted(run) | E::RunFinished(run) | E::RunChanged(run) => Some(ResourceRef::Run(*run)),
+            E::TaskLost(task) | E::TaskChanged(task) => Some(ResourceRef::Task(*task)),
             _ => None,
         }
     }

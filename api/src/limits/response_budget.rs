@@ -14,28 +14,28 @@ use rscaler_types::Problem;
 const COUNTED_BYTES_MIN: u64 = 64 << 10;
 
 /// How many bytes of answers are waiting to be read.
-pub(crate) struct Untaken {
+pub(crate) struct ResponseBudget {
     all_max: u64,
     of_one_max: u64,
-    waiting: Mutex<Waiting>,
+    waiting: Mutex<UnreadBytes>,
 }
 
 #[derive(Default)]
-struct Waiting {
+struct UnreadBytes {
     all: u64,
     by_caller: BTreeMap<Actor, u64>,
 }
 
 /// The bytes of one answer. They count until this is dropped.
 pub(crate) struct Charge {
-    untaken: Arc<Untaken>,
+    response_budget: Arc<ResponseBudget>,
     actor: Actor,
     bytes: u64,
 }
 
 impl Drop for Charge {
     fn drop(&mut self) {
-        let mut waiting = self.untaken.waiting.lock();
+        let mut waiting = self.response_budget.waiting.lock();
         waiting.all -= self.bytes;
         if let Some(own) = waiting.by_caller.get_mut(&self.actor) {
             *own -= self.bytes;
@@ -46,9 +46,9 @@ impl Drop for Charge {
     }
 }
 
-impl Untaken {
-    pub(crate) fn new(limits: &Limits) -> Untaken {
-        Untaken {
+impl ResponseBudget {
+    pub(crate) fn new(limits: &Limits) -> ResponseBudget {
+        ResponseBudget {
             all_max: limits.answers_bytes_max,
             of_one_max: limits.answers_bytes_per_caller_max,
             waiting: Mutex::default(),
@@ -86,7 +86,7 @@ impl Untaken {
         }
         waiting.all += bytes;
         waiting.by_caller.insert(actor.clone(), own + bytes);
-        Ok(Some(Arc::new(Charge { untaken: Arc::clone(self), actor: actor.clone(), bytes })))
+        Ok(Some(Arc::new(Charge { response_budget: Arc::clone(self), actor: actor.clone(), bytes })))
     }
 }
 
@@ -101,10 +101,10 @@ mod tests {
     fn who_takes_nothing_gets_no_more_and_others_do() {
         let limits =
             Limits { answers_bytes_max: 5 << 20, answers_bytes_per_caller_max: 3 << 20, ..Limits::default() };
-        let untaken = Arc::new(Untaken::new(&limits));
+        let response_budget = Arc::new(ResponseBudget::new(&limits));
         let actor = |name: &str| Actor::User(Name::new(name).unwrap());
         let charge =
-            |name: &str, bytes| untaken.charge(&actor(name), bytes).map_err(|problem| problem.status);
+            |name: &str, bytes| response_budget.charge(&actor(name), bytes).map_err(|problem| problem.status);
         let large = charge("ada", 4 << 20).unwrap().unwrap();
         assert_eq!(charge("ada", 1 << 20).err(), Some(429));
         assert!(charge("ada", 1000).unwrap().is_none(), "small ones are not counted");
@@ -112,8 +112,8 @@ mod tests {
         assert_eq!(charge("bob", 1 << 20).err(), Some(503));
         drop(large);
         let second = charge("bob", 1 << 20).unwrap().unwrap();
-        assert_eq!(untaken.waiting.lock().all, 2 << 20);
+        assert_eq!(response_budget.waiting.lock().all, 2 << 20);
         drop((first, second));
-        assert!(untaken.waiting.lock().by_caller.is_empty());
+        assert!(response_budget.waiting.lock().by_caller.is_empty());
     }
 }

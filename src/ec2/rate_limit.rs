@@ -15,11 +15,12 @@ const ELSEWHERE: u32 = 4;
 /// The region, the endpoint if it is not one of AWS, and the account if a role names it. Profiles without a role count as one account.
 type Account = (String, Option<String>, Option<String>);
 
-static PACES: parking_lot::Mutex<BTreeMap<Account, Weak<Pace>>> = parking_lot::Mutex::new(BTreeMap::new());
+static PACES: parking_lot::Mutex<BTreeMap<Account, Weak<RateLimit>>> =
+    parking_lot::Mutex::new(BTreeMap::new());
 
 /// The allowance of this peer in one account and region.
 #[derive(Debug)]
-pub(super) struct Pace {
+pub(super) struct RateLimit {
     /// A quarter of EC2's bucket for reads, which holds 100 calls and refills 20 a second.
     pub(super) ec2: Bucket,
     /// About half of the bucket for `RunInstances`, which holds 5 and refills 2 a second.
@@ -30,9 +31,9 @@ pub(super) struct Pace {
     pub(super) groups: Bucket,
 }
 
-impl Pace {
+impl RateLimit {
     /// The allowance that a profile shares with all others of its account. `other_cloud` is its endpoint, unless that is one of AWS.
-    pub(super) fn of(profile: &Ec2Profile, other_cloud: Option<&str>) -> Arc<Pace> {
+    pub(super) fn of(profile: &Ec2Profile, other_cloud: Option<&str>) -> Arc<RateLimit> {
         let account =
             (profile.region.clone(), other_cloud.map(String::from), profile.role_account().map(String::from));
         let mut paces = PACES.lock();
@@ -41,7 +42,7 @@ impl Pace {
         }
         let times = if other_cloud.is_some() { ELSEWHERE } else { 1 };
         let bucket = |size, refill_ms| Bucket::new(size * times, Duration::from_millis(refill_ms) / times);
-        let pace = Arc::new(Pace {
+        let pace = Arc::new(RateLimit {
             ec2: bucket(25, 200),
             launches: bucket(3, 1000),
             classic: bucket(10, 400),
@@ -92,9 +93,9 @@ mod tests {
         let web = Ec2Profile { region: "paced-1".to_string(), ..profile("") };
         let mut elsewhere = web.clone();
         elsewhere.options.role_arn = Some("arn:aws:iam::210987654321:role/r".to_string());
-        let paces = [Pace::of(&web, None), Pace::of(&web, None), Pace::of(&elsewhere, None)];
+        let paces = [RateLimit::of(&web, None), RateLimit::of(&web, None), RateLimit::of(&elsewhere, None)];
         let began = Instant::now();
-        let call = async |pace: &Pace| {
+        let call = async |pace: &RateLimit| {
             pace.ec2.take().await;
             began.elapsed().as_millis()
         };

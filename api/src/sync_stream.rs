@@ -7,15 +7,15 @@ use futures::Stream;
 use parking_lot::Mutex;
 
 /// A stream in a mutex. The mutex is never locked, because streams are only polled through `&mut`.
-pub(crate) struct Shared<S>(Mutex<S>);
+pub(crate) struct SyncStream<S>(Mutex<S>);
 
-impl<S> Shared<S> {
-    pub(crate) fn new(stream: S) -> Shared<S> {
-        Shared(Mutex::new(stream))
+impl<S> SyncStream<S> {
+    pub(crate) fn new(stream: S) -> SyncStream<S> {
+        SyncStream(Mutex::new(stream))
     }
 }
 
-impl<S: Stream + Unpin> Stream for Shared<S> {
+impl<S: Stream + Unpin> Stream for SyncStream<S> {
     type Item = S::Item;
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<S::Item>> {
