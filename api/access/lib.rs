@@ -155,7 +155,7 @@ impl Caller {
         self.grants.iter().any(|grant| grant.gives(right) && grant.covers(place))
     }
 
-    /// What is nowhere in particular needs the right everywhere.
+    /// A resource that belongs to no cluster needs the right for the whole control plane.
     fn has_in_every(&self, right: Right, places: &[Place<'_>]) -> bool {
         self.has(right) || !places.is_empty() && places.iter().all(|place| self.has_at(right, place))
     }

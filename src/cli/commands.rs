@@ -57,7 +57,7 @@ pub enum FleetCommand {
     Trigger(monitoring::triggers::TriggerCommand),
     /// Keep a trigger from firing for some time, or all triggers for some nodes
     Mute(monitoring::notifications::MuteArgs),
-    /// End what `mute` has begun
+    /// End a mute early
     Unmute(monitoring::notifications::Muted),
     /// Test actions that send messages. To list actions, use `get actions`
     #[command(subcommand, alias = "action")]
@@ -67,7 +67,7 @@ pub enum FleetCommand {
     Schedules(runs::schedules::SchedulesCommand),
     /// Change how many nodes a cluster should have, and show why it grows or shrinks
     Scale(fleet::scale::ScaleArgs),
-    /// Take in instances that run already. To list nodes, use `get nodes`
+    /// Add existing EC2 instances as nodes. To list nodes, use `get nodes`
     #[command(subcommand)]
     Nodes(fleet::nodes::NodesCommand),
     /// Check EC2 profiles

@@ -19,7 +19,7 @@ pub enum Ec2Command {
         #[arg(value_parser = values::name, add = complete::names(Kind::Ec2Profile))]
         profile: Name,
     },
-    /// Print the least IAM policy with which an EC2 profile works
+    /// Print the least-privilege IAM policy for an EC2 profile
     Policy {
         /// The EC2 profile
         #[arg(value_parser = values::name, add = complete::names(Kind::Ec2Profile))]

@@ -56,7 +56,7 @@ enum ScaleCommand {
         /// How many at once
         #[arg(long, default_value_t = 1)]
         batch: u32,
-        /// Remove no further old machine
+        /// Pause: remove no more old machines
         #[arg(long, group = "change")]
         pause: bool,
         /// Continue after a pause

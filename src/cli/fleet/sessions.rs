@@ -25,7 +25,7 @@ pub enum SessionsCommand {
         /// Only those on this node
         #[arg(long, value_parser = values::name, add = complete::names(Kind::Node))]
         node: Option<Name>,
-        /// The most to show
+        /// The maximum number to show
         #[arg(long, default_value_t = 20)]
         limit: usize,
     },
@@ -79,7 +79,7 @@ pub(crate) async fn sessions(client: &Client, format: Format, command: SessionsC
         }
         SessionsCommand::Close { id } => {
             client.cancel_run(id).await?;
-            eprintln!("session {id} is asked to end");
+            eprintln!("closing session {id}");
             Ok(())
         }
     }

@@ -20,7 +20,7 @@ pub enum SamplesCommand {
         #[arg(long, value_parser = values::name, add = complete::names(Kind::Cluster))]
         cluster: Option<Name>,
     },
-    /// Show how much room the samples take, and whether some were deleted for lack of it
+    /// Show the disk space that samples use, and whether some were deleted to make room
     Usage,
 }
 

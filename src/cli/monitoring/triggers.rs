@@ -36,7 +36,7 @@ pub enum TriggerCommand {
         #[arg(long, value_parser = values::name, add = complete::names(Kind::Node))]
         node: Option<Name>,
     },
-    /// Say that you take care of what a trigger has reported; it then neither repeats nor escalates
+    /// Acknowledge an alarm, so that it neither repeats nor escalates
     #[command(alias = "ack")]
     Acknowledge {
         /// The trigger

@@ -48,7 +48,7 @@ pub enum PeersCommand {
         #[arg(add = complete::peers())]
         peer: String,
     },
-    /// Give a peer no new work, and wait until it has none, for example before maintenance
+    /// Stop giving work to a peer and wait until it is idle, for example before maintenance
     Drain {
         /// The peer's number or name
         #[arg(add = complete::peers())]

@@ -57,7 +57,7 @@ pub enum RunsCommand {
         #[arg(value_parser = values::number, add = complete::runs())]
         id: u64,
     },
-    /// Let no further task of a run begin
+    /// Pause a run: its running tasks finish, and no others start
     Pause {
         /// The run's number
         #[arg(value_parser = values::number, add = complete::runs())]
@@ -69,13 +69,13 @@ pub enum RunsCommand {
         #[arg(value_parser = values::number, add = complete::runs())]
         id: u64,
     },
-    /// Let the step begin that waits for approval
+    /// Approve the step that waits for approval, so that it starts
     Approve {
         /// The run's number
         #[arg(value_parser = values::number, add = complete::runs())]
         id: u64,
     },
-    /// Let the step fail that waits for approval
+    /// Reject the step that waits for approval, so that it fails
     Reject {
         /// The run's number
         #[arg(value_parser = values::number, add = complete::runs())]
@@ -157,7 +157,7 @@ pub struct ListArgs {
     /// Only those that this schedule started
     #[arg(long, value_parser = values::name, add = complete::names(Kind::Schedule))]
     schedule: Option<Name>,
-    /// The most to show
+    /// The maximum number to show
     #[arg(long, default_value_t = 20)]
     limit: usize,
 }
@@ -174,7 +174,7 @@ pub struct ListTasksArgs {
     /// Only those in this state
     #[arg(long)]
     state: Option<String>,
-    /// The most to show
+    /// The maximum number to show
     #[arg(long, default_value_t = 20)]
     limit: usize,
 }
@@ -377,7 +377,7 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
         }
         RunsCommand::Cancel { id } => {
             client.cancel_run(id).await?;
-            eprintln!("run {id} is asked to end");
+            eprintln!("cancelling run {id}");
             Ok(())
         }
         RunsCommand::Pause { id } => {
@@ -464,7 +464,7 @@ pub(crate) async fn tasks(client: &Client, format: Format, command: TasksCommand
         }
         TasksCommand::Cancel { id } => {
             client.cancel_task(id).await?;
-            eprintln!("task {id} is asked to end");
+            eprintln!("cancelling task {id}");
             Ok(())
         }
     }

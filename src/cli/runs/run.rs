@@ -47,13 +47,13 @@ pub struct RunArgs {
     /// The time limit on each node, such as 30s
     #[arg(long, conflicts_with = "action", value_name = "DURATION", value_parser = values::duration)]
     timeout: Option<Span>,
-    /// The most nodes that run it at the same time
+    /// The maximum number of nodes that run it at the same time
     #[arg(long, conflicts_with = "action", value_name = "NODES", value_parser = values::limit)]
     parallelism: Option<u32>,
     /// Run in groups of this many nodes, one group after the other
     #[arg(long, conflicts_with = "action", value_name = "NODES", value_parser = values::limit)]
     batch: Option<u32>,
-    /// Start on no more nodes once more than this share has failed, such as 25%
+    /// Stop starting on further nodes when more than this share has failed, such as 25%
     #[arg(long, conflicts_with = "action", value_name = "PERCENTAGE", value_parser = values::percentage)]
     max_failures: Option<Percentage>,
     /// Run on this many nodes first, and on no other if it fails there

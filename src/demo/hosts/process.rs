@@ -49,7 +49,10 @@ pub(super) fn spawn(host: &str, home: &Path, command: Option<&[u8]>) -> io::Resu
     let leader = CommandWrap::from(shell).wrap(ProcessSession).spawn()?;
     // The wrapper would wait for the whole group, but [`end_leftovers`] handles processes that outlive the leader.
     let leader: Box<dyn Any> = leader.into_inner();
-    leader.downcast().map(|child| *child).map_err(|_| io::Error::other("a shell that is no process"))
+    leader
+        .downcast()
+        .map(|child| *child)
+        .map_err(|_| io::Error::other("the shell did not start as a child process"))
 }
 
 /// Sends a signal to every process in the group of `leader`. It is no error if there is none.

@@ -32,7 +32,7 @@ pub struct EventsArgs {
     /// Also show the session or token of each event, and the fields that were changed
     #[arg(long)]
     details: bool,
-    /// The most events to show
+    /// The maximum number of events to show
     #[arg(long, default_value_t = 50)]
     limit: usize,
 }
