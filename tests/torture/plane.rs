@@ -9,6 +9,8 @@ use std::sync::Once;
 use std::time::{Duration, Instant};
 
 use reqwest::Method;
+use rscaler_test_support::plane::binary;
+use rscaler_test_support::wait::until;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
@@ -513,26 +515,4 @@ pub(crate) fn wall_ms() -> i64 {
 /// A number, or a text that contains one.
 pub(crate) fn number(value: &Value) -> Option<u64> {
     value.as_u64().or_else(|| value.as_str()?.parse().ok())
-}
-
-/// The path of the program under test.
-pub(crate) fn binary() -> PathBuf {
-    std::env::var_os("RSCALER_BIN").map_or_else(|| env!("CARGO_BIN_EXE_rscaler").into(), PathBuf::from)
-}
-
-/// Calls `look` until it returns `Ok`. After `timeout`, panics with its last result.
-pub(crate) async fn until<T, E: std::fmt::Debug>(
-    what: &str,
-    timeout: Duration,
-    mut look: impl AsyncFnMut() -> Result<T, E>,
-) -> T {
-    let began = Instant::now();
-    loop {
-        let last = match look().await {
-            Ok(seen) => return seen,
-            Err(last) => last,
-        };
-        assert!(began.elapsed() < timeout, "waited {timeout:?} for {what}; last: {last:?}");
-        tokio::time::sleep(Duration::from_millis(25)).await;
-    }
 }

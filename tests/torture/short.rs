@@ -8,9 +8,10 @@ use serde_json::json;
 
 use crate::faults::Fault;
 use crate::figures::Figures;
-use crate::plane::{Plane, Preload, STARTING, until, wall_ms};
+use crate::plane::{Plane, Preload, STARTING, wall_ms};
 use crate::round::Setup;
 use crate::{check_test, net, round, runtime};
+use rscaler_test_support::wait::until;
 
 const TESTS: &[(&str, fn())] = &[
     ("the_checker_agrees_with_another", check_test::the_checker_agrees_with_another),

@@ -7,7 +7,8 @@ use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 use tokio::time::sleep;
 
-use crate::plane::{Plane, STARTING, until};
+use crate::plane::{Plane, STARTING};
+use rscaler_test_support::wait::until;
 
 /// Freezes some peers for 1 to 30 s. Each order of magnitude is equally likely.
 pub(super) async fn stall(plane: &mut Plane, rng: &mut StdRng) {

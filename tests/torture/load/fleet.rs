@@ -3,8 +3,9 @@
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::plane::{Plane, STARTING, until};
+use crate::plane::{Plane, STARTING};
 use rscaler_test_support::hosts::Host;
+use rscaler_test_support::wait::until;
 
 /// The hosts, in the order of their nodes `n0`, `n1`, ...
 pub(crate) struct Fleet {
