@@ -83,8 +83,8 @@ fn a_peer_whose_raft_panics_ends() {
             if has_panicked || !cfg!(debug_assertions) { Ok(has_panicked) } else { Err(()) }
         });
         if has_panicked.await {
-            let end = until("the peer to end", STARTING, async || {
-                if plane.peers[follower].has_ended() { Ok(()) } else { Err(()) }
+            let end = until("the peer to end", STARTING, || {
+                std::future::ready(if plane.peers[follower].has_ended() { Ok(()) } else { Err(()) })
             });
             end.await;
             assert!(plane.peers[follower].log_end(200).contains("Raft has stopped"));

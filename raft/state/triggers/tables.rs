@@ -50,11 +50,6 @@ impl Tables {
         &self.forgetting
     }
 
-    #[cfg(test)]
-    pub(crate) fn due_runs(&self) -> &Table<EventId, DueRun> {
-        &self.due_runs
-    }
-
     pub(crate) fn watching(&self) -> &Watching {
         &self.watching
     }
