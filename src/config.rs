@@ -39,7 +39,7 @@ pub const SETTINGS: &[(&str, &str)] = &[
     ("join_token", "join token from `rscaler peers token`"),
     ("join_token_file", "file with the join token; `-`: standard input"),
     ("log_format", "text or json [default: text]"),
-    ("log", "filter for log lines, such as `info,rscaler_ssh=debug` [default: info]"),
+    ("log", "filter for log lines, such as `info,rscaler::ssh=debug` [default: info]"),
     ("heartbeat", "time between two heartbeats of the leader [default: 50ms]"),
     ("election_timeout", "after this time without a heartbeat another leader is elected [default: 200ms]"),
     ("renew_every", "how often this peer renews its session [default: 400ms]"),
@@ -232,7 +232,7 @@ pub(crate) struct Flags {
     /// Format of log lines: text or json
     #[arg(long, value_name = "FORMAT")]
     pub log_format: Option<String>,
-    /// Filter for log lines, such as `info,rscaler_ssh=debug`
+    /// Filter for log lines, such as `info,rscaler::ssh=debug`
     #[arg(long, value_name = "FILTER")]
     pub log: Option<String>,
     /// How many tasks this peer runs at once [default: 64]

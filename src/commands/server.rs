@@ -10,9 +10,6 @@ use crate::server::{peer, systemd};
 use crate::telemetry;
 use rscaler_cli::failure::{Done, Failure};
 
-/// Log filters know this module by this path.
-const LOG_TARGET: &str = "rscaler_cli::server";
-
 #[derive(Args, Debug)]
 pub(crate) struct ServerArgs {
     #[command(flatten)]
@@ -26,7 +23,7 @@ pub(crate) async fn run(args: ServerArgs) -> Done {
     let config = Config::read(&args.flags).map_err(|mistakes| Failure::Usage(mistakes.to_string()))?;
     telemetry::init(config.log_format, &config.log).map_err(Failure::Usage)?;
     if args.flags.join_token.is_some() {
-        tracing::warn!(target: LOG_TARGET,
+        tracing::warn!(
             "everybody on this machine can read --join-token in the list of processes: --join-token-file keeps it secret"
         );
     }

@@ -27,9 +27,6 @@ use rscaler_access::caller::{LOGIN_LABEL, PASSWORD_LABEL};
 use rscaler_types::Problem;
 use rscaler_types::{LoginProvider, LoginProviders, ProviderAnswer, Redirect};
 
-/// Log filters know this module by this path.
-const LOG_TARGET: &str = "rscaler_api::routes::oidc_login";
-
 /// The cookie of a login that has begun: `PROVIDER/RANDOM`.
 const COOKIE: &str = "rscaler_login";
 /// How long a person may take at the provider.
@@ -179,7 +176,7 @@ fn client_secret(
 }
 
 fn failed(name: &Name, error: oidc::Error) -> Problem {
-    tracing::warn!(target: LOG_TARGET, provider = %name, %error, "a login at an identity provider failed");
+    tracing::warn!(provider = %name, %error, "a login at an identity provider failed");
     match error {
         oidc::Error::Unusable(why) => Problem::new(
             StatusCode::BAD_GATEWAY,

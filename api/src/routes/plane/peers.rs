@@ -24,9 +24,6 @@ use rscaler_types::{
     Diagnosis, IssuedToken, JoinToken, List, NewLeader, Peer, PeerRole, Span, Steadiness, Subject, Time,
 };
 
-/// Log filters know this module by this path.
-const LOG_TARGET: &str = "rscaler_api::routes::peers";
-
 /// The longest time for which a join token can be valid.
 const TOKEN_LIFE_MAX: Duration = Duration::from_secs(3600);
 
@@ -353,7 +350,7 @@ async fn backup(request: Request) -> Answer {
     let place = place(&request)?;
     // A backup is needed most when the control plane is broken, so it does not depend on its event.
     if !matches!(tokio::time::timeout(RECORDING_MAX, request.record(Activity::Backup)).await, Ok(Ok(()))) {
-        tracing::warn!(target: LOG_TARGET, caller = %request.caller()?.actor, "a backup is taken, which could not be recorded as an event");
+        tracing::warn!(caller = %request.caller()?.actor, "a backup is taken, which could not be recorded as an event");
     }
     let copy = request
         .ctx

@@ -27,9 +27,6 @@ use rscaler_types::Problem;
 use rscaler_types::ResourceRef;
 use rscaler_types::SamplesPushed;
 
-/// Log filters know this module by this path.
-const LOG_TARGET: &str = "rscaler_api::routes::remote_write";
-
 /// The largest body, before and after it is decompressed.
 const BODY_BYTES_MAX: usize = 8 << 20;
 const SAMPLES_MAX: usize = 100_000;
@@ -178,7 +175,7 @@ async fn write(mut request: Request) -> Answer {
         total.not_kept.as_ref().or(total.too_far_ahead.as_ref()).or(total.no_new_series.as_ref())
         && request.ctx.may_warn_of_agent(caller.actor.to_string())
     {
-        tracing::warn!(target: LOG_TARGET, sender = %caller.actor, ?why, "samples of remote write were left out");
+        tracing::warn!(sender = %caller.actor, ?why, "samples of remote write were left out");
     }
     reply::ok(&SamplesPushed { not_kept: total.not_kept.or(unwanted), ..total })
 }

@@ -13,9 +13,6 @@ use crate::engine::store::BlockKey;
 use rscaler_model::PeerId;
 use rscaler_series::BlockId;
 
-/// Log filters know this module by this path.
-const LOG_TARGET: &str = "rscaler_raft::engine::consensus::mend";
-
 /// How often a segment is read completely, at most. Its damage stays if no other peer has the blocks.
 const CHECK_EVERY: Duration = Duration::from_secs(600);
 /// How often, and how many times, Raft is asked for a snapshot. It ignores that while a checkpoint is written.
@@ -47,10 +44,10 @@ pub(crate) async fn run(consensus: Arc<RaftEngine>) {
             }
             match mend(&consensus, key).await {
                 Ok(from) => {
-                    info!(target: LOG_TARGET, block = ?key, %from, "replaced a damaged block of samples")
+                    info!(block = ?key, %from, "replaced a damaged block of samples")
                 }
                 Err(reason) => {
-                    warn!(target: LOG_TARGET, block = ?key, reason, "a block of samples is damaged, and no other peer could replace it")
+                    warn!(block = ?key, reason, "a block of samples is damaged, and no other peer could replace it")
                 }
             }
         }
@@ -93,7 +90,7 @@ async fn give_up(consensus: &RaftEngine, key: BlockKey) {
     // The storage comes first: once the state has forgotten a block, another one with its id may be made.
     if matches!(consensus.snapshots.blocks().give_up(key).await, Ok(true)) {
         consensus.replica.with_state_mut(|state| state.series_mut().forget(&id));
-        error!(target: LOG_TARGET, block = %id, "a block of samples is damaged, and no other peer has it: its samples are lost");
+        error!(block = %id, "a block of samples is damaged, and no other peer has it: its samples are lost");
     }
 }
 

@@ -1,0 +1,88 @@
+//! The log of this process: a tracing subscriber that writes to stderr.
+
+mod targets;
+
+use std::io::IsTerminal;
+use std::str::FromStr;
+
+use tracing::Subscriber;
+use tracing_subscriber::fmt::MakeWriter;
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::registry::LookupSpan;
+use tracing_subscriber::util::SubscriberInitExt;
+use tracing_subscriber::{EnvFilter, Layer};
+
+use targets::WithTargets;
+
+/// The format of log lines.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) enum LogFormat {
+    /// For people.
+    #[default]
+    Text,
+    /// One JSON object per line, for programs.
+    Json,
+}
+
+impl FromStr for LogFormat {
+    type Err = String;
+    fn from_str(text: &str) -> Result<LogFormat, String> {
+        match text {
+            "text" => Ok(LogFormat::Text),
+            "json" => Ok(LogFormat::Json),
+            other => Err(format!("`{other}` is not a log format: use `text` or `json`")),
+        }
+    }
+}
+
+/// The default filter: `info` for rscaler and warnings of the libraries. openraft logs only errors, because it warns about each
+/// message that a silent peer does not get, about 40 per second. rscaler itself logs that a peer is silent.
+pub const DEFAULT_FILTER: &str = "warn,openraft=error,rscaler=info,rscaler_raft=info,rscaler_api=info";
+
+/// Checks a filter such as `info,rscaler::ssh=debug`.
+///
+/// # Errors
+/// Why it is invalid.
+pub(crate) fn check_filter(filter: &str) -> Result<(), String> {
+    EnvFilter::try_new(filter).map(|_| ()).map_err(|error| format!("`{filter}` is not a log filter: {error}"))
+}
+
+/// Starts to log to stderr. Uses colours only on a terminal, and not if `NO_COLOR` is set. Further calls do nothing.
+///
+/// # Errors
+/// Why `filter` is invalid.
+pub(crate) fn init(format: LogFormat, filter: &str) -> Result<(), String> {
+    check_filter(filter)?;
+    let filter = EnvFilter::new(targets::with_module_paths(filter));
+    let is_coloured =
+        std::io::stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|v| v.is_empty());
+    // This fails if a subscriber exists already, for example in a test.
+    let _ = tracing_subscriber::registry()
+        .with(filter)
+        .with(lines(format, is_coloured, std::io::stderr))
+        .try_init();
+    Ok(())
+}
+
+/// The layer that writes the lines.
+fn lines<S, W>(format: LogFormat, is_coloured: bool, writer: W) -> Box<dyn Layer<S> + Send + Sync>
+where
+    S: Subscriber + for<'a> LookupSpan<'a>,
+    W: for<'a> MakeWriter<'a> + Send + Sync + 'static,
+{
+    const DIMMED: &str = "\x1b[2m";
+    let layer = tracing_subscriber::fmt::layer().with_writer(writer);
+    match format {
+        LogFormat::Text => {
+            let before = if is_coloured { DIMMED } else { " " };
+            let layer = layer.with_ansi(is_coloured);
+            layer
+                .map_event_format(|format| WithTargets { format: format.with_ansi(is_coloured), before })
+                .boxed()
+        }
+        LogFormat::Json => {
+            let layer = layer.json().flatten_event(true);
+            layer.map_event_format(|format| WithTargets { format, before: r#""target":""# }).boxed()
+        }
+    }
+}
