@@ -31,7 +31,9 @@ fn watch_sources(directory: &Path) {
     for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
         let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
         if path.is_dir() {
-            watch_sources(&path);
+            if name != "tests" {
+                watch_sources(&path);
+            }
         } else if name.ends_with(".rs") && !name.ends_with("_test.rs") && name != "tests.rs" {
             watch(&path);
         }

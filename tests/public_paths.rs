@@ -1,5 +1,10 @@
-//! Names the public Rust items of `rscaler-raft` and `rscaler-api` by every path that they have had. It is a test by compiling.
+//! Names the public Rust items of `rscaler`, `rscaler-raft` and `rscaler-api` by every path that they have had. It is a test by compiling.
 #![allow(unused_imports, deprecated)]
+
+mod program {
+    use rscaler::for_tests::{confine, executors, gateway, jvm, python, server, ssh};
+    use rscaler::main;
+}
 
 mod raft {
     use rscaler_raft::{

@@ -115,6 +115,18 @@ fn folders_stay_small() {
     assert!(counts.is_empty(), "more than {FILES_MAX} files; group them by topic: {counts:?}");
 }
 
+#[test]
+fn comments_name_files_that_exist() {
+    let files = all();
+    let exists = |name: &str| files.keys().any(|path| format!("/{path}").ends_with(&format!("/{name}")));
+    let stale = offenders(|_, text| {
+        let comments = text.lines().filter(|line| line.trim_start().starts_with("//"));
+        let mut named = comments.flat_map(|line| line.split('`').skip(1).step_by(2));
+        named.find(|name| name.ends_with(".rs") && !exists(name)).map(|name| format!("names {name}"))
+    });
+    assert!(stale.is_empty(), "{stale:#?}");
+}
+
 /// The manifest of each crate of the workspace but the program's, by its folder.
 fn manifests() -> BTreeMap<String, String> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
@@ -241,9 +253,16 @@ fn imports(files: &BTreeMap<String, String>, folder: &str) -> BTreeSet<(String, 
 }
 
 #[test]
-fn modules_around_a_shared_struct_form_no_cycle() {
+fn the_modules_of_large_crates_form_no_cycle() {
     let files = all();
-    for folder in ["raft/src/engine/consensus/", "raft/src/engine/store/", "src/ssh/", "api/src/"] {
+    for folder in [
+        "raft/src/",
+        "raft/src/engine/",
+        "raft/src/engine/consensus/",
+        "raft/src/engine/store/",
+        "src/ssh/",
+        "api/src/",
+    ] {
         let mut left = imports(&files, folder);
         assert!(!left.is_empty(), "no imports were found in {folder}");
         // An import can only be part of a cycle if another one leads to it and another one continues it.

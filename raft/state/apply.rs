@@ -104,7 +104,7 @@ impl State {
                 self.apply_schedule(cluster, *version, *rule, *at)
             }
             Command::SeeMachines(seen) => self.see_machines(index, seen),
-            // `consensus/machine.rs` compares the digests. The state does not change.
+            // `consensus/machine/mod.rs` compares the digests. The state does not change.
             Command::VerifyDigest { .. } => Ok(Reply::Done),
             // The level of each command is recorded.
             Command::UseLevel(_) => Ok(Reply::Done),

@@ -1,4 +1,4 @@
-//! A wrong clock must do no harm. Which peers' clocks count is tested in `decide/clock.rs`.
+//! A wrong clock must do no harm. Which peers' clocks count is tested in `model/wall_clock.rs`.
 #![allow(clippy::unwrap_used)]
 
 use std::sync::Arc;

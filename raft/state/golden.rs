@@ -401,6 +401,9 @@ pub(crate) fn family() -> Vec<Entry> {
     let tables: BTreeSet<u8> = state.tables().map(|table| table.prefix()).collect();
     let with_rows: BTreeSet<u8> = all.iter().map(|row: &Entry| row.bytes()[1]).collect();
     assert_eq!(tables, with_rows);
+    // Rows are loaded into the first table with their prefix.
+    assert_eq!(tables.len(), state.tables().count(), "two tables have one prefix");
+    assert!(b"dghis".iter().all(|taken| !tables.contains(taken)), "a table has a prefix that is taken");
     all.push(entry("globals", &globals()));
     all.push(raw("prefix-of-globals", vec![prefix::GLOBALS], |bytes| Ok(bytes.to_vec())));
     all

@@ -32,12 +32,12 @@ pub const ROW_BYTES_MAX: usize = rscaler_codec::BYTES_MAX;
 /// peers and a record of the log.
 pub const COMMAND_BYTES_MAX: usize = File::BYTES_MAX + MIB;
 
-/// Budget of all configuration objects, including the old versions of files; see `state/config_size.rs`.
+/// Budget of all configuration objects, including the old versions of files; see `state/objects/config_size.rs`.
 pub const CONFIG_BYTES: u64 = if cfg!(test) { 32 << 20 } else { 256 << 20 };
 /// Budget of runs, their tasks and their actions.
 pub const RUNS_BYTES: u64 = 192 << 20;
 /// The part of [`RUNS_BYTES`] that the actions of unfinished runs may take; the rest is for tasks and finished runs.
-/// `state/shares.rs` divides it among users and triggers.
+/// `state/runs/shares.rs` divides it among users and triggers.
 pub const OPEN_PLANS_BYTES: u64 = 88 << 20;
 /// Budget of fired triggers whose run can't start yet.
 pub const DUE_RUNS_BYTES: u64 = 8 << 20;

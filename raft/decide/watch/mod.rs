@@ -1,5 +1,5 @@
 //! A *watch* evaluates one trigger on its cluster: it gets samples and ticks, and finds out when the trigger fires. It is a
-//! pure state machine, which both apply (`state/triggers.rs`) and replays ([`super::replay`]) use.
+//! pure state machine, which both apply (`state/triggers/mod.rs`) and replays ([`super::replay`]) use.
 //!
 //! # What is evaluated
 //! A *subject* is something that is evaluated by itself and has its own [`Phase`] (`model/trigger_state.rs` has the diagram,

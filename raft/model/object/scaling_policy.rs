@@ -143,7 +143,7 @@ impl ObjectContent for ScalingPolicy {
         }
     }
 
-    /// `state/validate/scaling_policy.rs` validates the rules together with their counters and actions.
+    /// `state/objects/validate/scaling_policy.rs` validates the rules together with their counters and actions.
     fn check(&self, errors: &mut ValidationErrors) {
         errors.require(self.min <= self.max, "/min", "it must not be greater than `max`");
         errors.require((1..=NODES_MAX).contains(&self.max), "/max", "give 1 to 10000");

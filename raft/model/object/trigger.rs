@@ -50,7 +50,7 @@ impl ObjectContent for Trigger {
         self.notify.refer(references);
     }
 
-    /// `state/validate/trigger.rs` validates the conditions and steps, together with their counters and actions.
+    /// `state/objects/validate/trigger.rs` validates the conditions and steps, together with their counters and actions.
     fn check(&self, errors: &mut ValidationErrors) {
         errors.require((1..=16).contains(&self.conditions.len()), "/when", "give 1 to 16 conditions");
         let notifies = self.notify.to.as_ref().is_some_and(|to| !to.is_empty());

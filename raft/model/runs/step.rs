@@ -91,7 +91,7 @@ impl Step {
         }
     }
 
-    /// Adds what is wrong with the field `steps` of an object. `state/validate/steps.rs` checks them with their actions.
+    /// Adds what is wrong with the field `steps` of an object. `state/objects/validate/steps.rs` checks them with their actions.
     pub(crate) fn check_all(steps: &[Step], errors: &mut ValidationErrors) {
         errors.require(steps.len() <= STEPS_MAX, "/steps", "give at most 64 steps");
         for (position, Step { target, options, .. }) in steps.iter().enumerate() {

@@ -1,4 +1,4 @@
-//! Keeps this peer's keyring up to date with what the control plane has agreed (`state/rotation.rs`). The leader
+//! Keeps this peer's keyring up to date with what the control plane has agreed (`state/peers/rotation.rs`). The leader
 //! creates a new key when one is wanted. Other peers fetch missing keys from a peer that has them. A key is saved to
 //! disk before this peer reports that it has it.
 

@@ -1,5 +1,5 @@
 //! The first byte of the keys of each table's rows. They are part of the stored format: never reuse one. The series store
-//! has `d`, `h` and `i`.
+//! has `d`, `h` and `i`, and the digest `s`.
 
 pub(crate) const GLOBALS: u8 = b'g';
 pub(crate) const OBJECTS: u8 = b'O';
