@@ -6,7 +6,8 @@
 //! the time comes with commands such as [`Command::Tick`]. An invalid command gets the same [`Rejection`] on every peer.
 //! Decisions are made here, too: which triggers fire, which peer collects a node, which peer executes a task.
 //!
-//! `apply` hands each command to one of the topics. Each keeps its tables in its `tables.rs`, and only its folder can change them:
+//! `apply` hands each command to one of the topics. Each keeps its tables in its `tables.rs`, and only its folder can
+//! change them. All share the globals (clock, settings, counters) and the series store.
 //!
 //! | module | has |
 //! | --- | --- |
@@ -94,6 +95,7 @@ pub const SESSION_TTL: std::time::Duration = std::time::Duration::from_secs(2);
 pub const STALL_GRACE: std::time::Duration = std::time::Duration::from_secs(40);
 
 /// The whole replicated state of the control plane. See the module's documentation for what may change it.
+#[derive(Default)]
 pub struct State {
     globals: Globals,
     globals_changed: GlobalsChanged,
@@ -196,35 +198,10 @@ macro_rules! all_tables {
     }};
 }
 
-impl Default for State {
-    fn default() -> Self {
-        State::new()
-    }
-}
-
 impl State {
     /// The state before the first entry.
     pub fn new() -> State {
-        State {
-            globals: Globals::default(),
-            globals_changed: GlobalsChanged::NEW,
-            objects: objects::Tables::default(),
-            projects: projects::Tables::default(),
-            samples: samples::Tables::default(),
-            triggers: triggers::Tables::default(),
-            messages: messages::Tables::default(),
-            runs: runs::Tables::default(),
-            tasks: tasks::Tables::default(),
-            scaling: scaling::Tables::default(),
-            peers: peers::Tables::default(),
-            history: history::Tables::default(),
-            requests: requests::Tables::default(),
-            series: SeriesStore::new(),
-            notices: BTreeSet::new(),
-            tasks_made: 0,
-            changes_made: 0,
-            views: Views::default(),
-        }
+        State::default()
     }
 
     fn notify(&mut self, notice: Notice) {

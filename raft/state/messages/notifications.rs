@@ -81,9 +81,7 @@ impl State {
         };
         let is_alike = |id: &&RunId| matches!(self.run(**id).map(|run| &run.cause), Some(Cause::Notification(old)) if (old.status == Status::Failed) == (status == Status::Failed));
         let Some(id) = runs.iter().skip(1).find(is_alike).copied() else { return };
-        self.runs.set_reason(id, REPLACED);
-        self.runs.mark_cancelled(id);
-        self.finish_run(id);
+        self.drop_run(id, REPLACED);
     }
 
     /// Whether a run waits until earlier messages to the same receiver are through. So a recovery never arrives before its firing.

@@ -444,6 +444,14 @@ impl State {
         format!("`{}` {how}", step.action.as_ref().map_or_else(given, Name::to_string))
     }
 
+    /// Cancels a run that has not begun.
+    pub(super) fn drop_run(&mut self, id: RunId, reason: &str) {
+        if let Some(run) = self.runs.by_id.get_mut(&id) {
+            (run.cancel_requested, run.reason) = (true, Some(reason.to_string()));
+        }
+        self.finish_run(id);
+    }
+
     pub(super) fn finish_run(&mut self, id: RunId) {
         let now = self.globals.clock.wall;
         let Some(run) = self.runs.by_id.get_mut(&id) else { return };

@@ -63,13 +63,6 @@ impl Tables {
         }
     }
 
-    /// Lets a run that has not begun end as cancelled.
-    pub(crate) fn mark_cancelled(&mut self, id: RunId) {
-        if let Some(run) = self.by_id.get_mut(&id) {
-            run.cancel_requested = true;
-        }
-    }
-
     /// Deletes a run that has ended.
     pub(crate) fn forget(&mut self, id: RunId) -> Option<Arc<Run>> {
         self.by_id.remove(&id)

@@ -47,6 +47,12 @@ pub(crate) struct Views {
 /// Whether the globals have changed, for each [`Purpose`].
 pub(crate) struct GlobalsChanged([bool; 2]);
 
+impl Default for GlobalsChanged {
+    fn default() -> Self {
+        GlobalsChanged::NEW
+    }
+}
+
 impl GlobalsChanged {
     pub(crate) const NEW: GlobalsChanged = GlobalsChanged([true, true]);
     pub(crate) const LOADED: GlobalsChanged = GlobalsChanged([false, true]);
