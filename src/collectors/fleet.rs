@@ -22,7 +22,7 @@ use super::clock::Clock;
 use super::jmx::Rates;
 use super::outbox::{Backlog, OutboxItem, Sample};
 use super::plan::{Job, NodePlan, Planner};
-use super::read_result::SampleValue;
+use super::read_result::LabelledReading;
 use super::round::{Due, Ended, Results, Round, ScriptPriority};
 use super::schedule::{Cadence, TimerQueue};
 use super::ssh::Reader;
@@ -89,13 +89,13 @@ struct Watched {
     /// When its next reading is due.
     due_ms: i64,
     in_flight: bool,
-    pace: ScriptPriority,
+    priority: ScriptPriority,
     log: CheckLog,
     rates: Arc<Rates>,
 }
 
 impl Node {
-    /// Puts the node on the agenda for its next reading.
+    /// Sets the timer for the node's next reading.
     fn schedule(&mut self, name: &Name, timers: &mut TimerQueue<Name>) {
         let next = self.counters.values().map(|watched| watched.due_ms).min();
         if let Some(at) = next.filter(|_| next != self.due_ms) {
@@ -263,7 +263,7 @@ impl Fleet {
                 cadence,
                 due_ms: cadence.first_due(now, newest.get(&counter).copied()),
                 in_flight: false,
-                pace: ScriptPriority::default(),
+                priority: ScriptPriority::default(),
                 log: CheckLog::default(),
                 rates: Arc::default(),
             };
@@ -341,7 +341,7 @@ impl Fleet {
                     self.metrics.lag_ms.add(u64::try_from(late.as_millis()).unwrap_or(0));
                     watched.in_flight = true;
                     let (job, rates) = (Arc::clone(&watched.job), Arc::clone(&watched.rates));
-                    readings.push(Due { id: watched.id, job, rates, tick, pace: watched.pace });
+                    readings.push(Due { id: watched.id, job, rates, tick, priority: watched.priority });
                 }
             }
             node.schedule(&name, &mut self.timers);
@@ -372,14 +372,14 @@ impl Fleet {
             let Some(outcome) = outcome else { continue };
             self.metrics.checks.add_one();
             self.metrics.check_ms.add(u64::try_from(duration.as_millis()).unwrap_or(0));
-            watched.pace.observe(outcome.output.as_ref().map(|output| output.duration_ms));
+            watched.priority.observe(outcome.output.as_ref().map(|output| output.duration_ms));
             watched.log.observe(tick, &outcome);
             if watched.log.urgency(now) == Urgency::Now {
                 reports.extend(watched.log.take(counter, now));
             }
             match outcome.result {
                 Ok(readings) => {
-                    rows.extend(readings.into_iter().map(|SampleValue { jvm, instance, value }| Sample {
+                    rows.extend(readings.into_iter().map(|LabelledReading { jvm, instance, value }| Sample {
                         counter: counter.clone(),
                         jvm,
                         instance,

@@ -10,7 +10,7 @@ use rscaler_model::{FailureKind, JmxCounter, Name};
 use tokio::time::{Instant, sleep};
 
 use super::parse::instance_name;
-use super::read_result::{Failure, ReadResult, SampleValue};
+use super::read_result::{Failure, LabelledReading, ReadResult};
 use rscaler_inventory::JvmTargets;
 use rscaler_jvm::{Fault, FaultKind, Jvms, Readings};
 
@@ -152,7 +152,7 @@ impl JmxReader {
                     false => Some(reading.value),
                 };
                 let Some(value) = value else { continue };
-                measured.push(SampleValue {
+                measured.push(LabelledReading {
                     jvm: Some(jvm.clone()),
                     instance: instance.map(Arc::from),
                     value,

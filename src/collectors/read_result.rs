@@ -8,16 +8,16 @@ use super::parse::Reading;
 use rscaler_ssh::mask::Secrets;
 
 #[derive(Clone, PartialEq, Debug)]
-pub(super) struct SampleValue {
+pub(super) struct LabelledReading {
     /// The JVM that it comes from.
     pub(super) jvm: Option<Name>,
     pub(super) instance: Option<Arc<str>>,
     pub(super) value: f64,
 }
 
-impl From<Reading> for SampleValue {
-    fn from(reading: Reading) -> SampleValue {
-        SampleValue { jvm: None, instance: reading.instance.map(Arc::from), value: reading.value }
+impl From<Reading> for LabelledReading {
+    fn from(reading: Reading) -> LabelledReading {
+        LabelledReading { jvm: None, instance: reading.instance.map(Arc::from), value: reading.value }
     }
 }
 
@@ -31,7 +31,7 @@ pub(super) struct Failure {
 /// The result of a reading.
 #[derive(Debug)]
 pub(super) struct ReadResult {
-    pub(super) result: Result<Vec<SampleValue>, Failure>,
+    pub(super) result: Result<Vec<LabelledReading>, Failure>,
     /// What could not be read, if only a part could.
     pub(super) warning: Option<String>,
     /// What the script printed, if it ran. Secrets are removed.

@@ -31,7 +31,7 @@ pub(super) struct Due {
     pub(super) rates: Arc<Rates>,
     /// The timestamp of its samples.
     pub(super) tick: Timestamp,
-    pub(super) pace: ScriptPriority,
+    pub(super) priority: ScriptPriority,
 }
 
 /// Orders the scripts of a round. Slow ones come last, or they would take all turns from quick ones. Among each of the two, those
@@ -92,7 +92,7 @@ impl Round {
         };
         let is_script = |due: &Due| matches!(due.job.work, Work::Ssh(_));
         let (mut scripts, of_jvms): (Vec<_>, Vec<_>) = self.readings.into_iter().partition(is_script);
-        scripts.sort_by_key(|due| due.pace);
+        scripts.sort_by_key(|due| due.priority);
         // These begin together, so that one request to a JVM reads them all.
         let mut running: FuturesUnordered<_> = of_jvms.into_iter().map(|due| Box::pin(read(due))).collect();
         let shortest = scripts.iter().map(|due| due.job.interval).min().unwrap_or_default();
@@ -133,9 +133,9 @@ mod tests {
     #[test]
     fn quick_scripts_come_before_slow_ones_even_if_these_got_no_turn() {
         let after = |runs: &[Option<u32>]| {
-            let mut pace = ScriptPriority::default();
-            runs.iter().for_each(|took_ms| pace.observe(*took_ms));
-            pace
+            let mut priority = ScriptPriority::default();
+            runs.iter().for_each(|took_ms| priority.observe(*took_ms));
+            priority
         };
         let ordered = [&[Some(5), None][..], &[Some(5)], &[Some(3000), None], &[Some(3000)]].map(after);
         assert!(ordered.is_sorted_by(|one, next| one < next), "{ordered:?}");

@@ -176,7 +176,7 @@ pub(super) fn join(earlier: CheckReport, later: CheckReport) -> CheckReport {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use super::super::read_result::{Failure, SampleValue};
+    use super::super::read_result::{Failure, LabelledReading};
     use super::*;
 
     fn counter() -> Name {
@@ -189,7 +189,7 @@ mod tests {
     }
 
     fn well(stdout: &str) -> ReadResult {
-        let result = Ok(vec![SampleValue { jvm: None, instance: None, value: 1.0 }]);
+        let result = Ok(vec![LabelledReading { jvm: None, instance: None, value: 1.0 }]);
         ReadResult { result, warning: None, output: Some(output(stdout)) }
     }
 

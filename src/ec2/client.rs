@@ -31,7 +31,7 @@ pub(super) struct Clients {
     /// For target groups.
     pub(super) groups: aws_sdk_elasticloadbalancingv2::Client,
     /// The clients keep to it by themselves, except for the bucket of launches.
-    pub(super) pace: Arc<RateLimit>,
+    pub(super) rate_limit: Arc<RateLimit>,
 }
 
 impl Clients {
@@ -41,7 +41,7 @@ impl Clients {
         answer_timeout: Duration,
     ) -> Result<Clients, ProviderError> {
         let http = http::client();
-        // Unlike a timeout for the attempt, that for reading does not count the wait for a token of the pace.
+        // Unlike a timeout for the attempt, that for reading does not count the wait for a token of the rate limit.
         let timeouts = TimeoutConfig::builder()
             .connect_timeout(CONNECT_TIMEOUT)
             .read_timeout(answer_timeout)
@@ -66,28 +66,22 @@ impl Clients {
         })?;
         let config = with_role(config, profile).await?;
 
-        let pace = RateLimit::of(profile, other_cloud);
+        let rate_limit = RateLimit::of(profile, other_cloud);
         let mut ec2 = aws_sdk_ec2::config::Builder::from(&config)
-            .http_client(http::paced(&http, &pace, |pace| &pace.ec2))
+            .http_client(http::rate_limited(&http, &rate_limit, |rate_limit| &rate_limit.ec2))
             .retry_classifier(NoRetryWithoutCapacity);
         if let Some(url) = &profile.endpoint_url {
             ec2 = ec2.endpoint_url(url);
         }
-        let classic = aws_sdk_elasticloadbalancing::config::Builder::from(&config).http_client(http::paced(
-            &http,
-            &pace,
-            |pace| &pace.classic,
-        ));
-        let groups = aws_sdk_elasticloadbalancingv2::config::Builder::from(&config).http_client(http::paced(
-            &http,
-            &pace,
-            |pace| &pace.groups,
-        ));
+        let classic = aws_sdk_elasticloadbalancing::config::Builder::from(&config)
+            .http_client(http::rate_limited(&http, &rate_limit, |rate_limit| &rate_limit.classic));
+        let groups = aws_sdk_elasticloadbalancingv2::config::Builder::from(&config)
+            .http_client(http::rate_limited(&http, &rate_limit, |rate_limit| &rate_limit.groups));
         Ok(Clients {
             ec2: aws_sdk_ec2::Client::from_conf(ec2.build()),
             classic: aws_sdk_elasticloadbalancing::Client::from_conf(classic.build()),
             groups: aws_sdk_elasticloadbalancingv2::Client::from_conf(groups.build()),
-            pace,
+            rate_limit,
         })
     }
 }

@@ -1,4 +1,4 @@
-//! How the SDK reaches AWS: through the proxy of the environment, and at the peer's pace.
+//! How the SDK reaches AWS: through the proxy of the environment, and within the peer's rate limit.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -60,31 +60,31 @@ fn is_metadata(url: &str) -> bool {
     }
 }
 
-/// A client that takes a token from one of the buckets of `pace` for each request, including those that the SDK repeats.
-pub(super) fn paced(
+/// A client that takes a token from one of the buckets of `rate_limit` for each request, including those that the SDK repeats.
+pub(super) fn rate_limited(
     http: &SharedHttpClient,
-    pace: &Arc<RateLimit>,
+    rate_limit: &Arc<RateLimit>,
     bucket: fn(&RateLimit) -> &Bucket,
 ) -> SharedHttpClient {
-    let (http, pace) = (http.clone(), Arc::clone(pace));
+    let (http, rate_limit) = (http.clone(), Arc::clone(rate_limit));
     http_client_fn(move |settings, components| {
         let connector = http.http_connector(settings, components);
-        SharedHttpConnector::new(Paced { connector, pace: Arc::clone(&pace), bucket })
+        SharedHttpConnector::new(RateLimited { connector, rate_limit: Arc::clone(&rate_limit), bucket })
     })
 }
 
 #[derive(Clone, Debug)]
-struct Paced {
+struct RateLimited {
     connector: SharedHttpConnector,
-    pace: Arc<RateLimit>,
+    rate_limit: Arc<RateLimit>,
     bucket: fn(&RateLimit) -> &Bucket,
 }
 
-impl HttpConnector for Paced {
+impl HttpConnector for RateLimited {
     fn call(&self, request: HttpRequest) -> HttpConnectorFuture {
-        let Paced { connector, pace, bucket } = self.clone();
+        let RateLimited { connector, rate_limit, bucket } = self.clone();
         HttpConnectorFuture::new(async move {
-            bucket(&pace).take().await;
+            bucket(&rate_limit).take().await;
             connector.call(request).await
         })
     }

@@ -56,7 +56,7 @@ impl Ec2 {
         let choice = &order.choice;
         let template = self.template().await?;
         let request = self.request(order, template.as_ref()).map_err(ProviderError::Refused)?;
-        self.clients.pace.launches.take().await;
+        self.clients.rate_limit.launches.take().await;
         let error = match request.send().await {
             Ok(answer) => {
                 let unclear = || ProviderError::Unknown("EC2's answer names no instance".to_string());

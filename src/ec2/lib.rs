@@ -8,7 +8,7 @@
 //! - `balancers`: classic load balancers and target groups. `health`: how they find their targets.
 //! - `check`: what is wrong with a profile or its permissions, before anything is launched. `policy`: which
 //!   permissions it needs.
-//! - `client` and `error`: how the SDK is set up, and what its errors mean. `http` and `pace`: how its requests are sent.
+//! - `client` and `error`: how the SDK is set up, and what its errors mean. `http` and `rate_limit`: how its requests are sent.
 
 mod balancers;
 mod batch;

@@ -36,21 +36,21 @@ impl RateLimit {
     pub(super) fn of(profile: &Ec2Profile, other_cloud: Option<&str>) -> Arc<RateLimit> {
         let account =
             (profile.region.clone(), other_cloud.map(String::from), profile.role_account().map(String::from));
-        let mut paces = PACES.lock();
-        if let Some(pace) = paces.get(&account).and_then(Weak::upgrade) {
-            return pace;
+        let mut rate_limits = PACES.lock();
+        if let Some(rate_limit) = rate_limits.get(&account).and_then(Weak::upgrade) {
+            return rate_limit;
         }
         let times = if other_cloud.is_some() { ELSEWHERE } else { 1 };
         let bucket = |size, refill_ms| Bucket::new(size * times, Duration::from_millis(refill_ms) / times);
-        let pace = Arc::new(RateLimit {
+        let rate_limit = Arc::new(RateLimit {
             ec2: bucket(25, 200),
             launches: bucket(3, 1000),
             classic: bucket(10, 400),
             groups: bucket(10, 400),
         });
-        paces.retain(|_, pace| pace.strong_count() > 0);
-        paces.insert(account, Arc::downgrade(&pace));
-        pace
+        rate_limits.retain(|_, rate_limit| rate_limit.strong_count() > 0);
+        rate_limits.insert(account, Arc::downgrade(&rate_limit));
+        rate_limit
     }
 }
 
@@ -93,15 +93,16 @@ mod tests {
         let web = Ec2Profile { region: "paced-1".to_string(), ..profile("") };
         let mut elsewhere = web.clone();
         elsewhere.options.role_arn = Some("arn:aws:iam::210987654321:role/r".to_string());
-        let paces = [RateLimit::of(&web, None), RateLimit::of(&web, None), RateLimit::of(&elsewhere, None)];
+        let rate_limits =
+            [RateLimit::of(&web, None), RateLimit::of(&web, None), RateLimit::of(&elsewhere, None)];
         let began = Instant::now();
-        let call = async |pace: &RateLimit| {
-            pace.ec2.take().await;
+        let call = async |rate_limit: &RateLimit| {
+            rate_limit.ec2.take().await;
             began.elapsed().as_millis()
         };
-        let times = join_all((0..125).map(|number| call(&paces[number % 2]))).await;
+        let times = join_all((0..125).map(|number| call(&rate_limits[number % 2]))).await;
         assert_eq!(times.iter().filter(|time| **time == 0).count(), 25);
         assert_eq!(times.iter().max(), Some(&20_000));
-        assert_eq!(call(&paces[2]).await, 20_000, "another account does not wait");
+        assert_eq!(call(&rate_limits[2]).await, 20_000, "another account does not wait");
     }
 }

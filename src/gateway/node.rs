@@ -29,8 +29,8 @@ const END_TIMEOUT: Duration = Duration::from_secs(1);
 pub(super) struct Node {
     pub(super) endpoint: Arc<Endpoint>,
     pool: Pool,
-    places: [ConnectionSlot; CONNECTIONS_MAX],
-    /// How many of the places are used. Fewer if the server refused a further connection.
+    slots: [ConnectionSlot; CONNECTIONS_MAX],
+    /// How many of the slots are used. Fewer if the server refused a further connection.
     usable: Mutex<usize>,
     /// The right to a connection without other channels. Closed if the server refused a further connection.
     alone: Arc<Semaphore>,
@@ -47,7 +47,7 @@ struct ConnectionSlot {
 pub(super) struct NodeChannel {
     pub(super) output: ChannelReadHalf,
     pub(super) input: ChannelWriteHalf<Msg>,
-    _place: Arc<()>,
+    _slot: Arc<()>,
     _alone: Option<OwnedSemaphorePermit>,
     _connection: Connection,
 }
@@ -68,7 +68,7 @@ impl Node {
         Node {
             endpoint,
             pool,
-            places: Default::default(),
+            slots: Default::default(),
             usable: Mutex::new(CONNECTIONS_MAX),
             alone: Arc::new(Semaphore::new(CONNECTIONS_MAX)),
         }
@@ -76,7 +76,7 @@ impl Node {
 
     /// Makes sure that there is a connection.
     pub(super) async fn connect(&self) -> Result<(), Error> {
-        self.connection(&self.places[0]).await.map(|_| ())
+        self.connection(&self.slots[0]).await.map(|_| ())
     }
 
     /// Opens a channel. If the server allows no further session (MaxSessions), waits until one ends.
@@ -85,8 +85,8 @@ impl Node {
         let alone = alone.ok().and_then(Result::ok);
         let mut tries = 1;
         loop {
-            let (number, place) = self.least_used();
-            let connection = match self.connection(&self.places[number]).await {
+            let (number, slot) = self.least_used();
+            let connection = match self.connection(&self.slots[number]).await {
                 Ok(connection) => connection,
                 Err(error) if number == 0 => return Err(error),
                 Err(_) => {
@@ -103,7 +103,7 @@ impl Node {
                     return Ok(NodeChannel {
                         output,
                         input,
-                        _place: place,
+                        _slot: slot,
                         _alone: alone,
                         _connection: connection,
                     });
@@ -122,9 +122,9 @@ impl Node {
     /// Ends the programs of all connections that have open channels. Returns whether all have ended.
     pub(super) async fn end_programs(&self, sudo_password: Option<&Secret>) -> bool {
         let mut busy = Vec::new();
-        for place in &self.places {
-            if Arc::strong_count(&place.channels) > 1 {
-                busy.extend(place.connection.lock().await.clone());
+        for slot in &self.slots {
+            if Arc::strong_count(&slot.channels) > 1 {
+                busy.extend(slot.connection.lock().await.clone());
             }
         }
         let ended = join_all(busy.iter().map(|connection| connection.end_programs(sudo_password))).await;
@@ -132,18 +132,18 @@ impl Node {
     }
 
     fn least_used(&self) -> (usize, Arc<()>) {
-        // Locked until the place is taken, so that two callers get different ones.
+        // Locked until the slot is taken, so that two callers get different ones.
         let usable = self.usable.lock();
-        let channels = self.places[..*usable].iter().map(|place| &place.channels).enumerate();
+        let channels = self.slots[..*usable].iter().map(|slot| &slot.channels).enumerate();
         let least = channels.min_by_key(|(_, channels)| Arc::strong_count(channels));
         least
             .map(|(number, channels)| (number, Arc::clone(channels)))
-            .expect("the first place is always usable")
+            .expect("the first slot is always usable")
     }
 
-    /// The connection of a place. Dials if there is none.
-    async fn connection(&self, place: &ConnectionSlot) -> Result<Connection, Error> {
-        let mut kept = place.connection.lock().await;
+    /// The connection of a slot. Dials if there is none.
+    async fn connection(&self, slot: &ConnectionSlot) -> Result<Connection, Error> {
+        let mut kept = slot.connection.lock().await;
         if let Some(connection) = kept.as_ref().filter(|connection| connection.is_open()) {
             return Ok(connection.clone());
         }
@@ -164,7 +164,7 @@ impl NodeChannel {
     }
 
     async fn end(self, signal: Option<Sig>, turn: impl Future<Output = ()>) {
-        let NodeChannel { output, input, _place, _alone, _connection } = self;
+        let NodeChannel { output, input, _slot, _alone, _connection } = self;
         // If nobody reads the output, the connection stands still, and nothing more can be sent.
         drop(output);
         turn.await;

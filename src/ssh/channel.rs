@@ -13,7 +13,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 const END_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long to wait if the process that sshd started has ended, but a process that it started still holds the output open.
 const END_TIMEOUT_AFTER_EXIT: Duration = Duration::from_secs(1);
-/// How long a session whose process does not end keeps its place. The process may hang in the kernel, and each new one
+/// How long a session whose process does not end keeps its slot. The process may hang in the kernel, and each new one
 /// would hang, too.
 const STUCK_TIMEOUT: Duration = Duration::from_secs(300);
 
@@ -35,13 +35,13 @@ pub(super) enum Event {
 }
 
 /// An open session channel. When it is dropped, a background future closes its stdin and reads it to the end. Only then its
-/// place among the server's sessions and the permits that it holds become free.
+/// slot among the server's sessions and the permits that it holds become free.
 ///
 /// Normally the server closes the channel first. If we did that, the SSH library would forget the channel: it would not report
 /// when the server has closed it, and would leak a little memory. So we only close sessions that don't end.
 pub(super) struct Session {
     halves: Option<(ChannelReadHalf, Arc<Writer>)>,
-    place: Option<SessionSlot>,
+    slot: Option<SessionSlot>,
     held: Vec<OwnedSemaphorePermit>,
     /// Whether the process that sshd started has ended.
     exited: bool,
@@ -78,11 +78,11 @@ impl Drop for SessionSlot {
 pub(super) type SessionCount = watch::Sender<usize>;
 
 impl Session {
-    pub(super) fn new(channel: Channel<Msg>, place: SessionSlot) -> Self {
+    pub(super) fn new(channel: Channel<Msg>, slot: SessionSlot) -> Self {
         let (read, write) = channel.split();
         Self {
             halves: Some((read, Arc::new(write))),
-            place: Some(place),
+            slot: Some(slot),
             held: Vec::new(),
             exited: false,
             cut: false,
@@ -164,13 +164,13 @@ pub fn signal_text(signal: &russh::Sig) -> String {
 
 impl Drop for Session {
     fn drop(&mut self) {
-        let (Some((read, write)), place) = (self.halves.take(), self.place.take()) else { return };
+        let (Some((read, write)), slot) = (self.halves.take(), self.slot.take()) else { return };
         let Ok(runtime) = tokio::runtime::Handle::try_current() else { return };
         let held = std::mem::take(&mut self.held);
         let (exited, cut) = (self.exited, self.cut);
         runtime.spawn(async move {
             end_session(read, write, exited, cut).await;
-            drop((place, held));
+            drop((slot, held));
         });
     }
 }

@@ -246,7 +246,7 @@ impl Inner {
 
     async fn start_session(self: &Arc<Self>, command: &str) -> Result<Session, OpenError> {
         for _ in 0..SESSION_TRIES_MAX {
-            let place = SessionSlot::take(&self.sessions, self.clone());
+            let slot = SessionSlot::take(&self.sessions, self.clone());
             let channel = self.dialled.handle.channel_open_session().await.map_err(|error| match error {
                 russh::Error::ChannelOpenFailure(
                     ChannelOpenFailure::ConnectFailed | ChannelOpenFailure::ResourceShortage,
@@ -256,7 +256,7 @@ impl Inner {
                 ),
                 error => OpenError::Other(self.unreachable(&error.to_string())),
             })?;
-            let mut session = Session::new(channel, place);
+            let mut session = Session::new(channel, slot);
             if session.writer().exec(true, command).await.is_err() {
                 return Err(OpenError::Other(self.unreachable("the connection was closed")));
             }

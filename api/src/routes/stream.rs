@@ -93,7 +93,7 @@ impl Drop for Level {
 ///
 /// # Errors
 /// The caller or this peer has too many open streams.
-pub(crate) fn place(request: &Request) -> Result<StreamPermit, Problem> {
+pub(crate) fn permit(request: &Request) -> Result<StreamPermit, Problem> {
     let (held, ended) = request.ctx.streams().open(request.permit()?)?;
     let metrics = request.ctx.metrics().clone();
     metrics.streams(1);
@@ -107,7 +107,7 @@ enum Body {
 }
 
 impl StreamPermit {
-    /// What holds the place, and why it must be given up: the caller has lost its rights, or the peer stops.
+    /// What holds the permit, and why it must be given up: the caller has lost its rights, or the peer stops.
     fn split(self) -> ((Held, Level), BoxFuture<'static, Problem>) {
         let StreamPermit { held, ended, closing, level } = self;
         let end = async move {

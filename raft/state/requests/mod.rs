@@ -1,7 +1,7 @@
 //! Remembers the outcomes of requests. If a request is repeated, after a change of leader or by a client that got no answer,
 //! it gets the same outcome again.
 //!
-//! There are three memories, so that none pushes out what is in another:
+//! There are three pools, so that none pushes out what is in another:
 //!
 //! | requests of | are remembered for | if the share is full |
 //! | --- | --- | --- |
@@ -9,7 +9,7 @@
 //! | clients that don't. Only the peer that received the request repeats it, for 10 s | 30 s | as above |
 //! | peers. Each sends one batch of reports at a time, and repeats only that one | a minute | the peer's oldest outcome is deleted |
 //!
-//! A client may take as much of a memory as is still free. So a single client can fill only half of it, and the next one
+//! A client may take as much of a pool as is still free. So a single client can fill only half of it, and the next one
 //! finds room.
 
 mod tables;

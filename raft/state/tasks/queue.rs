@@ -60,7 +60,7 @@ pub(crate) struct TaskQueue {
 /// Which tasks may be next, without those whose needs no peer has room for.
 #[derive(Default)]
 struct Turns {
-    /// The tasks that may be next at each place. Outdated for places in `changed`.
+    /// The tasks that may be next in each group. Outdated for groups in `changed`.
     heads: BTreeMap<LineGroup, Vec<(RunOwner, TaskId)>>,
     /// The same by owner.
     heads_of: BTreeMap<RunOwner, BTreeSet<TaskId>>,
@@ -77,7 +77,7 @@ impl Line {
         Line { node, owner, needs: BTreeSet::new(), joint: None }
     }
 
-    fn place(&self) -> LineGroup {
+    fn group(&self) -> LineGroup {
         match &self.node {
             Some(node) => LineGroup::Node(node.clone()),
             None => LineGroup::Nowhere(self.owner.clone()),
@@ -88,11 +88,11 @@ impl Line {
 impl TaskQueue {
     pub(crate) fn push(&mut self, line: &Line, needs: Needs, task: TaskId) {
         match self.lines.entry(line.clone()) {
-            Entry::Vacant(place) => {
+            Entry::Vacant(entry) => {
                 *self.needs.entry(needs.clone()).or_default() += 1;
-                place.insert(QueuedTasks { tasks: BTreeSet::from([task]), needs });
+                entry.insert(QueuedTasks { tasks: BTreeSet::from([task]), needs });
             }
-            Entry::Occupied(mut place) => _ = place.get_mut().tasks.insert(task),
+            Entry::Occupied(mut entry) => _ = entry.get_mut().tasks.insert(task),
         }
         self.look_again(line);
     }
@@ -136,11 +136,11 @@ impl TaskQueue {
             if self.turns.len() >= TURNS_MAX {
                 self.turns.clear();
             }
-            let changed = self.lines.keys().map(Line::place).collect();
+            let changed = self.lines.keys().map(Line::group).collect();
             self.turns.insert(full.clone(), Turns { changed, ..Turns::default() });
         }
         let turns = self.turns.get_mut(full)?;
-        turns.settle(|place| next_at(&self.lines, &self.acting, place, full));
+        turns.settle(|group| next_at(&self.lines, &self.acting, group, full));
         let given = &self.given;
         let turn = |(owner, tasks): (&RunOwner, &BTreeSet<TaskId>)| {
             Some((given.get(owner).copied().unwrap_or(0), *tasks.first()?))
@@ -193,17 +193,17 @@ impl TaskQueue {
 
     fn look_again(&mut self, line: &Line) {
         for turns in self.turns.values_mut() {
-            turns.changed.insert(line.place());
+            turns.changed.insert(line.group());
         }
     }
 }
 
 impl Turns {
-    /// Finds out which tasks may be next at the places that have changed. Looks at each place once, however often it has
+    /// Finds out which tasks may be next in the groups that have changed. Looks in each group once, however often it has
     /// changed.
     fn settle(&mut self, next_at: impl Fn(&LineGroup) -> Vec<(RunOwner, TaskId)>) {
-        for place in std::mem::take(&mut self.changed) {
-            for (owner, task) in self.heads.remove(&place).unwrap_or_default() {
+        for group in std::mem::take(&mut self.changed) {
+            for (owner, task) in self.heads.remove(&group).unwrap_or_default() {
                 if let Some(tasks) = self.heads_of.get_mut(&owner) {
                     tasks.remove(&task);
                     if tasks.is_empty() {
@@ -211,26 +211,26 @@ impl Turns {
                     }
                 }
             }
-            let heads = next_at(&place);
+            let heads = next_at(&group);
             for (owner, task) in &heads {
                 self.heads_of.entry(owner.clone()).or_default().insert(*task);
             }
             if !heads.is_empty() {
-                self.heads.insert(place, heads);
+                self.heads.insert(group, heads);
             }
         }
     }
 }
 
-/// The tasks that may be next at a place. On a node that has room, these are the oldest tasks of the owners with the fewest
+/// The tasks that may be next in a group. On a node that has room, these are the oldest tasks of the owners with the fewest
 /// active tasks there. If no node is needed, it is the owner's oldest task.
 fn next_at(
     lines: &BTreeMap<Line, QueuedTasks>,
     acting: &BTreeMap<Name, BTreeMap<RunOwner, u32>>,
-    place: &LineGroup,
+    group: &LineGroup,
     full: &BTreeSet<Needs>,
 ) -> Vec<(RunOwner, TaskId)> {
-    let (node, owner) = match place {
+    let (node, owner) = match group {
         LineGroup::Node(node) => (Some(node), FIRST_OWNER),
         LineGroup::Nowhere(owner) => (None, owner.clone()),
     };
@@ -239,7 +239,7 @@ fn next_at(
         return Vec::new();
     }
     let beside =
-        lines.range(Line::first_on(node.cloned(), owner)..).take_while(|(other, _)| other.place() == *place);
+        lines.range(Line::first_on(node.cloned(), owner)..).take_while(|(other, _)| other.group() == *group);
     let mut next: Vec<(RunOwner, TaskId)> = Vec::new();
     let mut fewest = u32::MAX;
     for (other, waiting) in beside.filter(|(_, waiting)| !full.contains(&waiting.needs)) {

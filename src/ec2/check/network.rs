@@ -48,21 +48,19 @@ impl LaunchSite {
 impl Ec2 {
     pub(super) async fn check_network(&self, template: Template<'_>) -> Vec<Finding> {
         let mut findings = Vec::new();
-        let place = self.check_subnets(template, &mut findings).await;
+        let site = self.check_subnets(template, &mut findings).await;
         for id in &self.profile.security_groups {
             let answer = self.clients.ec2.describe_security_groups().group_ids(id).send().await;
             findings.push(named("security_groups", id, answer, |answer| {
                 let group = answer.security_groups().first()?;
-                Some(
-                    place.in_vpc(group.vpc_id()).map(|()| group.group_name().unwrap_or("exists").to_string()),
-                )
+                Some(site.in_vpc(group.vpc_id()).map(|()| group.group_name().unwrap_or("exists").to_string()))
             }));
         }
         for name in &self.profile.load_balancers {
-            findings.extend(self.check_classic(name, &place).await);
+            findings.extend(self.check_classic(name, &site).await);
         }
         for arn in &self.profile.target_groups {
-            findings.extend(self.check_target_group(arn, &place).await);
+            findings.extend(self.check_target_group(arn, &site).await);
         }
         findings
     }
@@ -74,12 +72,12 @@ impl Ec2 {
         if ids.is_empty() {
             ids.extend(primary.and_then(|interface| interface.subnet_id()));
         }
-        let mut place = LaunchSite::default();
+        let mut site = LaunchSite::default();
         // A template that can't be read may name a subnet.
         if ids.is_empty() && (template.is_some() || profile.launch_template.is_none()) {
             let is_default = Filter::builder().name("default-for-az").values("true").build();
             let answer = self.clients.ec2.describe_subnets().filters(is_default).send().await;
-            place.vpc = answer.ok().and_then(|answer| answer.subnets().first()?.vpc_id.clone());
+            site.vpc = answer.ok().and_then(|answer| answer.subnets().first()?.vpc_id.clone());
         }
         let asked = template::public_ip(profile, template).unwrap_or(profile.public_ip());
         let asked = asked.or_else(|| primary?.associate_public_ip_address());
@@ -88,19 +86,19 @@ impl Ec2 {
             let answer = self.clients.ec2.describe_subnets().subnet_ids(id).send().await;
             findings.push(named("subnets", id, answer, |answer| {
                 let subnet = answer.subnets().first()?;
-                place.vpc = place.vpc.take().or_else(|| subnet.vpc_id.clone());
-                place.zones.extend(subnet.availability_zone.clone());
+                site.vpc = site.vpc.take().or_else(|| subnet.vpc_id.clone());
+                site.zones.extend(subnet.availability_zone.clone());
                 if is_up_to_subnet && subnet.map_public_ip_on_launch() == Some(false) {
                     let why = "it gives instances no public address, and none can be asked for with this launch template";
                     return Some(Err(why.to_string()));
                 }
-                Some(place.in_vpc(subnet.vpc_id()).and_then(|()| room(subnet)))
+                Some(site.in_vpc(subnet.vpc_id()).and_then(|()| room(subnet)))
             }));
         }
-        place
+        site
     }
 
-    async fn check_classic(&self, name: &str, place: &LaunchSite) -> Vec<Finding> {
+    async fn check_classic(&self, name: &str, site: &LaunchSite) -> Vec<Finding> {
         let health = self.clients.classic.describe_instance_health().load_balancer_name(name).send().await;
         let lacking = lacking("elasticloadbalancing:DescribeInstanceHealth", &health);
         let described = self.clients.classic.describe_load_balancers().load_balancer_names(name).send().await;
@@ -109,7 +107,7 @@ impl Ec2 {
                 described.as_ref().ok().and_then(|answer| answer.load_balancer_descriptions().first());
             let fits = balancer.map_or(Ok(()), |balancer| {
                 let zones: Vec<&str> = balancer.availability_zones().iter().map(String::as_str).collect();
-                place.in_vpc(balancer.vpc_id()).and_then(|()| place.in_zones(&zones))
+                site.in_vpc(balancer.vpc_id()).and_then(|()| site.in_zones(&zones))
             });
             let untried = "RegisterInstancesWithLoadBalancer and DeregisterInstancesFromLoadBalancer";
             Some(fits.map(|()| format!("{} instances; {UNTRIED} {untried}", health.instance_states().len())))
@@ -117,7 +115,7 @@ impl Ec2 {
         lacking.into_iter().chain([found]).collect()
     }
 
-    async fn check_target_group(&self, arn: &str, place: &LaunchSite) -> Vec<Finding> {
+    async fn check_target_group(&self, arn: &str, site: &LaunchSite) -> Vec<Finding> {
         let health = self.clients.groups.describe_target_health().target_group_arn(arn).send().await;
         let lacking = lacking("elasticloadbalancing:DescribeTargetHealth", &health);
         let answer = self.clients.groups.describe_target_groups().target_group_arns(arn).send().await;
@@ -126,7 +124,7 @@ impl Ec2 {
         let zones = self.zones_of(balancers.unwrap_or_default()).await;
         let zones: Vec<&str> = zones.iter().map(String::as_str).collect();
         let found =
-            named("target_groups", arn, answer, |group| Some(judge_target_group(&group?, &zones, place)));
+            named("target_groups", arn, answer, |group| Some(judge_target_group(&group?, &zones, site)));
         lacking.into_iter().chain([found]).collect()
     }
 
@@ -152,7 +150,7 @@ fn room(subnet: &Subnet) -> Verdict {
     }
 }
 
-fn judge_target_group(group: &TargetGroup, zones: &[&str], place: &LaunchSite) -> Verdict {
+fn judge_target_group(group: &TargetGroup, zones: &[&str], site: &LaunchSite) -> Verdict {
     let kind = group.target_type().unwrap_or(&TargetTypeEnum::Instance);
     if !matches!(kind, TargetTypeEnum::Instance | TargetTypeEnum::Ip) {
         return Err(format!("its targets are of type `{kind}`, not `instance` or `ip`"));
@@ -161,13 +159,13 @@ fn judge_target_group(group: &TargetGroup, zones: &[&str], place: &LaunchSite) -
         return Err("its targets are IPv6 addresses, but instances are registered with their IPv4 address"
             .to_string());
     }
-    place.in_vpc(group.vpc_id())?;
+    site.in_vpc(group.vpc_id())?;
     if group.load_balancer_arns().is_empty() {
         return Err(
             "no load balancer uses it, so its targets never become healthy: add it to a listener".to_string()
         );
     }
-    place.in_zones(zones)?;
+    site.in_zones(zones)?;
     Ok(format!("targets of type `{kind}`; {UNTRIED} RegisterTargets and DeregisterTargets"))
 }
 

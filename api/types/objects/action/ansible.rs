@@ -65,7 +65,7 @@ pub struct AnsibleAction {
 }
 
 impl AnsibleAction {
-    pub(super) fn place(&self) -> ScriptSource {
+    pub(super) fn source(&self) -> ScriptSource {
         ScriptSource {
             project: self.project.clone(),
             path: self.path.clone(),

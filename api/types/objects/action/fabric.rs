@@ -42,7 +42,7 @@ pub struct FabricAction {
 }
 
 impl FabricAction {
-    pub(super) fn place(&self) -> ScriptSource {
+    pub(super) fn source(&self) -> ScriptSource {
         ScriptSource {
             project: self.project.clone(),
             path: self.path.clone(),

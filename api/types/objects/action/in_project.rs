@@ -51,20 +51,20 @@ impl ScriptSource {
 
 /// Refuses an action that has no script, or fields that mean nothing without a project.
 pub(super) fn check(action: &ActionKind) -> Result<(), FieldError> {
-    let (kind, field, script, place) = match action {
-        ActionKind::Fabric(it) => ("fabric", "/fabfile", &it.fabfile, it.place()),
-        ActionKind::Ansible(it) => ("ansible", "/playbook", &it.playbook, it.place()),
-        ActionKind::Puppet(it) => ("puppet", "/manifest", &it.manifest, it.place()),
+    let (kind, field, script, source) = match action {
+        ActionKind::Fabric(it) => ("fabric", "/fabfile", &it.fabfile, it.source()),
+        ActionKind::Ansible(it) => ("ansible", "/playbook", &it.playbook, it.source()),
+        ActionKind::Puppet(it) => ("puppet", "/manifest", &it.manifest, it.source()),
         _ => return Ok(()),
     };
     let given = [
-        ("/path", place.path.is_some()),
-        ("/directory", place.directory.is_some()),
-        ("/inventory", !place.inventory.is_empty()),
-        ("/requirements", place.requirements.is_some()),
+        ("/path", source.path.is_some()),
+        ("/directory", source.directory.is_some()),
+        ("/inventory", !source.inventory.is_empty()),
+        ("/requirements", source.requirements.is_some()),
     ];
     match given.into_iter().find(|(_, is_given)| *is_given) {
-        _ if place.project.is_some() => Ok(()),
+        _ if source.project.is_some() => Ok(()),
         Some((field, _)) => Err(FieldError::new(field, "this goes with `project`")),
         None if is_no_script(script) => {
             Err(FieldError::new(field, format!("`type: {kind}` needs this field, or `project` and `path`")))

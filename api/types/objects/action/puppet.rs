@@ -57,7 +57,7 @@ fn yes() -> bool {
 }
 
 impl PuppetAction {
-    pub(super) fn place(&self) -> ScriptSource {
+    pub(super) fn source(&self) -> ScriptSource {
         ScriptSource {
             project: self.project.clone(),
             path: self.path.clone(),

@@ -37,9 +37,9 @@ const RETRY_MAX: Duration = Duration::from_millis(100);
 
 /// Whether a proposal may wait at the leader ([`super::commit`]). Only its first attempt does.
 #[derive(Clone, Copy)]
-enum Urgency {
+enum Batching {
     Now,
-    Deferred,
+    Unhurried,
 }
 
 /// The result of one attempt to commit.
@@ -67,7 +67,7 @@ impl From<Proposed> for AttemptResult {
 impl RaftEngine {
     async fn propose_until(
         &self,
-        mut pace: Urgency,
+        mut batching: Batching,
         payload: Payload,
         deadline: Instant,
     ) -> Result<Outcome, EngineError> {
@@ -90,7 +90,7 @@ impl RaftEngine {
             if let Some(leader) = now.leader.or_else(|| self.leader_hint()) {
                 let attempt = tokio::select! {
                     biased;
-                    attempt = self.try_propose(leader, pace, &payload, deadline) => attempt,
+                    attempt = self.try_propose(leader, batching, &payload, deadline) => attempt,
                     () = tokio::time::sleep_until(deadline) => AttemptResult::Unknown("no answer in time".to_string()),
                     // A leader that is gone will not answer. Ask the next one, with the same payload.
                     () = replaced(&mut leadership, now) => AttemptResult::Unknown("the leader changed".to_string()),
@@ -117,7 +117,7 @@ impl RaftEngine {
             }
             // A change of leadership ends the wait immediately.
             tries += 1;
-            pace = Urgency::Now;
+            batching = Batching::Now;
             let until = deadline.min(Instant::now() + backoff::pause(tries, RETRY_MIN, RETRY_MAX));
             if tokio::time::timeout_at(until, leadership.changed()).await.is_ok_and(|r| r.is_err()) {
                 return Err(EngineError::Unavailable("this peer is stopping".to_string()));
@@ -128,15 +128,15 @@ impl RaftEngine {
     async fn try_propose(
         &self,
         leader: PeerId,
-        pace: Urgency,
+        batching: Batching,
         payload: &Payload,
         deadline: Instant,
     ) -> AttemptResult {
         let payload = payload.clone();
-        let answer = match (leader == self.local, pace) {
-            (true, Urgency::Now) => Ok(self.commit(payload).await),
-            (true, Urgency::Deferred) => Ok(self.commit_unhurried(payload).await),
-            (false, Urgency::Now) => {
+        let answer = match (leader == self.local, batching) {
+            (true, Batching::Now) => Ok(self.commit(payload).await),
+            (true, Batching::Unhurried) => Ok(self.commit_unhurried(payload).await),
+            (false, Batching::Now) => {
                 let (answer, answered) = tokio::sync::oneshot::channel();
                 if self.forward.send(Forward { leader, payload, deadline, answer }).await.is_err() {
                     return AttemptResult::Retry("this peer is stopping".to_string());
@@ -146,7 +146,7 @@ impl RaftEngine {
                 };
                 answer
             }
-            (false, Urgency::Deferred) => match self.link(leader, Lane::Control) {
+            (false, Batching::Unhurried) => match self.link(leader, Lane::Control) {
                 Some(link) => {
                     link.call(GROUP, &ProposeUnhurried { payload: Blob(payload.0) }, deadline).await
                 }
@@ -166,13 +166,14 @@ impl RaftEngine {
 #[async_trait::async_trait]
 impl Engine for RaftEngine {
     async fn propose(&self, payload: Payload, deadline: Instant) -> Result<Outcome, EngineError> {
-        self.propose_until(Urgency::Now, payload, deadline).await
+        self.propose_until(Batching::Now, payload, deadline).await
     }
 
     async fn propose_unhurried(&self, payload: Payload, deadline: Instant) -> Result<Outcome, EngineError> {
         let is_understood = self.replica.read(|state| state.check_level(level::COMPACT).is_ok());
         let may_wait = is_understood && payload.0.len() <= SMALL_BYTES_MAX;
-        self.propose_until(if may_wait { Urgency::Deferred } else { Urgency::Now }, payload, deadline).await
+        self.propose_until(if may_wait { Batching::Unhurried } else { Batching::Now }, payload, deadline)
+            .await
     }
 
     async fn ask(&self, peer: PeerId, question: Vec<u8>, deadline: Instant) -> Result<Vec<u8>, EngineError> {

@@ -23,7 +23,7 @@ pub enum JmxCommand {
     /// Show MBeans of a JVM with their attributes, present values and operations
     Browse {
         /// The node and its JVM, such as web01/tomcat
-        #[arg(value_name = "NODE/JVM", value_parser = place)]
+        #[arg(value_name = "NODE/JVM", value_parser = node_jvm)]
         at: NodeJvm,
         /// Only MBeans whose names match this pattern, such as 'java.lang:*'
         pattern: Option<String>,
@@ -37,7 +37,7 @@ pub enum JmxCommand {
     /// Create a counter for an attribute of an MBean
     AddCounter {
         /// The node and its JVM, such as web01/tomcat
-        #[arg(value_name = "NODE/JVM", value_parser = place)]
+        #[arg(value_name = "NODE/JVM", value_parser = node_jvm)]
         at: NodeJvm,
         /// Name of the MBean, or a pattern: each MBean that matches becomes an instance
         mbean: String,
@@ -82,7 +82,7 @@ pub struct NodeJvm {
     jvm: String,
 }
 
-fn place(text: &str) -> Result<NodeJvm, String> {
+fn node_jvm(text: &str) -> Result<NodeJvm, String> {
     match text.split_once('/') {
         Some((node, jvm)) if !node.is_empty() && !jvm.is_empty() && !jvm.contains('/') => {
             Ok(NodeJvm { node: node.to_string(), jvm: jvm.to_string() })

@@ -5,7 +5,7 @@ class Output
   # The control plane keeps 4 MiB of a task's output, and the report at the end must be among them.
   BYTES_MAX = 3 << 20
   # A resource that takes longer than this is announced.
-  PATIENCE = 10
+  SLOW_AFTER = 10
 
   def initialize
     @left = BYTES_MAX
@@ -52,10 +52,10 @@ class Output
     loop do
       sleep 1
       resource, since = @begun
-      next if !resource || @announced == since || now - since < PATIENCE
+      next if !resource || @announced == since || now - since < SLOW_AFTER
 
       @announced = since
-      line("#{resource} takes longer than #{PATIENCE} s ...")
+      line("#{resource} takes longer than #{SLOW_AFTER} s ...")
     end
   end
 

@@ -4,7 +4,7 @@
 # done.
 class Stop
   # The control plane kills the run 4 s after the signal.
-  PATIENCE = 2.5
+  TIMEOUT = 2.5
   # If these are ended in the middle, the host's packages are left broken.
   PACKAGE_MANAGERS = /\A(apt|aptitude|dpkg|dnf|yum|rpm|zypper)/.freeze
 
@@ -25,7 +25,7 @@ class Stop
     @requested = true
     Puppet::Application.stop!
     signal('TERM')
-    sleep PATIENCE
+    sleep TIMEOUT
     signal('KILL')
     sleep 0.5
     @output.line('Ended on request. What was being done may not be complete')
