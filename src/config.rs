@@ -39,7 +39,10 @@ pub const SETTINGS: &[(&str, &str)] = &[
     ("join_token", "join token from `rscaler peers token`"),
     ("join_token_file", "file with the join token; `-`: standard input"),
     ("log_format", "text or json [default: text]"),
-    ("log", "filter for log lines, such as `info,rscaler::ssh=debug` [default: info]"),
+    (
+        "log",
+        "filter for log lines, such as `info,rscaler::ssh=debug` [default: `info` for rscaler, `warn` for libraries]",
+    ),
     ("heartbeat", "time between two heartbeats of the leader [default: 50ms]"),
     ("election_timeout", "after this time without a heartbeat another leader is elected [default: 200ms]"),
     ("renew_every", "how often this peer renews its session [default: 400ms]"),
@@ -225,7 +228,7 @@ pub(crate) struct Flags {
     /// File with the join token from `rscaler peers token`; `-`: ask for it, or read it from standard input
     #[arg(long, value_name = "FILE", conflicts_with = "join_token")]
     pub join_token_file: Option<String>,
-    /// The join token itself. Every user of this machine can see it: better use --join-token-file or RSCALER_SERVER_JOIN_TOKEN
+    /// The join token itself. Every user of this machine can see it: prefer --join-token-file or RSCALER_SERVER_JOIN_TOKEN
     // A token may begin with a hyphen.
     #[arg(long, value_name = "TOKEN", allow_hyphen_values = true)]
     pub join_token: Option<String>,

@@ -39,7 +39,7 @@ pub enum FleetCommand {
     Files(objects::files::FilesCommand),
     /// Show the last reading of each counter, and why it failed
     Checks(monitoring::checks::ChecksArgs),
-    /// Try to log in to a node, and show which step fails. If it works, all peers log in anew
+    /// Try to log in to a node, and show which step fails. If it works, all peers reconnect
     TestConnection(fleet::test_connection::TestConnectionArgs),
     /// Open a terminal on a node, or run a command there, with OpenSSH but without a key of your own
     Ssh(fleet::ssh::SshArgs),
@@ -49,7 +49,7 @@ pub enum FleetCommand {
     SshConfig,
     /// Show samples of a counter
     Query(monitoring::query::QueryArgs),
-    /// Delete samples, and show how much room they take and which removed nodes have some
+    /// Show the disk usage of samples, and delete them
     #[command(subcommand)]
     Samples(monitoring::samples::SamplesCommand),
     /// Show triggers, run them by hand, and test them against past data

@@ -16,7 +16,7 @@ use super::failure::{Done, Failure};
 use super::output;
 
 /// The heading above these options in help texts.
-const HEADING: &str = "Where to and as whom";
+const HEADING: &str = "Connection";
 
 /// Options that choose the control plane and the token. Their environment variables are read here and not by clap: clap
 /// would show an option whose variable is set in every usage as if it were required, and `RSCALER_API` would also
@@ -26,7 +26,7 @@ pub struct Where {
     /// URLs of one or more peers, separated by commas [env: RSCALER_API]
     #[arg(long, global = true, value_name = "URLS", help_heading = HEADING)]
     api: Option<String>,
-    /// Token to authenticate with. Other users of this machine can see the command line: better set the variable, or
+    /// Token to authenticate with. Other users of this machine can see the command line: prefer the variable, or
     /// use a context [env: RSCALER_TOKEN]
     #[arg(long, global = true, help_heading = HEADING)]
     token: Option<String>,

@@ -53,7 +53,7 @@ pub struct RunArgs {
     /// Run in groups of this many nodes, one group after the other
     #[arg(long, conflicts_with = "action", value_name = "NODES", value_parser = values::limit)]
     batch: Option<u32>,
-    /// Stop starting on further nodes when more than this share has failed, such as 25%
+    /// Skip the remaining nodes when more than this share has failed, such as 25%
     #[arg(long, conflicts_with = "action", value_name = "PERCENTAGE", value_parser = values::percentage)]
     max_failures: Option<Percentage>,
     /// Run on this many nodes first, and on no other if it fails there
