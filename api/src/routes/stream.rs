@@ -93,7 +93,7 @@ impl Drop for Level {
 ///
 /// # Errors
 /// The caller or this peer has too many open streams.
-pub(crate) fn permit(request: &Request) -> Result<StreamPermit, Problem> {
+pub(crate) fn reserve(request: &Request) -> Result<StreamPermit, Problem> {
     let (held, ended) = request.ctx.streams().open(request.permit()?)?;
     let metrics = request.ctx.metrics().clone();
     metrics.streams(1);

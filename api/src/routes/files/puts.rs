@@ -18,7 +18,7 @@ use crate::context::Context;
 use crate::puts::SMALL_BYTES_MAX;
 use crate::request::{BodyStream, Request};
 use crate::routes::endpoint::{Answer, Endpoint};
-use crate::routes::stream::{Form, place};
+use crate::routes::stream::{Form, reserve};
 use rscaler_access::{ADMINISTER, Access};
 use rscaler_types::Problem;
 
@@ -43,7 +43,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 
 async fn puts(mut request: Request) -> Answer {
     request.query()?.finish()?;
-    let place = place(&request)?;
+    let stream_permit = reserve(&request)?;
     let origin = request.origin()?;
     let (headers, address) = (request.headers.clone(), request.address);
     let Some(body) = request.body.take() else { return Err(Problem::malformed("there is no body")) };
@@ -60,7 +60,7 @@ async fn puts(mut request: Request) -> Answer {
         let lines = session.next().await?;
         Some((Ok(lines), session))
     });
-    Ok(place.answer(Form::Replies, Box::pin(lines)))
+    Ok(stream_permit.answer(Form::Replies, Box::pin(lines)))
 }
 
 struct Session {

@@ -16,7 +16,7 @@ use crate::routes::reply;
 use crate::routes::resources::{PAGE_BYTES_MAX, cursor, revised_fields, weight};
 use crate::routes::runs::is_about;
 use crate::routes::samples::moment;
-use crate::routes::stream::{Form, StreamError, place};
+use crate::routes::stream::{Form, StreamError, reserve};
 use rscaler_access::Access;
 use rscaler_types::Problem;
 use rscaler_types::ResourceRef;
@@ -202,7 +202,7 @@ async fn export(request: Request) -> Answer {
     let after = query.value::<u64>("after")?.unwrap_or(0);
     let filter = Filter::read(&mut query, request.ctx.now().0)?;
     query.finish()?;
-    let (place, handle) = (place(&request)?, request.ctx.handle().clone());
+    let (stream_permit, handle) = (reserve(&request)?, request.ctx.handle().clone());
     let last = handle.read(|state| state.last_link().number);
     if after > last {
         return Err(Problem::conflict(format!(
@@ -221,7 +221,7 @@ async fn export(request: Request) -> Answer {
         from = last?;
         Some(lines(&found))
     });
-    let mut response = place.answer(Form::Lines, Box::pin(stream::iter(pieces)));
+    let mut response = stream_permit.answer(Form::Lines, Box::pin(stream::iter(pieces)));
     let attachment = HeaderValue::from_static("attachment; filename=\"rscaler-audit.jsonl\"");
     response.headers_mut().insert(header::CONTENT_DISPOSITION, attachment);
     Ok(response)

@@ -17,7 +17,7 @@ use crate::routes::ask::{ask, peer_name};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::derive_secret;
-use crate::routes::stream::{Form, StreamError, place};
+use crate::routes::stream::{Form, StreamError, reserve};
 use rscaler_access::Access;
 use rscaler_types::Problem;
 use rscaler_types::{
@@ -347,7 +347,7 @@ async fn join_token(mut request: Request) -> Answer {
 
 async fn backup(request: Request) -> Answer {
     request.query()?.finish()?;
-    let place = place(&request)?;
+    let stream_permit = reserve(&request)?;
     // A backup is needed most when the control plane is broken, so it does not depend on its event.
     if !matches!(tokio::time::timeout(RECORDING_MAX, request.record(Activity::Backup)).await, Ok(Ok(()))) {
         tracing::warn!(caller = %request.caller()?.actor, "a backup is taken, which could not be recorded as an event");
@@ -360,7 +360,7 @@ async fn backup(request: Request) -> Answer {
         .await
         .map_err(|why| Problem::unavailable(format!("no backup is possible now: {why}")))?;
     let copy = copy.map(|chunk| chunk.map_err(|error| -> StreamError { Box::new(error) }));
-    let mut response = place.answer(Form::Bytes, Box::pin(copy));
+    let mut response = stream_permit.answer(Form::Bytes, Box::pin(copy));
     response.headers_mut().insert(
         header::CONTENT_DISPOSITION,
         HeaderValue::from_static("attachment; filename=\"rscaler.backup\""),

@@ -16,7 +16,7 @@ use crate::changes::{ChangesSince, Ring};
 use crate::context::Context;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
-use crate::routes::stream::{Form, place};
+use crate::routes::stream::{Form, reserve};
 use rscaler_access::caller::Caller;
 use rscaler_access::{Access, VIEW};
 use rscaler_types::Problem;
@@ -140,7 +140,7 @@ async fn follow(request: Request) -> Answer {
         }
     };
     let cursor = last.unwrap_or_else(|| ring.newest());
-    let place = place(&request)?;
+    let stream_permit = reserve(&request)?;
     let newest = ring.subscribe();
     let (ctx, caller) = (request.ctx.clone(), request.caller()?.clone());
     let watcher = Watcher { ctx, caller, ring, newest, wanted, output_of, cursor, sent: 0, greeted: false };
@@ -148,7 +148,7 @@ async fn follow(request: Request) -> Answer {
         let bytes = watcher.next().await?;
         Some((Ok(bytes), watcher))
     });
-    Ok(place.answer(Form::Events, Box::pin(events)))
+    Ok(stream_permit.answer(Form::Events, Box::pin(events)))
 }
 
 struct Watcher {

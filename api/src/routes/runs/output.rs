@@ -14,7 +14,7 @@ use super::find_task;
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
-use crate::routes::stream::{Form, place};
+use crate::routes::stream::{Form, reserve};
 use rscaler_access::{Access, On};
 use rscaler_types::Problem;
 use rscaler_types::{Output, OutputChunk, Stream, TaskOutput, Transcript};
@@ -29,7 +29,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::get("/api/v1/tasks/{id}/output", Access::VIEWER.on(On::Task), "Returns the output of a task", output)
             .describe(
-                "The output is text by default. If a part of it was removed, a line says so at that place. With \
+                "The output is text by default. If a part of it was removed, a line says so at that stream_permit. With \
                  `Accept: application/json` it is JSON, divided into chunks. With `follow`, there is one JSON object per line \
                  (application/x-ndjson), and empty lines keep the connection alive. If such a stream ends before the task, its \
                  last line is a problem: if its status is 503, continue at another peer with the last `next` as `from`. A text \
@@ -82,7 +82,7 @@ fn whole(mut reader: Reader, mut writer: Writer) -> Answer {
 }
 
 fn follow_output(request: &Request, reader: Reader, writer: Writer) -> Answer {
-    let place = place(request)?;
+    let stream_permit = reserve(request)?;
     let committed = request.ctx.handle().subscribe();
     let form = if matches!(writer, Writer::Json(_)) { Form::Lines } else { Form::Text };
     let following = Following { reader, committed, writer, state: Step::Read };
@@ -90,7 +90,7 @@ fn follow_output(request: &Request, reader: Reader, writer: Writer) -> Answer {
         let piece = following.next().await?;
         Some((Ok(piece), following))
     });
-    Ok(place.answer(form, Box::pin(pieces)))
+    Ok(stream_permit.answer(form, Box::pin(pieces)))
 }
 
 /// The format of the output.

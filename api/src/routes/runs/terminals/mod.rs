@@ -10,7 +10,7 @@ use crate::auth;
 use crate::node_access::{NotConnected, Visitor};
 use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
-use crate::routes::stream::place;
+use crate::routes::stream::reserve;
 use rscaler_access::Access;
 use rscaler_types::Problem;
 use rscaler_types::{TerminalMessage, TerminalSize};
@@ -47,12 +47,12 @@ async fn ssh(request: Request) -> Answer {
     query.finish()?;
     check_upgrade(&request.headers, "ssh")?;
     let visitor = visitor(&request, user).await?;
-    let place = place(&request)?;
+    let stream_permit = reserve(&request)?;
     let session = request.ctx.hooks().nodes.connect(visitor).await.map_err(|why| match why {
         NotConnected::Here(why) => Problem::unavailable(why),
         NotConnected::Anywhere(why) => Problem::conflict(why),
     })?;
-    Ok(place.upgrade("ssh", |stream, end| async move {
+    Ok(stream_permit.upgrade("ssh", |stream, end| async move {
         session.serve_ssh(Box::new(stream), Box::pin(async { end.await.detail })).await;
     }))
 }
@@ -73,9 +73,9 @@ async fn terminal(request: Request) -> Answer {
         key.filter(|_| is_known).ok_or_else(|| Problem::malformed("this takes WebSockets of version 13"))?;
     let accept = HeaderValue::from_str(&web::accept(key)).map_err(|error| Problem::internal(&error))?;
     let visitor = visitor(&request, None).await?;
-    let (place, nodes) = (place(&request)?, request.ctx.hooks().nodes.clone());
+    let (stream_permit, nodes) = (reserve(&request)?, request.ctx.hooks().nodes.clone());
     // Connects only afterwards, because browsers don't tell pages why a WebSocket was refused.
-    let mut response = place.upgrade("websocket", move |stream, end| async move {
+    let mut response = stream_permit.upgrade("websocket", move |stream, end| async move {
         web::serve(stream, nodes.connect(visitor), size, end).await;
     });
     response.headers_mut().insert(header::SEC_WEBSOCKET_ACCEPT, accept);
