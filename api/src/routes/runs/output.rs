@@ -29,7 +29,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     vec![
         Endpoint::get("/api/v1/tasks/{id}/output", Access::VIEWER.on(On::Task), "Returns the output of a task", output)
             .describe(
-                "The output is text by default. If a part of it was removed, a line says so at that stream_permit. With \
+                "The output is text by default. If a part of it was removed, a line says so at that place. With \
                  `Accept: application/json` it is JSON, divided into chunks. With `follow`, there is one JSON object per line \
                  (application/x-ndjson), and empty lines keep the connection alive. If such a stream ends before the task, its \
                  last line is a problem: if its status is 503, continue at another peer with the last `next` as `from`. A text \
