@@ -382,16 +382,13 @@ proptest! {
         restart_at in 0usize..60,
     ) {
         let mut driver = begin();
-        let mut follows = StateDigest::default();
         for (position, event) in events.iter().enumerate() {
             happen(&mut driver, event);
             if position == restart_at {
                 driver.restart();
-                follows = StateDigest::default();
             }
             if position % 3 == 0 || position + 1 == events.len() {
-                follows.absorb(driver.state.undigested().unwrap());
-                prop_assert_eq!(follows.finish(), driver.state.digest());
+                prop_assert_eq!(driver.followed_digest(), driver.state.digest());
             }
         }
     }

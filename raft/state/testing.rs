@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::State;
+use super::{State, StateDigest};
 use rscaler_command::{
     Change, Command, Ending, EndingResult, Expect, Outcome, Progress, Proposal, Rejection, Reply, RetryRun,
     RowSeries, SampleBatch, SampleRow, SampleSource, StartRun, StartStep, TaskReport, What,
@@ -37,6 +37,8 @@ pub struct Driver {
     rows: BTreeMap<Vec<u8>, Vec<u8>>,
     /// The state of another peer, which did not restart when this one did. Both must be the same after each entry.
     other: Option<State>,
+    /// The digests of `state` and `other`. They follow the changes, because large states take long to read whole.
+    digests: [StateDigest; 2],
     /// Peers whose sessions are renewed as time passes, each with the epoch of its session.
     pub alive: BTreeMap<PeerId, u64>,
 }
@@ -50,6 +52,7 @@ impl Driver {
             log: Vec::new(),
             rows: BTreeMap::new(),
             other: None,
+            digests: Default::default(),
             alive: BTreeMap::new(),
         };
         let wall = Timestamp(BEGIN * 1000);
@@ -142,11 +145,22 @@ impl Driver {
         if let Some(other) = &mut self.other {
             assert_eq!(other.apply(self.index, &proposal), outcome, "peers answer alike: {proposal:?}");
             if self.index.is_multiple_of(COMPARED_EVERY) {
-                assert_eq!(other.digest(), self.state.digest(), "peers are alike after {proposal:?}");
+                self.digests[1].absorb(other.undigested().unwrap());
+                assert_eq!(
+                    self.digests[1].finish(),
+                    self.followed_digest(),
+                    "peers are alike after {proposal:?}"
+                );
             }
         }
         self.log.push(proposal);
         outcome
+    }
+
+    /// The digest of the state, brought up to date with what has changed.
+    pub fn followed_digest(&mut self) -> [u8; 32] {
+        self.digests[0].absorb(self.state.undigested().unwrap());
+        self.digests[0].finish()
     }
 
     /// Lets time pass, in ticks of at most a second, with sessions renewed before each.
@@ -186,6 +200,7 @@ impl Driver {
         let loaded = State::load(self.rows.clone(), [], self.index).unwrap();
         assert_eq!(before, loaded.digest(), "what is restored is what was stored");
         self.other = Some(std::mem::replace(&mut self.state, loaded));
+        self.digests[1] = std::mem::take(&mut self.digests[0]);
     }
 
     pub fn configure(&mut self, changes: Vec<Change>) -> Outcome {

@@ -19,7 +19,8 @@ fn printed(driver: &mut Driver, task: u64, text: &[u8]) {
 }
 
 fn output(driver: &Driver, task: u64) -> Vec<u8> {
-    driver.state.output(TaskId(task), 0).flat_map(|(_, chunk)| chunk.bytes.to_vec()).collect()
+    let chunks: Vec<&[u8]> = driver.state.output(TaskId(task), 0).map(|(_, chunk)| &*chunk.bytes).collect();
+    chunks.concat()
 }
 
 #[test]
