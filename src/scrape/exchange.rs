@@ -1,0 +1,89 @@
+//! One request and its answer, on one connection.
+
+use std::error::Error as _;
+use std::io;
+
+use bytes::Bytes;
+use http::header::{CONTENT_LENGTH, TRANSFER_ENCODING};
+use http::{Request, Response, StatusCode};
+use http_body_util::{BodyExt, Empty};
+use hyper::body::{Body, Incoming};
+use hyper::client::conn::http1;
+use hyper_util::rt::TokioIo;
+
+use crate::address::Address;
+use crate::parse::body_too_large;
+use crate::{BODY_BYTES_MAX, Error, Stream};
+
+/// The most that is read at once, and so the most that the headers may have.
+const BUFFER_BYTES_MAX: usize = 64 << 10;
+
+/// What a request is for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// Reads the body of an answer with the status 200.
+    Scrape,
+    /// Reads no body.
+    Probe,
+}
+
+pub(crate) async fn exchange(
+    address: &Address,
+    stream: Box<dyn Stream>,
+    request: Request<Empty<Bytes>>,
+    purpose: Purpose,
+) -> Result<Response<Vec<u8>>, Error> {
+    let mut builder = http1::Builder::new();
+    builder.max_buf_size(BUFFER_BYTES_MAX).title_case_headers(true);
+    let (mut sender, connection) =
+        builder.handshake(TokioIo::new(stream)).await.map_err(|error| failed(address, &error))?;
+    let asking = async {
+        let response = sender.send_request(request).await.map_err(|error| failed(address, &error))?;
+        let (head, body) = response.into_parts();
+        if purpose == Purpose::Probe || head.status != StatusCode::OK {
+            return Ok(Response::from_parts(head, Vec::new()));
+        }
+        let is_framed =
+            head.headers.contains_key(CONTENT_LENGTH) || head.headers.contains_key(TRANSFER_ENCODING);
+        Ok(Response::from_parts(head, read(address, body, is_framed).await?))
+    };
+    // The connection runs in this future instead of a task, so that it ends with it. Its errors reach `asking` too.
+    tokio::pin!(asking);
+    tokio::select! {
+        biased;
+        answer = &mut asking => return answer,
+        _ = connection => {}
+    }
+    asking.await
+}
+
+async fn read(address: &Address, mut body: Incoming, is_framed: bool) -> Result<Vec<u8>, Error> {
+    if body.size_hint().lower() > BODY_BYTES_MAX as u64 {
+        return Err(body_too_large());
+    }
+    let mut bytes = Vec::new();
+    while let Some(frame) = body.frame().await {
+        let data = match frame {
+            Ok(frame) => frame.into_data().unwrap_or_default(),
+            // Small servers end a body by closing the connection, without the last message of TLS.
+            Err(error) if !is_framed && is_unexpected_end(&error) => break,
+            Err(error) => return Err(failed(address, &error)),
+        };
+        if bytes.len() + data.len() > BODY_BYTES_MAX {
+            return Err(body_too_large());
+        }
+        bytes.extend_from_slice(&data);
+    }
+    Ok(bytes)
+}
+
+fn is_unexpected_end(error: &hyper::Error) -> bool {
+    let cause = error.source().and_then(|cause| cause.downcast_ref::<io::Error>());
+    cause.is_some_and(|cause| cause.kind() == io::ErrorKind::UnexpectedEof)
+}
+
+fn failed(address: &Address, error: &hyper::Error) -> Error {
+    let cause = error.source().map(|cause| format!(": {cause}")).unwrap_or_default();
+    let advice = if error.is_parse() { "; check the port, and whether the URL needs https://" } else { "" };
+    Error::Connect(format!("{address} gave no complete answer in HTTP: {error}{cause}{advice}"))
+}

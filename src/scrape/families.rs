@@ -1,0 +1,67 @@
+//! What the lines `HELP`, `TYPE` and `UNIT` say.
+
+use std::borrow::Cow;
+use std::collections::HashMap;
+
+use foldhash::fast::RandomState;
+use rscaler_labels::Metadata;
+
+use crate::Format;
+use crate::cursor::unescape;
+
+/// Further families have no metadata. Their samples still count.
+const FAMILIES_MAX: usize = 100_000;
+
+/// A longer help or unit is cut.
+const TEXT_BYTES_MAX: usize = 1024;
+
+/// What the name of a series may add to that of its family, after an underscore.
+const SUFFIXES: [&str; 8] = ["total", "bucket", "sum", "count", "created", "gsum", "gcount", "info"];
+
+#[derive(Default)]
+pub(crate) struct Families<'a>(HashMap<Cow<'a, str>, Family<'a>, RandomState>);
+
+#[derive(Default)]
+pub(crate) struct Family<'a> {
+    pub(crate) kind: Option<&'a str>,
+    /// Still escaped.
+    pub(crate) help: &'a str,
+    pub(crate) unit: &'a str,
+    is_kept: bool,
+}
+
+impl<'a> Families<'a> {
+    pub(crate) fn describe(&mut self, name: Cow<'a, str>, change: impl FnOnce(&mut Family<'a>)) {
+        if self.0.len() < FAMILIES_MAX {
+            change(self.0.entry(name).or_default());
+        }
+    }
+
+    /// Notes that series with this name are kept.
+    pub(crate) fn keep(&mut self, name: &str) {
+        let stem =
+            name.rsplit_once('_').filter(|(_, suffix)| SUFFIXES.contains(suffix)).map(|(stem, _)| stem);
+        for name in [name].into_iter().chain(stem) {
+            if let Some(family) = self.0.get_mut(name) {
+                family.is_kept = true;
+                return;
+            }
+        }
+    }
+
+    /// Those of which a series is kept, ordered by name.
+    pub(crate) fn into_metadata(self, format: Format) -> Vec<Metadata> {
+        let cut = |text: &'a str| &text[..text.floor_char_boundary(TEXT_BYTES_MAX)];
+        let kept = self.0.into_iter().filter(|(_, family)| family.is_kept);
+        let mut metadata: Vec<_> = kept
+            .map(|(name, family)| Metadata {
+                metric: name.into_owned(),
+                kind: family.kind.unwrap_or("unknown").to_string(),
+                help: unescape(cut(family.help), format == Format::OpenMetrics),
+                unit: cut(family.unit).to_string(),
+            })
+            .collect();
+        metadata.sort_unstable();
+        metadata
+    }
+}

@@ -1,0 +1,214 @@
+//! A URL with its credentials, and the requests that lead to its answer.
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use base64::prelude::{BASE64_STANDARD, Engine};
+use bytes::Bytes;
+use http::{HeaderValue, Request, Response, header};
+use http_body_util::Empty;
+
+use crate::address::Address;
+use crate::exchange::{Purpose, exchange};
+use crate::tls::{Tls, server_name};
+use crate::{Dial, Error, Stream, Trust, excerpt};
+
+const REDIRECTS_MAX: usize = 5;
+const USER_AGENT: &str = concat!("rscaler/", env!("CARGO_PKG_VERSION"));
+
+/// The formats that Prometheus 3 asks for by default, in its order.
+const ACCEPT: &str = "application/openmetrics-text;version=1.0.0;escaping=allow-utf-8;q=0.6,\
+    application/openmetrics-text;version=0.0.1;q=0.5,\
+    text/plain;version=1.0.0;escaping=allow-utf-8;q=0.4,\
+    text/plain;version=0.0.4;q=0.3,\
+    */*;q=0.2";
+
+/// What proves to a target who asks.
+#[derive(Clone)]
+pub enum Credentials {
+    /// Nothing.
+    None,
+    /// Basic authentication.
+    Basic {
+        /// Without a colon.
+        user: String,
+        /// Sent exactly as it is.
+        password: String,
+    },
+    /// A token. White space around it is left out.
+    Bearer(String),
+}
+
+/// A URL to scrape or to probe. It keeps no connection, and is cheap to make and to clone.
+///
+/// Redirects are followed only on the same host, and credentials go only to the scheme, host and port of the URL: a
+/// target must not steer its reader elsewhere.
+#[derive(Clone)]
+pub struct Target {
+    address: Address,
+    authorization: Option<HeaderValue>,
+    tls: Arc<Tls>,
+    timeout: Duration,
+}
+
+/// What the requests for a URL have met. It is of use also if they fail.
+#[derive(Default)]
+pub(crate) struct Trail {
+    /// The status of the last answer.
+    pub(crate) status: u16,
+    /// Whether the last connection had TLS.
+    pub(crate) is_tls: bool,
+    /// When the first certificate ends, in Unix seconds.
+    pub(crate) expiry: Option<i64>,
+    /// Where the handshake failed.
+    pub(crate) refused: Option<Address>,
+}
+
+impl Target {
+    /// A target at `url`. It is told the `timeout` with each scrape, but the caller enforces it.
+    ///
+    /// # Errors
+    /// The URL is not one of HTTP or HTTPS, the credentials fit in no header, or HTTPS lacks a usable authority.
+    pub fn new(
+        url: &str,
+        credentials: Credentials,
+        trust: &Trust,
+        timeout: Duration,
+    ) -> Result<Target, Error> {
+        let (address, tls) = (Address::parse(url)?, Tls::shared(trust));
+        if address.is_tls {
+            server_name(&address)?;
+            tls.config()?;
+        }
+        Ok(Target { address, authorization: credentials.into_header()?, tls, timeout })
+    }
+
+    /// The host of the URL, in lower case and without brackets.
+    pub fn host(&self) -> &str {
+        &self.address.host
+    }
+
+    /// The port of the URL, or else that of its scheme.
+    pub fn port(&self) -> u16 {
+        self.address.port
+    }
+
+    /// The last answer. For a probe, that may be a redirect to another host.
+    pub(crate) async fn get(
+        &self,
+        dial: &impl Dial,
+        purpose: Purpose,
+        trail: &mut Trail,
+    ) -> Result<Response<Vec<u8>>, Error> {
+        let mut address = self.address.clone();
+        for _ in 0..=REDIRECTS_MAX {
+            let stream = self.connect(dial, &address, trail).await?;
+            let answer = exchange(&address, stream, self.request(&address, purpose)?, purpose).await?;
+            trail.status = answer.status().as_u16();
+            let Some(location) = location(&answer) else { return Ok(answer) };
+            address = address
+                .join(&String::from_utf8_lossy(location.as_bytes()))
+                .map_err(|error| Error::Url(format!("a redirect can't be followed: {error}")))?;
+            match purpose {
+                _ if address.host == self.address.host => {}
+                Purpose::Probe => return Ok(answer),
+                Purpose::Scrape => {
+                    let host = excerpt(&address.host);
+                    return Err(Error::Url(format!(
+                        "a redirect leads to another host, {host}, and is not followed: use the final URL"
+                    )));
+                }
+            }
+        }
+        Err(Error::Url(format!("there are more than {REDIRECTS_MAX} redirects: use the final URL")))
+    }
+
+    async fn connect(
+        &self,
+        dial: &impl Dial,
+        to: &Address,
+        trail: &mut Trail,
+    ) -> Result<Box<dyn Stream>, Error> {
+        trail.is_tls = false;
+        let stream = dial.dial(&to.host, to.port).await;
+        let stream = stream.map_err(|error| Error::Connect(format!("can't connect to {to}: {error}")))?;
+        if !to.is_tls {
+            return Ok(stream);
+        }
+        let secured = self.tls.handshake(to, stream).await;
+        let (stream, expiry) = secured.inspect_err(|_| trail.refused = Some(to.clone()))?;
+        trail.note_tls(expiry);
+        Ok(stream)
+    }
+
+    fn request(&self, to: &Address, purpose: Purpose) -> Result<Request<Empty<Bytes>>, Error> {
+        let mut request = Request::get(&to.path)
+            .header(header::HOST, &to.authority)
+            .header(header::USER_AGENT, USER_AGENT)
+            .header(header::CONNECTION, "close");
+        request = match purpose {
+            Purpose::Scrape => request
+                .header(header::ACCEPT, ACCEPT)
+                .header(header::ACCEPT_ENCODING, "gzip")
+                .header("x-prometheus-scrape-timeout-seconds", self.timeout.as_secs_f64().to_string()),
+            Purpose::Probe => request.header(header::ACCEPT, "*/*"),
+        };
+        if let Some(authorization) = &self.authorization
+            && to.has_origin_of(&self.address)
+        {
+            request = request.header(header::AUTHORIZATION, authorization);
+        }
+        request.body(Empty::new()).map_err(|error| Error::Url(format!("the URL can't be requested: {error}")))
+    }
+}
+
+impl Trail {
+    pub(crate) fn note_tls(&mut self, expiry: Option<i64>) {
+        self.is_tls = true;
+        self.expiry = self.expiry.into_iter().chain(expiry).min();
+    }
+}
+
+/// Where an answer redirects to.
+pub(crate) fn location<T>(answer: &Response<T>) -> Option<&HeaderValue> {
+    answer
+        .headers()
+        .get(header::LOCATION)
+        .filter(|_| matches!(answer.status().as_u16(), 301..=303 | 307 | 308))
+}
+
+impl Credentials {
+    fn into_header(self) -> Result<Option<HeaderValue>, Error> {
+        let text = match self {
+            Credentials::None => return Ok(None),
+            Credentials::Basic { user, .. } if user.contains(':') => {
+                return Err(Error::Url("the user of basic authentication must not hold a colon".to_string()));
+            }
+            Credentials::Basic { user, password } => {
+                format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}")))
+            }
+            Credentials::Bearer(token) => format!("Bearer {}", token.trim()),
+        };
+        let mut value = HeaderValue::try_from(text)
+            .map_err(|_| Error::Url("the token must be one line, without control characters".to_string()))?;
+        value.set_sensitive(true);
+        Ok(Some(value))
+    }
+}
+
+impl fmt::Debug for Credentials {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Credentials::None => "None",
+            Credentials::Basic { .. } => "Basic(..)",
+            Credentials::Bearer(_) => "Bearer(..)",
+        })
+    }
+}
+
+impl fmt::Debug for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Target({})", self.address)
+    }
+}

@@ -1,0 +1,113 @@
+//! TLS: whom a target trusts, the handshake, and when certificates end.
+
+use std::io;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
+
+use rustls::client::Resumption;
+use rustls::pki_types::ServerName;
+use rustls::{CertificateError, ClientConfig};
+use tokio_rustls::TlsConnector;
+
+use crate::address::Address;
+use crate::{Error, Stream};
+
+/// Which certificates a target may have.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Trust {
+    /// Those that the system trusts, if they are for the host of the URL.
+    System,
+    /// Those in this PEM text and those that they signed, if they are for the host of the URL.
+    Authority(Vec<u8>),
+    /// All.
+    Anybody,
+}
+
+/// The settings of all targets with the same [`Trust`]. They are made when the first one needs them.
+pub(crate) struct Tls {
+    trust: Trust,
+    config: OnceLock<Result<Arc<ClientConfig>, Error>>,
+}
+
+impl Tls {
+    pub(crate) fn shared(trust: &Trust) -> Arc<Tls> {
+        static IN_USE: Mutex<Vec<Weak<Tls>>> = Mutex::new(Vec::new());
+        let mut in_use = IN_USE.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(tls) = in_use.iter().filter_map(Weak::upgrade).find(|tls| tls.trust == *trust) {
+            return tls;
+        }
+        let tls = Arc::new(Tls { trust: trust.clone(), config: OnceLock::new() });
+        in_use.retain(|tls| tls.strong_count() > 0);
+        in_use.push(Arc::downgrade(&tls));
+        tls
+    }
+
+    pub(crate) fn config(&self) -> Result<Arc<ClientConfig>, Error> {
+        let make = || {
+            let made = match &self.trust {
+                Trust::System => rscaler_trust::named(None),
+                Trust::Authority(pem) => rscaler_trust::named(Some(pem)),
+                Trust::Anybody => rscaler_trust::anybody(),
+            };
+            let mut config = made.map_err(|error| Error::Tls(error.to_string()))?;
+            // A resumed session shows the certificate of an earlier day. And through SSH, many hosts have the name 127.0.0.1.
+            config.resumption = Resumption::disabled();
+            Ok(Arc::new(config))
+        };
+        self.config.get_or_init(make).clone()
+    }
+
+    /// The encrypted stream, and when the first of the server's certificates ends, in Unix seconds.
+    pub(crate) async fn handshake(
+        &self,
+        address: &Address,
+        stream: Box<dyn Stream>,
+    ) -> Result<(Box<dyn Stream>, Option<i64>), Error> {
+        let connecting = TlsConnector::from(self.config()?).connect(server_name(address)?, stream);
+        let stream = connecting.await.map_err(|error| failed(address, &error))?;
+        let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
+        let parsed = chain.iter().filter_map(|der| x509_parser::parse_x509_certificate(der).ok());
+        let expiry = parsed.map(|(_, certificate)| certificate.validity().not_after.timestamp()).min();
+        Ok((Box::new(stream), expiry))
+    }
+}
+
+pub(crate) fn server_name(address: &Address) -> Result<ServerName<'static>, Error> {
+    ServerName::try_from(address.host.clone()).map_err(|_| {
+        Error::Url("with https, the host of the URL must be a DNS name or an IP address".to_string())
+    })
+}
+
+fn failed(address: &Address, error: &io::Error) -> Error {
+    use CertificateError::{Expired, ExpiredContext, NotValidForName, NotValidForNameContext, UnknownIssuer};
+    let why = match error.get_ref().and_then(|inner| inner.downcast_ref()) {
+        Some(rustls::Error::InvalidCertificate(Expired | ExpiredContext { .. })) => {
+            "its certificate has expired, and must be renewed".to_string()
+        }
+        Some(rustls::Error::InvalidCertificate(UnknownIssuer)) => {
+            "its certificate is not trusted: give the authority that signed it".to_string()
+        }
+        // The library's message would list all names of the certificate, at any length.
+        Some(rustls::Error::InvalidCertificate(NotValidForName | NotValidForNameContext { .. })) => {
+            "its certificate is for another host: use a name in the URL that the certificate has".to_string()
+        }
+        Some(rustls::Error::InvalidMessage(_)) => {
+            "the answer is not TLS: if the server speaks plain HTTP, the URL must start with http://"
+                .to_string()
+        }
+        _ => error.to_string(),
+    };
+    Error::Tls(format!("TLS with {address} failed: {why}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn settings_are_shared_and_made_only_when_needed() {
+        let trust = Trust::Authority(b"shared".to_vec());
+        let tls = Tls::shared(&trust);
+        assert!(Arc::ptr_eq(&tls, &Tls::shared(&trust)) && tls.config.get().is_none());
+        assert!(!Arc::ptr_eq(&tls, &Tls::shared(&Trust::Anybody)));
+    }
+}
