@@ -124,6 +124,16 @@ alertmanager() {
     mv "$home.new" "$home"
 }
 
+# Unpacks Debian's node_exporter in the directory in which the tests look for it. To install it would start a service.
+node_exporter() {
+    local home=${XDG_CACHE_HOME:-$HOME/.cache}/rscaler/node-exporter
+    [ -d "$home" ] && return 0
+    echo "installing prometheus-node-exporter"
+    rm -rf "$home.new"
+    mkdir -p "$home.new" && update_apt && (cd "$home.new" && apt-get download -qq prometheus-node-exporter) &&
+        dpkg-deb --extract "$home.new"/*.deb "$home.new" && rm "$home.new"/*.deb && mv "$home.new" "$home"
+}
+
 need_venv() {
     /usr/bin/python3 -c 'import ensurepip' 2>/dev/null || need /nonexistent python3-venv
 }
@@ -170,7 +180,7 @@ install_test_tools() {
         need_file /usr/share/java/jolokia-core.jar libjolokia-core-java &&
         need_file /usr/share/java/jetty9-server.jar libjetty9-java &&
         need_file /usr/lib/python3/dist-packages/aiosmtpd/smtp.py python3-aiosmtpd &&
-        need_file /usr/bin/prometheus prometheus && alertmanager &&
+        need_file /usr/bin/prometheus prometheus && alertmanager && node_exporter && need busybox busybox &&
         need node nodejs && need npm npm && need chromium chromium && need puppet puppet-agent &&
         need_venv && moto && cargo_tool nextest 0.9.132 && cargo_tool deny 0.19.0
 }

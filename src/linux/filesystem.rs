@@ -1,0 +1,66 @@
+//! The sizes of mounted file systems, as `filesystem.sh` prints them.
+
+use std::collections::{BTreeSet, HashMap};
+
+use crate::output::{Output, number, quote};
+use crate::samples::Samples;
+
+/// How many hanging mounts a message names.
+const NAMED_MAX: usize = 3;
+
+pub(crate) fn parse(output: &Output<'_>, samples: &mut Samples) {
+    let mut sizes = HashMap::new();
+    let mut hanging = BTreeSet::new();
+    let records = output.statfs.strip_prefix("//").unwrap_or_default();
+    for record in records.strip_suffix('\n').unwrap_or(records).split("\n//") {
+        if let Some(point) = record.strip_prefix("hangs ") {
+            hanging.insert(unescape(point));
+        } else if let Some((point, size)) = record.strip_prefix("size ").and_then(size) {
+            sizes.insert(point, size);
+        }
+    }
+    // An answer may have come at the last moment.
+    hanging.retain(|point| !sizes.contains_key(point.as_str()));
+
+    let mounts = output.text("mounts");
+    for line in mounts.lines() {
+        let [device, point, kind, mode] = line.splitn(4, ' ').collect::<Vec<_>>()[..] else { continue };
+        let (device, point) = (unescape(device), unescape(point));
+        let labels = [("device", device.as_str()), ("fstype", kind), ("mountpoint", point.as_str())];
+        let size = sizes.get(point.as_str());
+        samples.add("filesystem_device_error", &labels, f64::from(size.is_none()));
+        samples.add("filesystem_readonly", &labels, f64::from(mode == "ro"));
+        if let Some(&[block, blocks, free, available, files, files_free]) = size {
+            samples.add("filesystem_size_bytes", &labels, blocks * block);
+            samples.add("filesystem_free_bytes", &labels, free * block);
+            samples.add("filesystem_avail_bytes", &labels, available * block);
+            samples.add("filesystem_files", &labels, files);
+            samples.add("filesystem_files_free", &labels, files_free);
+        }
+    }
+
+    if !hanging.is_empty() {
+        let named: Vec<_> = hanging.iter().take(NAMED_MAX).map(|point| quote(point)).collect();
+        let more = hanging.len() - named.len();
+        let more = if more == 0 { String::new() } else { format!(" and {more} more") };
+        samples.trouble(format!("no answer from the file system at {}{more}", named.join(", ")));
+    } else if sizes.is_empty() && !mounts.is_empty() {
+        samples.trouble("no file system has a size: the node needs a `stat` that knows -f and -c".into());
+    }
+}
+
+/// The mount point and the numbers of an answer.
+fn size(record: &str) -> Option<(&str, [f64; 6])> {
+    let mut fields = record.splitn(7, ' ');
+    let mut numbers = [0.0; 6];
+    for slot in &mut numbers {
+        *slot = number(fields.next()?)?;
+    }
+    Some((fields.next()?, numbers))
+}
+
+/// Undoes the escapes of `/proc/mounts`. The backslash comes last, so that it begins no further escape.
+fn unescape(text: &str) -> String {
+    let escapes = [("\\040", " "), ("\\011", "\t"), ("\\012", "\n"), ("\\043", "#"), ("\\134", "\\")];
+    escapes.iter().fold(text.to_string(), |text, (escape, plain)| text.replace(escape, plain))
+}

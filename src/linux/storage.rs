@@ -1,0 +1,91 @@
+//! Block devices and software RAID.
+
+use crate::output::{Output, number, rows};
+use crate::samples::Samples;
+
+/// The columns of `/proc/diskstats` after the name, and how many of their units make one of the metric. Old kernels have fewer.
+const DISK_COLUMNS: [(&str, f64); 17] = [
+    ("disk_reads_completed_total", 1.0),
+    ("disk_reads_merged_total", 1.0),
+    ("disk_read_bytes_total", SECTORS_PER_BYTE),
+    ("disk_read_time_seconds_total", 1e3),
+    ("disk_writes_completed_total", 1.0),
+    ("disk_writes_merged_total", 1.0),
+    ("disk_written_bytes_total", SECTORS_PER_BYTE),
+    ("disk_write_time_seconds_total", 1e3),
+    ("disk_io_now", 1.0),
+    ("disk_io_time_seconds_total", 1e3),
+    ("disk_io_time_weighted_seconds_total", 1e3),
+    ("disk_discards_completed_total", 1.0),
+    ("disk_discards_merged_total", 1.0),
+    ("disk_discarded_sectors_total", 1.0),
+    ("disk_discard_time_seconds_total", 1e3),
+    ("disk_flush_requests_total", 1.0),
+    ("disk_flush_requests_time_seconds_total", 1e3),
+];
+const SECTORS_PER_BYTE: f64 = 1.0 / 512.0;
+
+pub(crate) fn diskstats(output: &Output<'_>, samples: &mut Samples) {
+    for (_, mut words) in rows(output.text("proc/diskstats")) {
+        let Some(device) = words.nth(1).filter(|device| !is_left_out(device)) else { continue };
+        for ((name, per_unit), word) in DISK_COLUMNS.into_iter().zip(words) {
+            samples.add(name, &[("device", device)], number(word).map(|n| n / per_unit));
+        }
+    }
+}
+
+/// Whether a device is a partition, a floppy, or backed by memory or a file.
+fn is_left_out(device: &str) -> bool {
+    fn without_number(text: &str) -> Option<&str> {
+        Some(text.trim_end_matches(|c: char| c.is_ascii_digit())).filter(|stem| stem.len() < text.len())
+    }
+    let Some(stem) = without_number(device) else { return false };
+    let disk = stem.strip_suffix(|c: char| c.is_ascii_lowercase());
+    let namespace = stem.strip_suffix('p').and_then(without_number);
+    matches!(stem, "ram" | "zram" | "loop" | "fd")
+        || matches!(disk, Some("hd" | "sd" | "vd" | "xvd"))
+        || namespace.and_then(|name| without_number(name.strip_suffix('n')?)) == Some("nvme")
+}
+
+pub(crate) fn mdadm(output: &Output<'_>, samples: &mut Samples) {
+    let mut lines = output.text("proc/mdstat").lines().peekable();
+    while let Some(line) = lines.next() {
+        let Some((device, members)) = line.split_once(" : ").filter(|_| line.starts_with("md")) else {
+            continue;
+        };
+        let details: Vec<_> = std::iter::from_fn(|| lines.next_if(|line| line.starts_with(' '))).collect();
+        array(device.trim(), members, &details, samples);
+    }
+}
+
+/// `members` is like `active raid1 sdb1[1](F) sda1[0]`, and the first of `details` like `1024 blocks [2/1] [U_]`.
+fn array(device: &str, members: &str, details: &[&str], samples: &mut Samples) {
+    let Some((size, progress)) = details.split_first() else { return };
+    let count = |mark| members.matches(mark).count() as f64;
+    let fraction = |text: &str, open, close| {
+        let (left, right) = text.split_once(open)?.1.split_once(close)?.0.split_once('/')?;
+        Some((number(left)?, number(right)?))
+    };
+    let mut state = members.split(' ').next().unwrap_or_default();
+    // Arrays without redundancy give no numbers of disks.
+    let all = if state == "inactive" { 0.0 } else { count("[") };
+    let (required, active) = fraction(size, '[', ']').unwrap_or((all, all));
+    let blocks = size.split_ascii_whitespace().next().and_then(number);
+    let mut synced = blocks;
+    for (word, activity) in [("recovery", "recovering"), ("resync", "resync"), ("check", "check")] {
+        if let Some(line) = progress.iter().find(|line| line.contains(word)) {
+            state = activity;
+            synced = Some(fraction(line, '(', ')').map_or(0.0, |(done, _)| done));
+        }
+    }
+    let device = ("device", device);
+    samples.add("md_disks_required", &[device], required);
+    samples.add("md_blocks", &[device], blocks);
+    samples.add("md_blocks_synced", &[device], synced);
+    for (state, disks) in [("active", active), ("failed", count("(F)")), ("spare", count("(S)"))] {
+        samples.add("md_disks", &[device, ("state", state)], disks);
+    }
+    for known in ["active", "inactive", "recovering", "resync", "check"] {
+        samples.add("md_state", &[device, ("state", known)], f64::from(known == state));
+    }
+}
