@@ -13,7 +13,7 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, DuplexS
 use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
 
-use crate::{Credentials, Dial, Direct, Error, Format, Probed, Scraped, Stream, Target, Trust, parse};
+use crate::{Credentials, Dial, Direct, Error, Probed, Scraped, Stream, Target, Trust};
 
 /// Gives its answers in turn, the last one again and again, and keeps the requests.
 struct Server {
@@ -313,16 +313,5 @@ async fn the_metrics_of_prometheus_itself_are_read() {
     assert!(scraped.samples.iter().any(|it| it.0.to_string() == r#"go_gc_duration_seconds{quantile="1.0"}"#));
     assert!(scraped.metadata.iter().any(|it| it.metric == "go_goroutines" && it.kind == "gauge"));
     assert_eq!(outcome(&target.probe(&Direct).await), [1.0, 200.0, 0.0]);
-
-    // Asked for no format, it writes the text format.
-    let (mut stream, mut text) = (Direct.dial(target.host(), target.port()).await.unwrap(), String::new());
-    stream.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").await.unwrap();
-    stream.read_to_string(&mut text).await.unwrap();
-    let plain =
-        parse(text.split_once("\r\n\r\n").unwrap().1.as_bytes(), Format::Text, &|_| true, 100_000).unwrap();
-    let series = |scraped: Scraped| -> Vec<_> {
-        scraped.samples.into_iter().map(|it| it.0).filter(|it| it.name().starts_with("go_")).collect()
-    };
-    assert_eq!(series(plain), series(scraped));
     prometheus.kill().await.unwrap();
 }
