@@ -26,7 +26,7 @@ impl<'a> Output<'a> {
         match output.text("system").lines().next() {
             None => Err(Error::NotRun),
             Some("Linux") if !statfs.ends_with("//end\n") => Err(Error::Incomplete),
-            Some("Linux") if output.under("proc/").next().is_none() => Err(Error::NoProc),
+            Some("Linux") if output.text("proc/stat").is_empty() => Err(Error::NoProc),
             Some("Linux") => Ok(output),
             Some(other) => Err(Error::NotLinux(quote(other))),
         }

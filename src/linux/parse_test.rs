@@ -1,1 +1,118 @@
+//! Groups, hosts that lack things, and outputs that are wrong.
 
+use std::path::Path;
+
+use tempfile::TempDir;
+
+use crate::samples::SAMPLES_MAX;
+use crate::testing::{Shell, by_selector, server, write};
+use crate::{DEFAULT_GROUPS, EXTRA_GROUPS, Error, OUTPUT_BYTES_MAX, groups, metadata, parse, script};
+
+fn output(file: &str, content: &str) -> Vec<u8> {
+    format!(
+        "\n==> system <==\nLinux\n==> proc/stat <==\ncpu\n==> {file} <==\n{content}\n==> statfs <==\n//end\n"
+    )
+    .into_bytes()
+}
+
+#[test]
+fn the_lists_name_each_group_once() {
+    let mut listed = [DEFAULT_GROUPS, EXTRA_GROUPS].concat();
+    let mut known: Vec<_> = groups::chosen(&["all"]).map(|group| group.name).collect();
+    listed.sort_unstable();
+    known.sort_unstable();
+    assert_eq!(listed, known);
+    assert_eq!(script(&["cpu", "$(unknown)"]), script(&[]));
+    assert_eq!(metadata("up"), None);
+}
+
+#[test]
+fn extra_groups_come_only_on_request() {
+    let (Some(shell), root) = (Shell::new("dash"), server()) else { return };
+    let output = shell.print(root.path(), &["all"]);
+    let has = |collect, name| by_selector(&parse(&output, collect).unwrap()).contains_key(name);
+    assert!(has(&[], "node_memory_MemTotal_bytes") && !has(&[], "node_memory_Active_anon_bytes"));
+    assert!(has(&["vmstat"], "node_vmstat_oom_kill") && !has(&["meminfo"], "node_vmstat_oom_kill"));
+}
+
+#[test]
+fn the_host_counts_processes_and_sockets() {
+    let root = server();
+    for (id, name, state, threads) in [(1, "init", "S", 1), (2, "a) R (b", "S", 4), (3, "c) Z\nd", "D", 2)] {
+        let stat = format!("{id} ({name}) {state} {}{threads}{}\n", "0 ".repeat(16), " 0".repeat(32));
+        write(root.path(), &format!("proc/{id}/stat"), stat);
+    }
+    write(
+        root.path(),
+        "proc/net/tcp",
+        "sl a b st\n0: a b 0A 00000000:00000001\n1: a b 01 000000FF:00000002\n",
+    );
+    write(root.path(), "proc/net/tcp6", "sl a b st\n0: a b 0A 00000000:00000000\n");
+    for shell in Shell::all() {
+        let values = by_selector(&shell.read(root.path(), &["processes", "tcpstat"]));
+        let sockets = |state| values[&format!("node_tcp_connection_states{{state=\"{state}\"}}")];
+        let states = ["listen", "established", "close", "rx_queued_bytes", "tx_queued_bytes"];
+        assert_eq!(states.map(sockets), [2.0, 1.0, 0.0, 3.0, 255.0], "{}", shell.name);
+        let counts =
+            ["pids", "threads", "state{state=\"S\"}"].map(|name| values[&format!("node_processes_{name}")]);
+        assert_eq!(counts, [3.0, 7.0, 2.0], "{}", shell.name);
+    }
+}
+
+#[test]
+fn missing_files_cost_only_their_groups() {
+    let root = TempDir::new().unwrap();
+    write(root.path(), "proc/stat", "cpu0 100 200 300 400\n");
+    for shell in Shell::all() {
+        let values = by_selector(&shell.read(root.path(), &["all"]));
+        assert_eq!(values[r#"node_cpu_seconds_total{cpu="0", mode="idle"}"#], 4.0);
+        let success = |group| values[&format!("node_scrape_collector_success{{collector=\"{group}\"}}")];
+        assert_eq!(["cpu", "pressure", "filesystem", "tcpstat"].map(success), [1.0, 0.0, 0.0, 0.0]);
+    }
+}
+
+#[test]
+fn other_systems_and_broken_outputs_are_refused() {
+    assert_eq!(
+        parse(b"\n==> system <==\nFreeBSD\x1b\n", &[]),
+        Err(Error::NotLinux("FreeBSD\u{fffd}".into()))
+    );
+    assert_eq!(parse(b"'cd' is not a command", &[]), Err(Error::NotRun));
+    assert_eq!(parse(output("proc/stat", "").trim_ascii_end(), &[]), Err(Error::Incomplete));
+    assert_eq!(parse(&vec![b'\n'; OUTPUT_BYTES_MAX + 1], &[]), Err(Error::TooLarge));
+    let (Some(shell), empty) = (Shell::new("dash"), TempDir::new().unwrap()) else { return };
+    assert_eq!(parse(&shell.print(empty.path(), &[]), &[]), Err(Error::NoProc));
+}
+
+#[test]
+fn too_many_series_and_too_long_labels_are_left_out_with_a_message() {
+    let many: String = (0..SAMPLES_MAX / 10).map(|n| format!("veth{n}:{}\n", " 1".repeat(16))).collect();
+    for (content, series) in [(many, SAMPLES_MAX), (format!("{}: 1", "x".repeat(5000)), 1)] {
+        let reading = parse(&output("proc/net/dev", &content), &[]).unwrap();
+        assert_eq!(reading.samples.len(), series + DEFAULT_GROUPS.len());
+        assert!(reading.trouble.unwrap().starts_with("series of netdev are left out"));
+    }
+}
+
+#[test]
+fn damaged_output_yields_only_valid_samples() {
+    let (Some(shell), root) = (Shell::new("dash"), server()) else { return };
+    let junk: [&[u8]; 10] =
+        [b"\n", b" ", b"\xff", "é".as_bytes(), b"e999", b"NaN", b":", b"/", b"\n//", b"\\"];
+    for output in [root.path(), Path::new("/")].map(|root| shell.print(root, &["all"])) {
+        for round in 0..15 {
+            let mut damaged = output.clone();
+            for (n, at) in (30 + round..output.len() - 300).step_by(37 + round).enumerate().rev() {
+                damaged.splice(at..at + n % 3, junk[(n + round) % junk.len()].iter().copied());
+            }
+            damaged.extend(b"\n==> statfs <==\n//end\n");
+            if let Ok(reading) = parse(&damaged, &["all"]) {
+                assert!(
+                    by_selector(&reading)
+                        .iter()
+                        .all(|(key, value)| key.starts_with("node_") && value.is_finite())
+                );
+            }
+        }
+    }
+}
