@@ -1,0 +1,134 @@
+//! What one evaluation may use, and has used.
+
+use std::cell::Cell;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Instant;
+
+use crate::{Error, Result};
+
+/// The values that are computed between two looks at the clock. They take well under a millisecond.
+const WORK_PER_CHECK: usize = 1 << 15;
+
+/// Settings and limits of an evaluation.
+#[derive(Clone, Debug)]
+pub struct Options {
+    /// How long a sample stands for its series.
+    pub lookback_ms: i64,
+    /// The step of a subquery that names none.
+    pub subquery_step_ms: i64,
+    /// The most series of one selector.
+    pub series_max: usize,
+    /// The most samples that are read from the store.
+    pub samples_max: u64,
+    /// The most bytes that values and labels take at one time, those of the answer included.
+    pub memory_max: usize,
+    /// When to give up.
+    pub deadline: Option<Instant>,
+    /// Ends the evaluation when it is set.
+    pub cancelled: Option<Arc<AtomicBool>>,
+}
+
+impl Default for Options {
+    fn default() -> Options {
+        Options {
+            lookback_ms: 300_000,
+            subquery_step_ms: 60_000,
+            series_max: 200_000,
+            samples_max: 2_000_000_000,
+            memory_max: 512 << 20,
+            deadline: None,
+            cancelled: None,
+        }
+    }
+}
+
+pub(crate) struct Budget {
+    pub options: Options,
+    bytes: Cell<usize>,
+    samples: Cell<u64>,
+    work: Cell<usize>,
+}
+
+/// Memory that counts against the budget until this is dropped.
+pub(crate) struct Held<'a> {
+    budget: &'a Budget,
+    bytes: usize,
+}
+
+impl Budget {
+    pub(crate) fn new(options: &Options) -> Budget {
+        Budget { options: options.clone(), bytes: Cell::new(0), samples: Cell::new(0), work: Cell::new(0) }
+    }
+
+    /// Counts work on so many values, and now and then checks whether to go on.
+    #[inline]
+    pub(crate) fn work(&self, values: usize) -> Result<()> {
+        self.work.set(self.work.get() + values);
+        if self.work.get() < WORK_PER_CHECK { Ok(()) } else { self.check() }
+    }
+
+    pub(crate) fn check(&self) -> Result<()> {
+        self.work.set(0);
+        if self.options.cancelled.as_ref().is_some_and(|flag| flag.load(Ordering::Relaxed)) {
+            Err(Error::Cancelled)
+        } else if self.options.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
+            Err(Error::Timeout)
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Counts the samples of one series from the store.
+    pub(crate) fn read(&self, samples: usize) -> Result<()> {
+        self.samples.set(self.samples.get() + samples as u64);
+        if self.samples.get() > self.options.samples_max {
+            let max = self.options.samples_max;
+            return Err(Error::Limit(format!(
+                "the query reads more than {max} samples; select fewer series or a shorter time"
+            )));
+        }
+        // The store may have gone to the disk, even for no sample.
+        self.work(samples + WORK_PER_CHECK / 64)
+    }
+
+    pub(crate) fn samples_read(&self) -> u64 {
+        self.samples.get()
+    }
+
+    pub(crate) fn nothing(&self) -> Held<'_> {
+        Held { budget: self, bytes: 0 }
+    }
+
+    pub(crate) fn hold(&self, bytes: usize) -> Result<Held<'_>> {
+        let mut held = self.nothing();
+        held.grow(bytes)?;
+        Ok(held)
+    }
+}
+
+impl Held<'_> {
+    pub(crate) fn grow(&mut self, bytes: usize) -> Result<()> {
+        let (total, max) = (self.budget.bytes.get().saturating_add(bytes), self.budget.options.memory_max);
+        if total > max {
+            let max = if max < 1 << 20 { format!("{max} bytes") } else { format!("{} MiB", max >> 20) };
+            return Err(Error::Limit(format!(
+                "the query needs more than {max} of memory; select fewer series, aggregate them, or take a longer step"
+            )));
+        }
+        self.budget.bytes.set(total);
+        self.bytes += bytes;
+        self.budget.work(bytes / 8)
+    }
+
+    /// For a buffer that is used again and again.
+    pub(crate) fn grow_to(&mut self, bytes: usize) -> Result<()> {
+        if bytes > self.bytes { self.grow(bytes - self.bytes) } else { Ok(()) }
+    }
+}
+
+impl Drop for Held<'_> {
+    fn drop(&mut self) {
+        self.budget.bytes.set(self.budget.bytes.get() - self.bytes);
+    }
+}

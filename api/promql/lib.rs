@@ -1,0 +1,68 @@
+//! Evaluates PromQL over floats, as Prometheus 3 does.
+//!
+//! Of our crates it uses `labels`.
+//!
+//! A text becomes `tokens`, is made safe for the parser in `prepare`, and the parser's tree is checked and turned into an `expr`
+//! by `lower`. Then `eval` computes each series as one column over all steps, and passes it on before it reads the next one.
+
+mod aggregate;
+mod budget;
+mod calls;
+mod column;
+mod eval;
+mod expr;
+mod histogram;
+mod join;
+mod lower;
+mod math;
+mod over_time;
+mod prepare;
+mod query;
+#[cfg(test)]
+mod query_test;
+#[cfg(test)]
+mod script_test;
+mod select;
+mod storage;
+#[cfg(test)]
+mod testing;
+mod text;
+mod tokens;
+
+pub use budget::Options;
+pub use query::{Answer, Query, Value, ValueType, parse_selector};
+pub use storage::{Samples, SeriesSet, Storage, StorageError};
+pub use text::{format_value, parse_duration_ms};
+
+/// Why a query has no answer.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum Error {
+    /// The query or its times are wrong, whatever the data.
+    #[error("{0}")]
+    BadQuery(String),
+    /// The query does not fit the data.
+    #[error("{0}")]
+    Execution(String),
+    /// The query needs more than it may have.
+    #[error("{0}")]
+    Limit(String),
+    /// [`Options::deadline`] has passed.
+    #[error("query timed out in expression evaluation")]
+    Timeout,
+    /// [`Options::cancelled`] was set.
+    #[error("query was canceled in expression evaluation")]
+    Cancelled,
+    /// The store failed.
+    #[error("{0}")]
+    Storage(String),
+}
+
+type Result<T, E = Error> = std::result::Result<T, E>;
+
+fn bad<T>(why: impl Into<String>) -> Result<T> {
+    Err(Error::BadQuery(why.into()))
+}
+
+fn experimental<T>(what: &str) -> Result<T> {
+    bad(format!("{what} is experimental in Prometheus, and not supported"))
+}

@@ -1,0 +1,248 @@
+//! Functions of the samples in a window, which slides over a series from step to step.
+
+use std::collections::VecDeque;
+use std::ops::Range as Indexes;
+
+use crate::budget::Budget;
+use crate::column::{ABSENT, Grid, Series, Sink, is_present};
+use crate::eval::Evaluator;
+use crate::expr::{OverTime, Range, Scalar};
+use crate::math::{Extreme, Fold, Mean, Sum, Variance, quantile, regression};
+use crate::select::first_after;
+use crate::{Result, Samples};
+
+impl Evaluator<'_> {
+    pub(crate) fn over_time(
+        &self,
+        function: OverTime,
+        range: &Range,
+        parameter: Option<&Scalar>,
+        grid: Grid,
+        sink: Sink,
+    ) -> Result<()> {
+        let parameters = match parameter {
+            Some(share) if function == OverTime::Quantile => Some(self.share(share, grid)?),
+            Some(scalar) => Some(self.scalar(scalar, grid)?),
+            None => None,
+        };
+        let ends = self.shifted(grid, range.shift);
+        // Under `@`, all steps have the same window.
+        let distinct = if ends.step_ms == 0 && parameter.is_none() { 1 } else { grid.len };
+        let drops_name = !matches!(function, OverTime::First | OverTime::Last);
+        let (mut column, mut last_name) = (self.column(grid, ABSENT)?, String::new());
+        self.range(range, ends, &mut |labels, samples| {
+            let (out, rest) = column.split_at_mut(distinct);
+            let windows = Windows { budget: self.budget, samples, ends, length_ms: range.length_ms };
+            windows.compute(function, parameters.as_deref().unwrap_or_default(), grid, out)?;
+            rest.fill(out[0]);
+            if matches!(function, OverTime::Rate | OverTime::Increase)
+                && labels.name() != last_name
+                && out.iter().any(|it| is_present(*it))
+            {
+                labels.name().clone_into(&mut last_name);
+                self.expect_counter(&last_name);
+            }
+            sink(Series { labels, drops_name, values: &mut column })
+        })
+    }
+
+    fn expect_counter(&self, name: &str) {
+        if !name.is_empty() && !["_total", "_sum", "_count", "_bucket"].iter().any(|end| name.ends_with(end))
+        {
+            let info =
+                "PromQL info: metric might not be a counter, name does not end in _total/_sum/_count/_bucket";
+            self.infos.add(format!("{info}: {name:?}"));
+        }
+    }
+}
+
+/// The windows of one series. Each includes its end, but not its start.
+struct Windows<'a> {
+    budget: &'a Budget,
+    samples: &'a Samples,
+    ends: Grid,
+    length_ms: i64,
+}
+
+impl Windows<'_> {
+    fn compute(&self, function: OverTime, parameters: &[f64], grid: Grid, out: &mut [f64]) -> Result<()> {
+        let Samples { times, values } = self.samples;
+        match function {
+            OverTime::Rate | OverTime::Increase | OverTime::Delta => self.extrapolate(function, out),
+            OverTime::Idelta => self.slide(2, out, |_, it| Ok(values[it.end - 1] - values[it.end - 2])),
+            OverTime::Irate => self.slide(2, out, |_, it| {
+                let (before, last) = (it.end - 2, it.end - 1);
+                let increase =
+                    if values[last] < values[before] { values[last] } else { values[last] - values[before] };
+                Ok(increase / seconds(times[last] - times[before]))
+            }),
+            OverTime::Deriv => self.scan(2, out, |_, times, values| regression(times, values, times[0]).0),
+            OverTime::PredictLinear => self.scan(2, out, |step, times, values| {
+                let (slope, now) = regression(times, values, grid.time(step));
+                slope * parameters[step] + now
+            }),
+            OverTime::Changes => {
+                self.count(Events::new(values, |old, new| old != new && !(old.is_nan() && new.is_nan())), out)
+            }
+            OverTime::Resets => self.count(Events::new(values, |old, new| new < old), out),
+            OverTime::Sum => self.scan(1, out, |_, _, values| Sum::of(values)),
+            OverTime::Avg => self.scan(1, out, |_, _, values| Mean::of(values)),
+            OverTime::Stdvar => self.scan(1, out, |_, _, values| Variance::of(values)),
+            OverTime::Stddev => self.scan(1, out, |_, _, values| Variance::of(values).sqrt()),
+            OverTime::Quantile => {
+                self.scan(1, out, |step, _, values| quantile(parameters[step], &mut values.to_vec()))
+            }
+            OverTime::Min => self.extreme::<false>(out),
+            OverTime::Max => self.extreme::<true>(out),
+            OverTime::Count => self.slide(1, out, |_, it| Ok(it.len() as f64)),
+            OverTime::First => self.slide(1, out, |_, it| Ok(values[it.start])),
+            OverTime::Last => self.slide(1, out, |_, it| Ok(values[it.end - 1])),
+            OverTime::Present => self.slide(1, out, |_, _| Ok(1.0)),
+        }
+    }
+
+    /// Calls `function` with each step whose window has at least `needed` samples, and with their indexes.
+    #[inline]
+    fn slide(
+        &self,
+        needed: usize,
+        out: &mut [f64],
+        mut function: impl FnMut(usize, Indexes<usize>) -> Result<f64>,
+    ) -> Result<()> {
+        let (mut start, mut end) = (0, 0);
+        for (step, out) in out.iter_mut().enumerate() {
+            let time = self.ends.time(step);
+            start = first_after(&self.samples.times, start, time - self.length_ms);
+            end = first_after(&self.samples.times, end.max(start), time);
+            *out = if end - start >= needed { function(step, start..end)? } else { ABSENT };
+        }
+        Ok(())
+    }
+
+    /// For functions that read the whole window at each step.
+    fn scan(
+        &self,
+        needed: usize,
+        out: &mut [f64],
+        function: impl Fn(usize, &[i64], &[f64]) -> f64,
+    ) -> Result<()> {
+        self.slide(needed, out, |step, window| {
+            self.budget.work(window.len())?;
+            Ok(function(step, &self.samples.times[window.clone()], &self.samples.values[window]))
+        })
+    }
+
+    fn count(&self, mut events: Events, out: &mut [f64]) -> Result<()> {
+        self.slide(1, out, |_, window| Ok(events.within(&window).len() as f64))
+    }
+
+    fn extreme<const IS_MAX: bool>(&self, out: &mut [f64]) -> Result<()> {
+        let values = &self.samples.values;
+        // The samples that no later one beats, so the best comes first.
+        let (mut candidates, mut next) = (VecDeque::new(), 0);
+        self.slide(1, out, |_, window| {
+            for index in next.max(window.start)..window.end {
+                while candidates
+                    .pop_back_if(|last| Extreme::<IS_MAX>::beats(values[index], values[*last]))
+                    .is_some()
+                {}
+                candidates.push_back(index);
+            }
+            next = window.end;
+            while candidates.pop_front_if(|first| *first < window.start).is_some() {}
+            Ok(candidates.front().map_or(ABSENT, |first| values[*first]))
+        })
+    }
+
+    /// The change between the first and the last sample, stretched to the ends of the window.
+    fn extrapolate(&self, function: OverTime, out: &mut [f64]) -> Result<()> {
+        let Samples { times, values } = self.samples;
+        let is_counter = function != OverTime::Delta;
+        let mut resets = Events::new(if is_counter { values } else { &[] }, |old, new| new < old);
+        let divisor = if function == OverTime::Rate { seconds(self.length_ms) } else { 1.0 };
+        // With regular samples, the spacing repeats from step to step, and all but one division are saved.
+        let mut known = None::<(_, Stretch)>;
+        self.slide(2, out, |step, window| {
+            let (first, last, end_ms) = (window.start, window.end - 1, self.ends.time(step));
+            let mut change = values[last] - values[first];
+            for reset in resets.within(&window) {
+                self.budget.work(1)?;
+                change += values[reset - 1];
+            }
+            let spacing = (times[first] - (end_ms - self.length_ms), end_ms - times[last], last - first);
+            let stretch = match known {
+                Some((same, stretch)) if same == spacing => stretch,
+                _ => known.insert((spacing, Stretch::new(spacing, self.length_ms, divisor))).1,
+            };
+            if is_counter && change > 0.0 && values[first] >= 0.0 {
+                // A counter was never below zero.
+                let since_zero = stretch.sampled * (values[first] / change);
+                if since_zero < stretch.before {
+                    return Ok(change * Stretch { before: since_zero, ..stretch }.factor(divisor));
+                }
+            }
+            Ok(change * stretch.full_factor)
+        })
+    }
+}
+
+/// The seconds that the samples of a window span, and those that they are taken to stand for before and after.
+#[derive(Clone, Copy)]
+struct Stretch {
+    sampled: f64,
+    before: f64,
+    after: f64,
+    full_factor: f64,
+}
+
+impl Stretch {
+    #[inline]
+    fn new((before_ms, after_ms, intervals): (i64, i64, usize), length_ms: i64, divisor: f64) -> Stretch {
+        let sampled = seconds(length_ms - before_ms - after_ms);
+        let interval = sampled / intervals as f64;
+        // A gap in which a sample was due means that the series starts or ends inside the window.
+        let reach = |gap: f64| if gap >= interval * 1.1 { interval / 2.0 } else { gap };
+        let stretch = Stretch {
+            sampled,
+            before: reach(seconds(before_ms)),
+            after: reach(seconds(after_ms)),
+            full_factor: 0.0,
+        };
+        Stretch { full_factor: stretch.factor(divisor), ..stretch }
+    }
+
+    #[inline]
+    fn factor(self, divisor: f64) -> f64 {
+        (self.sampled + self.before + self.after) / self.sampled / divisor
+    }
+}
+
+/// The indexes of the samples that differ in some way from the one before.
+struct Events {
+    indexes: Vec<usize>,
+    current: Indexes<usize>,
+}
+
+impl Events {
+    fn new(values: &[f64], is_event: impl Fn(f64, f64) -> bool) -> Events {
+        let events = values.windows(2).enumerate().filter(|(_, pair)| is_event(pair[0], pair[1]));
+        Events { indexes: events.map(|(before, _)| before + 1).collect(), current: 0..0 }
+    }
+
+    /// Those between two samples of the window. Windows must not move back.
+    #[inline]
+    fn within(&mut self, window: &Indexes<usize>) -> &[usize] {
+        while self.indexes.get(self.current.start).is_some_and(|index| *index <= window.start) {
+            self.current.start += 1;
+        }
+        while self.indexes.get(self.current.end).is_some_and(|index| *index < window.end) {
+            self.current.end += 1;
+        }
+        &self.indexes[self.current.clone()]
+    }
+}
+
+#[inline]
+fn seconds(ms: i64) -> f64 {
+    ms as f64 / 1000.0
+}

@@ -1,0 +1,158 @@
+//! Rewrites a query so that `promql-parser` reads it as Prometheus would.
+//!
+//! That parser panics on huge durations, knows no arithmetic in them, refuses `offset 0s`, `1_000` and backslashes in raw
+//! strings, and compiles patterns in another dialect. So it gets only plain numbers, and placeholders for strings.
+
+use std::fmt::Write;
+
+use promql_parser::parser;
+use rscaler_labels::MatchOp;
+
+use crate::expr::{Expr, Scalar};
+use crate::lower::Lowering;
+use crate::text::DURATION_MS_MAX;
+use crate::tokens::{self, Kind, Token};
+use crate::{Error, Result, bad, experimental};
+
+const PLACEHOLDER: &str = "__text_";
+
+/// What the placeholders stand for. The value of a matcher comes with its operator.
+#[derive(Default)]
+pub(crate) struct Texts(Vec<(String, MatchOp)>);
+
+impl Texts {
+    fn add(&mut self, text: &str, op: MatchOp) -> String {
+        self.0.push((text.to_string(), op));
+        format!("{PLACEHOLDER}{}_", self.0.len() - 1)
+    }
+
+    /// What a name or string of the parser's tree was in the query.
+    pub(crate) fn get<'a>(&'a self, name: &'a str) -> (&'a str, MatchOp) {
+        let find = || self.0.get(name.strip_prefix(PLACEHOLDER)?.strip_suffix('_')?.parse::<usize>().ok()?);
+        find().map_or((name, MatchOp::Equal), |(text, op)| (text, *op))
+    }
+
+    fn restore(&self, message: &str) -> String {
+        message.split('\'').map(|part| self.get(part).0).collect::<Vec<_>>().join("'")
+    }
+}
+
+/// Parses and checks a query.
+pub(crate) fn parse(query: &str) -> Result<Expr> {
+    parse_tokens(query, &tokens::split(query)?)
+}
+
+fn parse_tokens(query: &str, tokens: &[Token]) -> Result<Expr> {
+    let mut texts = Texts::default();
+    let tree = parser::parse(&rewrite(query, tokens, &mut texts)?);
+    let tree = tree.map_err(|why| Error::BadQuery(format!("parse error: {}", texts.restore(&why))))?;
+    Lowering::new(&texts).expr(&tree)
+}
+
+fn rewrite(query: &str, tokens: &[Token], texts: &mut Texts) -> Result<String> {
+    let (mut out, mut at) = (String::new(), 0);
+    while let Some(token) = tokens.get(at) {
+        let (before, rest) = (tokens[..at].last(), &tokens[at + 1..]);
+        let follows_operand = before.is_some_and(|it| !it.is_operator() && !it.is_any(&["(", ",", "bool"]));
+        let unexpected = |why: &str| Err(tokens::error_at(query, token.at, why));
+        let _ = match &token.kind {
+            Kind::Number(number) => write!(out, "{number:?} "),
+            Kind::String(text) => {
+                write!(out, "\"{}\" ", texts.add(text, before.and_then(match_op).unwrap_or(MatchOp::Equal)))
+            }
+            Kind::Symbol if match_op(token).is_some() => write!(out, "= "),
+            Kind::Word if token.is_in_braces => {
+                if before.is_some_and(|it| matches!(it.kind, Kind::String(_))) {
+                    return unexpected(&format!(
+                        "unexpected {:?} in label matching, expected \",\" or \"}}\"",
+                        token.text
+                    ));
+                }
+                write!(out, "{} ", texts.add(token.text, MatchOp::Equal))
+            }
+            _ if token.is_any(&["["]) => {
+                let Some(length) = rest.iter().position(|it| it.is_any(&["]"])) else {
+                    return unexpected("unclosed left bracket");
+                };
+                at += length + 1;
+                write!(out, "[{}] ", range(query, &rest[..length])?)
+            }
+            _ if follows_operand && token.is_any(&["offset"]) && !rest.is_empty() => {
+                let signs = rest.iter().take_while(|it| it.is_any(&["+", "-"])).count();
+                let length = rest.len().min(signs + tokens::closing(&rest[signs..]).unwrap_or(0) + 1);
+                at += length;
+                write!(out, "offset {:?} ", seconds(query, &rest[..length])?)
+            }
+            _ if follows_operand && token.is_any(&["anchored", "smoothed"]) => {
+                return experimental(&format!("the modifier {}", token.text));
+            }
+            _ if token.is_any(&["step"]) && tokens::closing(rest).is_some() => {
+                return experimental("the function step()");
+            }
+            // Here they are names, which the parser would take for keywords.
+            _ if token.is_any(&["offset", "step", "anchored", "smoothed"])
+                || token.text.starts_with(PLACEHOLDER) =>
+            {
+                write!(out, "{} ", texts.add(token.text, MatchOp::Equal))
+            }
+            _ => write!(out, "{} ", token.text),
+        };
+        at += 1;
+    }
+    Ok(out)
+}
+
+fn match_op(token: &Token) -> Option<MatchOp> {
+    match token.text {
+        _ if !token.is_in_braces => None,
+        "=" => Some(MatchOp::Equal),
+        "!=" => Some(MatchOp::NotEqual),
+        "=~" => Some(MatchOp::Matches),
+        "!~" => Some(MatchOp::DoesNotMatch),
+        _ => None,
+    }
+}
+
+/// What is between brackets: a range, and for a subquery a colon and perhaps a step.
+fn range(query: &str, tokens: &[Token]) -> Result<String> {
+    let positive = |tokens| match seconds(query, tokens)? {
+        seconds if seconds > 0.0 => Ok(format!("{seconds:?}")),
+        _ => bad("duration must be greater than 0"),
+    };
+    match tokens.iter().position(|token| token.text == ":") {
+        None => positive(tokens),
+        Some(colon) if colon + 1 == tokens.len() => Ok(positive(&tokens[..colon])? + ":"),
+        Some(colon) => Ok(positive(&tokens[..colon])? + ":" + &positive(&tokens[colon + 1..])?),
+    }
+}
+
+/// The value of a duration or of arithmetic on durations, cut to milliseconds.
+fn seconds(query: &str, tokens: &[Token]) -> Result<f64> {
+    const EXPECTED: &str = "expected a duration, such as 5m or 1h30m";
+    for token in tokens {
+        if token.is_any(&["step", "range", "min_of", "max_of"]) {
+            return bad(format!("{}() is not supported in a duration; write one such as 5m", token.text));
+        } else if !matches!(token.kind, Kind::Number(_))
+            && !token.is_any(&["+", "-", "*", "/", "%", "^", "(", ")"])
+        {
+            return Err(tokens::error_at(
+                query,
+                token.at,
+                &format!("unexpected {:?}, {EXPECTED}", token.text),
+            ));
+        }
+    }
+    let seconds = match tokens {
+        [Token { kind: Kind::Number(seconds), .. }] => *seconds,
+        _ => match parse_tokens(query, tokens) {
+            Ok(Expr::Scalar(Scalar::Number(seconds))) => seconds,
+            _ => return bad(format!("parse error: {EXPECTED}")),
+        },
+    };
+    let ms = ((seconds * 1e6).round() / 1e3).trunc();
+    if ms.abs() <= DURATION_MS_MAX as f64 {
+        Ok(ms / 1e3)
+    } else {
+        bad("duration out of range: at most 292 years")
+    }
+}

@@ -1,0 +1,252 @@
+//! Queries and their answers.
+
+use std::sync::Arc;
+
+use rscaler_labels::{Labels, Matcher};
+
+use crate::budget::{Budget, Held};
+use crate::column::{Grid, OVERHEAD_BYTES, is_present};
+use crate::eval::{Evaluator, Notes};
+use crate::expr::{Expr, Range, Scalar, Selector, Shift, TIME_MS_MAX, Vector};
+use crate::text::DURATION_MS_MAX;
+use crate::{Options, Result, Samples, Storage, bad, prepare, tokens};
+
+/// The most steps of a range query after its first, as in Prometheus.
+const STEPS_MAX: i64 = 11_000;
+
+/// A parsed query. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct Query {
+    text: Arc<str>,
+    expr: Arc<Expr>,
+}
+
+/// What an instant query yields.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum ValueType {
+    /// A number.
+    Scalar,
+    /// A text.
+    String,
+    /// A value for each series.
+    Vector,
+    /// Samples for each series.
+    Matrix,
+}
+
+/// The result of a query, and remarks on it.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Answer {
+    /// The result.
+    pub value: Value,
+    /// What is probably wrong. At most ten.
+    pub warnings: Vec<String>,
+    /// What may be wrong. At most ten.
+    pub infos: Vec<String>,
+    /// How many samples the store gave.
+    pub samples_read: u64,
+}
+
+/// The result of a query. Times are in ms since the Unix epoch.
+#[derive(Clone, PartialEq, Debug)]
+pub enum Value {
+    /// A time and a number.
+    Scalar(i64, f64),
+    /// A time and a text.
+    String(i64, String),
+    /// A time and the series that have a value then: in the order of the store, unless the query sorts them.
+    Vector(i64, Vec<(Labels, f64)>),
+    /// Series, ordered by labels.
+    Matrix(Vec<(Labels, Samples)>),
+}
+
+impl Query {
+    /// Parses and checks a query.
+    ///
+    /// # Errors
+    /// If it is not valid, too long or too deep, or needs native histograms or experimental features.
+    pub fn parse(text: &str) -> Result<Query> {
+        Ok(Query { expr: Arc::new(prepare::parse(text)?), text: text.into() })
+    }
+
+    /// What [`Query::instant`] yields.
+    pub fn value_type(&self) -> ValueType {
+        match *self.expr {
+            Expr::Scalar(_) => ValueType::Scalar,
+            Expr::String(_) => ValueType::String,
+            Expr::Vector(_) => ValueType::Vector,
+            Expr::Matrix(_) => ValueType::Matrix,
+        }
+    }
+
+    /// Evaluates the query at one time.
+    ///
+    /// # Errors
+    /// If series can't be matched or told apart, a limit is reached, or the store fails.
+    pub fn instant(&self, storage: &dyn Storage, at_ms: i64, options: &Options) -> Result<Answer> {
+        let grid = Grid { start_ms: at_ms, step_ms: 1, len: 1 };
+        check_times(at_ms, at_ms)?;
+        answer(storage, at_ms, at_ms, options, |evaluator| {
+            Ok(match &*self.expr {
+                Expr::Scalar(scalar) => Value::Scalar(at_ms, evaluator.scalar(scalar, grid)?[0]),
+                Expr::String(text) => Value::String(at_ms, text.clone()),
+                Expr::Vector(vector) => Value::Vector(
+                    at_ms,
+                    evaluator.table(vector, grid)?.drain().map(|(labels, it)| (labels, it[0])).collect(),
+                ),
+                Expr::Matrix(range) => window(evaluator, range, grid)?,
+            })
+        })
+    }
+
+    /// Evaluates the query at `start_ms` and then every `step_ms`, up to `end_ms`. The value is always a matrix.
+    ///
+    /// # Errors
+    /// As [`Query::instant`]; also if there are more than 11,000 steps, or the query yields neither a scalar nor a vector.
+    pub fn range(
+        &self,
+        storage: &dyn Storage,
+        start_ms: i64,
+        end_ms: i64,
+        step_ms: i64,
+        options: &Options,
+    ) -> Result<Answer> {
+        check_times(start_ms, end_ms)?;
+        if step_ms < 1 {
+            return bad(
+                "zero or negative query resolution step widths are not accepted. Try a positive integer",
+            );
+        }
+        let steps = (end_ms - start_ms) / step_ms;
+        if steps > STEPS_MAX {
+            return bad(
+                "exceeded maximum resolution of 11,000 points per timeseries. Try decreasing the query resolution (?step=XX)",
+            );
+        }
+        let grid = Grid { start_ms, step_ms, len: steps as usize + 1 };
+        answer(storage, start_ms, end_ms, options, |evaluator| {
+            let mut matrix = Matrix::new(evaluator.budget);
+            match &*self.expr {
+                Expr::Scalar(scalar) => {
+                    matrix.add_column(Labels::default(), &evaluator.scalar(scalar, grid)?, grid)?
+                }
+                Expr::Vector(vector) => {
+                    evaluator
+                        .table(vector, grid)?
+                        .drain()
+                        .try_for_each(|(labels, it)| matrix.add_column(labels, &it, grid))?;
+                }
+                other => {
+                    let name = other.type_name();
+                    return bad(format!(
+                        "invalid expression type {name:?} for range query, must be Scalar or instant Vector"
+                    ));
+                }
+            }
+            Ok(matrix.sorted())
+        })
+    }
+
+    /// If the query filters a vector by comparing it with a constant: the text of the vector, the operator and the constant.
+    /// They are given as if the vector were on the left, so `5 < up` yields `("up", ">", 5.0)`.
+    pub fn threshold(&self) -> Option<(String, &'static str, f64)> {
+        let Expr::Vector(vector) = &*self.expr else { return None };
+        let Vector::WithScalar(_, operation, Scalar::Number(constant)) = &**vector else { return None };
+        let (left, right) = tokens::sides_of_comparison(&self.text).filter(|_| operation.is_filter)?;
+        let (text, op) =
+            if operation.is_mirrored { (right, operation.op.mirrored()) } else { (left, operation.op) };
+        // In `1 < on () up`, the right side is more than the vector.
+        Query::parse(text).is_ok().then(|| (text.to_string(), op.symbol(), *constant))
+    }
+}
+
+/// The matchers of a selector such as `up{job="linux"}`.
+///
+/// # Errors
+/// If the text is anything else, or if all its matchers accept an absent label.
+pub fn parse_selector(text: &str) -> Result<Vec<Matcher>> {
+    match prepare::parse(text)?.vector().map(|vector| *vector) {
+        Ok(Vector::Selector(Selector { matchers, shift })) if shift == Shift::default() => Ok(matchers),
+        _ => bad("expected only a selector of series, such as up{job=\"linux\"}"),
+    }
+}
+
+fn check_times(start_ms: i64, end_ms: i64) -> Result<()> {
+    if end_ms < start_ms {
+        bad("end timestamp must not be before start time")
+    } else if start_ms < -TIME_MS_MAX || end_ms > TIME_MS_MAX {
+        bad("the time is out of range; give it in seconds since 1970")
+    } else {
+        Ok(())
+    }
+}
+
+fn answer(
+    storage: &dyn Storage,
+    start_ms: i64,
+    end_ms: i64,
+    options: &Options,
+    evaluate: impl FnOnce(&Evaluator) -> Result<Value>,
+) -> Result<Answer> {
+    if ![options.lookback_ms, options.subquery_step_ms].iter().all(|ms| (1..=DURATION_MS_MAX).contains(ms)) {
+        return bad("the lookback and the step of subqueries must be between 1 ms and 292 years");
+    }
+    let budget = Budget::new(options);
+    budget.check()?;
+    let evaluator = Evaluator {
+        storage,
+        budget: &budget,
+        start_ms,
+        end_ms,
+        warnings: Notes::default(),
+        infos: Notes::default(),
+    };
+    let value = evaluate(&evaluator)?;
+    Ok(Answer {
+        value,
+        warnings: evaluator.warnings.0.take(),
+        infos: evaluator.infos.0.take(),
+        samples_read: budget.samples_read(),
+    })
+}
+
+/// The samples of a range vector themselves.
+fn window(evaluator: &Evaluator, range: &Range, grid: Grid) -> Result<Value> {
+    let mut matrix = Matrix::new(evaluator.budget);
+    evaluator.range(range, evaluator.shifted(grid, range.shift), &mut |labels, samples| {
+        let copy = matrix.add(labels.clone(), samples.times.len())?;
+        copy.times.extend(&samples.times);
+        copy.values.extend(&samples.values);
+        Ok(())
+    })?;
+    Ok(matrix.sorted())
+}
+
+/// A [`Value::Matrix`] that grows within the budget.
+struct Matrix<'a> {
+    series: Vec<(Labels, Samples)>,
+    held: Held<'a>,
+}
+
+impl Matrix<'_> {
+    fn new(budget: &Budget) -> Matrix<'_> {
+        Matrix { series: Vec::new(), held: budget.nothing() }
+    }
+
+    /// A new series with room for `len` samples.
+    fn add(&mut self, labels: Labels, len: usize) -> Result<&mut Samples> {
+        self.held.grow(labels.packed().len() + len * size_of::<(i64, f64)>() + 3 * OVERHEAD_BYTES)?;
+        let samples = Samples { times: Vec::with_capacity(len), values: Vec::with_capacity(len) };
+        Ok(&mut self.series.push_mut((labels, samples)).1)
+    }
+
+    fn add_column(&mut self, labels: Labels, values: &[f64], grid: Grid) -> Result<()> {
+        grid.samples(values, self.add(labels, values.iter().filter(|value| is_present(**value)).count())?);
+        Ok(())
+    }
+
+    fn sorted(mut self) -> Value {
+        self.series.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
+        Value::Matrix(self.series)
+    }
+}

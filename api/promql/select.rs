@@ -1,0 +1,148 @@
+//! Gets samples: from the store, or from a subquery.
+
+use rscaler_labels::{Labels, Matcher, is_stale};
+
+use crate::column::{ABSENT, Grid, OVERHEAD_BYTES, Series, Sink, is_present};
+use crate::eval::Evaluator;
+use crate::expr::{At, Range, Selector, Shift, Source, Vector};
+use crate::{Error, Result, Samples, StorageError};
+
+/// Enough for a year in steps of a minute.
+const SUBQUERY_STEPS_MAX: i64 = 1_000_000;
+
+/// A time and a value, and an index that a function over time may keep.
+const BYTES_PER_SAMPLE: usize = 24;
+
+type Reader<'a> = &'a mut dyn FnMut(&Labels, &mut Samples) -> Result<()>;
+
+impl Evaluator<'_> {
+    /// The times that the steps look at.
+    pub(crate) fn shifted(&self, grid: Grid, shift: Shift) -> Grid {
+        let (start_ms, step_ms) = match shift.at {
+            None => (grid.start_ms, grid.step_ms),
+            Some(At::Start) => (self.start_ms, 0),
+            Some(At::End) => (self.end_ms, 0),
+            Some(At::Ms(ms)) => (ms, 0),
+        };
+        Grid { start_ms: start_ms - shift.offset_ms, step_ms, len: grid.len }
+    }
+
+    /// For each step, what `pick` makes of the time and value of the latest sample, unless that is too old or stale.
+    pub(crate) fn latest(
+        &self,
+        selector: &Selector,
+        grid: Grid,
+        pick: impl Fn(i64, f64) -> f64,
+        drops_name: bool,
+        sink: Sink,
+    ) -> Result<()> {
+        let (grid, lookback_ms) = (self.shifted(grid, selector.shift), self.budget.options.lookback_ms);
+        let mut column = self.column(grid, ABSENT)?;
+        self.stored(
+            &selector.matchers,
+            grid.start_ms - lookback_ms + 1,
+            grid.end_ms(),
+            &mut |labels, samples| {
+                let mut end = 0;
+                for (step, out) in column.iter_mut().enumerate() {
+                    let time = grid.time(step);
+                    end = first_after(&samples.times, end, time);
+                    *out = match end.checked_sub(1).map(|last| (samples.times[last], samples.values[last])) {
+                        Some((at, value)) if at > time - lookback_ms && is_present(value) => pick(at, value),
+                        _ => ABSENT,
+                    };
+                }
+                sink(Series { labels, drops_name, values: &mut column })
+            },
+        )
+    }
+
+    /// The samples of each series in all windows that end at `ends`, without stale markers. No series is empty.
+    pub(crate) fn range(&self, range: &Range, ends: Grid, reader: Reader) -> Result<()> {
+        let (from_ms, to_ms) = (ends.start_ms - range.length_ms + 1, ends.end_ms());
+        match &range.source {
+            Source::Stored(matchers) => self.stored(matchers, from_ms, to_ms, &mut |labels, samples| {
+                // Without an early exit, the search is vectorised.
+                if samples.values.iter().fold(false, |found, value| found | is_stale(*value)) {
+                    let mut values = samples.values.iter();
+                    samples.times.retain(|_| values.next().is_some_and(|value| !is_stale(*value)));
+                    samples.values.retain(|value| !is_stale(*value));
+                }
+                if samples.times.is_empty() { Ok(()) } else { reader(labels, samples) }
+            }),
+            Source::Subquery { vector, step_ms } => self.subquery(
+                vector,
+                from_ms,
+                to_ms,
+                step_ms.unwrap_or(self.budget.options.subquery_step_ms),
+                reader,
+            ),
+        }
+    }
+
+    fn stored(&self, matchers: &[Matcher], from_ms: i64, to_ms: i64, reader: Reader) -> Result<()> {
+        let series_max = self.budget.options.series_max;
+        let failed = |error| match error {
+            StorageError::TooManySeries => {
+                Error::Limit(format!("a selector matches more than {series_max} series; narrow it by labels"))
+            }
+            StorageError::Failed(why) => Error::Storage(why),
+        };
+        self.budget.check()?;
+        let mut set = self.storage.select(matchers, from_ms, to_ms, series_max).map_err(failed)?;
+        let _labels = self
+            .budget
+            .hold(set.labels().iter().map(|labels| labels.packed().len() + OVERHEAD_BYTES).sum())?;
+        let (mut samples, mut held) = (Samples::default(), self.budget.nothing());
+        for index in 0..set.labels().len() {
+            set.read(index, &mut samples).map_err(failed)?;
+            self.budget.read(samples.times.len())?;
+            held.grow_to(samples.times.len() * BYTES_PER_SAMPLE)?;
+            if !samples.times.is_empty() {
+                reader(&set.labels()[index], &mut samples)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Its steps are the multiples of `step_ms`, whatever the times of the query.
+    fn subquery(
+        &self,
+        vector: &Vector,
+        from_ms: i64,
+        to_ms: i64,
+        step_ms: i64,
+        reader: Reader,
+    ) -> Result<()> {
+        let first = (from_ms - 1).div_euclid(step_ms) + 1;
+        let len = to_ms.div_euclid(step_ms) - first + 1;
+        if len > SUBQUERY_STEPS_MAX {
+            return Err(Error::Limit(format!(
+                "a subquery has {len} steps, and at most {SUBQUERY_STEPS_MAX} are allowed; take a longer step, as in [30d:5m]"
+            )));
+        } else if len < 1 {
+            return Ok(());
+        }
+        let grid = Grid { start_ms: first * step_ms, step_ms, len: len as usize };
+        let mut table = self.table(vector, grid)?;
+        let (mut samples, _held) = (Samples::default(), self.budget.hold(grid.len * BYTES_PER_SAMPLE)?);
+        for (labels, column) in table.drain() {
+            self.budget.work(grid.len)?;
+            grid.samples(&column, &mut samples);
+            reader(&labels, &mut samples)?;
+        }
+        Ok(())
+    }
+}
+
+/// The index of the first time after `time`, which is known to be `from` or later.
+#[inline]
+pub(crate) fn first_after(times: &[i64], mut from: usize, time: i64) -> usize {
+    while times.get(from + 8).is_some_and(|it| *it <= time) {
+        from += 9;
+    }
+    while times.get(from).is_some_and(|it| *it <= time) {
+        from += 1;
+    }
+    from
+}
