@@ -48,7 +48,7 @@ pub(crate) async fn run(setup: Setup) -> Round {
     };
     let registers = Registers::start(&plane.front, 4, setup.seed, &stop);
     let sets = Sets::start(&plane.front, 3, setup.seed, &stop);
-    let tasks = Tasks::start(&plane.front, &fleet, 2, setup.seed, &stop);
+    let tasks = Tasks::start(&plane.front, &fleet, 2, setup, &stop);
     let mut judged = Judged::default();
     let mut gaps = Vec::new();
     let mut leaders = BTreeMap::new();

@@ -39,6 +39,8 @@ const GRACE: Duration = Duration::from_secs(4);
 const START_TIMEOUT: Duration = Duration::from_secs(20);
 /// How often the marker is read while its script runs, or while the node can't be reached.
 const PROBE_EVERY: Duration = Duration::from_secs(1);
+/// If a timer is this late, the peer has lost the time, and not the node.
+const STALLED_AFTER: Duration = Duration::from_secs(1);
 /// How often one attempt may start its script. Each start has its own marker.
 const STARTS_MAX: u64 = 8;
 
@@ -259,7 +261,11 @@ impl ScriptAttempt<'_> {
                 Ok(Ok(connection)) => Ok(connection),
                 Ok(Err(error)) => Err(self.not_started(&error)),
                 Err(_) => {
-                    let reason = "the node could not be reached in time, nothing was started";
+                    let reason = if self.work.deadline.elapsed() > STALLED_AFTER {
+                        "its time ran out while its peer stood still, nothing was started"
+                    } else {
+                        "the node could not be reached in time, nothing was started"
+                    };
                     Err(ending(EndingResult::TimedOut, None, reason))
                 }
             },

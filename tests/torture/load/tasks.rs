@@ -24,6 +24,7 @@ use super::fleet::Fleet;
 use super::{Judged, Stop};
 use crate::client::{Answer, Client, Front};
 use crate::plane::{Plane, number};
+use crate::round::Setup;
 
 /// How soon after the last fault every task must have ended.
 const ENDING: Duration = Duration::from_secs(240);
@@ -76,13 +77,15 @@ const SCRIPT: &str =
 
 impl Tasks {
     /// Starts `count` clients.
-    pub(crate) fn start(front: &Arc<Front>, fleet: &Fleet, count: usize, seed: u64, stop: &Stop) -> Tasks {
+    pub(crate) fn start(front: &Arc<Front>, fleet: &Fleet, count: usize, setup: Setup, stop: &Stop) -> Tasks {
+        // A task's timeout runs on during a stall. If every task has to run, it must be longer than the longest stall.
+        let timeout = if setup.fault.is_harmless() { "90s" } else { "20s" };
         let asked = Arc::new(Mutex::new(Vec::new()));
         let nodes = fleet.hosts.len();
         let clients = (0..count).map(|number| {
             let (client, asked, stop) = (Client::new(front, number), Arc::clone(&asked), stop.clone());
-            let rng = StdRng::seed_from_u64(seed ^ 991 ^ number as u64);
-            tokio::spawn(run(client, asked, stop, number, nodes, rng))
+            let rng = StdRng::seed_from_u64(setup.seed ^ 991 ^ number as u64);
+            tokio::spawn(run(client, asked, stop, number, nodes, timeout, rng))
         });
         Tasks { clients: clients.collect(), asked }
     }
@@ -256,6 +259,7 @@ async fn run(
     stop: Stop,
     client_number: usize,
     nodes: usize,
+    timeout: &str,
     mut rng: StdRng,
 ) {
     let mut count = 0;
@@ -270,7 +274,7 @@ async fn run(
         let mut one = Asked { token: token.clone(), may_repeat, exit_code, run: None, never: true };
         let body = if may_repeat {
             let action = json!({
-                "type": "command", "script": SCRIPT, "args": args, "timeout": "20s", "on_executor_loss": "retry",
+                "type": "command", "script": SCRIPT, "args": args, "timeout": timeout, "on_executor_loss": "retry",
             });
             // The action is the same for each attempt to create it, so it can be repeated.
             for _ in 0..20 {
@@ -282,7 +286,7 @@ async fn run(
             }
             json!({"action": token})
         } else {
-            json!({"command": SCRIPT, "args": args, "timeout": "20s"})
+            json!({"command": SCRIPT, "args": args, "timeout": timeout})
         };
         let path = format!("nodes/n{}/run", rng.random_range(0..nodes));
         for _ in 0..4 {
