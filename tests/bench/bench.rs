@@ -14,6 +14,7 @@ mod ingest;
 mod jmx;
 mod light_hosts;
 mod process;
+mod promql;
 mod reaction;
 mod rivals;
 mod sample_load;
@@ -31,11 +32,12 @@ mod writes;
 use table::Table;
 
 /// All measurements, in the order of the table.
-const ROWS: [(&str, &str); 17] = [
+const ROWS: [(&str, &str); 18] = [
     ("A", "small replicated writes"),
     ("failover", "kill -9 of the leader to the next acknowledged write"),
     ("steady", "elections while every core is busy: 10 minutes"),
     ("B", "samples: ingest, disk, queries"),
+    ("promql", "a dashboard for one host, and a sum of rates over 1,000"),
     ("D", "attributes of JVMs"),
     ("E", "a command on many hosts"),
     ("F", "tasks"),
@@ -60,8 +62,11 @@ pub(crate) struct Asked {
     pub(crate) compare: bool,
     /// The numbers of clients for row A.
     pub(crate) clients: Vec<usize>,
-    /// For row B: how many hours of samples to push. A tenth of the hosts gets three times as many.
+    /// For row B: how many hours of samples to push. A tenth of the hosts gets three times as many. For row `promql`: the
+    /// hours of the sum of rates. The dashboard shows four times as many.
     pub(crate) hours: u64,
+    /// The number of hosts for row `promql`.
+    pub(crate) exporters: usize,
     /// The sizes of the fleet for row W.
     pub(crate) hosts: Vec<usize>,
     /// How many minutes the rows `steady` and W last.
@@ -76,6 +81,7 @@ impl Asked {
             compare: false,
             clients: vec![1, 16, 64, 256],
             hours: 6,
+            exporters: 1000,
             hosts: vec![2000, 10_000],
             minutes: 10,
         };
@@ -93,6 +99,7 @@ impl Asked {
                 "--hosts" => asked.hosts = value()?.split(',').map(number).collect::<Result<_, _>>()?,
                 "--minutes" => asked.minutes = number(&value()?)? as u64,
                 "--hours" => asked.hours = number(&value()?)? as u64,
+                "--exporters" => asked.exporters = number(&value()?)?,
                 row if ROWS.iter().any(|(name, _)| name.eq_ignore_ascii_case(row)) => {
                     asked.rows.push(row.to_ascii_lowercase());
                 }
@@ -100,7 +107,7 @@ impl Asked {
                     let rows: Vec<String> =
                         ROWS.iter().map(|(name, what)| format!("  {name:<9} {what}")).collect();
                     return Err(format!(
-                        "`{other}` is no row. Rows:\n{}\nOptions: --runs N, --compare, --clients N,N, --hours N, --hosts N,N, --minutes N",
+                        "`{other}` is no row. Rows:\n{}\nOptions: --runs N, --compare, --clients N,N, --hours N, --exporters N, --hosts N,N, --minutes N",
                         rows.join("\n")
                     ));
                 }
@@ -143,6 +150,9 @@ async fn main() {
     }
     if asked.wants("B") {
         ingest::measure(&asked, &mut table).await;
+    }
+    if asked.wants("promql") {
+        promql::measure(&asked, &mut table).await;
     }
     if asked.wants("D") {
         jmx::measure(&asked, &mut table).await;

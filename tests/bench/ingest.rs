@@ -38,7 +38,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     table.note("B", "ingest as JSON: CPU per million samples", &[json.usage.cpu * 1e6 / json.samples], "s");
 
     let mut load = Load::new(Format::RemoteWrite, begin, hours);
-    let products = if asked.compare { Product::installed(table) } else { Vec::new() };
+    let products = if asked.compare { Product::installed("B", table) } else { Vec::new() };
     let mut others: Vec<_> = products.into_iter().map(|product| (product, Vec::new())).collect();
     let (mut runs, mut last) = (Vec::new(), None);
     for run in 1..=asked.runs {

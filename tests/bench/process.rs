@@ -77,6 +77,8 @@ pub(crate) fn disk_bytes(path: &std::path::Path) -> u64 {
 
 /// How long peers may take to finish their background work: to seal blocks of samples, write a checkpoint and copy files.
 const SETTLED_MAX: Duration = Duration::from_secs(180);
+/// In five seconds, the heartbeats and ticks of three peers need less CPU time than this.
+const IDLE_CPU: f64 = if cfg!(debug_assertions) { 2.5 } else { 0.5 };
 
 /// Makes each peer write a checkpoint and a snapshot, which it otherwise does every ten minutes. A backup begins with them.
 pub(crate) async fn checkpoint(plane: &Plane) {
@@ -95,8 +97,7 @@ pub(crate) async fn settle(pids: &[u32]) {
         let before = Usage::of(pids);
         tokio::time::sleep(Duration::from_secs(5)).await;
         last.set(Usage::of(pids).since(before).cpu);
-        // The heartbeats and ticks of three peers need less than this.
-        if last.get() < 0.5 || began.elapsed() > SETTLED_MAX { Ok(()) } else { Err(last.get()) }
+        if last.get() < IDLE_CPU || began.elapsed() > SETTLED_MAX { Ok(()) } else { Err(last.get()) }
     })
     .await;
 }

@@ -1,4 +1,4 @@
-//! What tests and benchmarks start and talk to: control planes of real peers, hosts with a real sshd, JVMs and an EC2 API.
+//! What tests and benchmarks start and talk to: control planes of real peers, hosts with a real sshd, JVMs, Prometheus and an EC2 API.
 //!
 //! Of our crates it uses none.
 #![allow(clippy::unwrap_used, clippy::should_implement_trait, missing_docs)]
@@ -10,6 +10,7 @@ pub mod hosts;
 pub mod jolokia;
 pub mod jvms;
 pub mod plane;
+pub mod prometheus;
 pub mod sshd;
 pub mod wait;
 

@@ -1,6 +1,6 @@
-//! Row B for the other products: one process with one copy of the data, which takes the same requests of remote write.
+//! The other products of the rows B and `promql`: one process with one copy of the data, which takes the same requests of remote write.
 
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::process::{Usage, disk_bytes};
 use crate::sample_load::{HOUR_MS, Load};
 use crate::table::Table;
-use rscaler_test_support::plane::free_address;
+use rscaler_test_support::prometheus::Server;
 use rscaler_test_support::wait::until;
 
 const QUERIES: i64 = 30;
@@ -29,13 +29,13 @@ pub(crate) struct Run {
 
 impl Product {
     /// Those that are installed. The table names the others.
-    pub(crate) fn installed(table: &mut Table) -> Vec<Product> {
+    pub(crate) fn installed(row: &'static str, table: &mut Table) -> Vec<Product> {
         let mut all = vec![Product::VictoriaMetrics, Product::Prometheus];
         all.retain(|product| {
             let is_there = Command::new(product.program()).arg("--version").output().is_ok();
             if !is_there {
                 table.skipped(
-                    "B",
+                    row,
                     &format!("{product:?}"),
                     &format!("not installed (Debian: {})", product.program()),
                 );
@@ -52,40 +52,50 @@ impl Product {
         }
     }
 
-    pub(crate) async fn run(self, load: &Load, begin: i64, hours: i64) -> Run {
-        let (dir, addr) = (tempfile::tempdir().unwrap(), free_address());
-        let data = dir.path().display();
-        let arguments = match self {
+    /// Starts it without a cache of results.
+    pub(crate) async fn start(self) -> Server {
+        let server = match self {
             Product::VictoriaMetrics => {
-                format!("-storageDataPath={data} -httpListenAddr={addr} -search.disableCache")
+                let arguments = "-storageDataPath={dir} -httpListenAddr={addr} -search.disableCache";
+                Server::start(self.program(), arguments, "/health").await
             }
-            Product::Prometheus => format!(
-                "--storage.tsdb.path={data} --web.listen-address={addr} --config.file=/dev/null --web.enable-remote-write-receiver"
-            ),
+            Product::Prometheus => Server::prometheus().await,
         };
-        let mut command = tokio::process::Command::new(self.program());
-        let process =
-            command.args(arguments.split(' ')).stderr(Stdio::null()).kill_on_drop(true).spawn().unwrap();
-        let pids = [process.id().unwrap()];
-        let get = async |path: &str| {
-            reqwest::get(format!("http://{addr}{path}")).await?.error_for_status()?.text().await
-        };
-        let ready = if self == Product::Prometheus { "/-/ready" } else { "/health" };
-        until("it to be ready", Duration::from_secs(60), || get(ready)).await;
+        server.unwrap()
+    }
+
+    /// Brings the samples into the form in which they are kept. Merging may go on afterwards.
+    pub(crate) async fn compact(self, server: &Server) {
+        if self == Product::VictoriaMetrics {
+            server.api.get("/internal/force_flush", &[]).await.unwrap();
+            server.api.get("/internal/force_merge", &[]).await.unwrap();
+            return;
+        }
+        // Prometheus does it by itself, for all but its last three hours.
+        until("Prometheus to write its blocks", Duration::from_secs(180), || async {
+            let status = server.api.get("/api/v1/status/tsdb", &[]).await.unwrap();
+            let status: Value = serde_json::from_str(&status).unwrap();
+            let time = |key: &str| status["data"]["headStats"][key].as_i64().unwrap();
+            let head_ms = time("maxTime") - time("minTime");
+            if head_ms <= 3 * HOUR_MS { Ok(()) } else { Err(head_ms) }
+        })
+        .await;
+    }
+
+    pub(crate) async fn run(self, load: &Load, begin: i64, hours: i64) -> Run {
+        let server = self.start().await;
+        let (dir, addr, pids) = (&server.dir, &server.addr, [server.pid()]);
         for piece in &load.old {
-            piece.send(&addr, "", "/api/v1/write").await;
+            piece.send(addr, "", "/api/v1/write").await;
         }
         let before = Usage::of(&pids);
         for piece in &load.timed {
-            piece.send(&addr, "", "/api/v1/write").await;
+            piece.send(addr, "", "/api/v1/write").await;
         }
         let used = Usage::of(&pids).since(before);
         // Prometheus writes its blocks within a minute.
         let began = Instant::now();
-        if self == Product::VictoriaMetrics {
-            get("/internal/force_flush").await.unwrap();
-            get("/internal/force_merge").await.unwrap();
-        }
+        self.compact(&server).await;
         tokio::time::sleep_until(
             (began + Duration::from_secs(if self == Product::Prometheus { 75 } else { 15 })).into(),
         )
@@ -98,7 +108,7 @@ impl Product {
                 let path = format!(
                     "/api/v1/query_range?query=avg(avg_over_time({counter}[1m]))&start={from}&end={to}&step=60"
                 );
-                let answer: Value = serde_json::from_str(&get(&path).await.unwrap()).unwrap();
+                let answer: Value = serde_json::from_str(&server.api.get(&path, &[]).await.unwrap()).unwrap();
                 let points = answer["data"]["result"][0]["values"].as_array().map_or(0, Vec::len);
                 assert!(points as i64 >= hours * 60 - 2, "{path}: {points} points");
             }
