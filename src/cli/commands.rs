@@ -39,6 +39,9 @@ pub enum FleetCommand {
     Files(objects::files::FilesCommand),
     /// Show the last reading of each counter, and why it failed
     Checks(monitoring::checks::ChecksArgs),
+    /// Try counters before you save them. To list counters, use `get counters`
+    #[command(subcommand, alias = "counter")]
+    Counters(monitoring::counters::CountersCommand),
     /// Try to log in to a node, and show which step fails. If it works, all peers reconnect
     TestConnection(fleet::test_connection::TestConnectionArgs),
     /// Open a terminal on a node, or run a command there, with OpenSSH but without a key of your own
@@ -47,7 +50,7 @@ pub enum FleetCommand {
     Cp(fleet::ssh::CpArgs),
     /// Print settings for ~/.ssh/config, so that OpenSSH and programs that use it find web01 as web01.rscaler
     SshConfig,
-    /// Show samples of a counter
+    /// Evaluate a PromQL expression, or show samples of a counter
     Query(monitoring::query::QueryArgs),
     /// Show the disk usage of samples, and delete them
     #[command(subcommand)]
@@ -123,6 +126,9 @@ impl FleetCommand {
                 FleetCommand::Checks(args) => {
                     shown(&connect()?, async |to| monitoring::checks::checks(to, format, args).await).await
                 }
+                FleetCommand::Counters(command) => {
+                    monitoring::counters::run(&connect()?, format, command).await
+                }
                 FleetCommand::Nodes(command) => fleet::nodes::nodes(&connect()?, format, command).await,
                 FleetCommand::Ec2(command) => fleet::ec2::ec2(&connect()?, format, command).await,
                 FleetCommand::TestConnection(args) => {
@@ -150,7 +156,7 @@ impl FleetCommand {
                     shown(&connect()?, async |to| fleet::scale::scale(to, format, args).await).await
                 }
                 FleetCommand::Jmx(command) => fleet::jmx::run(connect, format, command).await,
-                FleetCommand::Import(command) => fleet::import::run(format, command),
+                FleetCommand::Import(command) => fleet::import::run(connect, format, command).await,
                 FleetCommand::Peers(command) => plane::peers::run(&connect()?, format, command).await,
                 FleetCommand::Events(args) => monitoring::events::events(connect, format, args).await,
                 FleetCommand::Status => plane::status::show(&at, format).await,

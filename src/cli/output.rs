@@ -94,14 +94,21 @@ fn plain() -> Table {
 
 /// The table of `items`. With a `width`, cells are wrapped so that it fits into so many characters.
 fn table<T>(items: &[T], columns: &[Column<T>], width: Option<u16>) -> String {
+    let rows = items.iter().map(|item| columns.iter().map(|(_, of)| of(item)).collect());
+    grid(columns.iter().map(|(title, _)| title.to_uppercase()).collect(), rows, width)
+}
+
+/// Prints a table whose columns depend on the data.
+pub(crate) fn rows(header: Vec<String>, rows: impl Iterator<Item = Vec<String>>) -> Done {
+    say(&grid(header, rows, width()))
+}
+
+fn grid(header: Vec<String>, rows: impl Iterator<Item = Vec<String>>, width: Option<u16>) -> String {
     let mut table = plain();
     if let Some(width) = width {
         table.set_content_arrangement(ContentArrangement::Dynamic).set_width(width);
     }
-    table.set_header(columns.iter().map(|(title, _)| title.to_uppercase()));
-    for item in items {
-        table.add_row(columns.iter().map(|(_, of)| of(item)));
-    }
+    table.set_header(header).add_rows(rows);
     table.trim_fmt()
 }
 

@@ -33,6 +33,11 @@ pub(crate) fn expiry(text: &str) -> Result<Expiry, String> {
     read(text, "a duration such as 90d, or a time such as 2026-02-03T04:05:06Z")
 }
 
+/// A time, or how long ago it was.
+pub(crate) fn past(text: &str) -> Result<Expiry, String> {
+    read(text, "a duration such as 90s, 5m, 1h30m or 7d, or a time such as 2026-02-03T04:05:06Z")
+}
+
 /// A number that is not 0.
 pub(crate) fn count(text: &str) -> Result<u32, String> {
     read(text, "a number from 1 on").and_then(|count| match count {

@@ -1,8 +1,11 @@
 //! Commands for readings, samples, triggers, messages and events.
 
 pub(super) mod checks;
+pub(super) mod counters;
+mod csv;
 pub(super) mod events;
 pub(super) mod notifications;
+mod promql;
 pub(super) mod query;
 pub(super) mod samples;
 pub(super) mod triggers;

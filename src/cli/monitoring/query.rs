@@ -1,50 +1,64 @@
-//! `query`: shows samples of a counter, as a graph or as a table.
+//! `query`: shows samples of a counter as a graph or as a table, and passes expressions on to [`promql`].
 
 use std::fmt::Write as _;
 use std::io::IsTerminal;
 
 use clap::Args;
+use clap::builder::ArgPredicate::IsPresent;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use rscaler_client::Client;
-use rscaler_types::{Agg, Kind, Name, SampleQuery, SamplesAnswer, SeriesPoints, Span};
+use rscaler_types::{Agg, Expiry, Kind, Name, PromqlSeries, SampleQuery, SamplesAnswer, SeriesPoints, Span};
 use serde_json::Value;
 
+use super::csv;
+use super::promql::{self, Style, When};
 use crate::complete;
 use crate::failure::{Done, Failure};
 use crate::output;
 use crate::output::{Format, cell};
 use crate::values;
 
+/// The width of a graph.
+const COLUMNS_MAX: usize = 60;
+
 #[derive(Args, Debug)]
-#[command(group = clap::ArgGroup::new("where").required(true).args(["cluster", "node"]))]
+#[command(group = clap::ArgGroup::new("where").args(["cluster", "node"]))]
 pub struct QueryArgs {
-    /// Name of the counter
-    #[arg(value_parser = values::name, add = complete::names(Kind::Counter))]
-    counter: Name,
-    /// On all nodes that this cluster has, or had in that time
+    /// A PromQL expression, such as 'topk(5, node_load1)'. With --cluster or --node: the name of a counter
+    #[arg(value_name = "EXPR|COUNTER", add = complete::names(Kind::Counter))]
+    what: String,
+    /// The counter on all nodes that this cluster has, or had in that time
     #[arg(long, value_parser = values::name, add = complete::names(Kind::Cluster))]
     cluster: Option<Name>,
-    /// On this node, and on removed ones of this name
+    /// The counter on this node, and on removed ones of this name
     #[arg(long, value_parser = values::name, add = complete::names(Kind::Node))]
     node: Option<Name>,
     /// Only this instance of the counter
-    #[arg(long)]
+    #[arg(long, requires = "where")]
     instance: Option<String>,
-    /// How far back to look, such as 1h
-    #[arg(long, default_value = "1h", value_name = "DURATION", value_parser = values::duration)]
-    since: Span,
-    /// End this long ago instead of now, such as 30m
-    #[arg(long, value_name = "DURATION", value_parser = values::duration)]
-    until: Option<Span>,
+    /// Evaluate the expression at this time instead of now, such as 30m (ago) or 2026-02-03T04:05:06Z
+    #[arg(long, value_name = "TIME", value_parser = values::past, conflicts_with_all = ["where", "since", "until", "step"])]
+    at: Option<Expiry>,
+    /// How far back to look, such as 1h or 2026-02-03T04:05:06Z. The default is for counters: without this option, an
+    /// expression gives its present values
+    #[arg(long, default_value = "1h", value_name = "TIME", value_parser = values::past)]
+    #[arg(default_value_ifs = [("cluster", IsPresent, Some("1h")), ("node", IsPresent, Some("1h")), ("what", IsPresent, None)])]
+    since: Option<Expiry>,
+    /// End at this time instead of now, such as 30m (ago) or 2026-02-03T04:05:06Z
+    #[arg(long, value_name = "TIME", value_parser = values::past)]
+    until: Option<Expiry>,
     /// The length of a step, such as 1m
     #[arg(long, value_name = "DURATION", value_parser = values::duration)]
     step: Option<Span>,
-    /// How the samples of a step are combined into one value
-    #[arg(long, value_name = "HOW", value_parser = aggregation())]
+    /// How a counter's samples in a step are combined into one value
+    #[arg(long, value_name = "HOW", value_parser = aggregation(), requires = "where")]
     agg: Option<Agg>,
     /// Print every value instead of a graph
     #[arg(long)]
     table: bool,
+    /// Print every value as CSV, with a column for each label
+    #[arg(long, conflicts_with = "table")]
+    csv: bool,
 }
 
 fn aggregation() -> impl TypedValueParser<Value = Agg> {
@@ -53,30 +67,82 @@ fn aggregation() -> impl TypedValueParser<Value = Agg> {
 }
 
 pub(crate) async fn query(client: &Client, format: Format, args: QueryArgs) -> Done {
-    if let Some(until) = args.until.filter(|until| *until >= args.since) {
-        return Err(Failure::Usage(format!("--until {until} needs a --since that is longer ago than that")));
+    if args.csv && format != Format::Table {
+        return Err(Failure::Usage("give --csv or --output, not both".to_string()));
     }
-    let answer = samples(client, &args, args.agg).await?;
+    let now = jiff::Timestamp::now().as_millisecond();
+    let range = args.since.map(|since| ms(since, now)..=args.until.map_or(now, |until| ms(until, now)));
+    if range.as_ref().is_some_and(|range| range.start() >= range.end()) {
+        return Err(Failure::Usage(match args.until {
+            Some(Expiry::After(until)) => {
+                format!("--until {until} needs a --since that is longer ago than that")
+            }
+            _ => "--since must be before --until, or before now".to_string(),
+        }));
+    }
+    let style = match args {
+        QueryArgs { csv: true, .. } => Style::Csv,
+        QueryArgs { table: false, .. } if std::io::stdout().is_terminal() => Style::Graph,
+        _ => Style::List,
+    };
+    if args.cluster.is_some() || args.node.is_some() {
+        return of_counter(client, format, &args, style).await;
+    }
+    let when = match range {
+        Some(range) => When::During(range, args.step.map(span_ms)),
+        None if args.until.is_some() || args.step.is_some() => {
+            return Err(Failure::Usage("with an expression, --until and --step need --since".to_string()));
+        }
+        None => When::At(args.at.map(|at| ms(at, now))),
+    };
+    promql::show(client, format, &args.what, when, style).await
+}
+
+fn span_ms(span: Span) -> i64 {
+    i64::try_from(span.0.as_millis()).unwrap_or(i64::MAX)
+}
+
+fn ms(time: Expiry, now: i64) -> i64 {
+    match time {
+        Expiry::At(at) => at.0.0,
+        Expiry::After(span) => now.saturating_sub(span_ms(span)),
+    }
+}
+
+async fn of_counter(client: &Client, format: Format, args: &QueryArgs, style: Style) -> Done {
+    if Name::new(&args.what).is_err() {
+        return Err(Failure::Usage(
+            "--cluster and --node go with the name of a counter; in an expression, select by labels, such as \
+             node_load1{cluster=\"web\"}".to_string(),
+        ));
+    }
+    let answer = samples(client, args, args.agg).await?;
     if format != Format::Table {
         return output::object(format, &answer);
     }
+    if style == Style::Csv {
+        csv::print(&answer.series.iter().map(with_labels).collect::<Vec<_>>())?;
+    }
     if answer.series.iter().all(|series| series.points.is_empty()) {
-        explain_nothing(client, &args).await;
+        explain_nothing(client, args).await;
         return Ok(());
     }
-    let graph = std::io::stdout().is_terminal() && !args.table;
-    let step_ms = args.step.map_or(0, |step| i64::try_from(step.0.as_millis()).unwrap_or(0));
+    if style == Style::Csv {
+        return Ok(());
+    }
+    let graph = style == Style::Graph;
+    let step_ms = args.step.map_or(0, span_ms);
     let now = jiff::Timestamp::now().as_millisecond();
     // The values of steps and of old data are averages, and the least and greatest sample lie beyond them.
     let mut extremes = Vec::new();
     if graph && args.agg.is_none() {
         for agg in [Agg::Min, Agg::Max] {
-            extremes.extend(samples(client, &args, Some(agg)).await?.series);
+            extremes.extend(samples(client, args, Some(agg)).await?.series);
         }
     }
     for series in &answer.series {
         output::say(&if graph {
-            draw(series, range(series, &extremes), 60, now, step_ms)
+            draw(&title(series), &series.points, &series.unit, range(series, &extremes), now, step_ms)
         } else {
             list(series)
         })?;
@@ -85,15 +151,19 @@ pub(crate) async fn query(client: &Client, format: Format, args: QueryArgs) -> D
 }
 
 async fn samples(client: &Client, args: &QueryArgs, agg: Option<Agg>) -> Result<SamplesAnswer, Failure> {
+    let time = |time: Expiry| match time {
+        Expiry::At(at) => at.0.0.to_string(),
+        Expiry::After(span) => format!("-{span}"),
+    };
     let query = SampleQuery {
-        from: Some(format!("-{}", args.since)),
-        to: args.until.map(|until| format!("-{until}")),
+        from: args.since.map(time),
+        to: args.until.map(time),
         step: args.step.map(|step| step.to_string()),
         agg,
         instance: args.instance.clone(),
         ..SampleQuery::default()
     };
-    let counter = args.counter.as_str();
+    let counter = args.what.as_str();
     Ok(match (&args.cluster, &args.node) {
         (Some(cluster), _) => client.cluster_samples(cluster.as_str(), counter, &query).await?,
         (None, Some(node)) => client.node_samples(node.as_str(), None, counter, &query).await?,
@@ -110,8 +180,20 @@ fn range(series: &SeriesPoints, others: &[SeriesPoints]) -> (f64, f64) {
         .fold((f64::INFINITY, f64::NEG_INFINITY), |(least, most), value| (least.min(value), most.max(value)))
 }
 
+fn with_labels(series: &SeriesPoints) -> PromqlSeries {
+    let labels = [("node", &series.node), ("jvm", &series.jvm), ("instance", &series.instance)];
+    PromqlSeries {
+        metric: labels
+            .into_iter()
+            .filter_map(|(name, value)| Some((name.to_string(), value.clone()?)))
+            .collect(),
+        values: series.points.iter().map(|(at, value)| (*at as f64 / 1000.0, value.to_string())).collect(),
+    }
+}
+
 fn title(series: &SeriesPoints) -> String {
-    let place = [&series.node, &series.jvm, &series.instance];
+    let node = series.node.clone().or_else(|| Some("(whole cluster)".to_string()));
+    let place = [&node, &series.jvm, &series.instance];
     let place: Vec<&str> = place.into_iter().flatten().map(String::as_str).collect();
     let left =
         series.former.as_ref().map(|it| format!(" (in {} until {})", it.cluster, output::moment(&it.left)));
@@ -120,19 +202,23 @@ fn title(series: &SeriesPoints) -> String {
 
 /// Says that there are no samples, and why, if the control plane knows it.
 async fn explain_nothing(client: &Client, args: &QueryArgs) {
-    if let Some(until) = args.until {
-        return eprintln!("no samples of `{}` between {} and {until} ago", args.counter, args.since);
+    let counter = args.what.as_str();
+    match (args.since, args.until) {
+        (Some(Expiry::After(since)), None) => eprintln!("no samples of `{counter}` in the last {since}"),
+        (Some(Expiry::After(since)), Some(Expiry::After(until))) => {
+            return eprintln!("no samples of `{counter}` between {since} and {until} ago");
+        }
+        _ => return eprintln!("no samples of `{counter}` in that time"),
     }
-    eprintln!("no samples of `{}` in the last {}", args.counter, args.since);
     let Some(node) = &args.node else { return };
     let Ok(checks) = client.checks(node.as_str()).await else { return };
-    let check = checks.iter().find(|check| check.counter == args.counter);
+    let check = checks.iter().find(|check| check.counter == *counter);
     if let Some(failure) = check.and_then(|check| check.failure.as_ref()) {
         eprintln!("the last reading failed: {}", cell(&failure.detail));
     }
 }
 
-fn time(ms: i64) -> String {
+pub(super) fn time(ms: i64) -> String {
     jiff::Timestamp::from_millisecond(ms).map(output::local).unwrap_or_default()
 }
 
@@ -144,21 +230,28 @@ fn list(series: &SeriesPoints) -> String {
     out
 }
 
-/// A graph of one row of bars, at most `width` characters wide, with the range of its times and values. It also tells
+/// A graph of one row of bars, at most [`COLUMNS_MAX`] characters wide, with the range of its times and values. It also tells
 /// the age of the newest value at `now`, in ms; but not if there are steps, because the value of a step is made of
 /// samples from any moment of it.
-fn draw(series: &SeriesPoints, (least, most): (f64, f64), width: usize, now: i64, step_ms: i64) -> String {
-    let (Some((from, _)), Some((to, newest))) = (series.points.first(), series.points.last()) else {
-        return title(series);
+pub(super) fn draw(
+    title: &str,
+    points: &[(i64, f64)],
+    unit: &str,
+    (least, most): (f64, f64),
+    now: i64,
+    step_ms: i64,
+) -> String {
+    let (Some((from, _)), Some((to, newest))) = (points.first(), points.last()) else {
+        return title.to_string();
     };
     let span = (to - from).max(1) as f64;
     // There are no more columns than moments, so that an empty column is a gap in the samples.
-    let mut pauses: Vec<i64> = series.points.windows(2).map(|pair| pair[1].0 - pair[0].0).collect();
+    let mut pauses: Vec<i64> = points.windows(2).map(|pair| pair[1].0 - pair[0].0).collect();
     pauses.sort_unstable();
     let pause = pauses.get(pauses.len() / 2).copied().unwrap_or(1).max(1) as f64;
-    let width = width.min((span / pause).round() as usize + 1);
+    let width = COLUMNS_MAX.min((span / pause).round() as usize + 1);
     let mut columns: Vec<Option<f64>> = vec![None; width];
-    for (at, value) in &series.points {
+    for (at, value) in points {
         let column = (((at - from) as f64 / span) * (width - 1) as f64).round() as usize;
         let place = &mut columns[column.min(width - 1)];
         *place = Some(place.map_or(*value, |other| other.max(*value)));
@@ -167,13 +260,12 @@ fn draw(series: &SeriesPoints, (least, most): (f64, f64), width: usize, now: i64
         columns.iter().map(|value| value.map_or(' ', |value| bar(value, least, most))).collect();
     let age = if step_ms > 0 { String::new() } else { format!(", {} ago", output::age((now - to) / 1000)) };
     format!(
-        "{}\n  {bars}\n  {} … {}   min {}  max {}  last {}{age}",
-        title(series),
+        "{title}\n  {bars}\n  {} … {}   min {}  max {}  last {}{age}",
         time(*from),
         time(*to),
         figure(least),
         figure(most),
-        format!("{} {}", figure(*newest), series.unit).trim_end(),
+        format!("{} {unit}", figure(*newest)).trim_end(),
     )
 }
 
@@ -220,11 +312,11 @@ mod tests {
             points: vec![(0, 0.0), (1000, 7.0), (2000, 3.5)],
             former: None,
         };
-        let drawn = draw(&series, range(&series, &[]), 60, 3_602_000, 0);
+        let drawn = draw("", &series.points, "load", range(&series, &[]), 3_602_000, 0);
         assert!(drawn.contains("  ▁█▅\n"), "{drawn}");
         let with_gap =
             SeriesPoints { points: vec![(0, 0.0), (1000, 7.0), (2000, 7.0), (5000, 3.5)], ..series };
-        let stepped = draw(&with_gap, range(&with_gap, &[]), 60, 3_602_000, 1000);
+        let stepped = draw("", &with_gap.points, "load", range(&with_gap, &[]), 3_602_000, 1000);
         assert!(stepped.contains("  ▁██  ▅\n") && stepped.ends_with("last 3.5 load"), "{stepped}");
         assert_eq!(
             [99.95, 0.00004, 1_234_567.8, 0.1 + 0.2].map(figure),

@@ -10,6 +10,9 @@ use crate::output::{Column, ago, cell, coloured, field, moment, printable, short
 /// The most characters of a reason in the table of nodes.
 const REASON_SHOWN_MAX: usize = 48;
 
+/// The most characters of a query or a URL in the table of counters.
+const SOURCE_SHOWN_MAX: usize = 60;
+
 /// The fields that the control plane sets.
 pub(crate) const COMPUTED: [&str; 5] = ["bytes", "sha256", "version", "created", "updated"];
 
@@ -96,6 +99,7 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
             ("unit", |i| field(i, "unit")),
             ("clusters", |i| field(i, "clusters")),
             ("parse", |i| field(i, "parse")),
+            ("reads", reads),
         ],
         Kind::Trigger => &[
             ("name", name),
@@ -181,6 +185,12 @@ fn node_state(node: &Value) -> String {
         Some(why) => format!("{shown}: {}", shortened(&printable(why), REASON_SHOWN_MAX)),
         None => shown,
     }
+}
+
+/// The query, the URL or the MBean of a counter, on one line.
+fn reads(counter: &Value) -> String {
+    let text = ["query", "url", "mbean"].iter().find_map(|name| counter[name].as_str()).unwrap_or("-");
+    shortened(&printable(&text.split_whitespace().collect::<Vec<_>>().join(" ")), SOURCE_SHOWN_MAX)
 }
 
 fn age(item: &Value) -> String {

@@ -63,13 +63,30 @@ impl Sources {
         failure.naming(|pointer| self.place(pointer).unwrap_or_else(|| field_of(pointer)))
     }
 
+    /// The file and the line of a value in the document at `position`: `fleet.yaml:5`.
+    pub(crate) fn line(&self, position: usize, pointer: &str) -> String {
+        let found = self.document(position);
+        found
+            .map(|(source, document)| format!("{}:{}", source.name, document.line_of(pointer)))
+            .unwrap_or_default()
+    }
+
+    fn document(&self, mut position: usize) -> Option<(&Source, &Node)> {
+        for source in &self.0 {
+            match source.documents.get(position) {
+                Some(document) => return Some((source, document)),
+                None => position -= source.documents.len(),
+            }
+        }
+        None
+    }
+
     /// The place that a JSON pointer points at: `fleet.yaml:5: node web01: port`. For a missing field, it has the line of the
     /// object that lacks the field.
-    fn place(&self, pointer: &str) -> Option<String> {
+    pub(crate) fn place(&self, pointer: &str) -> Option<String> {
         let pointer = pointer.strip_prefix('/')?;
         let (position, within) = pointer.split_at(pointer.find('/').unwrap_or(pointer.len()));
-        let mut all = self.0.iter().flat_map(|source| source.documents.iter().map(move |one| (source, one)));
-        let (source, document) = all.nth(position.parse().ok()?)?;
+        let (source, document) = self.document(position.parse().ok()?)?;
         let object = match (document.text_of("kind"), document.text_of("name")) {
             (Some(kind), Some(name)) => format!(": {kind} {name}"),
             (Some(kind), None) => format!(": a {kind}"),

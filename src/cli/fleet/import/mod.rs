@@ -1,14 +1,17 @@
-//! `import`: turns the configuration of other tools into documents for `rscaler apply`. It needs no peer.
+//! `import`: turns the configuration of other tools into documents for `rscaler apply`. It needs no peer, but
+//! [`prometheus`] asks one, if it knows one, which names are taken.
 //!
 //! [`documents`] collects the documents of any tool, checks them like the control plane does, and prints them.
 
 mod documents;
 mod hosts;
+mod prometheus;
 mod pyscaler;
 
 use clap::Subcommand;
+use rscaler_client::Client;
 
-use crate::failure::Done;
+use crate::failure::{Done, Failure};
 use crate::output::Format;
 
 /// The tools whose configuration can be imported.
@@ -20,15 +23,22 @@ pub enum ImportCommand {
     AnsibleInventory(hosts::AnsibleArgs),
     /// Print the hosts of a list or a CSV file as documents for `rscaler apply`, and on standard error what was left out
     Hosts(hosts::ListArgs),
+    /// Print the alerting rules of Prometheus as counters and triggers for `rscaler apply`, and on standard error what differs
+    PrometheusRules(prometheus::RulesArgs),
     /// Print the configuration of PyScaler as documents for `rscaler apply`, and on standard error what is missing in them
     Pyscaler(pyscaler::PyscalerArgs),
 }
 
-pub(crate) fn run(format: Format, command: ImportCommand) -> Done {
+pub(crate) async fn run(
+    connect: impl FnOnce() -> Result<Client, Failure>,
+    format: Format,
+    command: ImportCommand,
+) -> Done {
     match command {
         ImportCommand::SshConfig(args) => hosts::import_ssh_config(format, &args),
         ImportCommand::AnsibleInventory(args) => hosts::import_ansible(format, &args),
         ImportCommand::Hosts(args) => hosts::import_list(format, &args),
+        ImportCommand::PrometheusRules(args) => prometheus::run(connect, format, &args).await,
         ImportCommand::Pyscaler(args) => pyscaler::run(format, &args),
     }
 }

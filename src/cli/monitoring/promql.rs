@@ -1,0 +1,175 @@
+//! `query EXPR`: evaluates PromQL, and shows the result.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+use rscaler_client::Client;
+use rscaler_types::{Name, PromqlResult, PromqlSeries};
+
+use super::csv;
+use super::query::{draw, time};
+use crate::failure::Done;
+use crate::output::{self, Format, cell, printable};
+
+/// The most series that are drawn.
+const GRAPHS_MAX: usize = 20;
+/// About how many steps a range has without `--step`. There are several for a column of a graph, so that it shows short peaks.
+const STEPS: i64 = 240;
+const NAME: &str = "__name__";
+
+/// When an expression is evaluated. All times are in ms.
+pub(super) enum When {
+    /// At this time, or now.
+    At(Option<i64>),
+    /// In a range, perhaps with a given step.
+    During(RangeInclusive<i64>, Option<i64>),
+}
+
+/// How values over time are shown.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Style {
+    Graph,
+    List,
+    Csv,
+}
+
+pub(super) async fn show(
+    client: &Client,
+    format: Format,
+    expression: &str,
+    when: When,
+    style: Style,
+) -> Done {
+    let answer = match when {
+        When::At(at) => client.promql(expression, at).await?,
+        When::During(range, step) => {
+            let usual = (range.end().saturating_sub(*range.start()) / STEPS / 1000).max(1) * 1000;
+            client.promql_range(expression, range, step.unwrap_or(usual)).await?
+        }
+    };
+    crate::objects::warn(&answer.warnings);
+    for info in &answer.infos {
+        eprintln!("note: {}", printable(info));
+    }
+    if format != Format::Table {
+        return output::object(format, &answer);
+    }
+    let has_times = matches!(answer.data, PromqlResult::Matrix(_));
+    let all = series_of(answer.data);
+    if all.is_empty() {
+        eprintln!("the result is empty");
+        // PromQL reads `disk-free` as a difference.
+        if Name::new(expression).is_ok() && expression.contains('-') {
+            eprintln!(
+                "for the counter of this name, add --cluster or --node, or ask for '{{\"{expression}\"}}'"
+            );
+        }
+    }
+    match style {
+        Style::Csv => csv::print(&all),
+        _ if all.is_empty() => Ok(()),
+        _ if !has_times => table(&all),
+        Style::List => all.iter().try_for_each(|series| output::say(&list(series))),
+        Style::Graph => {
+            all.iter().take(GRAPHS_MAX).try_for_each(|series| output::say(&graph(series)))?;
+            if all.len() > GRAPHS_MAX {
+                eprintln!(
+                    "these are {GRAPHS_MAX} of {} series: select fewer, or see all with --table or --csv",
+                    all.len()
+                );
+            }
+            Ok(())
+        }
+    }
+}
+
+fn series_of(result: PromqlResult) -> Vec<PromqlSeries> {
+    match result {
+        PromqlResult::Scalar(point) | PromqlResult::String(point) => {
+            vec![PromqlSeries { metric: BTreeMap::new(), values: vec![point] }]
+        }
+        PromqlResult::Vector(all) => {
+            all.into_iter().map(|one| PromqlSeries { metric: one.metric, values: vec![one.value] }).collect()
+        }
+        PromqlResult::Matrix(all) => all,
+    }
+}
+
+/// The names of all labels in alphabetical order, but that of the metric first.
+pub(super) fn label_names(all: &[PromqlSeries]) -> Vec<&str> {
+    let names: BTreeSet<&str> =
+        all.iter().flat_map(|series| series.metric.keys()).map(String::as_str).collect();
+    let mut names = Vec::from_iter(names);
+    names.sort_by_key(|name| *name != NAME);
+    names
+}
+
+/// A time of the API in ms.
+pub(super) fn ms(seconds: f64) -> i64 {
+    (seconds * 1000.0).round() as i64
+}
+
+/// The rows keep their order, which the expression may have chosen.
+fn table(all: &[PromqlSeries]) -> Done {
+    let names = label_names(all);
+    let titles = names.iter().map(|name| if *name == NAME { "metric" } else { name });
+    let row = |series: &PromqlSeries| {
+        let labels = names.iter().map(|name| cell(&series.metric.get(*name)));
+        labels.chain(series.values.iter().map(|(_, value)| printable(value))).collect()
+    };
+    output::rows(
+        titles.chain(["value"]).map(|title| printable(&title.to_uppercase())).collect(),
+        all.iter().map(row),
+    )
+}
+
+/// `up{job="linux", node="web01"}`
+fn title(series: &PromqlSeries) -> String {
+    let labels = series.metric.iter().filter(|(name, _)| *name != NAME);
+    let labels: Vec<String> = labels.map(|(name, value)| format!("{name}={value:?}")).collect();
+    printable(&format!("{}{{{}}}", series.metric.get(NAME).map_or("", String::as_str), labels.join(", ")))
+}
+
+fn list(series: &PromqlSeries) -> String {
+    let lines = series.values.iter().map(|(at, value)| format!("\n{}  {}", time(ms(*at)), printable(value)));
+    title(series) + &lines.collect::<String>()
+}
+
+fn graph(series: &PromqlSeries) -> String {
+    let finite =
+        |(at, value): &(f64, String)| Some((ms(*at), value.parse().ok().filter(|it: &f64| it.is_finite())?));
+    let points: Vec<(i64, f64)> = series.values.iter().filter_map(finite).collect();
+    let values = || points.iter().map(|(_, value)| *value);
+    let range = (values().fold(f64::INFINITY, f64::min), values().fold(f64::NEG_INFINITY, f64::max));
+    // As with steps, the time of a value is not that of a sample, so no age is shown.
+    let drawn = draw(&title(series), &points, "", range, 0, 1);
+    match series.values.len() - points.len() {
+        0 => drawn,
+        others => format!(
+            "{drawn}\n  not drawn: {others} of {} values, which are NaN or infinite",
+            series.values.len()
+        ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn series(values: &[&str]) -> PromqlSeries {
+        PromqlSeries {
+            metric: [(NAME, "up"), ("job", "a\x1b[2A")]
+                .map(|(name, value)| (name.into(), value.into()))
+                .into(),
+            values: (0..).zip(values).map(|(at, value)| (f64::from(at), value.to_string())).collect(),
+        }
+    }
+
+    #[test]
+    fn values_that_are_not_finite_are_gaps_in_a_graph() {
+        let drawn = graph(&series(&["0", "7", "7", "NaN", "+Inf", "3.5"]));
+        assert!(drawn.starts_with("up{job=\"a\\u{1b}[2A\"}\n  ▁██  ▅\n"), "{drawn}");
+        assert!(drawn.contains("min 0  max 7  last 3.5\n  not drawn: 2 of 6 values"), "{drawn}");
+        assert!(graph(&series(&["NaN", "-Inf"])).contains("}\n  not drawn: 2 of 2 values"));
+    }
+}
