@@ -39,7 +39,10 @@ pub const SETTINGS: &[(&str, &str)] = &[
     ("join_token", "join token from `rscaler peers token`"),
     ("join_token_file", "file with the join token; `-`: standard input"),
     ("log_format", "text or json [default: text]"),
-    ("log", "filter for log lines, such as `info,rscaler::ssh=debug`; libraries log from `warn` on [default: info]"),
+    (
+        "log",
+        "filter for log lines, such as `info,rscaler::ssh=debug`; libraries log from `warn` on [default: info]",
+    ),
     ("heartbeat", "time between two heartbeats of the leader [default: 50ms]"),
     ("election_timeout", "after this time without a heartbeat another leader is elected [default: 200ms]"),
     ("renew_every", "how often this peer renews its session [default: 400ms]"),

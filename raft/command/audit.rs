@@ -66,4 +66,11 @@ pub enum Activity {
     Backup,
     /// It makes this peer the leader.
     LeaderTransfer(PeerId),
+    /// It has a counter read once, which need not be stored.
+    CounterTrial {
+        /// The name of the counter.
+        counter: Name,
+        /// Where it is read and what it does; at most 1 KiB is kept.
+        what: String,
+    },
 }

@@ -1,6 +1,6 @@
 //! The feature level of each command.
 
-use super::{Change, Command, EndingResult, Progress, What};
+use super::{Activity, Change, Command, EndingResult, Progress, What};
 use rscaler_model::Spec;
 use rscaler_model::level::{COMPACT, FIRST};
 
@@ -23,6 +23,9 @@ impl Command {
                 reports.iter().map(|report| of_progress(&report.progress)).max().unwrap_or(FIRST)
             }
             Command::Resent { .. } => rscaler_model::level::DELIVERIES,
+            Command::DescribeMetrics { .. }
+            | Command::ClusterReading { .. }
+            | Command::RecordActivity(Activity::CounterTrial { .. }) => rscaler_model::level::LABELS,
             Command::Packed(_) => COMPACT,
             Command::UseLevel(level) => *level,
             Command::DeleteSamples { .. }
@@ -75,6 +78,7 @@ impl Command {
 fn of_change(change: &Change) -> u16 {
     match change {
         Change::Put { spec: Spec::Action(action), .. } => action.kind.content().level(),
+        Change::Put { spec: Spec::Counter(counter), .. } => counter.level(),
         Change::Put { spec: Spec::Ec2Profile(profile), .. } => profile.level(),
         Change::Put { spec: Spec::SshProfile(profile), .. } => profile.level(),
         Change::Put { spec: Spec::MaintenanceWindow(window), .. } => window.level(),

@@ -349,6 +349,22 @@ pub enum Command {
         /// Why it has failed; at most 1 KiB is kept.
         failure: Option<String>,
     },
+    /// Stores what an exporter says about metrics that have no description yet.
+    DescribeMetrics {
+        /// The counter that stores their series.
+        counter: Name,
+        /// At most [`rscaler_model::MetricMetadata::AT_ONCE_MAX`].
+        metrics: Vec<rscaler_model::MetricMetadata>,
+    },
+    /// A counter that is read once for a cluster has begun to fail, or works again. Other results are not in the log.
+    ClusterReading {
+        /// The counter that was read.
+        counter: Name,
+        /// The cluster for which it was read.
+        cluster: Name,
+        /// Why it has failed, or what was wrong with a part of it; at most 512 bytes are kept.
+        failure: Option<String>,
+    },
 }
 
 /// An object's sealed values, sealed with another key.

@@ -20,6 +20,8 @@ pub struct SampleBatch {
 impl SampleBatch {
     /// The most rows in one command.
     pub const ROWS_MAX: usize = 2048;
+    /// Proposers add no further keys to a command once their texts have this many bytes.
+    pub const KEY_BYTES_MAX: usize = 512 << 10;
 }
 
 /// Where samples come from.
@@ -32,7 +34,7 @@ pub enum SampleSource {
         /// The [`rscaler_model::Assignment::epoch`] under which the peer collected them.
         epoch: u64,
     },
-    /// A client that pushes samples.
+    /// A client that pushes samples, or a peer that reads a counter for a whole cluster.
     Push,
 }
 

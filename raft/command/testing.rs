@@ -248,11 +248,14 @@ variants!(pub commands: Command {
     Command::UseLevel(_) => Command::UseLevel(4),
     Command::Project(_) => Command::Project(project_changes().remove(0)),
     Command::Resent { .. } => Command::Resent { action: name("tell"), failure: Some("why".to_string()) },
+    Command::DescribeMetrics { .. } => Command::DescribeMetrics { counter: name("linux"), metrics: vec![rscaler_model::testing::metric_metadata()] },
+    Command::ClusterReading { .. } => Command::ClusterReading { counter: name("cpu"), cluster: name("web"), failure: Some("why".to_string()) },
 });
 variants!(activities: Activity {
     Activity::Answer(_) => Activity::Answer(TaskId(8)),
     Activity::Backup => Activity::Backup,
     Activity::LeaderTransfer(_) => Activity::LeaderTransfer(PeerId(3)),
+    Activity::CounterTrial { .. } => Activity::CounterTrial { counter: name("load"), what: "on node `web01`".to_string() },
 });
 
 pub fn capabilities() -> Capabilities {

@@ -127,7 +127,10 @@ where
     for (position, (key, samples)) in sources.iter_mut().enumerate() {
         let id = SeriesId(u32::try_from(position).unwrap_or(u32::MAX));
         if let Some(first) = samples.next() {
-            fleet.add_series(id, key, first.at);
+            // A series of the whole cluster is there all the time.
+            if !watch.add_series(id, &Arc::new(key.clone()), None) {
+                fleet.add_series(id, key, first.at);
+            }
             heap.push(Reverse((first.at, id, Bits(first.value))));
         }
     }

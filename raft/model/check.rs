@@ -70,6 +70,8 @@ pub enum FailureKind {
     Missing,
     /// The attribute could not be read: its MBean threw an exception.
     Threw,
+    /// A URL gave no answer, or not one of success. That does not tell whether the node is up.
+    Http,
 }
 
 /// The output of a script: the first [`CheckOutput::BYTES_MAX`] of each stream.

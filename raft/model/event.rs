@@ -227,6 +227,10 @@ pub enum EventKind {
     BackupTaken,
     /// Samples were deleted before their retention ended: by a person, or for lack of room.
     SamplesDeleted,
+    /// A person has tried a counter of this name, which need not exist.
+    CounterTried(Name),
+    /// A counter that is read once for this cluster has begun to fail, or works again.
+    ClusterReading(Name),
 }
 
 /// A sample that made a trigger fire.

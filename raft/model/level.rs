@@ -5,7 +5,7 @@
 //! (`rscaler_state::State::check_level`).
 
 /// The highest level that this version supports. Increase it by one in each release that puts something new into the log.
-pub const FEATURE_LEVEL: u16 = DELIVERIES;
+pub const FEATURE_LEVEL: u16 = LABELS;
 /// The level that every version supports.
 pub const FIRST: u16 = 1;
 /// Samples may be compressed, and proposals may wait at the leader for its next write.
@@ -36,3 +36,5 @@ pub const DELIVERIES: u16 = 5;
 pub const FOLLOWERS: u16 = 5;
 /// Projects leave some room for other objects, and the pieces of a refused upload go sooner.
 pub const PROJECT_ROOM: u16 = 5;
+/// Series may have labels, or belong to a cluster. Counters may be of the types linux, scrape, remote-write and query.
+pub const LABELS: u16 = 6;

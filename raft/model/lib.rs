@@ -1,6 +1,6 @@
 //! The data model of the replicated state.
 //!
-//! Of our crates it uses `codec` and `series`.
+//! Of our crates it uses `codec`, `labels` and `series`.
 //!
 //! Users write configuration objects ([`Spec`]); `rscaler_state::State` creates runs, tasks, sessions, assignments and
 //! events. Nothing here does I/O or reads a clock. Nearly all types are stored and sent, so their variants and fields are
@@ -51,7 +51,7 @@ pub use peer::{
 pub use project_version::{Commit, Digest, Piece, ProjectHistory, ProjectVersion, UsedVersion};
 pub use references::References;
 pub use rights::{Grant, Place, Right, Rights, Role};
-pub use rscaler_series::{SeriesId, SeriesKey};
+pub use rscaler_series::{SeriesId, SeriesKey, cluster_of_place, cluster_place};
 pub use runs::needs::{Need, Needs};
 pub use runs::parameter::{Argument, Arguments, Parameter};
 pub use runs::run::{

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use foldhash::fast::RandomState;
 
+use super::labelled::index::LabelIndex;
 use super::{KeyRef, SeriesId, SeriesKey, split_former};
 
 /// Allows lookups with a [`KeyRef`] in a map whose keys are shared [`SeriesKey`]s.
@@ -101,6 +102,7 @@ pub(super) struct Dictionary {
     by_counter: BTreeMap<Arc<str>, OfCounter>,
     /// Each pushed sample is looked up here. Like the maps in it, it is never iterated.
     by_node: HashMap<Arc<str>, Box<OfNode>, RandomState>,
+    labelled: LabelIndex,
     /// How many series each client has pushed.
     by_client: BTreeMap<Arc<str>, usize>,
     pushed: usize,
@@ -111,7 +113,7 @@ pub(super) struct Dictionary {
     former_count: usize,
     /// The places of former nodes that have lost their last series in the present entry.
     pub(super) emptied: Vec<Arc<str>>,
-    /// Total length of the JVM and instance names, which series do not share, in bytes.
+    /// Total length of the JVM and instance names, in bytes, as if series did not share them.
     text_bytes: u64,
     digest: u64,
 }
@@ -138,6 +140,15 @@ impl Dictionary {
 
     pub(super) fn id(&self, key: KeyRef<'_>) -> Option<SeriesId> {
         self.by_node.get(key.node)?.keys.get(&key as &dyn Parts).copied()
+    }
+
+    pub(super) fn labelled(&self) -> &LabelIndex {
+        &self.labelled
+    }
+
+    /// The places at which a counter has series, ascending.
+    pub(super) fn places_of(&self, counter: &str) -> impl Iterator<Item = &Arc<str>> + use<'_> {
+        self.by_counter.get(counter).into_iter().flat_map(|of_counter| of_counter.nodes.keys())
     }
 
     pub(super) fn entry(&self, id: SeriesId) -> Option<&Entry> {
@@ -193,6 +204,7 @@ impl Dictionary {
         let node = shared(self.by_node.get_key_value(key.node), key.node);
         let mut key = key.to_key();
         (key.counter, key.node) = (counter.clone(), node.clone());
+        self.labelled.add(id, &mut key);
         let key = Arc::new(key);
         self.text_bytes += own_text(&key);
         self.digest = self.digest.wrapping_add(entry_hash(id, &key, born_ms, client.as_deref()));
@@ -226,6 +238,7 @@ impl Dictionary {
         self.digest =
             self.digest.wrapping_sub(entry_hash(id, &entry.key, entry.born_ms, entry.client.as_deref()));
         self.text_bytes -= own_text(&entry.key);
+        self.labelled.remove(&entry.key);
         if let Some(client) = &entry.client {
             self.pushed -= 1;
             count_down(&mut self.by_client, client);
@@ -238,7 +251,9 @@ impl Dictionary {
             *count -= 1;
             *aside -= was_aside;
             if let Some(ids) = nodes.get_mut(&entry.key.node) {
-                ids.retain(|&other| other != id);
+                if let Ok(position) = ids.binary_search(&id) {
+                    ids.remove(position);
+                }
                 if ids.is_empty() {
                     nodes.remove(&entry.key.node);
                 }

@@ -211,7 +211,11 @@ impl SeriesStore {
                 rolls_up,
             };
             let blocks = &blocks[..ready];
-            if let Some(coarser) = resolution.coarser() {
+            if series.is_labelled {
+                // Without rollups, only the tier tells which blocks were merged.
+                let fresh = &blocks[blocks.iter().rposition(|block| block.tier > 0).map_or(0, |at| at + 1)..];
+                full_run(fresh, resolution).map(|run| job(&fresh[..run], Some(1), false))
+            } else if let Some(coarser) = resolution.coarser() {
                 let rolled = blocks.partition_point(|block| block.end <= series.rolled_to(coarser));
                 let fresh = &blocks[rolled..];
                 let floor = self.floors.of(resolution);

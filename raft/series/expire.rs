@@ -72,7 +72,7 @@ impl SeriesStore {
                 let is_full = memory > MEMORY_MAX / 16 * 15;
                 is_full || self.quotas.is_crowded(&self.dictionary, id)
             };
-            if heard < self.floors.of(Resolution::Hour)
+            if heard < self.floors.of(series.coarsest())
                 || heard.saturating_add(SILENT_MS) < at.now_ms && makes_room()
             {
                 expired.series.extend(self.key(id).map(|key| (id, Arc::clone(key))));
@@ -149,8 +149,8 @@ impl SeriesStore {
         }
         let Some(series) = self.series_mut(id) else { return 0 };
         let rolled: [i64; 3] = Resolution::ALL.map(|resolution| match resolution.coarser() {
-            Some(coarser) => series.rolled_to(coarser),
-            None => i64::MAX,
+            Some(coarser) if coarser <= series.coarsest() => series.rolled_to(coarser),
+            _ => i64::MAX,
         });
         let mut gone = Vec::new();
         let mut due = false;

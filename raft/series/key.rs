@@ -21,12 +21,22 @@ impl fmt::Display for SeriesId {
 pub struct SeriesKey {
     /// The counter that defines what is measured.
     pub counter: Arc<str>,
-    /// The node on which it is measured.
+    /// The node on which it is measured. A series without a node has the [`cluster_place`] of its cluster, or nothing.
     pub node: Arc<str>,
     /// The JVM on the node, for counters that read JVMs.
     pub jvm: Option<Arc<str>>,
     /// Distinguishes several values of the same counter, such as those of file systems or MBeans.
     pub instance: Option<Arc<str>>,
+}
+
+/// What takes the place of the node in the series of a whole cluster. It is no valid name.
+pub fn cluster_place(cluster: &str) -> String {
+    format!("~{cluster}")
+}
+
+/// The cluster, if `place` is a [`cluster_place`].
+pub fn cluster_of_place(place: &str) -> Option<&str> {
+    place.strip_prefix('~')
 }
 
 /// Prefix of the instance of series that were set aside.
@@ -48,6 +58,11 @@ impl SeriesKey {
     /// Whether its node is the [`super::former_place`] of a node that was removed or has moved. It then gets no more samples.
     pub fn is_former(&self) -> bool {
         super::split_former(&self.node).is_some()
+    }
+
+    /// Whether the series has labels in the place of a JVM and an instance: see [`super::labelled`].
+    pub fn is_labelled(&self) -> bool {
+        self.jvm.as_deref().is_some_and(super::labelled::is_target)
     }
 
     /// Whether it counts for quotas. A series that gets no more samples leaves its room to its successor.

@@ -1,6 +1,6 @@
 //! Storage of samples: the series store and its blocks.
 //!
-//! Of our crates it uses `util`.
+//! Of our crates it uses `labels` and `util`.
 //!
 //! When a command with samples is applied, they are added to a [`SeriesStore`]. The store keeps the newest samples of each
 //! series in memory, in a compressed *head*. When a head is long enough it is *sealed*, and a [`Job`] encodes it as an
@@ -31,6 +31,7 @@ mod golden;
 mod head;
 mod jobs;
 mod key;
+pub mod labelled;
 mod load;
 mod persist;
 mod query;
@@ -55,12 +56,13 @@ pub use error::Error;
 pub use expire::{EXPIRE_MAX, Expired, LOOKED_AT_MAX, SetAside};
 pub use former::{former_place, split_former};
 pub use jobs::{Job, MergeJob, SealJob, encode, is_block};
-pub use key::{KeyRef, SeriesId, SeriesKey};
+pub use key::{KeyRef, SeriesId, SeriesKey, cluster_of_place, cluster_place};
 pub use persist::{
     DELETIONS_MAX, DICTIONARY_PREFIX, Drain, HEAD_PREFIX, INFO_PREFIX, MakeValue, ROW_BYTES_MAX, RowChange,
 };
 pub use query::execute::execute;
 pub use query::plan::QueryPlan;
+pub use query::raw::RawPlan;
 pub use query::{Agg, Limits, Query, QueryResult, Row, Selector};
 pub use quota::{MEMORY_MAX, QuotaExceeded, Quotas, SERIES_MAX, SILENT_MS};
 pub use record::SEAL_SPAN_MS;

@@ -121,6 +121,10 @@ impl Quotas {
         node: &str,
         client: Option<&str>,
     ) -> (usize, usize) {
+        // Series without a node are limited by their counter and their client alone.
+        if node.is_empty() {
+            return (0, usize::MAX);
+        }
         let has = dictionary.share_of_node(node, client.unwrap_or(counter));
         (has, self.of_node(client.is_some()).saturating_sub(dictionary.counted_of_node(node)))
     }

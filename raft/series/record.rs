@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::head::{Head, Inserted, Packed};
 use super::sample::{Refusal, Refused};
-use super::{BlockId, BlockMeta, Resolution, SeriesId};
+use super::{BlockId, BlockMeta, Resolution, SEAL_SAMPLES, SeriesId};
 
 /// A head is sealed when a new sample is this much newer than its first one, so that series with few samples are sealed,
 /// too.
@@ -74,6 +74,8 @@ pub(super) struct Series {
     pub(super) changed: bool,
     /// Whether `node` is the place of a former node.
     pub(super) is_former: bool,
+    /// Whether it has labels: see [`super::labelled`].
+    pub(super) is_labelled: bool,
     /// Time and value of the newest sample. The time is `i64::MIN` if there never was one.
     pub(super) last: i64,
     pub(super) last_value: f64,
@@ -106,7 +108,26 @@ impl Series {
             persisted: None,
             changed: true,
             is_former: false,
+            is_labelled: false,
         }
+    }
+
+    /// At how many samples, and at which age in ms, its head is sealed.
+    ///
+    /// The thousands of series of an exporter begin together. If they were sealed together too, that would stall the peer every
+    /// few hours. So the first head of each is cut short by its own amount, and they stay apart from then on.
+    #[inline]
+    pub(super) fn seals_at(&self, id: SeriesId) -> (u32, i64) {
+        if !self.is_labelled || self.sealed_to > i64::MIN {
+            return (SEAL_SAMPLES, SEAL_SPAN_MS);
+        }
+        let samples = SEAL_SAMPLES - id.0 % (SEAL_SAMPLES / 2);
+        (samples, SEAL_SPAN_MS / i64::from(SEAL_SAMPLES) * i64::from(samples))
+    }
+
+    /// The resolution of its data that is kept longest.
+    pub(super) fn coarsest(&self) -> Resolution {
+        if self.is_labelled { Resolution::Raw } else { Resolution::Hour }
     }
 
     /// Takes out the blocks that lie within another one, and returns them.

@@ -10,7 +10,7 @@ use super::former::{FormerChanges, Leaving};
 use super::head::Packed;
 use super::jobs::{Job, SealJob};
 use super::quota::memory_bytes;
-use super::record::{GROUP, Group, SEAL_SPAN_MS, Sealed, Series};
+use super::record::{GROUP, Group, Sealed, Series};
 use super::retention::Floors;
 use super::sample::{AppendOutcome, At, Refusal, Refused, Sample, SeriesStatus, StoreStatus};
 use super::views::Views;
@@ -38,11 +38,12 @@ const STATUS_GROUPS: usize = 256;
 /// Rules for samples:
 ///
 /// - If there are two samples with the same series and time, the first one is kept.
-/// - A sample may be older than the newest one of its series, but less than [`SEAL_SPAN_MS`] older, and not older than a
+/// - A sample may be older than the newest one of its series, but less than [`super::SEAL_SPAN_MS`] older, and not older than a
 ///   sealed one. It is inserted at its place.
 /// - Samples are refused if they are more than [`FUTURE_MS`] ahead of the replicated clock, older than the retention of raw
 ///   samples, NaN, or greater than [`VALUE_MAX`]. Refused samples are counted, for each series and in total.
 /// - Negative zero is stored as zero.
+/// - Series with labels keep every value as it is.
 #[derive(Debug, Default)]
 pub struct SeriesStore {
     pub(super) dictionary: Dictionary,
@@ -115,8 +116,9 @@ impl SeriesStore {
 
     /// Adds an empty series for an entry of the dictionary.
     pub(super) fn add_series(&mut self, id: SeriesId) {
-        let node = self.dictionary.entry(id).map(|entry| Arc::clone(&entry.key.node)).unwrap_or_default();
-        let series = Series { node, ..Series::new() };
+        let key = self.dictionary.entry(id).map(|entry| &entry.key);
+        let node = key.map(|key| Arc::clone(&key.node)).unwrap_or_default();
+        let series = Series { node, is_labelled: key.is_some_and(|key| key.is_labelled()), ..Series::new() };
         let at = id.0 as usize / GROUP;
         if self.groups.len() <= at {
             self.groups.resize_with(at + 1, || None);
@@ -218,6 +220,11 @@ impl SeriesStore {
         self.dictionary.count_of_counter(counter)
     }
 
+    /// The nodes and other places at which a counter has series, ascending.
+    pub fn places_of(&self, counter: &str) -> impl Iterator<Item = &Arc<str>> + use<'_> {
+        self.dictionary.places_of(counter)
+    }
+
     /// The first `max` ids of a counter's series, ordered by node, then ascending.
     pub fn some_of_counter(&self, counter: &str, max: usize) -> Vec<SeriesId> {
         self.dictionary.of_counter(counter).take(max).collect()
@@ -263,9 +270,9 @@ impl SeriesStore {
             return Err(Refusal::UnknownSeries);
         };
         (*changed.0, *changed.1, series.changed) = (true, true, true);
-        let refusal = if value.is_nan() {
+        let refusal = if value.is_nan() && !series.is_labelled {
             Refusal::NotANumber
-        } else if value.abs() > VALUE_MAX {
+        } else if value.abs() > VALUE_MAX && !series.is_labelled {
             Refusal::Infinite
         } else if t_ms > at.now_ms.saturating_add(FUTURE_MS) || t_ms >= TIME_MAX {
             Refusal::Future
@@ -273,9 +280,10 @@ impl SeriesStore {
             Refusal::Expired
         } else {
             // Turns negative zero into zero, because it can't be stored as an integer.
-            let value = value + 0.0;
+            let value = if series.is_labelled { value } else { value + 0.0 };
+            let (samples_max, span_max) = series.seals_at(id);
             if t_ms > series.last {
-                if series.head.count() > 0 && t_ms - series.head.first() >= SEAL_SPAN_MS {
+                if series.head.count() > 0 && t_ms - series.head.first() >= span_max {
                     self.seal(at.index, id);
                     return self.push(at, id, t_ms, value);
                 }
@@ -283,7 +291,7 @@ impl SeriesStore {
                 (series.last, series.last_value) = (t_ms, value);
                 self.accepted += 1;
                 self.open_samples += 1;
-                if series.head.count() >= SEAL_SAMPLES {
+                if series.head.count() >= samples_max {
                     self.seal(at.index, id);
                 }
                 return Ok(());
@@ -292,7 +300,7 @@ impl SeriesStore {
                 Ok(()) => {
                     self.accepted += 1;
                     self.open_samples += 1;
-                    if series.head.count() >= SEAL_SAMPLES {
+                    if series.head.count() >= samples_max {
                         self.seal(at.index, id);
                     }
                     return Ok(());

@@ -80,6 +80,10 @@ impl State {
                 self.announce_peer(*peer, peer_addr, *feature_level)
             }
             Command::Resent { action, failure } => self.note_resending(action, failure.as_deref()),
+            Command::DescribeMetrics { counter, metrics } => self.describe_metrics(counter, metrics),
+            Command::ClusterReading { counter, cluster, failure } => {
+                self.note_cluster_reading(counter, cluster, failure.as_deref())
+            }
             Command::Project(change) => self.change_project(origin, change),
             Command::PutFiles(puts) => self.put_files(index, origin, puts),
             Command::ChangeSettings { settings, version } => {

@@ -376,6 +376,9 @@ pub(crate) fn family() -> Vec<Entry> {
         departures: 17,
     };
     all.push(row("sample-room", prefix::SAMPLE_ROOM, (), room));
+    let described = rscaler_model::testing::metric_metadata();
+    all.push(row("metadata", prefix::METADATA, (name("linux"), "up".to_string()), described));
+    all.push(row("failing-reading", prefix::FAILING_READINGS, (name("cpu"), name("web")), "why".to_string()));
     let (history, piece, used) = rscaler_model::testing::projects::rows();
     all.push(row("project", prefix::PROJECTS, name("shop"), history));
     all.push(row("project-archive", prefix::PROJECT_ARCHIVES, [4u8; 32], vec![[5u8; 32]]));

@@ -19,6 +19,7 @@
 //! | the audit trail | [`AUDIT_BYTES`], and as long as the settings say |
 //! | other events | [`EVENTS_BYTES`], and at most 20,000 |
 //! | nodes that were removed and still have samples | [`FORMER_NODES_BYTES`]: those that were removed first lose their samples |
+//! | descriptions of metrics | [`METADATA_BYTES`]: further ones are not stored |
 //! | outcomes of requests, to answer retries | [`REQUESTS_BYTES`] |
 //! | log entries before the last snapshot, for peers that lag a little | [`LOG_BYTES_KEPT`], and at most 20,000 entries |
 
@@ -51,6 +52,8 @@ pub const AUDIT_BYTES: u64 = if cfg!(test) { 2 << 20 } else { 96 << 20 };
 pub const EVENTS_BYTES: u64 = 16 << 20;
 /// Budget of the descriptions of former nodes, without their samples.
 pub const FORMER_NODES_BYTES: u64 = if cfg!(test) { 128 << 10 } else { 16 << 20 };
+/// Budget of the descriptions of metrics.
+pub const METADATA_BYTES: u64 = 4 << 20;
 /// Budget of remembered outcomes of requests.
 pub const REQUESTS_BYTES: u64 = 64 << 20;
 /// How much of the log is kept although the last snapshot contains it.
@@ -65,6 +68,7 @@ pub const STATE_BYTES: u64 = CONFIG_BYTES
     + AUDIT_BYTES
     + EVENTS_BYTES
     + FORMER_NODES_BYTES
+    + METADATA_BYTES
     + REQUESTS_BYTES;
 /// The disk space that a peer needs, not counting samples: eight times the size of the state. The files of the state
 /// take up to three times its size, and the same amount stays free for a snapshot or a copy of these files. The current
@@ -160,6 +164,8 @@ pub fn check(command: &Command) -> Result<(), Rejection> {
         | Command::UseLevel(_)
         | Command::Project(_)
         | Command::Resent { .. }
+        | Command::DescribeMetrics { .. }
+        | Command::ClusterReading { .. }
         | Command::HoldKey { .. }
         | Command::GoOnAlone { .. }
         // The new values have the size of the old ones.

@@ -53,6 +53,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
             let reports: usize = checks.iter().map(|batch| batch.reports.len()).sum();
             left_work + 100 * rows as u64 + (40 + 2 * fleet.counters as u64) * reports as u64
         }
+        Command::DescribeMetrics { metrics, .. } => 20 + 10 * metrics.len() as u64,
         Command::Packed(packed) => rows_max(&packed.readings().clone().into(), fleet),
         // All nodes may move to other peers.
         Command::OpenSession { .. }
@@ -100,6 +101,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         | Command::ChangeSettingsAndLimit { .. }
         | Command::CutSamples { .. }
         | Command::Resent { .. }
+        | Command::ClusterReading { .. }
         | Command::RotateKeys
         | Command::UseLevel(_)
         | Command::HoldKey { .. }

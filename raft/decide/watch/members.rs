@@ -85,17 +85,17 @@ impl Watch {
             self.drop_subject(&Subject::Series { condition: to_u8(position), series: id }, at, out);
         }
         self.members.remove(&id);
-        if let Some(place) = self.nodes.get_mut(&node) {
-            place.series.remove(&id);
+        if let Some(series) = self.series_at(node.as_ref()) {
+            series.remove(&id);
         }
     }
 
     /// Replaces a series by another one, which has no samples yet. The new series takes over the state of the old one.
     pub fn replace_series(&mut self, old: SeriesId, new: SeriesId) {
         let Some(member) = self.members.remove(&old) else { return };
-        if let Some(place) = self.nodes.get_mut(&member.node) {
-            place.series.remove(&old);
-            place.series.insert(new);
+        if let Some(series) = self.series_at(member.node.as_ref()) {
+            series.remove(&old);
+            series.insert(new);
         }
         for position in bits(member.conditions) {
             let subject = |series| Subject::Series { condition: to_u8(position), series };

@@ -19,6 +19,9 @@
 //! nodes report within a second. For each second and trigger, the cost is one walk over the subjects with new samples (if
 //! `aggregate` is over the cluster: over its series), however many nodes report. A sample by itself costs one lookup.
 //!
+//! A query counter may have series of the whole cluster. Each is a subject without a node. For `match: all` and for missing data
+//! it counts as a series of every node.
+//!
 //! # Time
 //! Triggers go by the time at which samples were measured. A sample is not evaluated if it is not newer than the last one of
 //! its series, or if it is from before the trigger was created, enabled or changed. Three intervals after its last sample, a
@@ -71,7 +74,7 @@ use super::hold;
 use super::threshold::{self, Measure};
 use rscaler_model::{
     Aggregate, Alarm, Evidence, Matching, Name, Phase, SeriesId, SeriesKey, Subject, SubjectReport,
-    SubjectState, Timestamp, Trigger, Watched,
+    SubjectState, Timestamp, Trigger, Watched, cluster_of_place,
 };
 
 /// How long a subject without samples is remembered.
@@ -181,6 +184,8 @@ pub struct Plan {
     /// The interval of each condition's counter.
     intervals: Vec<Duration>,
     mode: Mode,
+    /// Whether one of its counters may have series of the whole cluster.
+    may_read_cluster: bool,
 }
 
 impl Plan {
@@ -192,13 +197,19 @@ impl Plan {
             _ => Mode::Cluster,
         };
         let intervals = trigger.conditions.iter().map(|c| interval(&c.counter)).collect();
-        Plan { name: None, trigger: trigger.clone(), intervals, mode }
+        Plan { name: None, trigger: trigger.clone(), intervals, mode, may_read_cluster: false }
     }
 
     /// The same plan for the stored trigger of this name.
     #[must_use]
     pub fn named(self, name: &Name) -> Plan {
         Plan { name: Some(name.clone()), ..self }
+    }
+
+    /// The same plan for a trigger that may read series of the whole cluster, or not.
+    #[must_use]
+    pub fn reading_cluster(self, may_read_cluster: bool) -> Plan {
+        Plan { may_read_cluster, ..self }
     }
 
     fn interval_max(&self) -> Duration {
@@ -219,7 +230,8 @@ impl Plan {
 /// A series that is watched.
 struct Member {
     key: Arc<SeriesKey>,
-    node: Name,
+    /// `None` for a series of the whole cluster.
+    node: Option<Name>,
     /// The conditions that read it, as bits.
     conditions: u16,
     latest: Option<Sample>,
@@ -247,6 +259,8 @@ pub struct Watch {
     row: Watched,
     members: BTreeMap<SeriesId, Member>,
     nodes: BTreeMap<Name, WatchedNode>,
+    /// The watched series of the whole cluster.
+    of_cluster: BTreeSet<SeriesId>,
     tracked: BTreeMap<Subject, SubjectState>,
     /// Subjects that have fired and not recovered, by the alarm they belong to.
     active: BTreeMap<AlarmKey, BTreeSet<Subject>>,
@@ -295,6 +309,7 @@ impl Watch {
             row,
             members: BTreeMap::new(),
             nodes,
+            of_cluster: BTreeSet::new(),
             tracked: BTreeMap::new(),
             active: BTreeMap::new(),
             alarms: BTreeMap::new(),
@@ -315,18 +330,16 @@ impl Watch {
             return false;
         }
         let conditions = self.plan.conditions_on(key);
-        let Some((node, place)) = self
-            .nodes
-            .get_key_value(&*key.node)
-            .map(|(name, _)| name.clone())
-            .and_then(|name| self.nodes.get_mut(&name).map(|place| (name, place)))
-        else {
-            return false;
+        let node = self.nodes.get_key_value(&*key.node).map(|(name, _)| name.clone());
+        let series = match self.nodes.get_mut(&*key.node) {
+            _ if conditions == 0 => return false,
+            Some(place) => &mut place.series,
+            None if cluster_of_place(&key.node) == Some(self.plan.trigger.cluster.as_str()) => {
+                &mut self.of_cluster
+            }
+            None => return false,
         };
-        if conditions == 0 {
-            return false;
-        }
-        place.series.insert(id);
+        series.insert(id);
         if let Some(sample) = latest {
             self.newest = self.newest.max(sample.at);
         }
@@ -362,6 +375,7 @@ impl Watch {
     pub fn restore_alarm(&mut self, unit: AlarmKey, alarm: Alarm) {
         let fits = match (&unit, self.is_per_node()) {
             (None, false) => true,
+            (None, true) => self.plan.may_read_cluster,
             (Some(node), true) => self.nodes.contains_key(node),
             _ => false,
         };
@@ -418,7 +432,7 @@ impl Watch {
         if !counts {
             return;
         }
-        self.end_silence(conditions, &node, sample.at, env, out);
+        self.end_silence(conditions, node.as_ref(), sample.at, env, out);
         match self.plan.mode {
             Mode::Single => {
                 for position in bits(conditions) {
@@ -431,11 +445,10 @@ impl Watch {
                     self.step(subject, verdict, sample.at, gap, env, out);
                 }
             }
-            Mode::Places | Mode::Cluster => {
-                if let Touched::Some(nodes) = &mut self.touched {
-                    nodes.insert(node);
-                }
-            }
+            Mode::Places | Mode::Cluster => match (&mut self.touched, node) {
+                (Touched::Some(nodes), Some(node)) => drop(nodes.insert(node)),
+                (touched, _) => *touched = Touched::All,
+            },
         }
     }
 
@@ -521,6 +534,19 @@ impl Watch {
         }
     }
 
+    /// The series of a node, and those of the whole cluster.
+    fn members_of<'a>(&'a self, node: &'a WatchedNode) -> impl Iterator<Item = (SeriesId, &'a Member)> {
+        self.of_cluster.iter().chain(&node.series).filter_map(|id| Some((*id, self.members.get(id)?)))
+    }
+
+    /// The set that a member belongs to.
+    fn series_at(&mut self, node: Option<&Name>) -> Option<&mut BTreeSet<SeriesId>> {
+        match node {
+            Some(node) => self.nodes.get_mut(node).map(|place| &mut place.series),
+            None => Some(&mut self.of_cluster),
+        }
+    }
+
     fn is_per_node(&self) -> bool {
         self.plan.trigger.per == rscaler_model::Per::Node && self.plan.mode != Mode::Cluster
     }
@@ -531,7 +557,7 @@ impl Watch {
 
     fn node_of<'a>(&'a self, subject: &'a Subject) -> Option<&'a Name> {
         match subject {
-            Subject::Series { series, .. } => self.members.get(series).map(|member| &member.node),
+            Subject::Series { series, .. } => self.members.get(series)?.node.as_ref(),
             Subject::Place { node, .. } => Some(node),
             Subject::Silence { node, .. } => node.as_ref(),
             Subject::Cluster { .. } => None,

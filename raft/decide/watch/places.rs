@@ -55,8 +55,7 @@ impl Watch {
         let conditions = &self.plan.trigger.conditions;
         let mut spots = vec![BTreeMap::new(); conditions.len()];
         let Some(place) = self.nodes.get(node) else { return spots };
-        for id in &place.series {
-            let Some(member) = self.members.get(id) else { continue };
+        for (id, member) in self.members_of(place) {
             let Some(sample) = member.latest else { continue };
             for position in bits(member.conditions) {
                 // A condition that names its instance counts for the whole node.
@@ -64,7 +63,7 @@ impl Watch {
                     Some(_) => None,
                     None => member.key.instance.clone(),
                 };
-                spots[position].insert((member.key.jvm.clone(), instance), (*id, sample));
+                spots[position].insert((member.key.jvm.clone(), instance), (id, sample));
             }
         }
         spots

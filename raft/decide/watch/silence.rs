@@ -7,7 +7,7 @@ use super::{
     Environment, Mode, Phase, SUBJECTS_AT_ONCE_MAX, SeriesKey, Subject, SubjectState, TriggerEvent, Watch,
     bits, hold, to_u8,
 };
-use rscaler_model::{Aggregate, Data, Name, NoData, Timestamp};
+use rscaler_model::{Aggregate, Data, Name, NoData, SeriesId, Timestamp};
 
 impl Watch {
     /// When the newest sample of a condition was measured on a node, or on the whole cluster if no node is given.
@@ -19,8 +19,7 @@ impl Watch {
         match node {
             None => self.members.values().filter_map(heard).max(),
             Some(node) => {
-                let series = self.nodes.get(node)?.series.iter();
-                series.filter_map(|id| self.members.get(id)).filter_map(heard).max()
+                self.members_of(self.nodes.get(node)?).filter_map(|(_, member)| heard(member)).max()
             }
         }
     }
@@ -106,7 +105,7 @@ impl Watch {
     pub(super) fn end_silence(
         &mut self,
         conditions: u16,
-        node: &Name,
+        node: Option<&Name>,
         at: Timestamp,
         env: &impl Environment,
         out: &mut Vec<TriggerEvent>,
@@ -115,10 +114,16 @@ impl Watch {
         if at + after <= env.wall() {
             return;
         }
-        let node = (self.plan.mode != Mode::Cluster).then(|| node.clone());
-        for position in bits(conditions) {
-            let subject = Subject::Silence { condition: to_u8(position), node: node.clone() };
-            if self.tracked.contains_key(&subject) {
+        let node = node.filter(|_| self.plan.mode != Mode::Cluster);
+        for condition in bits(conditions).map(to_u8) {
+            let silence =
+                |condition, node: Option<&Name>| Subject::Silence { condition, node: node.cloned() };
+            // A sample of the whole cluster counts for every node.
+            let ended = match node {
+                Some(_) => self.tracked.range(silence(condition, node)..=silence(condition, node)),
+                None => self.tracked.range(silence(condition, None)..silence(condition + 1, None)),
+            };
+            for subject in ended.map(|(subject, _)| subject.clone()).collect::<Vec<_>>() {
                 self.silence_due = self.silence_due.min(at + after);
                 self.enter(subject, SubjectState { phase: Phase::Ok, seen: None }, at, env, out);
             }
@@ -150,10 +155,15 @@ impl Watch {
             }
         };
         let mut newest = vec![None; conditions.len()];
+        for member in self.of_cluster.iter().filter_map(|id| self.members.get(id)) {
+            for position in bits(member.conditions) {
+                newest[position] = newest[position].max(member.latest.map(|sample| sample.at));
+            }
+        }
         let mut unheard: Vec<BTreeSet<&Name>> = vec![BTreeSet::new(); conditions.len()];
         for (node, place) in &self.nodes {
             let mut heard = vec![None; conditions.len()];
-            for member in place.series.iter().filter_map(|id| self.members.get(id)) {
+            for (_, member) in self.members_of(place) {
                 for position in bits(member.conditions) {
                     heard[position] = heard[position].max(Some(member.latest.map(|sample| sample.at)));
                 }
@@ -166,7 +176,7 @@ impl Watch {
                 newest[position] = at.max(newest[position]);
                 let data = data(position, at, begin);
                 match self.plan.mode {
-                    Mode::Single => note(&mut self.series_on(position, node), data),
+                    Mode::Single => note(&mut self.series_among(position, &place.series), data),
                     Mode::Places => note(&mut self.places_of(node).into_iter(), data),
                     Mode::Cluster => {}
                 }
@@ -184,6 +194,9 @@ impl Watch {
                     let since = self.nodes.get(node).map_or(begin, |place| place.since.min(wall).max(begin));
                     note(&mut std::iter::once(silence(Some(node))), data(position, None, since));
                 }
+                // While one of its nodes has data, the series of a cluster may rest.
+                let of_cluster = self.series_among(position, &self.of_cluster);
+                note(&mut of_cluster.filter(|_| self.plan.mode == Mode::Single), data(position, at, begin));
                 if at.is_none() && !unheard[position].iter().any(is_read) {
                     note(&mut std::iter::once(silence(None)), data(position, None, begin));
                 }
@@ -198,9 +211,9 @@ impl Watch {
         found
     }
 
-    fn series_on(&self, position: usize, node: &Name) -> impl Iterator<Item = Subject> {
-        let series = self.nodes.get(node).into_iter().flat_map(|place| &place.series);
+    fn series_among(&self, position: usize, series: &BTreeSet<SeriesId>) -> impl Iterator<Item = Subject> {
         let read = series
+            .iter()
             .filter(move |id| self.members.get(id).is_some_and(|m| m.conditions & (1 << position) != 0));
         read.map(move |id| Subject::Series { condition: to_u8(position), series: *id })
     }

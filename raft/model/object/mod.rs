@@ -32,6 +32,10 @@ use serde::{Deserialize, Serialize};
 
 pub use self::action::*;
 pub use self::cluster::{Cluster, FollowedTag};
+pub use self::counter::exporters::{LinuxCounter, RemoteWriteCounter, ScrapeCounter, Via};
+pub use self::counter::filter::MetricFilter;
+pub use self::counter::metadata::MetricMetadata;
+pub use self::counter::query::{QueryCounter, QueryScope};
 pub use self::counter::{ClusterSelector, Counter, CounterSource, JmxCounter, Parse, SshCounter};
 pub use self::ec2_options::{Ec2DiskOptions, Ec2Options};
 pub use self::ec2_profile::{Ec2Address, Ec2Disk, Ec2Profile};

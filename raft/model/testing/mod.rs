@@ -317,7 +317,39 @@ variants!(pub sources: CounterSource {
         key: Some("used".to_string()),
         rate: true,
     }),
+    CounterSource::Linux(_) => CounterSource::Linux(LinuxCounter { collect: vec!["vmstat".to_string()], filter: metric_filter() }),
+    CounterSource::Scrape(_) => CounterSource::Scrape(Box::new(ScrapeCounter {
+        url: "https://{host}/metrics".to_string(),
+        via: Via::Ssh,
+        probe: false,
+        filter: metric_filter(),
+        username: Some("ops".to_string()),
+        password: Some(Value::Secret(name("password"))),
+        token: None,
+        ca: Some(Value::File(name("ca"))),
+        insecure: true,
+    })),
+    CounterSource::RemoteWrite(_) => CounterSource::RemoteWrite(RemoteWriteCounter { filter: metric_filter() }),
+    CounterSource::Query(_) => CounterSource::Query(QueryCounter { query: "up".to_string(), scope: QueryScope::All, default: Some(0.5) }),
 });
+variants!(pub vias: Via {
+    Via::Peer => Via::Peer,
+    Via::Ssh => Via::Ssh,
+});
+variants!(pub query_scopes: QueryScope {
+    QueryScope::Cluster => QueryScope::Cluster,
+    QueryScope::All => QueryScope::All,
+});
+
+fn metric_filter() -> MetricFilter {
+    MetricFilter::new(vec!["node_.*".to_string()], vec!["node_arp.*".to_string()])
+}
+
+pub fn metric_metadata() -> MetricMetadata {
+    let [metric, kind, help, unit] = ["up", "gauge", "Whether it answers.", "ratio"].map(String::from);
+    MetricMetadata { metric, kind, help, unit }
+}
+
 variants!(pub transports: JvmTransport {
     JvmTransport::Rmi => JvmTransport::Rmi,
     JvmTransport::RmiOverSsh => JvmTransport::RmiOverSsh,
@@ -775,6 +807,8 @@ variants!(pub event_kinds: EventKind {
     EventKind::JoinTokenCreated => EventKind::JoinTokenCreated,
     EventKind::BackupTaken => EventKind::BackupTaken,
     EventKind::SamplesDeleted => EventKind::SamplesDeleted,
+    EventKind::CounterTried(_) => EventKind::CounterTried(name("load")),
+    EventKind::ClusterReading(_) => EventKind::ClusterReading(name("web")),
 });
 variants!(pub causes: Cause {
     Cause::Person(_) => Cause::Person(origin(Actor::User(name("ada")))),
@@ -831,6 +865,7 @@ variants!(pub failure_kinds: FailureKind {
     FailureKind::NoJava => FailureKind::NoJava,
     FailureKind::Missing => FailureKind::Missing,
     FailureKind::Threw => FailureKind::Threw,
+    FailureKind::Http => FailureKind::Http,
 });
 variants!(pub peer_roles: PeerRole {
     PeerRole::Learner => PeerRole::Learner,
@@ -891,6 +926,8 @@ pub fn family() -> Vec<Entry> {
         entries("window-for-steps", vec![window_for_steps()]),
         entries("parse", parses()),
         entries("counter-source", sources()),
+        entries("via", vias()),
+        entries("query-scope", query_scopes()),
         entries("jvm-transport", transports()),
         entries("cluster-selector", selectors()),
         entries("role", roles()),

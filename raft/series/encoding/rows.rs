@@ -21,7 +21,7 @@ pub struct SampleRow {
     pub series: RowSeries,
     /// Its time: when the reading was due, in ms since the Unix epoch.
     pub at: i64,
-    /// The measured value. The store refuses NaN and infinite values.
+    /// The measured value. The store refuses NaN and infinite values, except for series with labels.
     pub value: f64,
 }
 

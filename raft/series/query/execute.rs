@@ -24,6 +24,20 @@ pub fn execute(plan: &QueryPlan, source: &dyn BlockSource) -> Result<QueryResult
     Ok(run.result)
 }
 
+/// Passes the raw samples of `sources` to `sink`.
+pub(super) fn read_into(
+    sources: &[Source],
+    source: &dyn BlockSource,
+    scratch: &mut Vec<u8>,
+    sink: &mut impl Sink,
+) -> Result<(), Error> {
+    let mut run =
+        Run { source, scratch: std::mem::take(scratch), rollups: Vec::new(), result: QueryResult::default() };
+    let read = sources.iter().try_for_each(|source| run.read(source, sink));
+    *scratch = run.scratch;
+    read
+}
+
 struct Run<'a> {
     source: &'a dyn BlockSource,
     scratch: Vec<u8>,
@@ -32,7 +46,7 @@ struct Run<'a> {
 }
 
 /// Receives samples and rollups.
-trait Sink {
+pub(super) trait Sink {
     fn steady(&mut self, first: i64, step: i64, values: &[f64]);
     fn each(&mut self, times: &[i64], values: &[f64]);
     /// Rollups over `width` ms each.

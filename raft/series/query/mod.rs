@@ -3,6 +3,7 @@
 pub(super) mod execute;
 pub(super) mod plan;
 pub(super) mod rate;
+pub(super) mod raw;
 
 use std::sync::Arc;
 

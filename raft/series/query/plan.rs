@@ -25,7 +25,7 @@ pub(super) enum What {
 }
 
 impl What {
-    fn start(&self) -> i64 {
+    pub(super) fn start(&self) -> i64 {
         match self {
             Self::Block(id) => id.start,
             Self::Sealed(sealed) => sealed.id.start,
@@ -154,6 +154,8 @@ impl SeriesStore {
         let selector = &query.selector;
         let (mut ids, takes_all) = (Vec::new(), selector.jvm.is_none() && selector.instance.is_none());
         let mut take = |found: &mut dyn Iterator<Item = SeriesId>| {
+            // Their values need not be finite, so they can't be combined in steps.
+            let found = found.filter(|&id| !self.is_labelled(id));
             let found =
                 found.filter(|&id| takes_all || self.key(id).is_some_and(|key| selector.matches(key)));
             let is_in_range = |(first, last)| first < to && last >= from;

@@ -79,6 +79,10 @@ impl State {
                 let text = &question.text[..question.text.floor_char_boundary(200)];
                 (EventKind::TaskChanged(*id), format!("task {id} was sent an answer to: {}", text.trim()))
             }
+            Activity::CounterTrial { counter, what } => {
+                let what = &what[..what.floor_char_boundary(1024)];
+                (EventKind::CounterTried(counter.clone()), format!("counter `{counter}` was tried {what}"))
+            }
             Activity::Backup => (EventKind::BackupTaken, "a backup was requested".to_string()),
             Activity::LeaderTransfer(peer) => {
                 (EventKind::PeerChanged(*peer), format!("{} was asked to lead", self.peer_called(*peer)))

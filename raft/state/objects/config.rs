@@ -12,9 +12,9 @@ use rscaler_command::{
     Change, Changed, Effect, Expect, FieldError, Outcome, Rejection, RejectionKind, Reply,
 };
 use rscaler_model::{
-    ClusterSelector, Counter, Ec2Profile, EventKind, Group, HostKeyPolicy, JvmProfile, Kind, Machine,
-    MachineSource, MaintenanceWindow, Meta, Name, Node, Object, Origin, PlanId, Revision, Role,
-    ScalingPolicy, Spec, SshProfile, Token, TokenHash, Trigger,
+    Counter, Ec2Profile, EventKind, Group, HostKeyPolicy, JvmProfile, Kind, Machine, MachineSource,
+    MaintenanceWindow, Meta, Name, Node, Object, Origin, PlanId, Revision, Role, ScalingPolicy, Spec,
+    SshProfile, Token, TokenHash, Trigger,
 };
 
 /// The most changes in one command.
@@ -364,9 +364,8 @@ impl State {
             if let Spec::Trigger(trigger) = &object.spec
                 && let Some(condition) = trigger.conditions.iter().find(|c| {
                     counters.contains(&c.counter)
-                        && !validate::is_collected(draft, &c.counter, &trigger.cluster)
+                        && validate::why_unreadable(draft, &c.counter, &trigger.cluster).is_some()
                 })
-                && draft.get(Kind::Counter, &condition.counter).is_some()
             {
                 return Err(Rejection::conflict(format!(
                     "trigger `{name}` reads counter `{}` on cluster `{}`, where it would not be collected any more",
@@ -449,6 +448,9 @@ impl State {
         if *kind == Kind::Schedule {
             self.schedule_changed(name, before, after);
         }
+        if *kind == Kind::Counter {
+            self.forget_failures_of(name);
+        }
         self.object_changed(key, before, after);
         self.notify(Notice::Object(*kind, name.clone()));
     }
@@ -456,11 +458,15 @@ impl State {
     /// Deletes the data of a deleted object, or has later entries delete it.
     fn forget_object(&mut self, kind: Kind, name: &Name) {
         match kind {
-            Kind::Node | Kind::Counter => self.leave_for_deletion(kind, name),
+            Kind::Node => self.leave_for_deletion(kind, name),
+            Kind::Counter => {
+                self.leave_for_deletion(kind, name);
+                self.forget_metadata(name);
+            }
             Kind::File => self.forget_file_versions(name),
             Kind::Project => self.forget_project(name),
             Kind::Cluster => {
-                self.forget_scaling_history(name);
+                self.forget_cluster_readings(name);
                 self.scaling.forget_failed_subnets(name);
             }
             _ => {}
@@ -615,11 +621,7 @@ impl State {
     /// The counters collected on a cluster, in name order.
     pub fn counters_of(&self, cluster: &Name) -> impl Iterator<Item = (&Name, &Counter)> {
         self.objects_of(Kind::Counter).filter_map(move |(name, object)| match &object.spec {
-            Spec::Counter(counter)
-                if counter.clusters.iter().any(|c: &ClusterSelector| c.covers(cluster)) =>
-            {
-                Some((name, &**counter))
-            }
+            Spec::Counter(counter) if counter.covers(cluster) => Some((name, &**counter)),
             _ => None,
         })
     }

@@ -11,7 +11,7 @@ mod trigger;
 
 pub(crate) use self::node::jvm_out_of_reach;
 pub(crate) use self::steps::steps_of_others;
-pub(crate) use self::trigger::is_collected;
+pub(crate) use self::trigger::why_unreadable;
 use super::config::Draft;
 use rscaler_command::FieldError;
 use rscaler_model::{Credential, Kind, Name, Object, Spec, ValidationErrors};

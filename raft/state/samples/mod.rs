@@ -1,12 +1,16 @@
 //! Samples, and the results of checks. A check is one attempt to read a counter on a node.
 
+mod cluster_readings;
 pub(super) mod former_nodes;
+mod metadata;
 pub(super) mod sample_deletions;
 pub(super) mod sample_room;
 mod tables;
 
 #[cfg(test)]
 mod former_nodes_test;
+#[cfg(test)]
+mod query_counters_test;
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -20,8 +24,11 @@ use super::{Notice, State};
 use rscaler_command::{
     CheckBatch, CheckReport, Collected, Outcome, Rejection, Reply, RowSeries, SampleBatch, SampleSource,
 };
-use rscaler_model::{Actor, CheckOutput, CheckStatus, EventKind, FailureKind, Name};
-use rscaler_series::{At, QuotaExceeded, SeriesId, SeriesKey, SetAside};
+use rscaler_model::{
+    Actor, CheckOutput, CheckStatus, ClusterSelector, Counter, CounterSource, EventKind, FailureKind, Kind,
+    Name, cluster_of_place,
+};
+use rscaler_series::{At, QuotaExceeded, SeriesId, SeriesKey, SetAside, labelled};
 
 /// How many bytes are kept of a failure's reason.
 const REASON_BYTES_MAX: usize = 512;
@@ -84,6 +91,8 @@ impl State {
         }
         self.notice_samples(batch, &accepted);
         let taken = u32::try_from(accepted.len()).unwrap_or(u32::MAX);
+        // Triggers and policies read series with labels only through query counters.
+        accepted.retain(|(id, ..)| !self.series.is_labelled(*id));
         if self.scale_by_samples(&accepted) {
             self.dispatch();
         }
@@ -101,7 +110,7 @@ impl State {
         at: At,
         key: &SeriesKey,
         client: Option<&str>,
-        full: &mut BTreeMap<(Name, Name), QuotaExceeded>,
+        full: &mut BTreeMap<(Option<Name>, Name), QuotaExceeded>,
     ) -> Option<SeriesId> {
         // These names are given only to series that get no more samples.
         if key.is_set_aside() || key.is_former() {
@@ -111,28 +120,49 @@ impl State {
             return Some(id);
         }
         let counter = Name::new(&key.counter).ok()?;
-        let node_name = Name::new(&key.node).ok()?;
-        let node = self.node(&node_name)?;
-        let collected =
-            self.counter(&counter)?.clusters.iter().any(|selector| selector.covers(&node.cluster));
-        let short = key.instance.as_ref().is_none_or(|instance| instance.len() <= INSTANCE_BYTES_MAX);
-        if !collected || !short {
+        if !self.may_have(self.counter(&counter)?, key) {
             return None;
         }
         match self.series.make(at, key.parts(), client) {
             Ok(id) => Some(id),
             Err(reason) => {
-                full.insert((node_name, counter), reason);
+                full.insert((Name::new(&key.node).ok(), counter), reason);
                 None
             }
         }
     }
 
+    /// Whether a counter can have a series with this key.
+    fn may_have(&self, counter: &Counter, key: &SeriesKey) -> bool {
+        let is_covered = match cluster_of_place(&key.node).map(Name::new) {
+            Some(Ok(cluster)) => {
+                counter.is_read_on_clusters()
+                    && counter.covers(&cluster)
+                    && self.object(Kind::Cluster, &cluster).is_some()
+            }
+            None if key.node.is_empty() => {
+                matches!(counter.source, CounterSource::RemoteWrite(_))
+                    && counter.clusters.contains(&ClusterSelector::All)
+            }
+            _ => {
+                let node = Name::new(&key.node).ok().and_then(|name| self.node(&name));
+                node.is_some_and(|node| counter.covers(&node.cluster))
+            }
+        };
+        let fits = if counter.is_labelled() {
+            labelled::is_well_formed(key)
+        } else {
+            !key.is_labelled() && key.instance.as_ref().is_none_or(|it| it.len() <= INSTANCE_BYTES_MAX)
+        };
+        is_covered && fits
+    }
+
     /// Notes in the status of counters that a quota was full, so that not all of their series were created. Does not repeat
     /// this with each sample, but after a while.
-    fn note_full(&mut self, full: BTreeMap<(Name, Name), QuotaExceeded>) {
+    fn note_full(&mut self, full: BTreeMap<(Option<Name>, Name), QuotaExceeded>) {
         let now = self.globals.clock.wall;
-        for (key, reason) in full {
+        for ((node, counter), reason) in full {
+            let Some(key) = node.map(|node| (node, counter)) else { continue };
             let old = self.samples.checks.get(&key);
             let is_known = old
                 .and_then(|old| old.full)

@@ -1,6 +1,6 @@
 //! The tables and indexes of samples. Only this folder can change them.
 
-use rscaler_model::{CheckStatus, FormerNode, Name, SeriesId};
+use rscaler_model::{CheckStatus, FormerNode, MetricMetadata, Name, SeriesId};
 
 use super::former_nodes::ByCluster;
 use super::sample_room::SampleRoom;
@@ -16,6 +16,10 @@ tables! {
         /// Series that wait to be deleted, in parts.
         deletions: Table<u64, Vec<SeriesId>> = Table::new(prefix::SAMPLE_DELETIONS),
         room: Table<(), SampleRoom> = Table::new(prefix::SAMPLE_ROOM),
+        /// By counter and metric.
+        metadata: Table<(Name, String), MetricMetadata> = Table::sized(prefix::METADATA, 384),
+        /// Why counters that are read once for a cluster fail, by counter and cluster.
+        failing_readings: Table<(Name, Name), String> = Table::new(prefix::FAILING_READINGS),
     }
     derived {
         former_by_cluster: ByCluster,

@@ -18,7 +18,7 @@ pub(super) mod zones;
 #[cfg(test)]
 mod scaling_simulation_test;
 #[cfg(test)]
-mod scaling_test;
+pub(crate) mod scaling_test;
 #[cfg(test)]
 mod zones_test;
 
@@ -37,7 +37,7 @@ use rscaler_decide::scale::{Reason, Situation, Verdict};
 use rscaler_model::{
     ActionKind, Actor, Aggregate, Cause, Choose, Elapsed, EventKind, Kind, MachineStage, Name, Object,
     OnFailure, Origin, RemovePart, RuleInput, Scaling, ScalingDecision, ScalingFailure, ScalingMeasure,
-    ScalingPolicy, ScalingRule, Scope, SeriesId, Spec, Target, Timestamp,
+    ScalingPolicy, ScalingRule, Scope, SeriesId, Spec, Target, Timestamp, cluster_of_place, cluster_place,
 };
 use rscaler_util::backoff;
 
@@ -95,7 +95,11 @@ impl State {
             serving: u32::try_from(warm.len()).unwrap_or(u32::MAX),
             is_changing: size.coming + size.leaving > 0 || is_warming,
             removable: u32::try_from(removable.count()).unwrap_or(u32::MAX),
-            readings: policy.rules.iter().map(|rule| self.read_for(&warm, rule.measure()?)).collect(),
+            readings: policy
+                .rules
+                .iter()
+                .map(|rule| self.read_for(cluster, &warm, rule.measure()?))
+                .collect(),
         }
     }
 
@@ -107,9 +111,15 @@ impl State {
         })
     }
 
-    /// One value for the cluster; `None` if fewer than half of the nodes have fresh samples.
-    fn read_for(&self, nodes: &[&Name], measure: &ScalingMeasure) -> Option<f64> {
+    /// One value for the cluster: that of its nodes or, if they have none, its own. `None` if only fewer than half of the nodes
+    /// have fresh samples.
+    fn read_for(&self, cluster: &Name, nodes: &[&Name], measure: &ScalingMeasure) -> Option<f64> {
         let values: Vec<f64> = nodes.iter().filter_map(|node| self.value_on(measure, node)).collect();
+        if values.is_empty()
+            && let Some(own) = self.value_at(measure, &cluster_place(cluster.as_str()))
+        {
+            return Some(own);
+        }
         if values.is_empty() || values.len() * 2 < nodes.len() {
             return (measure.aggregate == Aggregate::Count).then_some(values.len() as f64);
         }
@@ -121,6 +131,10 @@ impl State {
 
     /// The value of a counter on a node, over all its series there that have fresh samples.
     pub(super) fn value_on(&self, measure: &ScalingMeasure, node: &Name) -> Option<f64> {
+        self.value_at(measure, node.as_str())
+    }
+
+    fn value_at(&self, measure: &ScalingMeasure, place: &str) -> Option<f64> {
         let now = self.globals.clock.wall;
         let interval = self.counter(&measure.counter)?.interval;
         let is_meant = |id: &SeriesId| match &measure.instance {
@@ -129,7 +143,7 @@ impl State {
                 self.series.key(*id).is_some_and(|key| key.instance.as_deref() == Some(instance.as_str()))
             }
         };
-        let series = self.series.of_counter_on(measure.counter.as_str(), node.as_str());
+        let series = self.series.of_counter_on(measure.counter.as_str(), place);
         let fresh = series.into_iter().filter(is_meant).filter_map(|id| {
             let (at, value) = self.series.latest(id)?;
             hold::is_fresh(Timestamp(at), now, interval).then_some(value)
@@ -153,11 +167,11 @@ impl State {
         for (id, ..) in accepted {
             let Some(key) = self.series.key(*id) else { continue };
             let Some(readers) = self.scaling.scaled_by.get(&*key.counter) else { continue };
-            let Some(cluster) =
-                Name::new(&key.node).ok().and_then(|node| Some(self.node(&node)?.cluster.clone()))
-            else {
-                continue;
+            let cluster = match cluster_of_place(&key.node) {
+                Some(cluster) => Name::new(cluster).ok(),
+                None => Name::new(&key.node).ok().and_then(|node| Some(self.node(&node)?.cluster.clone())),
             };
+            let Some(cluster) = cluster else { continue };
             let is_small =
                 || self.objects.nodes().get(&cluster).is_none_or(|nodes| nodes.len() <= PROMPT_NODES_MAX);
             if readers.contains(&cluster) && !clusters.contains(&cluster) && is_small() {

@@ -19,7 +19,7 @@ const EVERY_MS: i64 = 10_000;
 
 /// What takes the place of the node in the series of a cluster.
 pub fn scaling_place(cluster: &Name) -> String {
-    format!("~{cluster}")
+    rscaler_model::cluster_place(cluster.as_str())
 }
 
 /// The instance of the series with what a rule measures, such as `avg(load1)` or `max(queue{mail})`.
@@ -68,12 +68,5 @@ impl State {
         let measured = policy.rules.iter().zip(self.situation(cluster, policy, row).readings);
         values.extend(measured.filter_map(|(rule, value)| Some((measure_instance(rule.measure()?), value?))));
         values
-    }
-
-    /// Deletes what was recorded about a deleted cluster.
-    pub(crate) fn forget_scaling_history(&mut self, cluster: &Name) {
-        for id in self.series.of_counter_on(SCALING_COUNTER, &scaling_place(cluster)) {
-            self.series.remove(id);
-        }
     }
 }

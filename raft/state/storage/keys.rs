@@ -99,6 +99,18 @@ impl RowKey for (Name, Name) {
     }
 }
 
+impl RowKey for (Name, String) {
+    fn write(&self, out: &mut Vec<u8>) {
+        self.0.write(out);
+        out.push(0);
+        out.extend_from_slice(self.1.as_bytes());
+    }
+    fn read(bytes: &[u8]) -> Option<Self> {
+        let zero = bytes.iter().position(|b| *b == 0)?;
+        Some((Name::read(&bytes[..zero])?, String::from_utf8(bytes[zero + 1..].to_vec()).ok()?))
+    }
+}
+
 impl RowKey for (Name, u64) {
     fn write(&self, out: &mut Vec<u8>) {
         self.0.write(out);

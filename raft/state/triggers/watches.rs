@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::Watching;
 use crate::State;
 use rscaler_decide::watch::{Plan, Sample, TriggerEvent, Watch};
-use rscaler_model::{Kind, Name, SeriesId, SeriesKey, Subject, Timestamp, Watched};
+use rscaler_model::{Counter, Kind, Name, SeriesId, SeriesKey, Subject, Timestamp, Watched, cluster_place};
 
 /// The most nodes, series and subjects that one entry adds to watches. Takes about 10 ms.
 const ROWS_MAX: usize = if cfg!(test) { 64 } else { 8_000 };
@@ -312,15 +312,24 @@ impl State {
         Some(watch)
     }
 
-    /// A watch without nodes, which evaluates nothing.
+    /// A watch with the series of the whole cluster, but without nodes. It evaluates nothing.
     fn empty_watch(&self, name: &Name) -> Option<Watch> {
         let row = Watched { waits: true, ..**self.triggers.watched.get(name)? };
-        Some(Watch::new(self.plan_of_watch(name)?, row, []))
+        let mut watch = Watch::new(self.plan_of_watch(name)?, row, []);
+        let place = cluster_place(self.trigger(name)?.cluster.as_str());
+        for counter in self.counters_read_by(name) {
+            let series = self.series.of_counter_on(counter.as_str(), &place);
+            series.into_iter().for_each(|id| self.add_to(&mut watch, id));
+        }
+        Some(watch)
     }
 
     fn plan_of_watch(&self, name: &Name) -> Option<Plan> {
         let interval = |c: &Name| self.counter(c).map_or(INTERVAL_UNKNOWN, |counter| counter.interval);
-        Some(Plan::new(self.trigger(name)?, interval).named(name))
+        let mut counters =
+            self.counters_read_by(name).into_iter().filter_map(|counter| self.counter(counter));
+        let may_read_cluster = counters.any(Counter::is_read_on_clusters);
+        Some(Plan::new(self.trigger(name)?, interval).named(name).reading_cluster(may_read_cluster))
     }
 
     /// The nodes of a trigger's cluster from `from` on, each with when it was last changed.

@@ -1,5 +1,5 @@
 use super::super::config::Draft;
-use super::is_collected;
+use super::why_unreadable;
 use rscaler_model::{Action, ActionKind, Kind, Name, ScalingPolicy, Spec, ValidationErrors};
 
 /// Checks a scaling policy together with its actions and counters, and with the policies of other clusters.
@@ -17,13 +17,9 @@ pub(super) fn check(draft: &Draft<'_>, name: &Name, policy: &ScalingPolicy, erro
     check_parameters(draft, policy, errors);
     for (position, rule) in policy.rules.iter().enumerate() {
         if let Some(measure) = rule.measure()
-            && draft.get(Kind::Counter, &measure.counter).is_some()
-            && !is_collected(draft, &measure.counter, &policy.cluster)
+            && let Some(why) = why_unreadable(draft, &measure.counter, &policy.cluster)
         {
-            errors.fail(
-                &format!("/rules/{position}/counter"),
-                format!("counter `{}` is not collected on cluster `{}`", measure.counter, policy.cluster),
-            );
+            errors.fail(&format!("/rules/{position}/counter"), why);
         }
     }
     let is_other = |(other, object): &(&Name, &std::sync::Arc<rscaler_model::Object>)| {

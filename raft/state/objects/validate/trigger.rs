@@ -20,13 +20,8 @@ pub(super) fn check(draft: &Draft<'_>, trigger: &Trigger, errors: &mut Validatio
                 ),
             );
         }
-        if draft.get(Kind::Counter, &condition.counter).is_some()
-            && !is_collected(draft, &condition.counter, &trigger.cluster)
-        {
-            errors.fail(
-                &pointer("counter"),
-                format!("counter `{}` is not collected on cluster `{}`", condition.counter, trigger.cluster),
-            );
+        if let Some(why) = why_unreadable(draft, &condition.counter, &trigger.cluster) {
+            errors.fail(&pointer("counter"), why);
         }
     }
     for (position, step) in trigger.steps.iter().enumerate() {
@@ -42,10 +37,15 @@ pub(super) fn check(draft: &Draft<'_>, trigger: &Trigger, errors: &mut Validatio
     super::steps::check(draft, &trigger.steps, errors);
 }
 
-/// Whether a counter is collected on a cluster.
-pub(crate) fn is_collected(draft: &Draft<'_>, counter: &Name, cluster: &Name) -> bool {
-    match draft.spec(Kind::Counter, counter) {
-        Some(Spec::Counter(counter)) => counter.clusters.iter().any(|selector| selector.covers(cluster)),
-        _ => false,
+/// Why the triggers and the policy of a cluster can't read a counter. `None` if they can, or if there is no such counter.
+pub(crate) fn why_unreadable(draft: &Draft<'_>, name: &Name, cluster: &Name) -> Option<String> {
+    let Some(Spec::Counter(counter)) = draft.spec(Kind::Counter, name) else { return None };
+    if counter.is_labelled() {
+        Some(format!(
+            "counter `{name}` has many metrics: pick one with a counter of type query, and name that"
+        ))
+    } else {
+        (!counter.covers(cluster))
+            .then(|| format!("counter `{name}` is not collected on cluster `{cluster}`"))
     }
 }

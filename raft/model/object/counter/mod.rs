@@ -1,11 +1,18 @@
 //! Counters: what is measured on nodes.
 
+pub(super) mod exporters;
+pub(super) mod filter;
+pub(super) mod metadata;
+pub(super) mod query;
+
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use self::exporters::{LinuxCounter, RemoteWriteCounter, ScrapeCounter, Via};
+use self::query::QueryCounter;
 use super::{Kind, KindInfo, Node, ObjectContent};
-use crate::level::FIRST;
+use crate::level::{FIRST, LABELS};
 use crate::{DAY, KIB, MIB, Name, References, ValidationErrors, Value};
 
 /// Defines a value that is measured on nodes.
@@ -24,19 +31,51 @@ pub struct Counter {
 }
 
 impl Counter {
-    /// Whether the node can have samples of it: the counter covers the node's cluster, and is either read on the node or
-    /// pushed.
+    /// Whether the node can have samples of it: the counter covers the node's cluster, and is read on the node, pushed
+    /// or computed.
     pub fn is_measured_on(&self, node: &Node) -> bool {
-        let is_covered = self.clusters.iter().any(|selector| selector.covers(&node.cluster));
-        is_covered && (self.source == CounterSource::Push || self.is_read_on(node))
+        let needs_no_reading = matches!(
+            self.source,
+            CounterSource::Push | CounterSource::RemoteWrite(_) | CounterSource::Query(_)
+        );
+        self.covers(&node.cluster) && (needs_no_reading || self.is_read_on(node))
+    }
+
+    /// Whether one of its selectors covers a cluster.
+    pub fn covers(&self, cluster: &Name) -> bool {
+        self.clusters.iter().any(|selector| selector.covers(cluster))
+    }
+
+    /// Whether its series have labels. Only PromQL reads those.
+    pub fn is_labelled(&self) -> bool {
+        matches!(
+            self.source,
+            CounterSource::Linux(_) | CounterSource::Scrape(_) | CounterSource::RemoteWrite(_)
+        )
+    }
+
+    /// Whether peers read it once for each cluster, and not on each node.
+    pub fn is_read_on_clusters(&self) -> bool {
+        match &self.source {
+            CounterSource::Query(_) => true,
+            CounterSource::Scrape(scrape) => !scrape.depends_on_node(),
+            _ => false,
+        }
+    }
+
+    /// The feature level that peers need for it.
+    pub fn level(&self) -> u16 {
+        if self.is_labelled() || self.is_read_on_clusters() { LABELS } else { FIRST }
     }
 
     /// Whether peers read it on this node.
     pub fn is_read_on(&self, node: &Node) -> bool {
-        match self.source {
-            CounterSource::Ssh(_) => node.runs_scripts(),
+        match &self.source {
+            CounterSource::Ssh(_) | CounterSource::Linux(_) => node.runs_scripts(),
             CounterSource::Jmx(_) => !node.jvms.is_empty(),
-            CounterSource::Push => false,
+            CounterSource::Scrape(scrape) if scrape.via == Via::Ssh => node.ssh_profile.is_some(),
+            CounterSource::Scrape(scrape) => scrape.depends_on_node(),
+            CounterSource::Push | CounterSource::RemoteWrite(_) | CounterSource::Query(_) => false,
         }
     }
 }
@@ -58,8 +97,10 @@ impl ObjectContent for Counter {
                 references.add(format!("/clusters/{position}"), Kind::Cluster, cluster);
             }
         }
-        if let CounterSource::Ssh(ssh) = &self.source {
-            references.value("/script", &ssh.script);
+        match &self.source {
+            CounterSource::Ssh(ssh) => references.value("/script", &ssh.script),
+            CounterSource::Scrape(scrape) => scrape.refer(references),
+            _ => {}
         }
     }
 
@@ -72,6 +113,10 @@ impl ObjectContent for Counter {
             CounterSource::Ssh(ssh) => ssh.check(errors),
             CounterSource::Jmx(jmx) => jmx.check(errors),
             CounterSource::Push => {}
+            CounterSource::Linux(linux) => linux.check(errors),
+            CounterSource::Scrape(scrape) => scrape.check(errors),
+            CounterSource::RemoteWrite(remote_write) => remote_write.filter.check(errors),
+            CounterSource::Query(query) => query.check(errors),
         }
     }
 }
@@ -104,6 +149,14 @@ pub enum CounterSource {
     Push,
     /// An attribute of an MBean of each JVM of the node.
     Jmx(JmxCounter),
+    /// The kernel's own figures, under the names of Prometheus's node exporter.
+    Linux(LinuxCounter),
+    /// An exporter, or any URL that is probed.
+    Scrape(Box<ScrapeCounter>),
+    /// Agents send the samples.
+    RemoteWrite(RemoteWriteCounter),
+    /// A PromQL expression over other series.
+    Query(QueryCounter),
 }
 
 /// A script whose output becomes samples.

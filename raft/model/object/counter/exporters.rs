@@ -1,0 +1,105 @@
+//! Counters whose series have labels.
+
+use serde::{Deserialize, Serialize};
+
+use super::filter::MetricFilter;
+use crate::{References, ValidationErrors, Value};
+
+/// Reads `/proc`, `/sys` and the file systems of a node.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct LinuxCounter {
+    /// Groups of metrics beyond the usual ones. Peers ignore those that they do not know.
+    pub collect: Vec<String>,
+    /// Which of the metrics are stored.
+    pub filter: MetricFilter,
+}
+
+impl LinuxCounter {
+    pub(super) fn check(&self, errors: &mut ValidationErrors) {
+        errors.require(self.collect.len() <= 64, "/collect", "at most 64 groups; `all` names them all");
+        self.filter.check(errors);
+    }
+}
+
+/// Takes what agents send by Prometheus's remote write.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct RemoteWriteCounter {
+    /// Which of the metrics are stored.
+    pub filter: MetricFilter,
+}
+
+/// Reads a URL.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct ScrapeCounter {
+    /// [`ScrapeCounter::HOST`] in it stands for the hostname of each node.
+    pub url: String,
+    /// From where the connection is made.
+    pub via: Via,
+    /// Whether only the status, the time and the certificate count, and not the body.
+    pub probe: bool,
+    /// Which of the metrics are stored.
+    pub filter: MetricFilter,
+    /// The user for basic authentication.
+    pub username: Option<String>,
+    /// The secret with that user's password.
+    pub password: Option<Value>,
+    /// The secret with a bearer token.
+    pub token: Option<Value>,
+    /// The certificates to trust instead of the system's, in PEM.
+    pub ca: Option<Value>,
+    /// Whether any certificate is accepted.
+    pub insecure: bool,
+}
+
+/// From where a URL is read.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Via {
+    /// From a peer.
+    Peer,
+    /// From the node, through its SSH connection.
+    Ssh,
+}
+
+impl ScrapeCounter {
+    /// What stands for a node's hostname in the URL.
+    pub const HOST: &str = "{host}";
+
+    /// Whether each node gives another answer.
+    pub fn depends_on_node(&self) -> bool {
+        self.via == Via::Ssh || self.url.contains(ScrapeCounter::HOST)
+    }
+
+    pub(super) fn refer(&self, references: &mut References) {
+        for (pointer, value) in [("/password", &self.password), ("/token", &self.token), ("/ca", &self.ca)] {
+            value.iter().for_each(|value| references.value(pointer, value));
+        }
+    }
+
+    pub(super) fn check(&self, errors: &mut ValidationErrors) {
+        let rest = self.url.strip_prefix("http://").or_else(|| self.url.strip_prefix("https://"));
+        let authority = rest.and_then(|rest| rest.split(['/', '?', '#']).next()).unwrap_or_default();
+        if authority.is_empty() || self.url.len() > 2048 || self.url.contains(|c: char| c <= ' ') {
+            errors.fail("/url", "an address such as `http://{host}:9100/metrics`, without spaces");
+        } else if authority.contains('@') {
+            errors.fail(
+                "/url",
+                "every viewer could read this: give `username`, and `password: {secret: NAME}`",
+            );
+        } else if self.url.replace(ScrapeCounter::HOST, "").contains(['{', '}']) {
+            errors.fail("/url", "only `{host}` is replaced: write other braces as `%7B` and `%7D`");
+        }
+        errors.secret("/password", self.password.as_ref());
+        errors.secret("/token", self.token.as_ref());
+        if let Some(username) = &self.username {
+            errors.word("/username", username);
+        }
+        errors.require(
+            self.username.is_some() || self.password.is_none(),
+            "/username",
+            "a password needs this",
+        );
+        errors.require(self.username.is_none() || self.token.is_none(), "/token", "give this or `username`");
+        errors.require(self.ca.is_none() || !self.insecure, "/insecure", "give this or `ca`");
+        self.filter.check(errors);
+    }
+}

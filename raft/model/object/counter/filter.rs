@@ -1,0 +1,108 @@
+//! Chooses metrics by their names.
+
+use std::sync::OnceLock;
+
+use regex::Regex;
+use rscaler_labels::anchored;
+use serde::{Deserialize, Serialize};
+
+use crate::ValidationErrors;
+
+const PATTERNS_MAX: usize = 256;
+const BYTES_MAX: usize = 16 << 10;
+
+/// Regular expressions, each of which must match a whole name.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct MetricFilter {
+    keep: Vec<String>,
+    drop: Vec<String>,
+    #[serde(skip)]
+    compiled: OnceLock<[Option<Regex>; 2]>,
+}
+
+impl PartialEq for MetricFilter {
+    fn eq(&self, other: &MetricFilter) -> bool {
+        self.keep == other.keep && self.drop == other.drop
+    }
+}
+
+impl MetricFilter {
+    /// Accepts a metric that matches one of `keep`, or any if that is empty, unless it matches one of `drop`.
+    pub fn new(keep: Vec<String>, drop: Vec<String>) -> MetricFilter {
+        MetricFilter { keep, drop, compiled: OnceLock::new() }
+    }
+
+    /// The patterns `keep` and `drop`.
+    pub fn patterns(&self) -> (&[String], &[String]) {
+        (&self.keep, &self.drop)
+    }
+
+    /// Whether a metric is stored. The first call compiles the patterns.
+    pub fn accepts(&self, metric: &str) -> bool {
+        let compile =
+            |patterns: &Vec<String>| (!patterns.is_empty()).then(|| any_of(patterns).ok()).flatten();
+        let [keep, drop] = self.compiled.get_or_init(|| [&self.keep, &self.drop].map(compile));
+        keep.as_ref().is_none_or(|keep| keep.is_match(metric))
+            && !drop.as_ref().is_some_and(|drop| drop.is_match(metric))
+    }
+
+    pub(super) fn check(&self, errors: &mut ValidationErrors) {
+        for (pointer, patterns) in [("/keep", &self.keep), ("/drop", &self.drop)] {
+            if patterns.len() > PATTERNS_MAX || patterns.iter().map(String::len).sum::<usize>() > BYTES_MAX {
+                errors.fail(pointer, "at most 256 patterns, and 16 KiB in all");
+                continue;
+            }
+            for (position, pattern) in patterns.iter().enumerate().filter(|(_, it)| is_wildcard(it)) {
+                let meant = pattern.replace('*', ".*");
+                errors.fail(
+                    &format!("{pointer}/{position}"),
+                    format!("this is a regular expression: write `{meant}`"),
+                );
+            }
+            // Together first: that limits the work for all of them.
+            if !patterns.is_empty()
+                && let Err(error) = any_of(patterns)
+            {
+                errors.fail(pointer, error.to_string());
+            }
+        }
+    }
+}
+
+fn any_of(patterns: &[String]) -> Result<Regex, rscaler_labels::BadPattern> {
+    anchored(&patterns.iter().map(|pattern| format!("(?:{pattern})")).collect::<Vec<_>>().join("|"))
+}
+
+/// Whether it looks like `node_*`, which as a regular expression matches no metric.
+fn is_wildcard(pattern: &str) -> bool {
+    pattern.contains('*') && pattern.chars().all(|c| c.is_ascii_alphanumeric() || "_:*".contains(c))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn filter(keep: &[&str], drop: &[&str]) -> MetricFilter {
+        let own = |patterns: &[&str]| patterns.iter().map(ToString::to_string).collect();
+        MetricFilter::new(own(keep), own(drop))
+    }
+
+    #[test]
+    fn drop_wins_over_keep_and_patterns_match_whole_names() {
+        let names = ["node_load1", "node_cpu", "go_node_x", "up", "upper"];
+        assert_eq!(names.map(|name| filter(&[], &[]).accepts(name)), [true; 5]);
+        let some = filter(&["node_.*", "up"], &[".*cpu"]);
+        assert_eq!(names.map(|name| some.accepts(name)), [true, false, false, true, false]);
+    }
+
+    #[test]
+    fn a_wildcard_is_refused_with_what_it_means() {
+        let mut errors = ValidationErrors::default();
+        filter(&["node_.*", "go_*"], &["("]).check(&mut errors);
+        assert_eq!(
+            errors.found[0],
+            ("/keep/1".to_string(), "this is a regular expression: write `go_.*`".to_string())
+        );
+        assert_eq!(errors.found[1].0, "/drop");
+    }
+}

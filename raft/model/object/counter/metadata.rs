@@ -1,0 +1,42 @@
+//! What exporters say about their metrics.
+
+use serde::{Deserialize, Serialize};
+
+/// The description of a family of metrics.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
+pub struct MetricMetadata {
+    /// The name of the family.
+    pub metric: String,
+    /// Such as `counter` or `gauge`.
+    pub kind: String,
+    /// What it measures.
+    pub help: String,
+    /// Such as `seconds`. Mostly empty.
+    pub unit: String,
+}
+
+impl MetricMetadata {
+    /// The most descriptions in one command.
+    pub const AT_ONCE_MAX: usize = 256;
+    /// The longest name of a metric that can have a description, in bytes.
+    pub const METRIC_BYTES_MAX: usize = 256;
+
+    /// The same, with texts that are short enough to be stored.
+    pub fn shortened(&self) -> MetricMetadata {
+        let cut = |text: &str, max| text[..text.floor_char_boundary(max)].to_string();
+        MetricMetadata {
+            metric: cut(&self.metric, MetricMetadata::METRIC_BYTES_MAX),
+            kind: cut(&self.kind, 32),
+            help: cut(&self.help, 1024),
+            unit: cut(&self.unit, 64),
+        }
+    }
+}
+
+impl From<rscaler_labels::Metadata> for MetricMetadata {
+    fn from(
+        rscaler_labels::Metadata { metric, kind, help, unit }: rscaler_labels::Metadata,
+    ) -> MetricMetadata {
+        MetricMetadata { metric, kind, help, unit }
+    }
+}

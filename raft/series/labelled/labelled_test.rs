@@ -1,0 +1,133 @@
+#![allow(clippy::unwrap_used)]
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use rscaler_labels::STALE;
+
+use super::*;
+use crate::{At, BlockId, BlockMeta, BlockSource, Error, Resolution, Retention, SEAL_SAMPLES};
+
+const DAY_MS: i64 = 24 * 3_600_000;
+
+#[derive(Default)]
+struct Blocks(BTreeMap<BlockId, (BlockMeta, Arc<[u8]>)>);
+
+impl BlockSource for Blocks {
+    fn get(&self, id: &BlockId) -> Result<Option<Arc<[u8]>>, Error> {
+        Ok(self.0.get(id).map(|(_, bytes)| Arc::clone(bytes)))
+    }
+}
+
+fn key(node: &str, metric: &str, cpu: &str) -> SeriesKey {
+    let (mut target, mut set) = (String::new(), String::new());
+    write_target(&mut [("job", "linux"), ("instance", node)], &mut target);
+    write_set(metric, &mut [("cpu", cpu)], &mut set);
+    SeriesKey {
+        counter: "linux".into(),
+        node: node.into(),
+        jvm: Some(target.into()),
+        instance: Some(set.into()),
+    }
+}
+
+fn at(now_ms: i64) -> At {
+    At { index: 1, now_ms }
+}
+
+fn run_jobs(store: &mut SeriesStore, blocks: &mut Blocks) {
+    store.checkpointed(1);
+    while let Some(job) = store.take_jobs(1).pop() {
+        let made = job.run(blocks).unwrap();
+        store.confirm(&job, &made.iter().map(|block| block.meta).collect::<Vec<_>>());
+        blocks.0.extend(made.into_iter().map(|block| (block.meta.id, (block.meta, block.bytes))));
+    }
+}
+
+fn bits(store: &SeriesStore, blocks: &Blocks, id: SeriesId) -> Vec<u64> {
+    let (mut times, mut values) = (Vec::new(), Vec::new());
+    store.plan_raw(id, 0, i64::MAX).read(blocks, &mut Vec::new(), &mut times, &mut values).unwrap();
+    assert!(times.is_sorted_by(|one, next| one < next));
+    values.into_iter().map(f64::to_bits).collect()
+}
+
+#[test]
+fn every_value_comes_back_from_heads_merged_blocks_and_a_restart() {
+    let odd = [f64::NAN, STALE, f64::INFINITY, f64::NEG_INFINITY, -0.0, f64::MAX];
+    let values: Vec<f64> =
+        (0..10_000).map(|i| if i % 97 == 0 { odd[i / 97 % odd.len()] } else { i as f64 * 0.25 }).collect();
+    let (mut store, mut blocks) = (SeriesStore::new(), Blocks::default());
+    let id = store.intern(at(0), key("web01", "up", "0").parts()).unwrap();
+    for (t, value) in (0..).step_by(10_000).zip(&values) {
+        store.push(at(t), id, t, *value).unwrap();
+    }
+    let expected: Vec<u64> = values.iter().map(|value| value.to_bits()).collect();
+    assert_eq!(bits(&store, &blocks, id), expected, "before the blocks are stored");
+    run_jobs(&mut store, &mut blocks);
+    assert!(blocks.0.keys().any(|block| block.tier == 1));
+    assert!(blocks.0.keys().all(|block| block.resolution == Resolution::Raw));
+    let rows = store.drain().rows.into_iter().filter_map(|row| Some((row.key, row.value?())));
+    let loaded = SeriesStore::load(rows, blocks.0.values().map(|(meta, _)| *meta), 1).unwrap();
+    assert_eq!(bits(&loaded, &blocks, id), expected);
+    assert!(loaded.is_labelled(id) && loaded.digest() == store.digest());
+}
+
+#[test]
+fn series_that_begin_together_are_sealed_apart() {
+    for interval_ms in [15_000, 60_000] {
+        let mut store = SeriesStore::new();
+        let make = |cpu: u32| store.intern(at(0), key("web01", "up", &cpu.to_string()).parts()).unwrap();
+        let ids: Vec<SeriesId> = (0..720).map(make).collect();
+        let (mut most, mut all) = (0, 0);
+        for t in (0..=i64::from(SEAL_SAMPLES)).map(|round| round * interval_ms) {
+            ids.iter().for_each(|id| store.push(at(t), *id, t, 1.0).unwrap());
+            let sealed = store.take_jobs(usize::MAX).len();
+            (most, all) = (most.max(sealed), all + sealed);
+        }
+        assert!(all >= ids.len() && most <= 8, "{most} of {all} in one round");
+    }
+}
+
+#[test]
+fn blocks_and_series_end_with_the_retention_of_raw_samples() {
+    let retention = Retention { raw: Duration::from_millis(DAY_MS as u64), ..Retention::default() };
+    let (mut store, mut blocks) = (SeriesStore::new(), Blocks::default());
+    let id = store.intern(at(0), key("web01", "up", "0").parts()).unwrap();
+    (0..DAY_MS / 2).step_by(10_000).for_each(|t| store.push(at(t), id, t, 1.0).unwrap());
+    run_jobs(&mut store, &mut blocks);
+    let halfway = store.expire(at(DAY_MS + DAY_MS / 4), &retention, id);
+    assert!(halfway.blocks > 0 && halfway.series.is_empty());
+    assert_eq!(bits(&store, &blocks, id).len() as i64, DAY_MS / 4 / 10_000);
+    assert_eq!(store.expire(at(2 * DAY_MS), &retention, id).series.len(), 1);
+    assert_eq!(store.targets_from(&Target::default()).count(), 0);
+}
+
+#[test]
+fn series_are_found_by_target_and_metric_and_share_their_label_sets() {
+    let mut store = SeriesStore::new();
+    let keys = [key("a", "up", "0"), key("a", "up_time", "0"), key("a", "up", "1"), key("b", "up", "0")];
+    let ids = keys.map(|key| store.intern(at(0), key.parts()).unwrap());
+    let targets: Vec<Target> = store.targets_from(&Target::default()).cloned().collect();
+    let of = |at: usize, metric| store.of_target(&targets[at], metric, None).collect::<Vec<_>>();
+    assert_eq!(of(0, Some("up")).iter().map(|(_, id)| *id).collect::<Vec<_>>(), [ids[0], ids[2]]);
+    assert_eq!(of(0, None).len(), 3);
+    assert!(Arc::ptr_eq(of(0, None)[0].0, of(1, None)[0].0));
+}
+
+#[test]
+fn a_key_that_could_pass_for_another_is_not_well_formed() {
+    assert!(is_well_formed(&key("web01", "up", "0")));
+    let with_set = |metric, name| {
+        let mut set = String::new();
+        write_set(metric, &mut [(name, "db")], &mut set);
+        is_well_formed(&SeriesKey { instance: Some(set.into()), ..key("web01", "up", "0") })
+    };
+    assert_eq!(
+        [with_set("up", "cluster"), with_set("up", NAME), with_set("", "a"), with_set("u\0p", "a")],
+        [false; 4]
+    );
+    let mut target = String::new();
+    write_target(&mut [("cluster", "db")], &mut target);
+    let claims = |node| SeriesKey { jvm: Some(target.as_str().into()), ..key(node, "up", "0") };
+    assert_eq!([is_well_formed(&claims("web01")), is_well_formed(&claims(""))], [false, true]);
+}

@@ -1,0 +1,100 @@
+//! Series with labels, as Prometheus has them.
+//!
+//! Such a series has a [`SeriesKey`] like all others, so it shares their rows, quotas and deletion. In the place of the JVM the
+//! key has the *target*: the labels that all series of one exporter share. In the place of the instance it has the *label set*:
+//! the name of the metric and the other labels, which equal exporters share. Both texts are stored.
+//!
+//! These series keep every value as it comes, also NaN, infinities and stale markers. They have no rollups, and so they end with
+//! the retention of raw samples.
+
+pub(super) mod index;
+#[cfg(test)]
+mod labelled_test;
+
+use std::sync::Arc;
+
+use rscaler_labels::{Labels, LabelsRef, NAME};
+
+use super::store::SeriesStore;
+use super::{SeriesId, SeriesKey};
+pub use index::Target;
+
+/// The labels of a target. `node` and `cluster` are only stored for series without a node: others have those of their node.
+pub const TARGET_LABELS: [&str; 4] = ["cluster", "instance", "job", "node"];
+/// The longest text of a target, in bytes.
+pub const TARGET_BYTES_MAX: usize = 2560;
+/// The longest text of a label set, in bytes.
+pub const SET_BYTES_MAX: usize = 4608;
+
+/// Begins a target, and ends the name of the metric in a label set.
+const MARK: char = '\0';
+
+/// Whether the JVM of a key is a target.
+pub fn is_target(jvm: &str) -> bool {
+    jvm.starts_with(MARK)
+}
+
+/// Appends the text of a target with these labels, which must be among [`TARGET_LABELS`].
+pub fn write_target(labels: &mut [(&str, &str)], out: &mut String) {
+    out.push(MARK);
+    Labels::pack(labels, out);
+}
+
+/// Appends the text of a label set. `others` must have neither the name nor [`TARGET_LABELS`].
+pub fn write_set(metric: &str, others: &mut [(&str, &str)], out: &mut String) {
+    out.push_str(metric);
+    out.push(MARK);
+    Labels::pack(others, out);
+}
+
+/// The labels in the text of a target.
+pub fn read_target(text: &str) -> LabelsRef<'_> {
+    LabelsRef::of_packed(text.strip_prefix(MARK).unwrap_or_default())
+}
+
+/// The metric and the other labels in the text of a label set.
+pub fn read_set(text: &str) -> (&str, LabelsRef<'_>) {
+    let (metric, others) = text.split_once(MARK).unwrap_or((text, ""));
+    (metric, LabelsRef::of_packed(others))
+}
+
+/// Whether a series may be created with this key.
+pub fn is_well_formed(key: &SeriesKey) -> bool {
+    let (Some(target), Some(set)) = (key.jvm.as_deref(), key.instance.as_deref()) else { return false };
+    let (metric, others) = read_set(set);
+    let may_have = |name: &str| match name {
+        "node" | "cluster" => key.node.is_empty(),
+        name => TARGET_LABELS.contains(&name),
+    };
+    is_target(target)
+        && target.len() <= TARGET_BYTES_MAX
+        && read_target(target).is_well_formed()
+        && read_target(target).iter().all(|(name, _)| may_have(name))
+        && (metric.len() + 1..=SET_BYTES_MAX).contains(&set.len())
+        && !metric.is_empty()
+        && others.is_well_formed()
+        && others.iter().all(|(name, _)| name != NAME && !TARGET_LABELS.contains(&name))
+}
+
+impl SeriesStore {
+    /// Whether a series has labels.
+    #[inline]
+    pub fn is_labelled(&self, id: SeriesId) -> bool {
+        self.series(id).is_some_and(|series| series.is_labelled)
+    }
+
+    /// The targets in their order, by place first, beginning with `from`.
+    pub fn targets_from(&self, from: &Target) -> impl Iterator<Item = &Target> + use<'_> {
+        self.dictionary.labelled().targets_from(from)
+    }
+
+    /// The series of a target with their label sets: those of one metric, or all.
+    pub fn of_target(
+        &self,
+        target: &Target,
+        metric: Option<&str>,
+        after: Option<&str>,
+    ) -> impl Iterator<Item = (&Arc<str>, SeriesId)> + use<'_> {
+        self.dictionary.labelled().of_target(target, metric, after)
+    }
+}

@@ -1,0 +1,91 @@
+//! Reads the raw samples of single series, for queries that are evaluated elsewhere.
+
+use super::execute::{Sink, read_into};
+use super::plan::{Source, What};
+use crate::rollup::Rollup;
+use crate::store::SeriesStore;
+use crate::{BlockSource, Error, Resolution, SeriesId};
+
+/// The blocks and heads with the raw samples of one series in a time range. Can be read without the store.
+#[derive(Debug, Default)]
+pub struct RawPlan(Vec<Source>);
+
+impl SeriesStore {
+    /// The time in ms from which on raw samples are kept.
+    pub fn raw_since(&self) -> i64 {
+        self.floors.of(Resolution::Raw)
+    }
+
+    /// Whether a series may have raw samples in `from..=to`.
+    pub fn may_have_raw(&self, id: SeriesId, from: i64, to: i64) -> bool {
+        let from = from.max(self.raw_since());
+        let Some(series) = self.series(id).filter(|series| from <= to && series.last >= from) else {
+            return false;
+        };
+        series.head.count() > 0 && series.head.first() <= to
+            || series.blocks[Resolution::Raw.index()].first().is_some_and(|block| block.start <= to)
+            || self.sealing.get(&id).into_iter().flatten().any(|(sealed, _)| sealed.id.start <= to)
+    }
+
+    /// Plans to read the raw samples of a series in `from..=to`. Copies its head, which takes about 1 µs.
+    pub fn plan_raw(&self, id: SeriesId, from: i64, to: i64) -> RawPlan {
+        let Some(series) = self.series(id) else { return RawPlan::default() };
+        // Peers delete expired blocks at their own pace, and must answer the same meanwhile.
+        let (from, to) = (from.max(self.raw_since()), to.saturating_add(1));
+        let blocks =
+            series.blocks[Resolution::Raw.index()].iter().filter(|it| it.start < to && it.end >= from);
+        let mut parts: Vec<_> = blocks.map(|it| (What::Block(it.id(id, Resolution::Raw)), it.end)).collect();
+        let sealing = self.sealing.get(&id).into_iter().flatten().map(|(sealed, _)| sealed);
+        let sealing = sealing.filter(|it| it.id.start < to && it.end >= from);
+        parts.extend(sealing.map(|it| (What::Sealed(it.clone()), it.end)));
+        // Blocks may be stored out of order, so a head without a block may be between blocks.
+        parts.sort_by_key(|(what, _)| what.start());
+        if series.head.count() > 0 && series.head.first() < to && series.last >= from {
+            parts.push((What::Head(series.head.copy()), series.last));
+        }
+        // Blocks may overlap, and each sample is to be read once.
+        let mut next = from;
+        let source = |(what, end): (What, i64)| {
+            let from = next;
+            next = next.max(end + 1);
+            Source { what, from, to }
+        };
+        RawPlan(parts.into_iter().map(source).collect())
+    }
+}
+
+impl RawPlan {
+    /// Appends the samples, ordered by time. `scratch` is a buffer that can be used again.
+    ///
+    /// # Errors
+    /// Those of [`crate::execute`].
+    pub fn read(
+        &self,
+        blocks: &dyn BlockSource,
+        scratch: &mut Vec<u8>,
+        times: &mut Vec<i64>,
+        values: &mut Vec<f64>,
+    ) -> Result<(), Error> {
+        read_into(&self.0, blocks, scratch, &mut Columns { times, values })
+    }
+}
+
+struct Columns<'a> {
+    times: &'a mut Vec<i64>,
+    values: &'a mut Vec<f64>,
+}
+
+impl Sink for Columns<'_> {
+    fn steady(&mut self, first: i64, step: i64, values: &[f64]) {
+        self.times.extend((0..values.len() as i64).map(|i| first + step * i));
+        self.values.extend_from_slice(values);
+    }
+
+    fn each(&mut self, times: &[i64], values: &[f64]) {
+        self.times.extend_from_slice(times);
+        self.values.extend_from_slice(values);
+    }
+
+    // A plan has only raw blocks.
+    fn rollups(&mut self, _: &[Rollup], _: i64) {}
+}

@@ -1,0 +1,173 @@
+//! Series with labels, and series of whole clusters.
+#![allow(clippy::unwrap_used)]
+
+use std::sync::Arc;
+
+use crate::scaling::scaling_test::{deploy, policy};
+use crate::testing::*;
+use rscaler_command::{Command, Reply};
+use rscaler_model::*;
+use rscaler_series::labelled::{write_set, write_target};
+
+fn of_type(source: CounterSource, clusters: ClusterSelector) -> Spec {
+    let Spec::Counter(usual) = counter(10) else { panic!("it is one") };
+    Spec::Counter(Arc::new(Counter { source, clusters: vec![clusters], ..Counter::clone(&usual) }))
+}
+
+fn agents(clusters: ClusterSelector) -> Spec {
+    of_type(CounterSource::RemoteWrite(RemoteWriteCounter { filter: MetricFilter::default() }), clusters)
+}
+
+/// A fleet whose counter `load1` is a query.
+fn queried(nodes: &[&str]) -> Driver {
+    let mut driver = Driver::with_peers(1);
+    driver.fleet(nodes);
+    let query = QueryCounter { query: "sum(up)".to_string(), scope: QueryScope::Cluster, default: None };
+    driver.put("load1", of_type(CounterSource::Query(query), ClusterSelector::All));
+    driver
+}
+
+fn alarm(change: impl FnOnce(&mut Trigger)) -> Spec {
+    trigger(|it| {
+        it.steps[0].target = Target::Cluster;
+        change(it);
+    })
+}
+
+fn now(driver: &mut Driver, at: i64, place: &str, value: f64) {
+    driver.until(at);
+    assert_eq!(driver.push(&[(place, at, value)]), 1);
+}
+
+fn standing(driver: &Driver) -> (&'static str, Data) {
+    let report = driver.state.trigger_state(&name("busy")).unwrap();
+    (report.phase.as_str(), report.data)
+}
+
+fn write(driver: &mut Driver, counter: &str, place: &str, value: f64) -> bool {
+    let (mut target, mut set) = (String::new(), String::new());
+    write_target(&mut [("job", "node")], &mut target);
+    write_set("up", &mut [], &mut set);
+    let mut command = pushed(&[(place, 0, value)]);
+    let Command::Samples(batch) = &mut command else { panic!("it is one") };
+    let key = &mut batch.keys[0];
+    (key.counter, key.jvm, key.instance) = (counter.into(), Some(target.into()), Some(set.into()));
+    matches!(driver.apply(command), Ok(Reply::Samples { accepted: 1, .. }))
+}
+
+#[test]
+fn a_series_of_the_cluster_fires_and_recovers_across_restarts() {
+    for (aggregate, per) in
+        [(Aggregate::Each, Per::Trigger), (Aggregate::Each, Per::Node), (Aggregate::Sum, Per::Trigger)]
+    {
+        for nodes in [&["web01", "web02"][..], &[]] {
+            let mut driver = queried(nodes);
+            driver.put("busy", alarm(|it| (it.aggregate, it.per, it.hold) = (aggregate, per, secs(20))));
+            for at in [10, 20, 30, 40, 50, 60] {
+                now(&mut driver, at, "~web", 5.0);
+                driver.restart();
+            }
+            assert_eq!(standing(&driver), ("firing", Data::Known), "{aggregate:?} {per:?}");
+            (70..=100).step_by(10).for_each(|at| now(&mut driver, at, "~web", 1.0));
+            assert_eq!(standing(&driver), ("ok", Data::Known));
+            assert_eq!(driver.state.runs_before(None).count(), 1);
+            driver.until(200);
+            assert_eq!(standing(&driver), ("ok", Data::Missing));
+            driver.restart();
+        }
+    }
+}
+
+#[test]
+fn a_series_of_the_cluster_counts_for_every_node() {
+    let mut driver = queried(&["web01", "web02"]);
+    driver.put("own", counter(10));
+    driver.put(
+        "busy",
+        alarm(|it| {
+            it.conditions.push(Condition { counter: name("own"), ..it.conditions[0].clone() });
+            (it.matching, it.no_data) = (Matching::All, NoData::FireAfter(secs(60)));
+        }),
+    );
+    let round = |driver: &mut Driver, at, of_cluster: Option<f64>| {
+        driver.until(at);
+        let mut command = pushed(&[("web01", at, 9.0), ("web02", at, 1.0)]);
+        let Command::Samples(batch) = &mut command else { panic!("it is one") };
+        batch.keys.iter_mut().for_each(|key| key.counter = "own".into());
+        driver.apply(command).unwrap();
+        of_cluster.into_iter().for_each(|value| now(driver, at, "~web", value));
+        driver.until(at + 5);
+        standing(driver).0
+    };
+    assert!((10..=100).step_by(10).all(|at| round(&mut driver, at, Some(1.0)) == "ok"));
+    assert_eq!(round(&mut driver, 110, Some(9.0)), "firing");
+    assert_eq!(round(&mut driver, 120, Some(1.0)), "ok");
+    assert_eq!(
+        (130..=200).step_by(10).map(|at| round(&mut driver, at, None)).collect::<Vec<_>>()[7],
+        "firing"
+    );
+    assert_eq!(round(&mut driver, 210, Some(1.0)), "ok");
+}
+
+#[test]
+fn a_policy_reads_the_series_of_its_cluster_also_without_nodes() {
+    let mut driver = queried(&[]);
+    driver.put("add", deploy(&[]));
+    driver.put("scale", policy(|it| (it.min, it.dry_run) = (0, true)));
+    now(&mut driver, 10, "~web", 7.0);
+    let (_, inputs) = driver.state.scaling_verdict(&name("web")).unwrap();
+    assert_eq!(inputs[0].value, Some(7.0));
+}
+
+#[test]
+fn a_new_cluster_does_not_inherit_series_or_failures() {
+    let mut driver = queried(&[]);
+    now(&mut driver, 10, "~web", 7.0);
+    let report = |failure: Option<&str>| Command::ClusterReading {
+        counter: name("load1"),
+        cluster: name("web"),
+        failure: failure.map(String::from),
+    };
+    for failure in [Some("slow"), Some("slower"), None, None, Some("slow")] {
+        driver.apply(report(failure)).unwrap();
+    }
+    assert_eq!(driver.events(|kind| matches!(kind, EventKind::ClusterReading(_))).len(), 3);
+    driver.try_delete(Kind::Cluster, "web").unwrap();
+    assert_eq!(driver.push(&[("~web", 10, 1.0)]), 0);
+    assert_eq!(driver.state.series().count_of_counter("load1"), 0);
+    assert_eq!(driver.state.cluster_reading_failure(&name("load1"), &name("web")), None);
+}
+
+#[test]
+fn only_counters_with_labels_take_series_with_labels() {
+    let mut driver = Driver::with_peers(1);
+    driver.fleet(&["web01"]);
+    driver.put("all", agents(ClusterSelector::All));
+    driver.put("some", agents(ClusterSelector::Named(name("web"))));
+    let places = ["web01", "", "web09", "~web"];
+    assert_eq!(places.map(|place| write(&mut driver, "all", place, f64::NAN)), [true, true, false, false]);
+    assert_eq!(
+        places.map(|place| write(&mut driver, "some", place, f64::INFINITY)),
+        [true, false, false, false]
+    );
+    assert_eq!(places.map(|place| write(&mut driver, "load1", place, 1.0)), [false; 4]);
+    assert_eq!(driver.push(&[("~web", 0, 1.0), ("", 0, 1.0)]), 0);
+    driver.restart();
+    let refused = driver.refused("busy", trigger(|it| it.conditions[0].counter = name("all")));
+    assert!(refused.fields[0].detail.contains("a counter of type query"), "{refused:?}");
+}
+
+#[test]
+fn the_first_description_of_a_metric_stays_until_its_counter_is_deleted() {
+    let mut driver = Driver::with_peers(1);
+    driver.put("all", agents(ClusterSelector::All));
+    for (counter, help) in [("all", "first"), ("all", "second"), ("none", "third")] {
+        let metadata =
+            MetricMetadata { metric: "up".to_string(), help: help.to_string(), ..Default::default() };
+        driver.apply(Command::DescribeMetrics { counter: name(counter), metrics: vec![metadata] }).unwrap();
+    }
+    driver.restart();
+    assert_eq!(driver.state.metric_metadata().map(|it| it.help.as_str()).collect::<Vec<_>>(), ["first"]);
+    driver.try_delete(Kind::Counter, "all").unwrap();
+    assert_eq!(driver.state.metric_metadata().count(), 0);
+}
