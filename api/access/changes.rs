@@ -1,7 +1,7 @@
 //! Which objects callers may change, if they are not admins of the whole control plane.
 
 use rscaler_command::{Change, Expect};
-use rscaler_model::{Kind, Meta, Name, Object, Right, Spec, Target};
+use rscaler_model::{Counter, CounterSource, Kind, Meta, Name, Object, QueryScope, Right, Spec, Target, Via};
 use rscaler_state::State;
 
 use super::{ADMINISTER, Access, OPERATE, On, acts};
@@ -52,6 +52,7 @@ impl Caller {
             self.may_own(state, name, after)?;
             if kind != Kind::MaintenanceWindow && before.is_none_or(|before| before.spec != after.spec) {
                 self.may_refer(state, &after.spec)?;
+                self.may_reach(&after.spec)?;
             }
             match kind {
                 Kind::Node => self.may_attract(state, name, before.map(|it| &it.meta), &after.meta)?,
@@ -99,6 +100,20 @@ impl Caller {
             }
         }
         Ok(())
+    }
+
+    /// Some counters reach beyond the clusters that they cover.
+    fn may_reach(&self, spec: &Spec) -> Result<(), Problem> {
+        let why = match spec.get::<Counter>().map(|counter| &counter.source) {
+            Some(CounterSource::Query(query)) if query.scope == QueryScope::All => {
+                "`scope: all` reads the series of all clusters"
+            }
+            Some(CounterSource::Scrape(scrape)) if scrape.via == Via::Peer => {
+                "without `via: ssh`, a peer connects to the address"
+            }
+            _ => return Ok(()),
+        };
+        Err(self.lacks(ADMINISTER, &format!(" for the whole control plane, because {why}")))
     }
 
     fn may_use_stored(&self, state: &State, action: &Name) -> Result<(), Problem> {

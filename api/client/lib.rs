@@ -589,9 +589,9 @@ fn retry_after(response: &Response) -> Option<Duration> {
 async fn read_problem(endpoint: &str, response: Response) -> Error {
     let status = response.status();
     let body = read_bytes(response).await.unwrap_or_default();
-    match serde_json::from_slice::<Problem>(&body) {
-        Ok(problem) => Error::Problem(Box::new(problem)),
-        Err(_) => Error::Unexpected {
+    match serde_json::from_slice(&body).ok().or_else(|| Problem::of_prometheus(status, &body)) {
+        Some(problem) => Error::Problem(Box::new(problem)),
+        None => Error::Unexpected {
             endpoint: endpoint.to_string(),
             why: format!("status {status} without a problem"),
         },

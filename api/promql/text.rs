@@ -54,7 +54,10 @@ pub(crate) fn format_plain(value: f64, out: &mut String) {
         write!(out, "-Inf")
     } else if (whole as f64).to_bits() == value.to_bits() && value.abs() < 1e15 {
         // Several times faster, and most values are whole.
-        write!(out, "{whole}")
+        out.write_str(itoa::Buffer::new().format(whole))
+    } else if (1e-4..1e15).contains(&value.abs()) {
+        // The same digits as below in a third of the time. In this range it writes no exponent.
+        out.write_str(zmij::Buffer::new().format_finite(value))
     } else {
         write!(out, "{value}")
     };

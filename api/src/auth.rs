@@ -7,6 +7,7 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use rscaler_model::secrets::sha256;
 use warp::http::header::{AUTHORIZATION, COOKIE, HOST, ORIGIN};
 use warp::http::{HeaderMap, HeaderValue, Method};
@@ -25,6 +26,20 @@ pub(crate) fn token_text(headers: &HeaderMap) -> Option<&str> {
     let Some(value) = headers.get(AUTHORIZATION) else { return session_cookie(headers) };
     let (scheme, token) = value.to_str().ok()?.split_once(' ')?;
     Some(token.trim()).filter(|token| scheme.eq_ignore_ascii_case("bearer") && !token.is_empty())
+}
+
+/// Turns basic authentication into the bearer token that is its password. `promtool` can send nothing else.
+pub(crate) fn accept_basic(headers: &mut HeaderMap) {
+    let bearer = || {
+        let (scheme, encoded) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
+        let decoded =
+            BASE64_STANDARD.decode(encoded.trim()).ok().filter(|_| scheme.eq_ignore_ascii_case("basic"))?;
+        let (_, token) = str::from_utf8(&decoded).ok()?.split_once(':')?;
+        HeaderValue::from_str(&format!("Bearer {token}")).ok()
+    };
+    if let Some(bearer) = bearer() {
+        headers.insert(AUTHORIZATION, bearer);
+    }
 }
 
 /// Returns the token of a request. If it comes from the session cookie, all methods except GET also need the CSRF

@@ -1,6 +1,6 @@
 //! Request and response bodies, one file per resource, in folders by topic.
 //!
-//! Of our crates it uses `command`, `decide`, `handle`, `model`, `state` and `trust`.
+//! Of our crates it uses `command`, `decide`, `handle`, `model`, `promql`, `state` and `trust`.
 //!
 //! Configuration objects look the same in YAML files and in JSON bodies: `name`, `labels`, `description` and the fields
 //! of their kind, all at the top level ([`Resource`]). Unknown fields are errors. Durations are strings such as `5m`
@@ -34,11 +34,13 @@ pub use documents::typed::Typed;
 pub use documents::unique::UniqueFields;
 pub use monitoring::check::{Check, CheckFailure, CheckOutput, HostKeys, PluginAlert};
 pub use monitoring::connection_test::{ConnectionQuestion, ConnectionStage, ConnectionStep, ConnectionTest};
+pub use monitoring::counter_trial::{CounterQuestion, CounterTrial, TriedSample, TryCounter};
 pub use monitoring::delivery::DeliveryTrouble;
 pub use monitoring::mbean::{
     JvmAnswer, JvmQuestion, Mbean, MbeanArgument, MbeanAttribute, MbeanOperation, Mbeans,
 };
 pub use monitoring::node_state::NodeState;
+pub use monitoring::promql::{PromqlAnswer, PromqlPoint, PromqlResult, PromqlSeries, PromqlValue};
 pub use monitoring::sample::{
     Agg, Pushed, RolledUp, Sample, SampleQuery, SamplesAnswer, SamplesPushed, SeriesInfo, SeriesPoints,
 };
@@ -49,6 +51,8 @@ pub use monitoring::trigger_state::{
 };
 pub use objects::action::*;
 pub use objects::cluster::Cluster;
+pub use objects::counter::exporters::{LINUX_GROUPS, LinuxCounter, RemoteWriteCounter, ScrapeCounter, Via};
+pub use objects::counter::query::{QueryCounter, QueryScope};
 pub use objects::counter::{
     Counter, CounterOptions, CounterSource, JmxCounter, Parse, PushCounter, SshCounter,
 };

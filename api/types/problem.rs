@@ -206,6 +206,25 @@ impl Problem {
         }
         response
     }
+
+    /// The same response in the form of Prometheus's HTTP API.
+    pub fn to_prometheus(&self) -> Response<Vec<u8>> {
+        let kind = match self.status {
+            400 | 413 | 415 => "bad_data",
+            422 => "execution",
+            _ => &self.code,
+        };
+        let body = serde_json::json!({"status": "error", "errorType": kind, "error": self.detail});
+        let mut response = self.to_http().map(|_| body.to_string().into_bytes());
+        response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
+        response
+    }
+
+    /// Reads the body of [`Problem::to_prometheus`].
+    pub fn of_prometheus(status: StatusCode, body: &[u8]) -> Option<Problem> {
+        let body: serde_json::Value = serde_json::from_slice(body).ok()?;
+        Some(Problem::new(status, body["errorType"].as_str()?, body["error"].as_str()?))
+    }
 }
 
 impl From<Rejection> for Problem {

@@ -42,7 +42,7 @@ impl ResourceRef {
             E::HostKey(node) | E::NodeReachability(node) | E::Machine(node) | E::TerminalOpened(node, _) => {
                 object(Kind::Node, node)
             }
-            E::Scaled(cluster) => object(Kind::Cluster, cluster),
+            E::Scaled(cluster) | E::ClusterReading(cluster) => object(Kind::Cluster, cluster),
             E::ScheduleSkipped(schedule) => object(Kind::Schedule, schedule),
             E::RunStarted(run) | E::RunFinished(run) | E::RunChanged(run) => Some(ResourceRef::Run(*run)),
             E::TaskLost(task) | E::TaskChanged(task) => Some(ResourceRef::Task(*task)),

@@ -22,7 +22,6 @@ use super::clock::Clock;
 use super::jmx::Rates;
 use super::outbox::{Backlog, OutboxItem, Sample};
 use super::plan::{Job, NodePlan, Planner};
-use super::read_result::LabelledReading;
 use super::round::{Due, Ended, Results, Round, ScriptPriority};
 use super::schedule::{Cadence, TimerQueue};
 use super::ssh::Reader;
@@ -377,21 +376,11 @@ impl Fleet {
             if watched.log.urgency(now) == Urgency::Now {
                 reports.extend(watched.log.take(counter, now));
             }
-            match outcome.result {
-                Ok(readings) => {
-                    rows.extend(readings.into_iter().map(|LabelledReading { jvm, instance, value }| Sample {
-                        counter: counter.clone(),
-                        jvm,
-                        instance,
-                        at: tick.as_millis(),
-                        value,
-                    }))
-                }
-                Err(failure) => {
-                    self.metrics.checks_failed.add_one();
-                    debug!(node = %name, %counter, ?failure, "reading failed");
-                }
+            if let Err(failure) = &outcome.result {
+                self.metrics.checks_failed.add_one();
+                debug!(node = %name, %counter, ?failure, "reading failed");
             }
+            rows.extend(outcome.into_measured().map(|measured| Sample::new(counter, tick, measured)));
         }
         if !rows.is_empty() {
             self.send(OutboxItem::Samples { node: name.clone(), epoch, rows });

@@ -10,7 +10,7 @@ use rscaler_model::{FailureKind, JmxCounter, Name};
 use tokio::time::{Instant, sleep};
 
 use super::parse::instance_name;
-use super::read_result::{Failure, LabelledReading, ReadResult};
+use super::read_result::{Failure, Measured, ReadResult};
 use rscaler_inventory::JvmTargets;
 use rscaler_jvm::{Fault, FaultKind, Jvms, Readings};
 
@@ -152,10 +152,11 @@ impl JmxReader {
                     false => Some(reading.value),
                 };
                 let Some(value) = value else { continue };
-                measured.push(LabelledReading {
-                    jvm: Some(jvm.clone()),
+                measured.push(Measured {
+                    jvm: Some(Arc::clone(jvm.as_arc())),
                     instance: instance.map(Arc::from),
                     value,
+                    ..Measured::default()
                 });
             }
         }
@@ -172,7 +173,7 @@ impl JmxReader {
             _ => {
                 warnings.extend(shown);
                 let warning = Some(warnings.join("; ")).filter(|warning| !warning.is_empty());
-                ReadResult { result: Ok(measured), warning, output: None }
+                ReadResult::new(Ok(measured), warning)
             }
         }
     }

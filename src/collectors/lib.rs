@@ -1,7 +1,7 @@
 //! Reads the counters of the nodes that are assigned to this peer, and turns what they print into samples.
 //!
-//! Of our crates it uses `command`, `handle`, `inventory`, `jvm`, `lease`, `metrics`, `model`, `scheduler`, `series`, `ssh` and
-//! `state`.
+//! Of our crates it uses `command`, `handle`, `inventory`, `jvm`, `labels`, `lease`, `linux`, `metrics`, `model`, `promql`,
+//! `querier`, `scheduler`, `scrape`, `series`, `ssh`, `state` and `types`.
 //!
 //! ```text
 //!  assignments, counters ---> [fleet]: schedules ---> [round]: one node ---> [ssh]: one reading ---> parse ---> [outbox] ---> the log
@@ -15,18 +15,24 @@
 //!
 //! A peer reads a node only while it holds a lease and the node is assigned to it. If the assignment changes during a reading,
 //! the control plane refuses the samples because of their old epoch.
+//!
+//! Queries, and URLs that are the same for all nodes, are read once for each cluster ([clusters]).
 
 mod clock;
+mod clusters;
+mod exporters;
 mod fleet;
 mod jmx;
 mod outbox;
 pub mod parse;
 mod plan;
+mod query;
 mod read_result;
 mod round;
 mod schedule;
 mod ssh;
 mod status;
+mod trial;
 
 use std::sync::Arc;
 
@@ -34,10 +40,11 @@ use rscaler_handle::Handle;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
+use self::clusters::Clusters;
 use self::fleet::Fleet;
-use self::jmx::JmxReader;
 use self::outbox::Outbox;
 use self::ssh::Reader;
+pub use self::trial::Trials;
 use rscaler_inventory::{JvmTargets, Targets};
 use rscaler_jvm::Jvms;
 use rscaler_lease::Lease;
@@ -65,6 +72,7 @@ impl Default for Options {
 pub struct Collectors {
     fleet: Fleet,
     outbox: Outbox,
+    clusters: Clusters,
 }
 
 impl Collectors {
@@ -80,21 +88,17 @@ impl Collectors {
     ) -> Collectors {
         let (items, receive) = mpsc::channel(PARCELS_MAX);
         let outbox = Outbox::new(handle.clone(), Arc::clone(&metrics), receive);
-        let reader = Arc::new(Reader {
-            handle: handle.clone(),
-            targets,
-            pool,
-            jmx: JmxReader { targets: jvms.0, jvms: jvms.1 },
-        });
+        let reader = Arc::new(Reader::new(handle.clone(), targets, pool, jvms));
+        let clusters = Clusters::new(lease.clone(), Arc::clone(&reader), Arc::clone(&metrics));
         let fleet = Fleet::new(handle, lease, reader, options, metrics, items, outbox.backlog());
-        Collectors { fleet, outbox }
+        Collectors { fleet, outbox, clusters }
     }
 
     /// Collects until `stop`. Then it starts no more readings, and has two seconds to send the samples that are left.
     pub async fn run(self, stop: CancellationToken) {
         let sent = CancellationToken::new();
         let read = async {
-            self.fleet.run(stop).await;
+            tokio::join!(self.fleet.run(stop.clone()), self.clusters.run(stop));
             sent.cancel();
         };
         tokio::join!(read, self.outbox.run(sent.clone()));

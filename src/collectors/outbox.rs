@@ -13,7 +13,8 @@ use rscaler_command::{
     CheckBatch, CheckReport, Collected, Command, Reply, RowSeries, SampleBatch, SampleRow, SampleSource,
 };
 use rscaler_handle::{EngineError, Handle, SubmitError};
-use rscaler_model::{Actor, Name, SeriesKey};
+use rscaler_labels::is_stale;
+use rscaler_model::{Actor, Name, SeriesId, SeriesKey, Timestamp};
 use rscaler_series::KeyRef;
 use rscaler_state::State;
 use tokio::sync::mpsc;
@@ -21,6 +22,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 
+use super::read_result::Measured;
 use super::status::join;
 use rscaler_metrics::Metrics;
 use rscaler_scheduler::tick;
@@ -60,11 +62,43 @@ pub(super) enum OutboxItem {
 /// A sample, with the names that identify its series.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Sample {
-    pub(super) counter: Name,
-    pub(super) jvm: Option<Name>,
-    pub(super) instance: Option<Arc<str>>,
-    pub(super) at: i64,
-    pub(super) value: f64,
+    counter: Name,
+    jvm: Option<Arc<str>>,
+    instance: Option<Arc<str>>,
+    /// Saves looking the names up.
+    id: Option<SeriesId>,
+    at: i64,
+    value: f64,
+}
+
+impl Sample {
+    pub(super) fn new(
+        counter: &Name,
+        tick: Timestamp,
+        Measured { jvm, instance, value, at, id }: Measured,
+    ) -> Sample {
+        Sample { counter: counter.clone(), jvm, instance, id, at: at.unwrap_or(tick.0), value }
+    }
+
+    /// The bytes that its names may take in a command.
+    fn key_bytes(&self) -> usize {
+        [&self.jvm, &self.instance]
+            .into_iter()
+            .flatten()
+            .filter(|_| self.id.is_none())
+            .map(|it| it.len())
+            .sum()
+    }
+}
+
+/// How many of the first rows fit into a command that has room for `rows_left` rows. Subtracts their names from `bytes_left`.
+pub(super) fn fitting<'a>(
+    rows: impl IntoIterator<Item = &'a Sample>,
+    rows_left: usize,
+    bytes_left: &mut usize,
+) -> usize {
+    let fits = |row: &&Sample| std::mem::replace(bytes_left, bytes_left.saturating_sub(row.key_bytes())) > 0;
+    rows.into_iter().take(rows_left).take_while(fits).count()
 }
 
 /// How many samples wait to be sent.
@@ -139,9 +173,10 @@ impl Queue {
     /// Takes as much as fits into an entry. A node that has more goes to the end of the line.
     fn take(&mut self) -> Batch {
         let (mut batch, mut rows, mut reports, mut bytes) = (Batch::new(), 0, 0, 0);
+        let mut key_bytes_left = SampleBatch::KEY_BYTES_MAX;
         for _ in 0..self.turns.len() {
             let is_full = |reports, bytes| reports == Collected::REPORTS_MAX || bytes >= REPORT_BYTES_MAX;
-            if rows == SampleBatch::ROWS_MAX || is_full(reports, bytes) {
+            if rows == SampleBatch::ROWS_MAX || key_bytes_left == 0 || is_full(reports, bytes) {
                 break;
             }
             let Some((node, mut rest)) =
@@ -151,7 +186,8 @@ impl Queue {
             };
             let mut taken =
                 Pending { epoch: rest.epoch, rows: std::mem::take(&mut rest.rows), reports: BTreeMap::new() };
-            rest.rows = taken.rows.split_off(taken.rows.len().min(SampleBatch::ROWS_MAX - rows));
+            rest.rows =
+                taken.rows.split_off(fitting(&taken.rows, SampleBatch::ROWS_MAX - rows, &mut key_bytes_left));
             rows += taken.rows.len();
             while !is_full(reports, bytes)
                 && let Some((counter, report)) = rest.reports.pop_first()
@@ -307,7 +343,8 @@ fn collected(state: &State, batch: &Batch) -> Collected {
     let mut all = Collected::default();
     for (node, Pending { epoch, rows, reports }) in batch {
         if !rows.is_empty() {
-            all.samples.push(encode(state, node, *epoch, rows));
+            let source = SampleSource::Collector { node: node.clone(), epoch: *epoch };
+            all.samples.push(encode(state, source, rows.iter().map(|row| (node.as_arc(), row))));
         }
         if !reports.is_empty() {
             all.checks.push(CheckBatch {
@@ -320,39 +357,29 @@ fn collected(state: &State, batch: &Batch) -> Collected {
     all
 }
 
-/// Lists each series only once: by its id if it already exists, otherwise by its key.
-fn encode(state: &State, node: &Name, epoch: u64, rows: &VecDeque<Sample>) -> SampleBatch {
+/// Names each series by its id if it already exists, otherwise by its key. Each row comes with its place.
+pub(super) fn encode<'a>(
+    state: &State,
+    source: SampleSource,
+    rows: impl Iterator<Item = (&'a Arc<str>, &'a Sample)>,
+) -> SampleBatch {
     let mut keys: Vec<SeriesKey> = Vec::new();
-    let mut named: BTreeMap<(&Name, Option<&Name>, Option<&str>), RowSeries> = BTreeMap::new();
-    let mut out = Vec::with_capacity(rows.len());
-    for row in rows {
-        let place = (&row.counter, row.jvm.as_ref(), row.instance.as_deref());
-        let series = *named.entry(place).or_insert_with(|| {
-            let key = KeyRef {
-                counter: row.counter.as_str(),
-                node: node.as_str(),
-                jvm: row.jvm.as_ref().map(Name::as_str),
-                instance: row.instance.as_deref(),
-            };
-            match state.series().id(key) {
-                Some(id) => RowSeries::Known(id),
-                None => {
-                    keys.push(SeriesKey {
-                        counter: Arc::clone(row.counter.as_arc()),
-                        node: Arc::clone(node.as_arc()),
-                        jvm: row.jvm.as_ref().map(|jvm| Arc::clone(jvm.as_arc())),
-                        instance: row.instance.clone(),
-                    });
-                    RowSeries::New(u32::try_from(keys.len() - 1).unwrap_or(u32::MAX))
-                }
-            }
+    let mut new: BTreeMap<KeyRef<'a>, RowSeries> = BTreeMap::new();
+    let encode = |(place, row): (&'a Arc<str>, &'a Sample)| {
+        let (counter, jvm, instance) = (row.counter.as_str(), row.jvm.as_deref(), row.instance.as_deref());
+        let key = KeyRef { counter, node: place, jvm, instance };
+        let series = row.id.or_else(|| state.series().id(key)).map(RowSeries::Known).unwrap_or_else(|| {
+            *new.entry(key).or_insert_with(|| {
+                keys.push(key.to_key());
+                RowSeries::New(u32::try_from(keys.len() - 1).unwrap_or(u32::MAX))
+            })
         });
-        // All NaN values get the same bits, so that all peers store the same bytes.
-        let value = if row.value.is_nan() { f64::NAN } else { row.value };
-        out.push(SampleRow { series, at: row.at, value });
-    }
-    let source = SampleSource::Collector { node: node.clone(), epoch };
-    SampleBatch { source, keys, rows: out }
+        // All other NaN values get the same bits, so that all peers store the same bytes.
+        let value = if row.value.is_nan() && !is_stale(row.value) { f64::NAN } else { row.value };
+        SampleRow { series, at: row.at, value }
+    };
+    let rows = rows.map(encode).collect();
+    SampleBatch { source, keys, rows }
 }
 
 #[cfg(test)]
@@ -364,7 +391,7 @@ mod tests {
 
     fn samples(node: u8, times: std::ops::Range<i64>) -> OutboxItem {
         let counter = Name::new("load").unwrap();
-        let row = |at| Sample { counter: counter.clone(), jvm: None, instance: None, at, value: 1.0 };
+        let row = |at| Sample::new(&counter, Timestamp(at), Measured::default());
         OutboxItem::Samples {
             node: Name::new(&format!("n{node}")).unwrap(),
             epoch: 1,
@@ -382,6 +409,16 @@ mod tests {
             (ROWS_PER_NODE_MAX as u64 + 1, 20_000 - ROWS_PER_NODE_MAX as u64)
         );
         assert_eq!((queue.take().len(), queue.take()[0].0.as_str()), (1, "n2"));
+    }
+
+    #[test]
+    fn new_series_with_long_labels_are_spread_over_several_entries() {
+        let measured = Measured { instance: Some("x".repeat(4096).into()), ..Measured::default() };
+        let node = Name::new("web01").unwrap();
+        let rows = vec![Sample::new(&node, Timestamp(0), measured); 300];
+        let mut queue = Queue::default();
+        queue.add(OutboxItem::Samples { node, epoch: 1, rows });
+        assert_eq!([(); 3].map(|()| queue.take()[0].1.rows.len()), [128, 128, 44]);
     }
 
     proptest! {

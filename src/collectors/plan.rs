@@ -4,9 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use rscaler_model::{Counter, CounterSource, JmxCounter, Kind, Name, Node, PeerId, Value};
+use rscaler_model::{
+    Counter, CounterSource, JmxCounter, Kind, Name, Node, PeerId, QueryCounter, ScrapeCounter, Value,
+};
 use rscaler_state::State;
 
+use super::exporters::Linux;
 use super::parse;
 
 /// What to read on one node.
@@ -27,6 +30,7 @@ pub(super) struct Job {
     pub(super) interval: Duration,
     pub(super) timeout: Duration,
     pub(super) work: Work,
+    definition: Counter,
 }
 
 /// How a counter is read.
@@ -36,6 +40,12 @@ pub(super) enum Work {
     Ssh(Check),
     /// From an attribute of each JVM of the node.
     Jmx(JmxCounter),
+    /// By our own script.
+    Linux(Linux),
+    /// From a URL.
+    Scrape(Arc<ScrapeCounter>),
+    /// From other series.
+    Query(QueryCounter),
 }
 
 /// A script, and how its output is parsed.
@@ -68,12 +78,31 @@ impl Check {
 }
 
 impl Job {
+    /// `None` if peers do not read the counter.
+    pub(super) fn new(name: &Name, counter: &Counter) -> Option<Job> {
+        let work = match &counter.source {
+            CounterSource::Ssh(ssh) => Work::Ssh(Check {
+                script: ssh.script.clone(),
+                parse: ssh.parse.clone(),
+                form: OnceLock::new(),
+            }),
+            CounterSource::Jmx(jmx) => Work::Jmx(jmx.clone()),
+            CounterSource::Linux(linux) => Work::Linux(Linux::new(linux)),
+            CounterSource::Scrape(scrape) => Work::Scrape(Arc::new((**scrape).clone())),
+            CounterSource::Query(query) => Work::Query(query.clone()),
+            CounterSource::Push | CounterSource::RemoteWrite(_) => return None,
+        };
+        let (interval, timeout, definition) = (counter.interval, counter.timeout, counter.clone());
+        Some(Job { counter: name.clone(), origin: (0, 0), interval, timeout, work, definition })
+    }
+
     /// Whether the counter can be read on this node at all.
     fn fits(&self, node: &Node) -> bool {
-        match &self.work {
-            Work::Ssh(_) => node.runs_scripts(),
-            Work::Jmx(_) => !node.jvms.is_empty(),
-        }
+        self.definition.is_read_on(node)
+    }
+
+    pub(super) fn covers(&self, cluster: &Name) -> bool {
+        self.definition.covers(cluster)
     }
 
     /// Whether `other` is the same version of the same counter.
@@ -121,6 +150,22 @@ impl Planner {
         Some(NodePlan { epoch: assignment.epoch, jobs })
     }
 
+    /// The counters that are read once for each cluster, with each of their clusters.
+    pub(super) fn of_clusters(&mut self, state: &State) -> Vec<(Arc<Job>, Name)> {
+        self.jobs.retain(|name, _| state.counter(name).is_some());
+        let mut all = Vec::new();
+        for (name, object) in state.objects_of(Kind::Counter) {
+            if let Some(counter) =
+                object.spec.get::<Counter>().filter(|counter| counter.is_read_on_clusters())
+                && let Some(job) = self.job(name, counter, (object.meta.uid, object.meta.version))
+            {
+                let clusters = state.objects_of(Kind::Cluster).filter(|(cluster, _)| counter.covers(cluster));
+                all.extend(clusters.map(|(cluster, _)| (Arc::clone(&job), cluster.clone())));
+            }
+        }
+        all
+    }
+
     fn jobs_of(&mut self, state: &State, cluster: &Name) -> BTreeMap<Name, Arc<Job>> {
         let mut jobs = BTreeMap::new();
         for (name, counter) in state.counters_of(cluster) {
@@ -138,22 +183,7 @@ impl Planner {
         {
             return Some(Arc::clone(job));
         }
-        let work = match &counter.source {
-            CounterSource::Ssh(ssh) => Work::Ssh(Check {
-                script: ssh.script.clone(),
-                parse: ssh.parse.clone(),
-                form: OnceLock::new(),
-            }),
-            CounterSource::Jmx(jmx) => Work::Jmx(jmx.clone()),
-            CounterSource::Push => return None,
-        };
-        let job = Arc::new(Job {
-            counter: name.clone(),
-            origin,
-            interval: counter.interval,
-            timeout: counter.timeout,
-            work,
-        });
+        let job = Arc::new(Job { origin, ..Job::new(name, counter)? });
         self.jobs.insert(name.clone(), Arc::clone(&job));
         Some(job)
     }

@@ -2,22 +2,28 @@
 
 use std::sync::Arc;
 
-use rscaler_model::{CheckOutput, FailureKind, Name};
+use rscaler_model::{CheckOutput, FailureKind, MetricMetadata, SeriesId};
 
 use super::parse::Reading;
 use rscaler_ssh::mask::Secrets;
 
-#[derive(Clone, PartialEq, Debug)]
-pub(super) struct LabelledReading {
-    /// The JVM that it comes from.
-    pub(super) jvm: Option<Name>,
+/// One value of a reading.
+#[derive(Clone, PartialEq, Debug, Default)]
+pub(super) struct Measured {
+    /// The JVM that it comes from or, if it has labels, its target.
+    pub(super) jvm: Option<Arc<str>>,
+    /// Its instance or its label set.
     pub(super) instance: Option<Arc<str>>,
     pub(super) value: f64,
+    /// Its time, if the exporter gives one.
+    pub(super) at: Option<i64>,
+    /// Its series, if that was looked up and exists.
+    pub(super) id: Option<SeriesId>,
 }
 
-impl From<Reading> for LabelledReading {
-    fn from(reading: Reading) -> LabelledReading {
-        LabelledReading { jvm: None, instance: reading.instance.map(Arc::from), value: reading.value }
+impl From<Reading> for Measured {
+    fn from(reading: Reading) -> Measured {
+        Measured { instance: reading.instance.map(Arc::from), value: reading.value, ..Measured::default() }
     }
 }
 
@@ -31,16 +37,34 @@ pub(super) struct Failure {
 /// The result of a reading.
 #[derive(Debug)]
 pub(super) struct ReadResult {
-    pub(super) result: Result<Vec<LabelledReading>, Failure>,
+    pub(super) result: Result<Vec<Measured>, Failure>,
     /// What could not be read, if only a part could.
     pub(super) warning: Option<String>,
     /// What the script printed, if it ran. Secrets are removed.
     pub(super) output: Option<CheckOutput>,
+    /// Values that are stored also if the reading has failed: `up` and the like, and the ends of series.
+    pub(super) report: Vec<Measured>,
+    /// What an exporter says about its metrics.
+    pub(super) metadata: Vec<MetricMetadata>,
 }
 
 impl ReadResult {
+    pub(super) fn new(result: Result<Vec<Measured>, Failure>, warning: Option<String>) -> ReadResult {
+        ReadResult { result, warning, output: None, report: Vec::new(), metadata: Vec::new() }
+    }
+
     pub(super) fn failed(failure: Failure) -> ReadResult {
-        ReadResult { result: Err(failure), warning: None, output: None }
+        ReadResult::new(Err(failure), None)
+    }
+
+    /// Why it has failed, or what was wrong with a part.
+    pub(super) fn trouble(&self) -> Option<&str> {
+        self.result.as_ref().err().map(|failure| failure.reason.as_str()).or(self.warning.as_deref())
+    }
+
+    /// All values that are to be stored.
+    pub(super) fn into_measured(self) -> impl Iterator<Item = Measured> {
+        self.result.into_iter().flatten().chain(self.report)
     }
 
     /// Removes secrets from all texts. Measured numbers are kept.

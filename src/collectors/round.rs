@@ -13,6 +13,7 @@ use rscaler_model::{FailureKind, Name, Timestamp};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{Instant, timeout_at};
 
+use super::exporters;
 use super::jmx::Rates;
 use super::plan::{Job, Work};
 use super::read_result::{Failure, ReadResult};
@@ -87,14 +88,19 @@ impl Round {
                     "rscaler has a bug in this reading: see the peer's log",
                 )
             };
-            let outcome = outcome.unwrap_or_else(|_| Some(ReadResult::failed(panicked())));
-            Ended { due, outcome, duration: begun.elapsed() }
+            let mut outcome = outcome.unwrap_or_else(|_| Some(ReadResult::failed(panicked())));
+            let duration = begun.elapsed();
+            if let Some(outcome) = outcome.as_mut().filter(|outcome| !outcome.report.is_empty()) {
+                Box::pin(exporters::settle(&reader.handle, visit.node.as_str(), &due.job, due.tick, outcome))
+                    .await;
+            }
+            Ended { due, outcome, duration }
         };
-        let is_script = |due: &Due| matches!(due.job.work, Work::Ssh(_));
-        let (mut scripts, of_jvms): (Vec<_>, Vec<_>) = self.readings.into_iter().partition(is_script);
+        let is_script = |due: &Due| matches!(due.job.work, Work::Ssh(_) | Work::Linux(_));
+        let (mut scripts, others): (Vec<_>, Vec<_>) = self.readings.into_iter().partition(is_script);
         scripts.sort_by_key(|due| due.priority);
         // These begin together, so that one request to a JVM reads them all.
-        let mut running: FuturesUnordered<_> = of_jvms.into_iter().map(|due| Box::pin(read(due))).collect();
+        let mut running: FuturesUnordered<_> = others.into_iter().map(|due| Box::pin(read(due))).collect();
         let shortest = scripts.iter().map(|due| due.job.interval).min().unwrap_or_default();
         let share =
             (shortest / SPREAD).min(SPREAD_MAX) / u32::try_from(scripts.len().max(1)).unwrap_or(u32::MAX);

@@ -53,7 +53,7 @@ fn remainder(hash: u64, of: i64) -> i64 {
 }
 
 /// FNV-1a with a final mix. Unlike the standard library's hash it is the same on every peer and in every build.
-fn hash(name: &str) -> u64 {
+pub(super) fn hash(name: &str) -> u64 {
     let mut hasher = FnvHasher::default();
     hasher.write(name.as_bytes());
     hasher.write(&[0]);

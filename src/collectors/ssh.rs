@@ -1,4 +1,4 @@
-//! Makes one reading of one counter: over SSH here, or through [`JmxReader`] for JVMs.
+//! Makes one reading of one counter: a script here, JVMs through [`JmxReader`], and series with labels in [`exporters`].
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -8,13 +8,15 @@ use rscaler_model::{CheckOutput, FailureKind, Name, Timestamp};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
+use super::exporters;
 use super::jmx::{JmxReader, Rates};
 use super::parse::{self, ParseError, Parsed, Warnings};
 use super::plan::{Check, Job, Work};
 use super::read_result::{Failure, ReadResult};
-use rscaler_inventory::Targets;
+use rscaler_inventory::{JvmTargets, Targets};
+use rscaler_jvm::Jvms;
 use rscaler_ssh::mask::Secrets;
-use rscaler_ssh::{CheckEnd, CheckLimits, Endpoint, Error, HostKeyError, Pool, Urgency};
+use rscaler_ssh::{CheckEnd, CheckLimits, Connection, Endpoint, Error, HostKeyError, Pool, Urgency};
 
 /// How many bytes of a script's output are parsed.
 const OUTPUT_BYTES_MAX: usize = 512 << 10;
@@ -23,19 +25,35 @@ const FLOOD_BYTES_MAX: u64 = 8 << 20;
 /// How many bytes of stderr the reason of a failure quotes.
 const QUOTE_BYTES_MAX: usize = 200;
 /// Output of more bytes than this is parsed on a blocking thread, so that it doesn't delay other work.
-const LARGE_BYTES: usize = 64 << 10;
+pub(super) const LARGE_BYTES: usize = 64 << 10;
+/// Each query takes a core, and the peer has other work.
+const QUERIES_MAX: usize = 2;
 
 pub(super) struct Reader {
     pub(super) handle: Handle,
     pub(super) targets: Arc<Targets>,
     pub(super) pool: Pool,
     pub(super) jmx: JmxReader,
+    /// Limits the queries that are evaluated at once.
+    pub(super) queries: Arc<Semaphore>,
+}
+
+impl Reader {
+    pub(super) fn new(
+        handle: Handle,
+        targets: Arc<Targets>,
+        pool: Pool,
+        jvms: (Arc<JvmTargets>, Arc<Jvms>),
+    ) -> Reader {
+        let jmx = JmxReader { targets: jvms.0, jvms: jvms.1 };
+        Reader { handle, targets, pool, jmx, queries: Arc::new(Semaphore::new(QUERIES_MAX)) }
+    }
 }
 
 /// What the readings of one node share while they are due together.
 pub(super) struct Visit<'a> {
-    reader: &'a Reader,
-    node: &'a Name,
+    pub(super) reader: &'a Reader,
+    pub(super) node: &'a Name,
     permits: &'a Semaphore,
     /// How to reach the node, and the secrets that must not appear in anything that is shown of it: the credentials of its
     /// connection, and the sudo password. Determined when the first script needs them.
@@ -54,6 +72,10 @@ impl<'a> Visit<'a> {
         let read = async {
             match &job.work {
                 Work::Ssh(check) => self.read_script(job, check, tick).await,
+                Work::Linux(linux) => Box::pin(exporters::read_linux(self, job, linux)).await,
+                Work::Scrape(scrape) => Box::pin(exporters::scrape_node(self, job, scrape)).await,
+                // No node has such a job.
+                Work::Query(_) => None,
                 // This needs no turn, because readings of the same JVM are combined into one request.
                 Work::Jmx(counter) => {
                     Some(Box::pin(self.reader.jmx.read(self.node, counter, rates, job.timeout)).await)
@@ -69,11 +91,8 @@ impl<'a> Visit<'a> {
     }
 
     async fn read_script(&self, job: &Job, check: &Check, tick: Timestamp) -> Option<ReadResult> {
-        let (endpoint, mut secrets) = match self.target.get_or_init(|| self.find_target()) {
-            Ok((endpoint, secrets)) => (endpoint, secrets.clone()),
-            Err(failure) => return Some(ReadResult::failed(failure.clone())),
-        };
-        let outcome = match self.run(endpoint, job, check).await {
+        let mut secrets = self.secrets();
+        let outcome = match self.run(job, check).await {
             Ok(output) => judge(job, check, tick, output, &mut secrets).await,
             Err(failure) => ReadResult::failed(failure?),
         };
@@ -82,48 +101,66 @@ impl<'a> Visit<'a> {
 
     fn find_target(&self) -> Result<(Arc<Endpoint>, Secrets), Failure> {
         let targets = &self.reader.targets;
-        let endpoint = targets
-            .endpoint(self.node)
-            .map_err(|error| Failure::new(FailureKind::Configuration, error.to_string()))?;
+        let endpoint = targets.endpoint(self.node).map_err(misconfigured)?;
         let sudo = targets.sudo_password(self.node).ok().flatten();
         let secrets = endpoint.secrets().into_iter().chain(&sudo).collect();
         Ok((endpoint, secrets))
     }
 
-    /// Runs the script. `Err(None)` means that the peer is shutting down.
-    async fn run(
-        &self,
-        endpoint: &Arc<Endpoint>,
-        job: &Job,
-        check: &Check,
-    ) -> Result<rscaler_ssh::CheckOutput, Option<Failure>> {
-        let configuration = |reason: String| Some(Failure::new(FailureKind::Configuration, reason));
-        if let Err(reason) = check.form() {
-            return Err(configuration(reason.to_string()));
-        }
+    fn target(&self) -> &Result<(Arc<Endpoint>, Secrets), Failure> {
+        self.target.get_or_init(|| self.find_target())
+    }
+
+    /// The secrets that must not appear in anything that is shown of the node.
+    pub(super) fn secrets(&self) -> Secrets {
+        self.target().as_ref().map(|(_, secrets)| secrets.clone()).unwrap_or_default()
+    }
+
+    /// The node's connection. Here and below, `Err(None)` means that the peer is shutting down.
+    pub(super) async fn connection(&self, job: &Job) -> Result<Connection, Option<Failure>> {
+        let (endpoint, _) = self.target().as_ref().map_err(Failure::clone)?;
         let dial = self.reader.pool.connection(self.node.as_str(), endpoint, Urgency::Background);
         // If connecting takes longer than the timeout, it continues in the background for the next reading.
-        let connection = match timeout(job.timeout, dial).await {
-            Ok(connected) => connected.map_err(|error| unreachable(&error))?,
+        match timeout(job.timeout, dial).await {
+            Ok(connected) => connected.map_err(|error| unreachable(&error)),
             Err(_) => {
                 let reason = format!("{}: still connecting after {:?}", endpoint.address(), job.timeout);
-                return Err(Some(Failure::new(FailureKind::Unreachable, reason)));
+                Err(Some(Failure::new(FailureKind::Unreachable, reason)))
             }
-        };
+        }
+    }
+
+    async fn run(&self, job: &Job, check: &Check) -> Result<rscaler_ssh::CheckOutput, Option<Failure>> {
+        check.form().map_err(misconfigured)?;
+        // Nothing to hide: validation refuses a secret as a script.
+        let script =
+            rscaler_inventory::text(&self.reader.handle, &check.script, |_| ()).map_err(misconfigured)?;
+        self.run_script(job, &script, OUTPUT_BYTES_MAX).await
+    }
+
+    /// Runs a script when it is its turn, and keeps `kept_bytes` of its output.
+    pub(super) async fn run_script(
+        &self,
+        job: &Job,
+        script: &str,
+        kept_bytes: usize,
+    ) -> Result<rscaler_ssh::CheckOutput, Option<Failure>> {
+        let connection = self.connection(job).await?;
         let Ok(Ok(_turn)) = timeout(job.timeout, self.permits.acquire()).await else {
             let reason = format!("waited {:?} for other readings of this node", job.timeout);
             return Err(Some(Failure::new(FailureKind::TimedOut, reason)));
         };
-        // Nothing to hide: validation refuses a secret as a script.
-        let script = rscaler_inventory::text(&self.reader.handle, &check.script, |_| ());
-        let script = script.map_err(|e| configuration(e.to_string()))?;
-        let limits = CheckLimits { kept_bytes: OUTPUT_BYTES_MAX, output_bytes_max: FLOOD_BYTES_MAX };
-        connection.run_check(&script, job.timeout, limits).await.map_err(|error| match error {
+        let limits = CheckLimits { kept_bytes, output_bytes_max: FLOOD_BYTES_MAX };
+        connection.run_check(script, job.timeout, limits).await.map_err(|error| match error {
             Error::Timeout { .. } => Some(Failure::new(FailureKind::TimedOut, error.to_string())),
-            Error::Invalid(reason) => configuration(reason),
+            Error::Invalid(reason) => Some(misconfigured(reason)),
             other => unreachable(&other),
         })
     }
+}
+
+pub(super) fn misconfigured(why: impl ToString) -> Failure {
+    Failure::new(FailureKind::Configuration, why.to_string())
 }
 
 /// The failure for an error of the connection. `None` if the peer is shutting down.
@@ -178,7 +215,7 @@ async fn judge(
     };
     let warning = result.as_ref().ok().and_then(|parsed| warning(&parsed.warnings));
     let result = result.map(|parsed| parsed.readings.into_iter().map(Into::into).collect());
-    ReadResult { result, warning, output: Some(shown) }
+    ReadResult { output: Some(shown), ..ReadResult::new(result, warning) }
 }
 
 async fn read_output(
@@ -227,7 +264,7 @@ fn warning(warnings: &Warnings) -> Option<String> {
 }
 
 /// The end of a reason that quotes stderr.
-fn quote(stderr: &[u8], secrets: &mut Secrets) -> String {
+pub(super) fn quote(stderr: &[u8], secrets: &mut Secrets) -> String {
     first_line(stderr, secrets).map(|line| format!("; on stderr: {line}")).unwrap_or_default()
 }
 

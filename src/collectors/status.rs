@@ -176,7 +176,7 @@ pub(super) fn join(earlier: CheckReport, later: CheckReport) -> CheckReport {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use super::super::read_result::{Failure, LabelledReading};
+    use super::super::read_result::{Failure, Measured};
     use super::*;
 
     fn counter() -> Name {
@@ -189,8 +189,8 @@ mod tests {
     }
 
     fn well(stdout: &str) -> ReadResult {
-        let result = Ok(vec![LabelledReading { jvm: None, instance: None, value: 1.0 }]);
-        ReadResult { result, warning: None, output: Some(output(stdout)) }
+        let result = Ok(vec![Measured { value: 1.0, ..Measured::default() }]);
+        ReadResult { output: Some(output(stdout)), ..ReadResult::new(result, None) }
     }
 
     fn bad(kind: FailureKind, reason: &str) -> ReadResult {

@@ -15,6 +15,7 @@ use tokio::runtime::Handle as Runtime;
 
 use crate::diagnosis::Machine;
 use crate::steadiness::Observer;
+use rscaler_collectors::Trials;
 use rscaler_executors::{Answer, Prompts, fabric};
 use rscaler_inventory::{JvmTargets, ReplicatedHostKeys, Targets, connection_test};
 use rscaler_jvm::{Fault, FaultKind, Jvms, MbeanList};
@@ -37,6 +38,7 @@ struct Inner {
     pool: Pool,
     jvm_targets: Arc<JvmTargets>,
     jvms: Arc<Jvms>,
+    trials: Trials,
     providers: Arc<Providers>,
     /// Absent in tests without a data directory.
     machine: Option<Machine>,
@@ -70,7 +72,9 @@ impl PeerAnswerer {
         (machine, observer): (Option<Machine>, Arc<Observer>),
     ) -> Arc<PeerAnswerer> {
         let places = tokio::sync::Semaphore::new(ANSWERS_MAX);
+        let jmx = (Arc::clone(&jvm_targets), Arc::clone(&jvms));
         let inner = Inner {
+            trials: Trials::new(handle.clone(), Arc::clone(&targets), pool.clone(), jmx),
             handle,
             prompts,
             python,
@@ -187,6 +191,10 @@ impl Inner {
                 serde_json::to_vec(&self.project_tasks(&project, &path).await)
             }
             Subject::Connection(question) => serde_json::to_vec(&self.connection(&question).await?),
+            Subject::CounterTrial(question) => {
+                self.handle.linearize().await.map_err(|error| error.to_string())?;
+                serde_json::to_vec(&self.trials.run(question).await?)
+            }
             Subject::Diagnosis => serde_json::to_vec(
                 &self.machine.as_ref().ok_or("this peer has no settings")?.diagnose().await,
             ),

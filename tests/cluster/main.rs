@@ -9,6 +9,7 @@ mod manual;
 mod messages;
 mod monitoring;
 mod peers;
+mod promql;
 mod releases;
 mod runs;
 mod scaling;

@@ -1,5 +1,7 @@
 //! Series and their samples.
 
+use std::ops::RangeInclusive;
+
 use reqwest::Method;
 use serde_json::json;
 
@@ -7,8 +9,8 @@ use super::objects::object_path;
 use super::segment;
 use crate::{Call, Client, Error};
 use rscaler_types::{
-    DeleteSamples, FormerNode, Kind, Pushed, SampleQuery, SampleUsage, SamplesAnswer, SamplesDeleted,
-    SamplesPushed, SeriesInfo,
+    CounterTrial, DeleteSamples, FormerNode, Kind, PromqlAnswer, Pushed, SampleQuery, SampleUsage,
+    SamplesAnswer, SamplesDeleted, SamplesPushed, SeriesInfo, TryCounter,
 };
 
 impl Client {
@@ -56,8 +58,35 @@ impl Client {
         self.fetch(Call::new(Method::DELETE, "/api/v1/samples").filter(which)?).await
     }
 
+    /// Evaluates a PromQL expression at a time in ms since the Unix epoch, or now.
+    pub async fn promql(&self, query: &str, at_ms: Option<i64>) -> Result<PromqlAnswer, Error> {
+        let asked = json!({"query": query, "time": at_ms.map(seconds)});
+        self.fetch(Call::get("/prometheus/api/v1/query").filter(&asked)?).await
+    }
+
+    /// Evaluates a PromQL expression at each step of a time range. All times are in ms.
+    pub async fn promql_range(
+        &self,
+        query: &str,
+        range_ms: RangeInclusive<i64>,
+        step_ms: i64,
+    ) -> Result<PromqlAnswer, Error> {
+        let [start, end, step] = [*range_ms.start(), *range_ms.end(), step_ms].map(seconds);
+        let asked = json!({"query": query, "start": start, "end": end, "step": step});
+        self.fetch(Call::get("/prometheus/api/v1/query_range").filter(&asked)?).await
+    }
+
+    /// Reads a counter once, and stores nothing.
+    pub async fn try_counter(&self, asked: &TryCounter) -> Result<CounterTrial, Error> {
+        self.fetch(Call::post("/api/v1/counters/try").json(asked)?).await
+    }
+
     /// Writes samples of counters of type `push`.
     pub async fn push_samples(&self, samples: &Pushed) -> Result<SamplesPushed, Error> {
         self.fetch(Call::post("/api/v1/samples").json(samples)?).await
     }
+}
+
+fn seconds(ms: i64) -> String {
+    (ms as f64 / 1000.0).to_string()
 }

@@ -52,6 +52,8 @@ pub(crate) struct Endpoint {
     timeout: Option<Duration>,
     /// Whether "too many requests" has status 503 instead of 429.
     avoids_429: bool,
+    /// Whether it is one of Prometheus's queries, which only read, also by POST, and have errors in their own form.
+    is_of_prometheus: bool,
     handler: Handler,
 }
 
@@ -95,6 +97,7 @@ impl Endpoint {
             components: Vec::new(),
             timeout: None,
             avoids_429: false,
+            is_of_prometheus: false,
             handler: Arc::new(move |request| Box::pin(handler(request))),
         };
         for segment in path.split('/') {
@@ -205,6 +208,19 @@ impl Endpoint {
         Endpoint { avoids_429: true, ..self }
     }
 
+    /// For the queries of Prometheus's API.
+    pub(crate) fn of_prometheus(mut self) -> Endpoint {
+        self.operation.parameters.iter_mut().for_each(|all| {
+            all.retain(|it| !matches!(it, RefOr::T(it) if it.name == "Idempotency-Key"));
+        });
+        self.operation.responses.responses.remove("default");
+        let error = ResponseBuilder::new()
+            .description("An error, with the fields `status`, `errorType` and `error`.")
+            .content("application/json", ContentBuilder::new().build());
+        self.operation.responses.responses.insert("default".to_string(), error.build().into());
+        Endpoint { is_of_prometheus: true, ..self }
+    }
+
     /// Adds the headers that make a write conditional and repeatable.
     pub(crate) fn guarded(self) -> Endpoint {
         self.header("If-Match", "Only if the object still has this ETag. `*`: only if the object exists.")
@@ -282,9 +298,12 @@ impl Endpoint {
 /// limit.
 pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Option<RequestName>) -> Response {
     let ctx = request.ctx.clone();
-    let reads = endpoint.method == Method::GET;
+    let reads = endpoint.method == Method::GET || endpoint.is_of_prometheus;
     let timeout = endpoint.timeout.unwrap_or(ctx.limits().request_timeout);
     let (mut sender, path) = (None, request.path.clone());
+    if endpoint.is_of_prometheus {
+        auth::accept_basic(&mut request.headers);
+    }
     let work = async {
         match endpoint.access {
             // Health checks must not fail because another client at the same address sends too many requests.
@@ -303,7 +322,7 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
         }
         if endpoint.access != Access::Public {
             catch_up(&ctx, &request.headers).await?;
-            authorize(&request).await?;
+            authorize(&request, reads).await?;
             if reads {
                 consistent(&ctx, &request.query).await?;
             }
@@ -342,7 +361,9 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
                 };
             }
             problem.request_id = name.map_or_else(String::new, |name| name.0.to_string());
-            (problem.to_http().into_response(), ctx.handle().applied())
+            let response =
+                if endpoint.is_of_prometheus { problem.to_prometheus() } else { problem.to_http() };
+            (response.into_response(), ctx.handle().applied())
         }
     };
     response.headers_mut().insert(APPLIED, HeaderValue::from(applied));
@@ -351,12 +372,12 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
 }
 
 /// Checks what the endpoint declares.
-async fn authorize(request: &Request) -> Result<(), Problem> {
+async fn authorize(request: &Request, reads: bool) -> Result<(), Problem> {
     let permit = request.permit()?;
     if permit.caller.has(permit.right) {
         return Ok(());
     }
-    if request.method != Method::GET && permit.caller.has_somewhere(permit.right) {
+    if !reads && permit.caller.has_somewhere(permit.right) {
         // Handlers judge by what this peer knows, and a node may have just moved to another cluster.
         request.ctx.handle().linearize().await?;
     }
@@ -403,6 +424,7 @@ fn parameter_schema(name: &str, place: ParameterIn) -> ObjectBuilder {
     let number = || ObjectBuilder::new().schema_type(Type::Integer).minimum(Some(0));
     match (place, name) {
         (ParameterIn::Path, "id") => number(),
+        (ParameterIn::Path, "label") => text(),
         (ParameterIn::Path, _) => text().pattern(Some(rscaler_types::NAME_PATTERN)),
         (_, "consistency") => text().enum_values(Some(["local", "linearizable"])),
         (_, "limit") => number().minimum(Some(1)).maximum(Some(1000)),
@@ -418,6 +440,9 @@ fn parameter_schema(name: &str, place: ParameterIn) -> ObjectBuilder {
 }
 
 fn tag(path: &str) -> String {
+    if path.starts_with("/prometheus/") {
+        return "prometheus".to_string();
+    }
     let segment = path.strip_prefix("/api/v1/").and_then(|rest| rest.split('/').next());
     segment.unwrap_or("peer").to_string()
 }

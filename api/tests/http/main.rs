@@ -13,6 +13,7 @@ mod mistakes;
 mod nodes;
 mod past;
 mod peers;
+mod promql;
 mod resources;
 mod runs;
 mod samples;

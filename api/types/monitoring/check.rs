@@ -46,7 +46,8 @@ pub struct CheckFailure {
     /// `parse` expects; `too-much-output`: the output is longer than what is read; `configuration`: a secret or file
     /// that the counter refers to is missing. For JVMs also `jvm-unreachable`; `jvm-authentication`; `no-java`: no
     /// suitable peer has a Java runtime; `missing`: the JVM has no such MBean, attribute or key; `threw`: the MBean
-    /// threw an exception. `too-many-series`: a quota is full, so some series of this counter were not created. Only in the
+    /// threw an exception. `http`: a URL gave no answer, or not one of success.
+    /// `too-many-series`: a quota is full, so some series of this counter were not created. Only in the
     /// state of a node, `plugin`: a Nagios plugin reports a problem.
     pub code: String,
     /// The reason, for people.
@@ -127,14 +128,20 @@ impl Check {
             plugin,
             failures_in_row: status.failures_in_row,
             failures_total: status.failures_total,
-            output: status.output.as_ref().map(|output| CheckOutput {
-                at: output.at.into(),
-                stdout: String::from_utf8_lossy(&output.stdout).into_owned(),
-                stderr: String::from_utf8_lossy(&output.stderr).into_owned(),
-                exit_code: output.exit_code,
-                duration_ms: output.duration_ms,
-            }),
+            output: status.output.as_ref().map(Into::into),
             collector,
+        }
+    }
+}
+
+impl From<&rscaler_model::CheckOutput> for CheckOutput {
+    fn from(output: &rscaler_model::CheckOutput) -> CheckOutput {
+        CheckOutput {
+            at: output.at.into(),
+            stdout: String::from_utf8_lossy(&output.stdout).into_owned(),
+            stderr: String::from_utf8_lossy(&output.stderr).into_owned(),
+            exit_code: output.exit_code,
+            duration_ms: output.duration_ms,
         }
     }
 }
@@ -207,5 +214,6 @@ fn failure_code(kind: FailureKind) -> &'static str {
         FailureKind::NoJava => "no-java",
         FailureKind::Missing => "missing",
         FailureKind::Threw => "threw",
+        FailureKind::Http => "http",
     }
 }

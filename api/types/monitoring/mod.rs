@@ -2,9 +2,11 @@
 
 pub(super) mod check;
 pub(super) mod connection_test;
+pub(super) mod counter_trial;
 pub(super) mod delivery;
 pub(super) mod mbean;
 pub(super) mod node_state;
+pub(super) mod promql;
 pub(super) mod sample;
 pub(super) mod stored_samples;
 pub(super) mod trigger_state;

@@ -197,6 +197,10 @@ pub enum EventType {
     BackupTaken,
     /// Samples were deleted before their retention ended: by a person, or for lack of room.
     SamplesDeleted,
+    /// A person has had a counter read once, which need not be saved.
+    CounterTried,
+    /// A counter that is read once for a cluster has begun to fail, or works again.
+    ClusterReading,
 }
 
 impl From<&EventKind> for EventType {
@@ -237,6 +241,8 @@ impl From<&EventKind> for EventType {
             EventKind::JoinTokenCreated => EventType::JoinTokenCreated,
             EventKind::BackupTaken => EventType::BackupTaken,
             EventKind::SamplesDeleted => EventType::SamplesDeleted,
+            EventKind::CounterTried(_) => EventType::CounterTried,
+            EventKind::ClusterReading(_) => EventType::ClusterReading,
         }
     }
 }

@@ -2,7 +2,7 @@ use serde::{Deserialize, Serialize};
 
 use rscaler_model::Name;
 
-use crate::{ConnectionQuestion, FabricTasks, JvmQuestion};
+use crate::{ConnectionQuestion, CounterQuestion, FabricTasks, JvmQuestion};
 
 /// A question that one peer forwards to the peer that can answer it. Sent as JSON.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -77,4 +77,6 @@ pub enum Subject {
     },
     /// Which permissions does this EC2 profile need? Answered with an [`crate::Ec2Policy`].
     Ec2Policy(Name),
+    /// What does this counter yield? Answered with a [`crate::CounterTrial`].
+    CounterTrial(CounterQuestion),
 }

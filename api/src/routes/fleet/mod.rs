@@ -1,6 +1,7 @@
 //! Nodes, their JVMs, and the machines behind them.
 
 pub(super) mod connection_test;
+pub(super) mod counter_trial;
 pub(super) mod ec2_check;
 pub(super) mod ec2_profiles;
 pub(super) mod jvms;

@@ -80,8 +80,9 @@ fn stand(state: &State, name: Name) -> Option<NodeState> {
         _ => "failing",
     };
     let answered = checks.iter().filter(|status| has_answered(status)).map(|status| status.last);
-    let samples =
-        state.counters_of(&node.cluster).filter_map(|(counter, _)| newest_sample(state, counter, &name));
+    // A query has results also while the node is silent.
+    let heard = state.counters_of(&node.cluster).filter(|(_, counter)| !counter.is_read_on_clusters());
+    let samples = heard.filter_map(|(counter, _)| newest_sample(state, counter, &name));
     Some(NodeState {
         state: stands.to_string(),
         counters: checks.len() as u32,
@@ -99,7 +100,7 @@ fn is_read(state: &State, name: &Name, checks: &[&CheckStatus]) -> bool {
     let Some(node) = state.node(name) else { return false };
     let counters = || {
         state.counters_of(&node.cluster).filter(|(_, counter)| match checks {
-            [] => counter.source == CounterSource::Push,
+            [] => matches!(counter.source, CounterSource::Push | CounterSource::RemoteWrite(_)),
             _ => counter.is_read_on(node),
         })
     };

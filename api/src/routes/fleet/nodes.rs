@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use rscaler_command::{Command, Reply};
-use rscaler_model::{CheckStatus, FailureKind, Kind, Name, Timestamp};
+use rscaler_model::{CheckStatus, CounterSource, FailureKind, Kind, Name, Timestamp};
+use rscaler_series::labelled::Target;
 use rscaler_state::State;
 
 use crate::request::{Request, missing};
@@ -139,11 +140,32 @@ fn shown(state: &State, node: Name, counter: Name, status: &CheckStatus) -> Chec
 
 /// The time of the newest sample of a counter on a node.
 pub(crate) fn newest_sample(state: &State, counter: &Name, node: &Name) -> Option<Timestamp> {
+    if let Some(definition) = state.counter(counter).filter(|it| it.is_labelled()) {
+        return newest_of_targets(
+            state,
+            counter,
+            node,
+            matches!(definition.source, CounterSource::RemoteWrite(_)),
+        );
+    }
     let series = state.series().of_counter_on(counter.as_str(), node.as_str());
     let (oldest, rest) = series.split_at(series.len().min(SERIES_LOOKED_AT));
     let ends = oldest.iter().chain(rest.iter().rev().take(SERIES_LOOKED_AT));
     let newest = ends.filter_map(|id| state.series().latest(*id));
     newest.map(|(at, _)| Timestamp(at)).max()
+}
+
+/// A node may have thousands of series with labels, so only some are looked at. Where peers read them, `up` has samples also
+/// while the node is down.
+fn newest_of_targets(state: &State, counter: &Name, node: &Name, is_sent: bool) -> Option<Timestamp> {
+    const LOOKED_AT_MAX: usize = 16;
+    let (place, counter) = (Arc::clone(node.as_arc()), Arc::clone(counter.as_arc()));
+    let (store, first) = (state.series(), Target { place, counter, text: Arc::default() });
+    let targets =
+        store.targets_from(&first).take_while(|it| it.place == first.place && it.counter == first.counter);
+    let some = |target| store.of_target(target, (!is_sent).then_some("up"), None).take(LOOKED_AT_MAX);
+    let latest = targets.take(LOOKED_AT_MAX).flat_map(some).filter_map(|(_, id)| store.latest(id));
+    latest.filter(|(_, value)| is_sent || *value == 1.0).map(|(at, _)| Timestamp(at)).max()
 }
 
 type Row = (Name, Name, Arc<CheckStatus>);

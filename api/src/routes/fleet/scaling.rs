@@ -191,8 +191,8 @@ fn warnings(state: &State, policy: &ScalingPolicy) -> String {
     };
     let mut counters = state.objects_of(Kind::Counter).filter_map(|(_, object)| object.spec.get::<Counter>());
     let logs_in = |counter: &Counter| {
-        matches!(counter.source, CounterSource::Ssh(_))
-            && counter.clusters.iter().any(|selector| selector.covers(&policy.cluster))
+        matches!(counter.source, CounterSource::Ssh(_) | CounterSource::Linux(_))
+            && counter.covers(&policy.cluster)
     };
     if policy.replace_unreachable.is_some() && !counters.any(logs_in) {
         text += " `replace_unreachable` has no effect until the cluster has a counter of type ssh.";

@@ -113,6 +113,11 @@ pub(crate) async fn test(mut request: Request) -> Answer {
         if measure.aggregate == Aggregate::Sum {
             values.iter_mut().for_each(|(at, value)| *value *= f64::from(setting.nodes_at(Timestamp(*at))));
         }
+        let own = vec![scaling_place(&setting.policy.cluster)];
+        let across = if measure.aggregate == Aggregate::Sum { Agg::Sum } else { across };
+        for (at, value) in ask(measure.counter.as_str(), own, measure.instance.clone(), across).await? {
+            values.entry(at).or_insert(value);
+        }
         // Samples do not tell which nodes were in service. So what was recorded for the whole cluster is better.
         values.extend(recorded(measure_instance(measure)).await?);
         measured.push(values);

@@ -7,7 +7,9 @@ pub(super) mod stored_samples;
 use std::str::FromStr;
 use std::sync::Arc;
 
-use rscaler_model::{FormerNode, Kind, Name, SeriesId, SeriesKey, Timestamp};
+use rscaler_model::{
+    FormerNode, Kind, Name, SeriesId, SeriesKey, Timestamp, cluster_of_place, cluster_place,
+};
 use rscaler_series::{Limits, Query as SeriesQuery, Selector, execute, split_former};
 use rscaler_state::{SCALING_COUNTER, State, scaling_place};
 
@@ -66,7 +68,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         )
         .describe(
             "These include the nodes that it had in the time range, and that were removed or have moved since. Their series have \
-             `former`. That holds for a deleted cluster, too.",
+             `former`. That holds for a deleted cluster, too. A series that a query counter stores for the whole cluster has no `node`.",
         ),
         samples(
             "/api/v1/clusters/{name}/scaling/samples", On::Object(Kind::Cluster),
@@ -168,7 +170,7 @@ async fn list(request: Request) -> Answer {
                 }
                 (looked_at, last) = (looked_at + 1, Some((name.clone(), id.0)));
                 let Some(key) = store.key(id) else { continue };
-                if jvm.is_none() || jvm.as_deref() == key.jvm.as_deref() {
+                if !key.is_labelled() && (jvm.is_none() || jvm.as_deref() == key.jvm.as_deref()) {
                     found.push(info(state, key, id));
                 }
             }
@@ -208,7 +210,9 @@ async fn of_cluster(request: Request) -> Answer {
         }
         let present = state.nodes_of(&cluster).filter(|node| caller.sees_node(state, node));
         let former = state.former_nodes_of(&cluster, since).filter(sees);
-        Ok(present.map(Name::to_string).chain(former.map(|former| former.place())).collect())
+        let has_own = caller.has_for(state, VIEW, &ResourceRef::Object(Kind::Cluster, cluster.clone()));
+        let own = has_own.then(|| cluster_place(cluster.as_str()));
+        Ok(present.map(Name::to_string).chain(former.map(|former| former.place())).chain(own).collect())
     })
     .await
 }
@@ -222,7 +226,7 @@ async fn of_scaling(request: Request) -> Answer {
     let mut answer =
         read(&request, selector, |_, _| Ok((vec![scaling_place(&cluster)], String::new()))).await?;
     for series in &mut answer.series {
-        (series.counter, series.node) = ("scaling".to_string(), None);
+        series.counter = "scaling".to_string();
     }
     reply::ok(&answer)
 }
@@ -283,7 +287,20 @@ async fn samples(
     let selector = Selector { counter: counter.to_string(), nodes: None, jvm, instance: None };
     let find = |state: &State, since| {
         let places = places(state, since)?;
-        Ok((places, state.counter(counter).ok_or_else(|| missing(Kind::Counter, counter))?.unit.clone()))
+        let definition = state.counter(counter).ok_or_else(|| missing(Kind::Counter, counter))?;
+        // A counter whose type was changed still has its earlier series.
+        if definition.is_labelled()
+            && state
+                .series()
+                .some_of_counter(counter.as_str(), 1)
+                .iter()
+                .all(|id| state.series().is_labelled(*id))
+        {
+            return Err(Problem::conflict(format!(
+                "counter `{counter}` has many metrics: read them with PromQL, such as `rscaler query '{{job=\"{counter}\"}}'`"
+            )));
+        }
+        Ok((places, definition.unit.clone()))
     };
     reply::ok(&read(request, selector, find).await?)
 }
@@ -337,9 +354,10 @@ fn points(state: &State, row: rscaler_series::Row, counter: &str, unit: &str) ->
         Some(key) => Some(state.former_node(&key.node)?.as_ref().into()),
         None => None,
     };
+    let place = key.map(|key| &*key.node).filter(|place| cluster_of_place(place).is_none());
     Some(SeriesPoints {
         counter: counter.to_string(),
-        node: key.map(|key| split_former(&key.node).map_or(&*key.node, |(node, _)| node).to_string()),
+        node: place.map(|place| split_former(place).map_or(place, |(node, _)| node).to_string()),
         jvm: key.and_then(|key| key.jvm.as_deref().map(str::to_string)),
         instance: key.and_then(|key| key.instance.as_deref().map(str::to_string)),
         unit: unit.to_string(),

@@ -291,7 +291,7 @@ fn too_long(sample: &PushedSample<'_>) -> Option<&'static str> {
     };
     if !fits(&sample.instance) {
         Some("instance")
-    } else if !fits(&sample.jvm) {
+    } else if !fits(&sample.jvm) || sample.jvm.as_deref().is_some_and(rscaler_series::labelled::is_target) {
         Some("jvm")
     } else {
         None

@@ -183,11 +183,14 @@ fn places(state: &State, caller: &Caller, asked: &DeleteSamples) -> Result<(Vec<
         }
         places.push(former.place());
     }
-    // The recorded sizes of a cluster go with all of its samples.
-    if let DeleteSamples { cluster: Some(cluster), node: None, counter: None, former: false, .. } = asked
-        && caller.has_for(state, ADMINISTER, &ResourceRef::Object(Kind::Cluster, cluster.clone()))
-    {
-        places.push(scaling_place(cluster));
+    // Series without a node: those of whole clusters, such as their recorded sizes, and those of other senders.
+    if asked.node.is_none() && !asked.former {
+        let may = |name: &Name| {
+            caller.has_for(state, ADMINISTER, &ResourceRef::Object(Kind::Cluster, name.clone()))
+        };
+        let clusters = state.objects_of(Kind::Cluster).map(|(name, _)| name);
+        places.extend(clusters.filter(|name| is_meant(name) && may(name)).map(scaling_place));
+        places.extend(asked.cluster.is_none().then(String::new));
     }
     Ok((places, state.series().next_id()))
 }

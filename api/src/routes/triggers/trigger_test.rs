@@ -88,6 +88,8 @@ struct Past {
     to: Timestamp,
     /// The nodes that the cluster had in that time.
     stays: Vec<Stay>,
+    /// Where the series of the whole cluster are.
+    own_place: String,
     /// The interval of each counter.
     counters: BTreeMap<Name, Duration>,
     /// For each kind of rollup, the oldest first: the time up to which only these exist, and the length of their
@@ -140,7 +142,8 @@ impl Past {
                 .collect(),
         });
         let stays = former.chain(present).collect();
-        Past { begin, to, stays, counters, rolled_up: state.series().rolled_up() }
+        let own_place = rscaler_model::cluster_place(trigger.cluster.as_str());
+        Past { begin, to, stays, own_place, counters, rolled_up: state.series().rolled_up() }
     }
 
     fn rolled_up_before(&self) -> Timestamp {
@@ -153,7 +156,8 @@ impl Past {
         ctx: &Context,
         place: &Arc<FairPermit>,
     ) -> Result<Vec<(SeriesKey, Duration, Vec<Kept>)>, Problem> {
-        let nodes: Vec<String> = self.stays.iter().map(|stay| stay.place.clone()).collect();
+        let nodes: Vec<String> =
+            self.stays.iter().map(|stay| stay.place.clone()).chain([self.own_place.clone()]).collect();
         let mut stored = Vec::new();
         let mut count = 0;
         for (counter, interval) in &self.counters {

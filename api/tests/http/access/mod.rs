@@ -116,11 +116,16 @@ async fn every_route_asks_for_its_role() {
     assert_eq!(public, expected);
 }
 
+/// These only read, also by POST, and ignore unknown parameters.
+fn is_query_of_prometheus(path: &str) -> bool {
+    path.starts_with("/prometheus/") && !path.ends_with("/write")
+}
+
 #[tokio::test]
 async fn only_reading_is_for_viewers_and_configuration_for_admins() {
     for (method, path, role, _) in routes() {
         let role = role.unwrap_or_default();
-        if method != Method::GET && role == "viewer" {
+        if method != Method::GET && role == "viewer" && !is_query_of_prometheus(&path) {
             assert!(
                 [
                     "/api/v1/logout",
@@ -148,6 +153,9 @@ async fn every_documented_route_is_there_and_takes_what_it_documents() {
         let answer = ask(&fixture, &method, &path, Some(ADMIN)).await;
         assert_ne!(answer.status, 405, "{method} {path}");
         assert!(!answer.text().contains("there is nothing at"), "{method} {path}");
+        if is_query_of_prometheus(&path) {
+            continue;
+        }
         let mut documented: Vec<&str> = operation["parameters"]
             .as_array()
             .map(|parameters| {

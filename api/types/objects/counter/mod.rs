@@ -1,3 +1,6 @@
+pub(crate) mod exporters;
+pub(crate) mod query;
+
 use std::fmt;
 use std::sync::Arc;
 
@@ -9,6 +12,8 @@ use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
+use self::exporters::{LinuxCounter, RemoteWriteCounter, ScrapeCounter};
+use self::query::QueryCounter;
 use crate::documents::typed::Typed;
 use crate::{Document, FieldError, Fields, Filter, Span, Text};
 
@@ -25,6 +30,14 @@ pub enum CounterSource {
     Push(PushCounter),
     /// Reads an attribute of an MBean from each JVM of the node.
     Jmx(JmxCounter),
+    /// Reads CPU, memory, disks, network and more from each node over SSH, under the names of Prometheus's node exporter.
+    Linux(LinuxCounter),
+    /// Reads the metrics of a Prometheus exporter, or probes a URL.
+    Scrape(Box<ScrapeCounter>),
+    /// Takes all metrics that agents send by Prometheus's remote write.
+    RemoteWrite(RemoteWriteCounter),
+    /// Computes values from other series with PromQL.
+    Query(QueryCounter),
 }
 
 /// A counter that is read by running a script.
@@ -67,8 +80,8 @@ pub struct JmxCounter {
 #[serde(deny_unknown_fields)]
 #[schema(as = Counter)]
 pub struct CounterOptions {
-    /// How often the counter is read: 1s to 1d, by default 10s. For `push`: how often values are expected, by default
-    /// 1m. If no value arrives for three intervals, triggers treat it as missing data.
+    /// How often the counter is read: 1s to 1d, by default 10s. For `push` and `remote-write`: how often values
+    /// are expected, by default 1m. If no value arrives for three intervals, triggers treat it as missing data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub interval: Option<Span>,
     /// How long one reading may take before it counts as failed: 100ms to 10m.
@@ -78,7 +91,7 @@ pub struct CounterOptions {
     /// The unit to show beside the value, such as `bytes`, `%` or `load`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub unit: String,
-    /// The clusters on whose nodes the counter is read. `*` means all clusters.
+    /// The clusters on whose nodes the counter is read. `*` means all clusters, which is the default for `remote-write`.
     pub clusters: Vec<String>,
 }
 
@@ -214,6 +227,10 @@ impl From<CounterSource> for rscaler_model::CounterSource {
             CounterSource::Jmx(JmxCounter { mbean, attribute, key, rate }) => {
                 rscaler_model::CounterSource::Jmx(rscaler_model::JmxCounter { mbean, attribute, key, rate })
             }
+            CounterSource::Linux(linux) => rscaler_model::CounterSource::Linux(linux.into()),
+            CounterSource::Scrape(scrape) => rscaler_model::CounterSource::Scrape(Box::new((*scrape).into())),
+            CounterSource::RemoteWrite(sent) => rscaler_model::CounterSource::RemoteWrite(sent.into()),
+            CounterSource::Query(query) => rscaler_model::CounterSource::Query(query.into()),
         }
     }
 }
@@ -230,6 +247,12 @@ impl From<&rscaler_model::CounterSource> for CounterSource {
                 let rscaler_model::JmxCounter { mbean, attribute, key, rate } = jmx.clone();
                 CounterSource::Jmx(JmxCounter { mbean, attribute, key, rate })
             }
+            rscaler_model::CounterSource::Linux(linux) => CounterSource::Linux(linux.into()),
+            rscaler_model::CounterSource::Scrape(scrape) => {
+                CounterSource::Scrape(Box::new((&**scrape).into()))
+            }
+            rscaler_model::CounterSource::RemoteWrite(sent) => CounterSource::RemoteWrite(sent.into()),
+            rscaler_model::CounterSource::Query(query) => CounterSource::Query(query.into()),
         }
     }
 }
@@ -247,11 +270,18 @@ impl Document for Counter {
             rscaler_model::CounterSource::Ssh(_) => wanted == "ssh",
             rscaler_model::CounterSource::Push => wanted == "push",
             rscaler_model::CounterSource::Jmx(_) => wanted == "jmx",
+            rscaler_model::CounterSource::Linux(_) => wanted == "linux",
+            rscaler_model::CounterSource::Scrape(_) => wanted == "scrape",
+            rscaler_model::CounterSource::RemoteWrite(_) => wanted == "remote-write",
+            rscaler_model::CounterSource::Query(_) => wanted == "query",
         }),
     ];
     type Content = rscaler_model::Counter;
 
-    fn read(fields: Map<String, Value>) -> Result<Self, Vec<FieldError>> {
+    fn read(mut fields: Map<String, Value>) -> Result<Self, Vec<FieldError>> {
+        if fields.get("type").is_some_and(|name| name == "remote-write") {
+            fields.entry("clusters").or_insert_with(|| vec!["*"].into());
+        }
         Typed::read(fields)
     }
 
@@ -279,7 +309,11 @@ impl TryFrom<Counter> for rscaler_model::Counter {
 
     fn try_from(counter: Counter) -> Result<Self, Self::Error> {
         let Typed { of: source, rest: options } = counter;
-        let mut errors = Vec::new();
+        let mut errors = match &source {
+            CounterSource::Linux(linux) => linux.errors(),
+            CounterSource::Query(query) => query.errors(),
+            _ => Vec::new(),
+        };
         let mut clusters = Vec::new();
         for (position, text) in options.clusters.iter().enumerate() {
             match text.as_str() {
@@ -295,7 +329,8 @@ impl TryFrom<Counter> for rscaler_model::Counter {
         if !errors.is_empty() {
             return Err(errors);
         }
-        let usual_interval = Span::secs(if matches!(source, CounterSource::Push(_)) { 60 } else { 10 });
+        let is_sent = matches!(source, CounterSource::Push(_) | CounterSource::RemoteWrite(_));
+        let usual_interval = Span::secs(if is_sent { 60 } else { 10 });
         Ok(rscaler_model::Counter {
             source: source.into(),
             interval: options.interval.unwrap_or(usual_interval).into(),

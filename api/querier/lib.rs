@@ -1,0 +1,145 @@
+//! Gives PromQL the series of the replicated state, as far as the one who asks may see them.
+//!
+//! Of our crates it uses `handle`, `labels`, `model`, `promql`, `series` and `state`.
+//!
+//! A series with labels has those that came with it. Any other has its counter as the name of the metric, and the labels `jvm` and
+//! `instance`. Both get `node` and `cluster` from where they were measured.
+//!
+//! Everything here blocks, so it belongs on a thread of its own. It locks the state only for short steps, and matches regular
+//! expressions and decodes samples between them, so that no query delays a write.
+
+mod read;
+mod select;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::time::Instant;
+
+use rscaler_handle::Handle;
+use rscaler_labels::{Labels, Matcher};
+use rscaler_model::{FormerNode, Name};
+use rscaler_promql::{SeriesSet, Storage, StorageError};
+use rscaler_state::State;
+
+use self::read::{Part, Selected};
+
+/// Where a series was measured, which decides who may see it.
+#[derive(Clone, Copy, Debug)]
+pub enum Owner<'a> {
+    /// A node, with its cluster.
+    Node(&'a Name, &'a Name),
+    /// A node that was removed or has moved.
+    Former(&'a FormerNode),
+    /// A whole cluster.
+    Cluster(&'a Name),
+    /// A sender that is no node.
+    Nobody,
+}
+
+impl Owner<'_> {
+    /// The cluster that the series belongs to.
+    pub fn cluster(&self) -> Option<&Name> {
+        match self {
+            Owner::Node(_, cluster) | Owner::Cluster(cluster) => Some(cluster),
+            Owner::Former(former) => Some(&former.cluster),
+            Owner::Nobody => None,
+        }
+    }
+}
+
+type Sees = dyn Fn(&State, Owner<'_>) -> bool + Send + Sync;
+
+/// The series that one query sees.
+pub struct Querier {
+    handle: Handle,
+    sees: Box<Sees>,
+    deadline: Instant,
+    cancelled: Arc<AtomicBool>,
+    /// The earliest time that was asked for.
+    earliest_ms: AtomicI64,
+}
+
+impl Querier {
+    /// Shows the series of those owners that `sees` accepts. It gives up at `deadline`, or once `cancelled` is set.
+    pub fn new(
+        handle: Handle,
+        deadline: Instant,
+        cancelled: Arc<AtomicBool>,
+        sees: impl Fn(&State, Owner<'_>) -> bool + Send + Sync + 'static,
+    ) -> Querier {
+        Querier { handle, sees: Box::new(sees), deadline, cancelled, earliest_ms: AtomicI64::new(i64::MAX) }
+    }
+
+    /// The options with which a query gives up when this does.
+    pub fn options(&self) -> rscaler_promql::Options {
+        rscaler_promql::Options {
+            deadline: Some(self.deadline),
+            cancelled: Some(Arc::clone(&self.cancelled)),
+            memory_max: 256 << 20,
+            ..rscaler_promql::Options::default()
+        }
+    }
+
+    /// Since when raw samples are kept, in ms, if a selector has asked for older ones.
+    pub fn missed_before(&self) -> Option<i64> {
+        let kept = self.handle.read(|state| state.series().raw_since());
+        (self.earliest_ms.load(Ordering::Relaxed) < kept && kept > 0).then_some(kept)
+    }
+
+    /// Adds to `found` the names of the labels of the series that match or, with `label`, its values.
+    ///
+    /// # Errors
+    /// If there are more than `max`, or the time is up.
+    pub fn label_texts(
+        &self,
+        matchers: &[Matcher],
+        (from_ms, to_ms): (i64, i64),
+        label: Option<&str>,
+        max: usize,
+        found: &mut BTreeSet<String>,
+    ) -> Result<(), StorageError> {
+        self.visit(matchers, from_ms, to_ms, |series| {
+            for (name, value) in series.labels().filter(|(name, _)| label.is_none_or(|it| it == *name)) {
+                let text = if label.is_some() { value } else { name };
+                if !found.contains(text) {
+                    found.insert(text.to_string());
+                }
+            }
+            if found.len() > max { Err(StorageError::TooManySeries) } else { Ok(()) }
+        })
+    }
+
+    fn check_time(&self) -> Result<(), StorageError> {
+        if self.cancelled.load(Ordering::Relaxed) || Instant::now() >= self.deadline {
+            return Err(StorageError::Failed("the query took too long to find its series".to_string()));
+        }
+        Ok(())
+    }
+}
+
+impl Storage for Querier {
+    fn select(
+        &self,
+        matchers: &[Matcher],
+        from_ms: i64,
+        to_ms: i64,
+        series_max: usize,
+    ) -> Result<Box<dyn SeriesSet + '_>, StorageError> {
+        /// The labels of the selected series may take this much memory.
+        const BYTES_MAX: usize = 128 << 20;
+        self.earliest_ms.fetch_min(from_ms, Ordering::Relaxed);
+        let (mut found, mut bytes) = (Vec::new(), 0);
+        self.visit(matchers, from_ms, to_ms, |series| {
+            let labels = Labels::new(series.labels());
+            bytes += labels.packed().len();
+            found.push((labels, Part { id: series.id, ended_ms: series.left_ms }));
+            if found.len() > series_max || bytes > BYTES_MAX {
+                Err(StorageError::TooManySeries)
+            } else {
+                Ok(())
+            }
+        })?;
+        Ok(Box::new(Selected::new(&self.handle, found, from_ms, to_ms)))
+    }
+}

@@ -1,0 +1,140 @@
+//! Reads the samples of selected series.
+
+use std::collections::{HashMap, VecDeque};
+
+use foldhash::fast::RandomState;
+use rscaler_handle::Handle;
+use rscaler_labels::{Labels, STALE, is_stale};
+use rscaler_model::SeriesId;
+use rscaler_promql::{Samples, SeriesSet, StorageError};
+use rscaler_series::{Error, RawPlan};
+
+/// How many series are planned while the state is locked.
+const PLANNED_AT_ONCE: usize = 256;
+/// How often a series is planned again if its blocks were merged before it could read them.
+const PLANS_MAX: usize = 5;
+
+/// A stored series.
+#[derive(Clone, Copy)]
+pub(crate) struct Part {
+    pub(crate) id: SeriesId,
+    /// When its node has left. Nobody could mark the series as stale then.
+    pub(crate) ended_ms: Option<i64>,
+}
+
+pub(crate) struct Selected<'a> {
+    handle: &'a Handle,
+    from_ms: i64,
+    to_ms: i64,
+    labels: Vec<Labels>,
+    /// The first stored series that has each of the labels.
+    parts: Vec<Part>,
+    /// Further ones, by index: those of a new node with an old name, or of another counter.
+    namesakes: HashMap<usize, Vec<Part>, RandomState>,
+    /// The plans of the next indexes.
+    planned: VecDeque<(usize, RawPlan)>,
+    scratch: Vec<u8>,
+}
+
+impl<'a> Selected<'a> {
+    pub(crate) fn new(
+        handle: &'a Handle,
+        found: Vec<(Labels, Part)>,
+        from_ms: i64,
+        to_ms: i64,
+    ) -> Selected<'a> {
+        let mut indexes = HashMap::with_capacity_and_hasher(found.len(), RandomState::default());
+        let (mut labels, mut parts) = (Vec::with_capacity(found.len()), Vec::with_capacity(found.len()));
+        let mut namesakes: HashMap<usize, Vec<Part>, RandomState> = HashMap::default();
+        for (own, part) in &found {
+            let index = *indexes.entry(own).or_insert(labels.len());
+            if index == labels.len() {
+                labels.push(own.clone());
+                parts.push(*part);
+            } else {
+                namesakes.entry(index).or_default().push(*part);
+            }
+        }
+        Selected {
+            handle,
+            from_ms,
+            to_ms,
+            labels,
+            parts,
+            namesakes,
+            planned: VecDeque::new(),
+            scratch: Vec::new(),
+        }
+    }
+
+    fn plan(&mut self, index: usize) -> Option<RawPlan> {
+        while self.planned.pop_front_if(|(planned, _)| *planned < index).is_some() {}
+        if self.planned.front().is_none_or(|(planned, _)| *planned != index) {
+            let next = self.parts.iter().enumerate().skip(index).take(PLANNED_AT_ONCE);
+            self.planned = self.handle.read(|state| {
+                next.map(|(at, part)| (at, state.series().plan_raw(part.id, self.from_ms, self.to_ms)))
+                    .collect()
+            });
+        }
+        self.planned.pop_front().map(|(_, plan)| plan)
+    }
+
+    fn read_part(
+        &mut self,
+        part: Part,
+        mut plan: Option<RawPlan>,
+        out: &mut Samples,
+    ) -> Result<(), StorageError> {
+        for _ in 0..PLANS_MAX {
+            let anew =
+                || self.handle.read(|state| state.series().plan_raw(part.id, self.from_ms, self.to_ms));
+            let plan = plan.take().unwrap_or_else(anew);
+            out.times.clear();
+            out.values.clear();
+            match plan.read(&**self.handle.blocks(), &mut self.scratch, &mut out.times, &mut out.values) {
+                Ok(()) => {
+                    let end = part.ended_ms.zip(out.times.last()).map(|(ended, last)| ended.max(last + 1));
+                    if let Some(end) = end.filter(|end| *end <= self.to_ms) {
+                        out.times.push(end);
+                        out.values.push(STALE);
+                    }
+                    return Ok(());
+                }
+                Err(Error::Gone(_)) => {}
+                Err(error) => {
+                    tracing::error!(
+                        error = &error as &dyn std::error::Error,
+                        "could not read stored samples"
+                    );
+                    let why = "this peer can't read some stored samples: try again, or ask another peer";
+                    return Err(StorageError::Failed(why.to_string()));
+                }
+            }
+        }
+        Err(StorageError::Failed("the samples are being reorganised: try again".to_string()))
+    }
+}
+
+impl SeriesSet for Selected<'_> {
+    fn labels(&self) -> &[Labels] {
+        &self.labels
+    }
+
+    fn read(&mut self, index: usize, out: &mut Samples) -> Result<(), StorageError> {
+        let plan = self.plan(index);
+        self.read_part(self.parts[index], plan, out)?;
+        let Some(namesakes) = self.namesakes.get(&index).cloned() else { return Ok(()) };
+        let pairs =
+            |samples: &Samples| samples.times.iter().copied().zip(samples.values.iter().copied()).collect();
+        let mut all: Vec<(i64, f64)> = pairs(out);
+        for part in namesakes {
+            self.read_part(part, None, out)?;
+            all.append(&mut pairs(out));
+        }
+        // At the same time, a value counts more than the end of another series.
+        all.sort_by_key(|(time, value)| (*time, is_stale(*value)));
+        all.dedup_by_key(|(time, _)| *time);
+        (out.times, out.values) = all.into_iter().unzip();
+        Ok(())
+    }
+}

@@ -1,0 +1,152 @@
+//! Reads a counter once, before or after it is saved.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use rscaler_command::{Activity, Change, Expect};
+use rscaler_model::{CounterSource, Kind, Name, Needs, Spec, Value};
+use rscaler_state::State;
+
+use crate::request::{Request, missing};
+use crate::routes::ask::{ask, peer_with, worker_of};
+use crate::routes::endpoint::{Answer, Endpoint};
+use crate::routes::reply;
+use rscaler_access::Access;
+use rscaler_types::{
+    Counter, CounterQuestion, CounterTrial, Document, FieldError, Problem, Subject, TryCounter, read_document,
+};
+
+/// How long the reading may take.
+const LIMIT: Duration = Duration::from_secs(30);
+
+pub(crate) fn endpoints() -> Vec<Endpoint> {
+    vec![
+        Endpoint::post("/api/v1/counters/try", Access::ADMIN.somewhere(), "Shows what a counter would yield", try_counter)
+            .describe(
+                "Reads the counter once, on one node or for one cluster, and stores no sample. It needs the rights to save the \
+                 counter. A script really runs, so the audit trail records the trial.",
+            )
+            .body::<TryCounter>()
+            .answers::<CounterTrial>(200, "The samples, or why there are none."),
+    ]
+}
+
+async fn try_counter(mut request: Request) -> Answer {
+    request.query()?.finish()?;
+    let asked: TryCounter = request.json().await?;
+    let (name, counter) = definition(&request, &asked)?;
+    if matches!(counter.source, CounterSource::Push | CounterSource::RemoteWrite(_)) {
+        return Err(Problem::conflict(format!(
+            "counter `{name}` reads nothing: clients send its samples, and `rscaler query` shows what has come"
+        )));
+    }
+    let (cluster, node) = request.ctx.handle().read(|state| place(state, &name, &counter, &asked))?;
+    request
+        .record(Activity::CounterTrial {
+            counter: name.clone(),
+            what: in_words(&counter, &cluster, node.as_ref()),
+        })
+        .await?;
+    let worker = request.ctx.handle().read(|state| match &node {
+        Some(node) => {
+            let jvms = state.node(node).into_iter().flat_map(|node| &node.jvms);
+            let read = jvms.filter(|_| matches!(counter.source, CounterSource::Jmx(_)));
+            worker_of(state, node, &read.flat_map(|jvm| state.needs_of_jvm(jvm)).collect())
+        }
+        None => peer_with(state, &Needs::new()),
+    });
+    let document =
+        serde_json::to_value(Counter::show(&counter)).map_err(|error| Problem::internal(&error))?;
+    let question = CounterQuestion { name, document, cluster, node };
+    reply::ok(&ask::<CounterTrial>(&request, worker, Subject::CounterTrial(question), LIMIT).await?)
+}
+
+/// The counter to try, which the caller could save.
+fn definition(request: &Request, asked: &TryCounter) -> Result<(Name, rscaler_model::Counter), Problem> {
+    let under = |errors: Vec<FieldError>| {
+        let under = |error: FieldError| FieldError::new(format!("/counter{}", error.pointer), error.detail);
+        Problem::invalid(errors.into_iter().map(under).collect())
+    };
+    let (name, counter) = match (&asked.counter, &asked.name) {
+        (Some(document), None) => {
+            let document = rscaler_documents::parse_json_body(document.to_string().as_bytes())?;
+            let draft = read_document::<Counter>(document.to_document_of(Kind::Counter)).map_err(under)?;
+            let name = draft.name.ok_or_else(|| Problem::field("/counter/name", "this field is needed"))?;
+            (name, draft.spec.try_into().map_err(under)?)
+        }
+        (None, Some(name)) => {
+            let saved = request.ctx.handle().read(|state| state.counter(name).cloned());
+            (name.clone(), saved.ok_or_else(|| missing(Kind::Counter, name))?)
+        }
+        _ => return Err(Problem::field("/counter", "give this or `name`")),
+    };
+    let mut changes = [Change::Put {
+        name: name.clone(),
+        spec: Spec::Counter(Arc::new(counter.clone())),
+        labels: Default::default(),
+        description: String::new(),
+        expect: Expect::Any,
+    }];
+    request.authorize(&mut changes)?;
+    match request.ctx.handle().read(|state| state.preview(&changes)) {
+        Ok(_) => Ok((name, counter)),
+        Err(rejection) if rejection.fields.is_empty() => Err(rejection.into()),
+        Err(rejection) => Err(under(rejection.fields.into_iter().map(Into::into).collect())),
+    }
+}
+
+/// The cluster for which the counter is read, and the node, unless it is read for the whole cluster.
+fn place(
+    state: &State,
+    name: &Name,
+    counter: &rscaler_model::Counter,
+    asked: &TryCounter,
+) -> Result<(Name, Option<Name>), Problem> {
+    let is_meant =
+        |cluster: &Name| counter.covers(cluster) && asked.cluster.as_ref().is_none_or(|it| it == cluster);
+    let mut clusters = state.objects_of(Kind::Cluster).map(|(cluster, _)| cluster).filter(|it| is_meant(it));
+    if counter.is_read_on_clusters() {
+        if asked.node.is_some() {
+            return Err(Problem::field(
+                "/node",
+                format!("counter `{name}` is read for a whole cluster: name that"),
+            ));
+        }
+        let cluster = clusters
+            .next()
+            .ok_or_else(|| Problem::field("/cluster", format!("counter `{name}` covers no such cluster")))?;
+        return Ok((cluster.clone(), None));
+    }
+    let readable = |node: &Name| {
+        let found = state.node(node).filter(|it| is_meant(&it.cluster) && counter.is_read_on(it))?;
+        Some((found.cluster.clone(), Some(node.clone())))
+    };
+    let needs = if matches!(counter.source, CounterSource::Jmx(_)) { "a JVM" } else { "an ssh_profile" };
+    match &asked.node {
+        Some(node) => readable(node).ok_or_else(|| {
+            Problem::field(
+                "/node",
+                format!("the clusters of counter `{name}` have no node `{node}` with {needs}"),
+            )
+        }),
+        None => clusters.flat_map(|cluster| state.nodes_of(cluster)).find_map(readable).ok_or_else(|| {
+            Problem::conflict(format!("the clusters of counter `{name}` have no node with {needs}"))
+        }),
+    }
+}
+
+/// For the audit trail.
+fn in_words(counter: &rscaler_model::Counter, cluster: &Name, node: Option<&Name>) -> String {
+    let place = node.map_or_else(|| format!("for cluster `{cluster}`"), |node| format!("on node `{node}`"));
+    let what = match &counter.source {
+        CounterSource::Ssh(ssh) => match &ssh.script {
+            Value::Inline(script) => script,
+            Value::File(name) | Value::Secret(name) => return format!("{place}: file `{name}`"),
+        },
+        CounterSource::Jmx(jmx) => &jmx.mbean,
+        CounterSource::Scrape(scrape) => &scrape.url,
+        CounterSource::Query(query) => &query.query,
+        _ => return place,
+    };
+    format!("{place}: {}", what[..what.floor_char_boundary(900)].trim())
+}

@@ -1,0 +1,274 @@
+//! The queries of Prometheus's HTTP API, so that Grafana and other clients work unchanged.
+
+mod form;
+mod json;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use rscaler_labels::{Labels, Matcher, NAME};
+use rscaler_model::{Kind, Timestamp};
+use rscaler_promql::{Error, Query, Storage, StorageError};
+use rscaler_querier::{Owner, Querier};
+use serde_json::json;
+use warp::http::StatusCode;
+
+use self::form::Form;
+use super::endpoint::{Answer, Endpoint};
+use super::reply;
+use crate::request::Request;
+use rscaler_access::{Access, VIEW};
+use rscaler_types::{Problem, ResourceRef, Time};
+
+/// How long a query may take, with its wait for a turn.
+const TIMEOUT_MAX: Duration = Duration::from_secs(30);
+/// The most steps of a range query, as in Prometheus.
+const STEPS_MAX: i64 = 11_000;
+/// The most series, names or values in a list.
+const LISTED_MAX: usize = 200_000;
+/// The version of Prometheus whose PromQL and API these are. Clients choose their requests by it.
+const FOLLOWS: &str = "3.14.0";
+
+pub(crate) fn endpoints() -> Vec<Endpoint> {
+    type Handler = fn(Request) -> futures::future::BoxFuture<'static, Answer>;
+    type Parameters<'a> = &'a [(&'a str, &'a str)];
+    let expression = ("query", "The expression.");
+    let timeout = ("timeout", "How long the query may take: at most 30s, which is the default.");
+    let start = ("start", "Start of the time range, inclusive: RFC 3339, or seconds since the Unix epoch.");
+    let end = ("end", "End of the time range, inclusive.");
+    let selector = ("match[]", "Only the series of this selector. May be given several times.");
+    let time =
+        ("time", "The time of the evaluation: RFC 3339, or seconds since the Unix epoch. Default: now.");
+    let step = ("step", "The time between two evaluations: a duration such as `1m`, or seconds.");
+    let all: [(&str, &str, Parameters<'_>, Handler); 7] = [
+        ("query", "Evaluates a PromQL expression at one time", &[expression, time, timeout], |it| {
+            Box::pin(instant(it))
+        }),
+        (
+            "query_range",
+            "Evaluates a PromQL expression at each step of a time range",
+            &[expression, start, end, step, timeout],
+            |it| Box::pin(range(it)),
+        ),
+        ("series", "Lists the labels of series", &[selector, start, end], |it| Box::pin(series(it))),
+        ("labels", "Lists the names of labels", &[selector, start, end], |it| {
+            Box::pin(label_texts(it, None))
+        }),
+        ("label/{label}/values", "Lists the values of a label", &[selector, start, end], |it| {
+            let label = form::label_name(it.param(0));
+            Box::pin(label_texts(it, Some(label)))
+        }),
+        (
+            "metadata",
+            "Lists the types and descriptions of metrics",
+            &[("metric", "Only this metric.")],
+            |it| Box::pin(metadata(it)),
+        ),
+        ("status/buildinfo", "Tells which version of Prometheus's API this is", &[], |it| {
+            Box::pin(build_info(it))
+        }),
+    ];
+    let both = |(path, summary, parameters, handler): (&str, &str, Parameters<'_>, Handler)| {
+        let (path, access) = (format!("/prometheus/api/v1/{path}"), Access::VIEWER.somewhere());
+        let post = Endpoint::post(&path, access, summary, handler).describe(
+            "Like GET, but the parameters may be in the body, as `application/x-www-form-urlencoded`.",
+        );
+        [Endpoint::get(&path, access, summary, handler), post].map(|endpoint| {
+            let described = parameters.iter().fold(endpoint, |it, (name, text)| it.query(name, text));
+            described.of_prometheus().answers_as(
+                200,
+                "The answer, as Prometheus gives it.",
+                "application/json",
+            )
+        })
+    };
+    all.into_iter().flat_map(both).collect()
+}
+
+async fn instant(mut request: Request) -> Answer {
+    let form = Form::of(&mut request).await?;
+    let at = form.time("time")?.unwrap_or_else(|| request.ctx.now_exactly().0);
+    evaluate(&request, form, move |query, querier, options| query.instant(querier, at, options)).await
+}
+
+async fn range(mut request: Request) -> Answer {
+    let form = Form::of(&mut request).await?;
+    let needed = |key, value: Option<i64>| value.ok_or_else(|| form::invalid(key, "it is needed"));
+    let (start, end) = (needed("start", form.time("start")?)?, needed("end", form.time("end")?)?);
+    let step = needed("step", form.duration("step")?)?;
+    if end < start {
+        return Err(form::invalid("end", "the end must not be before the start"));
+    }
+    if (end - start) / step > STEPS_MAX {
+        return Err(Problem::malformed("a series can have at most 11,000 points: choose a longer `step`"));
+    }
+    evaluate(&request, form, move |query, querier, options| query.range(querier, start, end, step, options))
+        .await
+}
+
+async fn evaluate(
+    request: &Request,
+    form: Form,
+    run: impl FnOnce(&Query, &Querier, &rscaler_promql::Options) -> Result<rscaler_promql::Answer, Error>
+    + Send
+    + 'static,
+) -> Answer {
+    let (lookback_ms, limit) = (form.duration("lookback_delta")?, form.limit()?);
+    with_querier(request, form, move |querier, form| {
+        let query = Query::parse(form.text("query").unwrap_or_default()).map_err(problem)?;
+        let mut options = querier.options();
+        options.lookback_ms = lookback_ms.unwrap_or(options.lookback_ms);
+        let mut answer = run(&query, querier, &options).map_err(problem)?;
+        answer.warnings.extend(querier.missed_before().map(|kept| {
+            format!(
+                "PromQL reads only raw samples, and those before {} are gone: see `keep_raw`",
+                Time(Timestamp(kept))
+            )
+        }));
+        json::answer(answer, limit)
+    })
+    .await
+}
+
+async fn series(mut request: Request) -> Answer {
+    let form = Form::of(&mut request).await?;
+    if form.text("match[]").is_none() {
+        return Err(form::invalid("match[]", "give at least one selector"));
+    }
+    with_querier(&request, form, |querier, form| {
+        let (from, to) = form.time_range()?;
+        let mut found = BTreeSet::<Labels>::new();
+        for matchers in selectors(form)? {
+            let selected = querier.select(&matchers, from, to, LISTED_MAX - found.len()).map_err(unlisted)?;
+            found.extend(selected.labels().iter().cloned());
+        }
+        json::list(found.iter(), form.limit()?, json::labels)
+    })
+    .await
+}
+
+async fn label_texts(mut request: Request, label: Option<String>) -> Answer {
+    let form = Form::of(&mut request).await?;
+    with_querier(&request, form, move |querier, form| {
+        let mut found = BTreeSet::new();
+        for matchers in selectors(form)? {
+            let listed =
+                querier.label_texts(&matchers, form.time_range()?, label.as_deref(), LISTED_MAX, &mut found);
+            listed.map_err(unlisted)?;
+        }
+        json::list(found.iter().map(String::as_str), form.limit()?, json::text)
+    })
+    .await
+}
+
+async fn metadata(mut request: Request) -> Answer {
+    let form = Form::of(&mut request).await?;
+    let (handle, sees_all) = (request.ctx.handle().clone(), request.caller()?.has(VIEW));
+    with_querier(&request, form, move |querier, form| {
+        let mut names = BTreeSet::new();
+        if !sees_all {
+            querier.label_texts(&[], (0, i64::MAX), Some(NAME), LISTED_MAX, &mut names).map_err(unlisted)?;
+        }
+        let is_seen = |metric: &str| {
+            let endings = ["", "_total", "_bucket", "_count", "_info"];
+            sees_all || endings.iter().any(|ending| names.contains(&format!("{metric}{ending}")))
+        };
+        let all: Vec<_> = handle.read(|state| state.metric_metadata().cloned().collect());
+        let asked = form.text("metric");
+        let mut found = BTreeMap::<&str, Vec<_>>::new();
+        for it in all.iter().filter(|it| asked.is_none_or(|asked| asked == it.metric) && is_seen(&it.metric))
+        {
+            let (described, known) = (
+                json!({"type": it.kind, "help": it.help, "unit": it.unit}),
+                found.entry(&it.metric).or_default(),
+            );
+            if !known.contains(&described) {
+                known.push(described);
+            }
+        }
+        let found: BTreeMap<_, _> = found.into_iter().take(form.limit()?).collect();
+        Ok(json!({"status": "success", "data": found}).to_string())
+    })
+    .await
+}
+
+async fn build_info(_: Request) -> Answer {
+    let revision = concat!("rscaler ", env!("CARGO_PKG_VERSION"));
+    let data = json!({"version": FOLLOWS, "revision": revision, "branch": "", "buildUser": "", "buildDate": "", "goVersion": ""});
+    reply::ok(&json!({"status": "success", "data": data}))
+}
+
+/// The selectors in `match[]`, or one that matches everything.
+fn selectors(form: &Form) -> Result<Vec<Vec<Matcher>>, Problem> {
+    let parse = |text| rscaler_promql::parse_selector(text).map_err(|error| form::invalid("match[]", error));
+    let all: Vec<_> = form.all("match[]").map(parse).collect::<Result<_, _>>()?;
+    Ok(if all.is_empty() { vec![Vec::new()] } else { all })
+}
+
+/// Ends the work of a request whose client has gone.
+struct CancelOnDrop(Arc<AtomicBool>);
+
+impl Drop for CancelOnDrop {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
+    }
+}
+
+/// Waits for a turn, and lets `work` write the body on a thread of its own, with the series that the caller may see.
+async fn with_querier(
+    request: &Request,
+    form: Form,
+    work: impl FnOnce(&Querier, &Form) -> Result<String, Problem> + Send + 'static,
+) -> Answer {
+    let asked = form.duration("timeout")?.map(|ms| Duration::from_millis(ms.unsigned_abs()));
+    let deadline = Instant::now() + asked.unwrap_or(TIMEOUT_MAX).min(TIMEOUT_MAX);
+    let caller = request.caller()?.clone();
+    let turn = tokio::time::timeout_at(deadline.into(), request.ctx.queries().acquire(&caller.actor));
+    let turn = turn.await.map_err(|_| timed_out("it has waited too long for other queries"))??;
+    let cancel = CancelOnDrop(Arc::default());
+    let sees_all = caller.has(VIEW);
+    let querier =
+        Querier::new(request.ctx.handle().clone(), deadline, Arc::clone(&cancel.0), move |state, owner| {
+            sees_all
+                || match owner {
+                    Owner::Node(node, _) => caller.sees_node(state, node),
+                    Owner::Former(former) => caller.has_for_former(state, VIEW, former),
+                    Owner::Cluster(name) => {
+                        caller.has_for(state, VIEW, &ResourceRef::Object(Kind::Cluster, name.clone()))
+                    }
+                    Owner::Nobody => false,
+                }
+        });
+    let done = tokio::task::spawn_blocking(move || (work(&querier, &form), turn).0);
+    reply::text("application/json", done.await.map_err(|error| Problem::internal(&error))??)
+}
+
+fn problem(error: Error) -> Problem {
+    match error {
+        Error::BadQuery(_) => form::invalid("query", error),
+        Error::Execution(_) | Error::Limit(_) => too_much(error.to_string()),
+        Error::Timeout | Error::Cancelled => {
+            timed_out("ask for fewer series, a shorter range or a longer step")
+        }
+        Error::Storage(why) => Problem::unavailable(why),
+    }
+}
+
+fn unlisted(error: StorageError) -> Problem {
+    match error {
+        StorageError::TooManySeries => {
+            too_much("more than 200,000 match: narrow it down with `match[]`".to_string())
+        }
+        StorageError::Failed(why) => Problem::unavailable(why),
+    }
+}
+
+fn too_much(detail: String) -> Problem {
+    Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail)
+}
+
+fn timed_out(hint: &str) -> Problem {
+    Problem::new(StatusCode::SERVICE_UNAVAILABLE, "timeout", format!("the query timed out: {hint}"))
+}

@@ -1,0 +1,79 @@
+#![allow(clippy::unwrap_used)]
+
+use proptest::prelude::*;
+
+use prost::encoding;
+
+use super::pushed::Written;
+use super::wire::*;
+use super::{labelled, pushed};
+use rscaler_types::Problem;
+
+fn decode(body: &[u8]) -> Result<Written, Problem> {
+    let plain = decompress(body)?;
+    let (with_labels, written) = (labelled::decode(&plain, Vec::new()), pushed::decode(&plain));
+    assert_eq!(with_labels.is_ok(), written.is_ok());
+    written
+}
+
+fn compressed(plain: &[u8]) -> Vec<u8> {
+    snap::raw::Encoder::new().compress_vec(plain).unwrap()
+}
+
+fn field(number: u32, bytes: &[u8]) -> Vec<u8> {
+    let mut out = Vec::new();
+    encoding::bytes::encode(number, &bytes.to_vec(), &mut out);
+    out
+}
+
+#[test]
+fn labels_name_the_counter_the_node_and_the_instance() {
+    for (labels, expected) in [
+        ("__name__=job:Load1 instance=web01:9100", r#"job.load1 web01 {port="9100"}"#),
+        (
+            "mode=idle __name__=cpu cpu=0 instance=[::1]:9100 empty=",
+            r#"cpu ::1 {cpu="0",mode="idle",port="9100"}"#,
+        ),
+        ("__name__=up port=80 instance=a:1", r#"up a {instance_port="1",port="80"}"#),
+        ("__name__=up node=a a.b=1 x,\ny=1", r#"up a {a.b="1","x,\ny"="1"}"#),
+        ("__name__=up instance=::1", "up ::1 -"),
+        ("__name__=up node=db01 instance=a:1", r#"up db01 {instance="a:1"}"#),
+    ] {
+        let pairs = labels.split(' ').map(|pair| pair.split_once('=').unwrap());
+        let label = |(name, value): (&str, &str)| {
+            field(
+                LABEL_FIELD,
+                &[field(NAME_FIELD, name.as_bytes()), field(VALUE_FIELD, value.as_bytes())].concat(),
+            )
+        };
+        let body = field(SERIES_FIELD, &pairs.flat_map(label).collect::<Vec<_>>());
+        let Written { metrics, hosts, series, .. } = decode(&compressed(&body.repeat(2))).unwrap();
+        let instance = series[1].instance.as_deref().unwrap_or("-");
+        assert_eq!(format!("{} {} {instance}", metrics.join("+"), hosts.join("+")), expected);
+    }
+}
+
+#[test]
+fn a_small_body_cannot_become_a_large_one() {
+    for plain in [
+        vec![0; BODY_BYTES_MAX + 1],
+        field(SERIES_FIELD, &[]).repeat(SAMPLES_MAX + 1),
+        field(SERIES_FIELD, &field(SAMPLE_FIELD, &[]).repeat(SAMPLES_MAX + 1)),
+        field(SERIES_FIELD, &field(LABEL_FIELD, &[]).repeat(LABELS_MAX + 1)),
+    ] {
+        assert_eq!(decode(&compressed(&plain)).unwrap_err().status, 413);
+    }
+}
+
+proptest! {
+    #[test]
+    fn short_fields_are_read_like_any_other(bytes in prop::collection::vec(prop_oneof![0..24_u8, any::<u8>()], 0..32)) {
+        let (mut quick, mut slow) = (bytes.as_slice(), bytes.as_slice());
+        prop_assert_eq!((next_field(&mut quick).ok(), quick), (any_next_field(&mut slow).ok(), slow));
+    }
+
+    #[test]
+    fn any_body_is_read_or_refused(plain in prop::collection::vec(0..24_u8, 0..64)) {
+        let _ = (decode(&plain), decode(&compressed(&plain)));
+    }
+}

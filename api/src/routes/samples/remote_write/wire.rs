@@ -1,0 +1,159 @@
+//! The messages of remote write, in Protocol Buffers.
+
+use prost::Message;
+use prost::encoding::{self, DecodeContext, WireType};
+
+use rscaler_model::MetricMetadata;
+use rscaler_types::Problem;
+
+/// The largest body, before and after it is decompressed.
+pub(super) const BODY_BYTES_MAX: usize = 8 << 20;
+pub(super) const SAMPLES_MAX: usize = 100_000;
+/// The most labels of one series.
+pub(super) const LABELS_MAX: usize = 1024;
+/// The most descriptions of metrics that are taken from one request.
+const METADATA_MAX: usize = 4096;
+
+/// The numbers of fields: of a request, of a series, and of a label.
+pub(super) const SERIES_FIELD: u32 = 1;
+const METADATA_FIELD: u32 = 3;
+pub(super) const LABEL_FIELD: u32 = 1;
+pub(super) const SAMPLE_FIELD: u32 = 2;
+const HISTOGRAM_FIELD: u32 = 4;
+pub(super) const NAME_FIELD: u32 = 1;
+pub(super) const VALUE_FIELD: u32 = 2;
+
+#[derive(Message)]
+pub(super) struct Sample {
+    #[prost(double, tag = "1")]
+    pub(super) value: f64,
+    #[prost(int64, tag = "2")]
+    pub(super) at: i64,
+}
+
+/// A label's name and value.
+pub(super) type Label<'a> = (&'a [u8], &'a [u8]);
+
+#[derive(Message)]
+struct Metadata {
+    #[prost(int32, tag = "1")]
+    kind: i32,
+    #[prost(string, tag = "2")]
+    metric: String,
+    #[prost(string, tag = "4")]
+    help: String,
+    #[prost(string, tag = "5")]
+    unit: String,
+}
+
+/// The types of metrics, by their numbers.
+const KINDS: [&str; 8] =
+    ["unknown", "counter", "gauge", "histogram", "gaugehistogram", "summary", "info", "stateset"];
+
+/// What a request has beside its series.
+#[derive(Debug, Default)]
+pub(super) struct Rest {
+    /// Those of all series.
+    pub(super) samples: Vec<Sample>,
+    pub(super) metadata: Vec<MetricMetadata>,
+    /// How many samples are native histograms.
+    pub(super) histograms: u32,
+}
+
+fn malformed(error: impl std::fmt::Display) -> Problem {
+    Problem::malformed(format!("this is no request of remote write: {error}"))
+}
+
+fn too_large() -> Problem {
+    Problem::too_large("at most 8 MiB and 100,000 samples at once, and 1,024 labels of one series: send less")
+}
+
+pub(super) fn decompress(body: &[u8]) -> Result<Vec<u8>, Problem> {
+    if snap::raw::decompress_len(body).map_err(malformed)? > BODY_BYTES_MAX {
+        return Err(too_large());
+    }
+    snap::raw::Decoder::new().decompress_vec(body).map_err(malformed)
+}
+
+/// Calls `series` with the labels of each series, and the indexes of its samples in [`Rest::samples`].
+pub(super) fn read<'a>(
+    mut plain: &'a [u8],
+    mut series: impl FnMut(&mut Vec<Label<'a>>, std::ops::Range<usize>),
+) -> Result<Rest, Problem> {
+    let (mut rest, mut labels, mut count) = (Rest::default(), Vec::new(), 0);
+    while let Some((field, mut fields)) = next_field(&mut plain)? {
+        if field == METADATA_FIELD
+            && rest.metadata.len() < METADATA_MAX
+            && let Ok(Metadata { kind, metric, help, unit }) = Metadata::decode(fields)
+        {
+            let kind = KINDS.get(kind as usize).unwrap_or(&KINDS[0]).to_string();
+            rest.metadata.push(MetricMetadata { metric, kind, help, unit });
+        }
+        if field != SERIES_FIELD {
+            continue;
+        }
+        let first = rest.samples.len();
+        labels.clear();
+        while let Some((field, bytes)) = next_field(&mut fields)? {
+            match field {
+                LABEL_FIELD => labels.push(label(bytes)?),
+                SAMPLE_FIELD => rest.samples.push(Sample::decode(bytes).map_err(malformed)?),
+                HISTOGRAM_FIELD => rest.histograms += 1,
+                _ => {}
+            }
+            if rest.samples.len() > SAMPLES_MAX || labels.len() > LABELS_MAX {
+                return Err(too_large());
+            }
+        }
+        count += 1;
+        if count > SAMPLES_MAX {
+            return Err(too_large());
+        }
+        series(&mut labels, first..rest.samples.len());
+    }
+    Ok(rest)
+}
+
+/// Takes the next field that has a length, and returns its number and its bytes. prost's own messages would copy each label.
+#[inline(always)]
+pub(super) fn next_field<'a>(rest: &mut &'a [u8]) -> Result<Option<(u32, &'a [u8])>, Problem> {
+    match **rest {
+        [] => Ok(None),
+        // A sample comes with about eight fields, and nearly all have a key and a length of one byte each.
+        [key @ 8..0x80, length @ ..0x80, ref after @ ..]
+            if key & 7 == WireType::LengthDelimited as u8
+                && let Some((bytes, after)) = after.split_at_checked(length.into()) =>
+        {
+            *rest = after;
+            Ok(Some((u32::from(key >> 3), bytes)))
+        }
+        _ => any_next_field(rest),
+    }
+}
+
+pub(super) fn any_next_field<'a>(rest: &mut &'a [u8]) -> Result<Option<(u32, &'a [u8])>, Problem> {
+    while !rest.is_empty() {
+        let (field, wire) = encoding::decode_key(rest).map_err(malformed)?;
+        if wire != WireType::LengthDelimited {
+            encoding::skip_field(wire, field, rest, DecodeContext::default()).map_err(malformed)?;
+            continue;
+        }
+        let length = prost::decode_length_delimiter(&mut *rest).map_err(malformed)?;
+        let bytes = rest.split_off(..length).ok_or_else(|| malformed("it ends early"))?;
+        return Ok(Some((field, bytes)));
+    }
+    Ok(None)
+}
+
+#[inline(always)]
+fn label(mut fields: &[u8]) -> Result<Label<'_>, Problem> {
+    let mut label = Label::default();
+    while let Some((field, bytes)) = next_field(&mut fields)? {
+        match field {
+            NAME_FIELD => label.0 = bytes,
+            VALUE_FIELD => label.1 = bytes,
+            _ => {}
+        }
+    }
+    Ok(label)
+}

@@ -1,0 +1,272 @@
+//! Prometheus's API: what is written is found again, by those who may see it.
+
+use reqwest::Method;
+use rscaler_command::Command;
+use rscaler_labels::STALE;
+use rscaler_model::{Actor, Timestamp};
+use serde_json::{Value, json};
+
+use crate::support::{ADMIN, Answer, Fixture, OPERATOR, VIEWER, start};
+
+const MORE: &str = r#"
+{kind: cluster, name: db}
+---
+{kind: node, name: db01, cluster: db, hostname: 10.0.1.1}
+---
+{kind: counter, name: agents, type: remote-write, drop: [go_.*]}
+"#;
+
+async fn fleet() -> (Fixture, i64) {
+    let fixture = start().await;
+    fixture.seed().await;
+    fixture.apply(MORE).await;
+    let now = fixture.handle.read(|state| state.clock().wall.0);
+    (fixture, now / 1000 * 1000)
+}
+
+fn field(number: u32, bytes: impl Into<Vec<u8>>) -> Vec<u8> {
+    let mut out = Vec::new();
+    prost::encoding::bytes::encode(number, &bytes.into(), &mut out);
+    out
+}
+
+/// A series that is written as `NAME a=b c=d`.
+fn series(text: &str, samples: &[(i64, f64)]) -> Vec<u8> {
+    let pairs = text.split(' ').map(|pair| pair.split_once('=').unwrap_or(("__name__", pair)));
+    let labels = pairs.flat_map(|(name, value)| field(1, [field(1, name), field(2, value)].concat()));
+    let sample = |(at, value): &(i64, f64)| {
+        let mut sample = Vec::new();
+        prost::encoding::double::encode(1, value, &mut sample);
+        prost::encoding::int64::encode(2, at, &mut sample);
+        field(2, sample)
+    };
+    field(1, labels.chain(samples.iter().flat_map(sample)).collect::<Vec<u8>>())
+}
+
+async fn write(fixture: &Fixture, token: &str, parts: impl IntoIterator<Item = Vec<u8>>) -> Value {
+    let body =
+        snap::raw::Encoder::new().compress_vec(&parts.into_iter().flatten().collect::<Vec<u8>>()).unwrap();
+    let request = fixture.request(Method::POST, "/prometheus/api/v1/write", token);
+    Answer::read(request.header("content-encoding", "snappy").body(body).send().await.unwrap()).await.json()
+}
+
+/// Asks by GET and by POST, which must answer the same.
+async fn ask(fixture: &Fixture, token: &str, path: &str, form: &[(&str, &str)]) -> Answer {
+    let path = format!("/prometheus/api/v1/{path}");
+    let get = fixture.request(Method::GET, &path, token).query(form);
+    let body = get.try_clone().unwrap().build().unwrap().url().query().unwrap_or_default().to_string();
+    let post = fixture
+        .request(Method::POST, &path, token)
+        .header("content-type", "application/x-www-form-urlencoded");
+    let (got, posted) = (get.send().await.unwrap(), post.body(body).send().await.unwrap());
+    let (got, posted) = (Answer::read(got).await, Answer::read(posted).await);
+    assert_eq!((got.status, got.text()), (posted.status, posted.text()));
+    got
+}
+
+/// Each result as its labels and its value, sorted.
+async fn query(fixture: &Fixture, token: &str, query: &str, at: i64) -> Vec<String> {
+    let answer =
+        ask(fixture, token, "query", &[("query", query), ("time", &(at as f64 / 1000.0).to_string())])
+            .await
+            .json();
+    let line = |one: &Value| {
+        let mut labels: Vec<_> = one["metric"]
+            .as_object()
+            .unwrap()
+            .iter()
+            .map(|(name, value)| format!("{name}={}", value.as_str().unwrap()))
+            .collect();
+        labels.sort();
+        format!("{} {}", labels.join(" ").replace("__name__=", ""), one["value"][1].as_str().unwrap())
+    };
+    let mut lines: Vec<_> =
+        answer["data"]["result"].as_array().unwrap_or_else(|| panic!("{answer}")).iter().map(line).collect();
+    lines.sort();
+    lines
+}
+
+#[tokio::test]
+async fn names_labels_and_values_are_kept_as_they_come() {
+    let (fixture, now) = fleet().await;
+    let sent = [
+        ("Mem:Total instance=10.0.0.11:9100 job=node mode=é\"x", f64::NAN),
+        ("Mem:Total instance=web02 cluster=eu node=0 exported_node=1", f64::NEG_INFINITY),
+        ("Mem:Total instance=elsewhere:1 cluster=web node=k8s", -0.0),
+        ("go_threads instance=web01", 1.0),
+    ];
+    let written = write(
+        &fixture,
+        OPERATOR,
+        sent.map(|(text, value)| series(text, &[(now - 2000, value), (now - 1000, STALE)])),
+    )
+    .await;
+    assert_eq!((&written["accepted"], &written["dropped"]), (&json!(6), &json!(2)), "{written}");
+    assert_eq!(
+        query(&fixture, VIEWER, r#"{__name__=~".+"}"#, now - 1500).await,
+        [
+            "Mem:Total cluster=web exported_cluster=eu exported_exported_node=0 exported_node=1 instance=web02 node=web02 -Inf",
+            "Mem:Total cluster=web instance=10.0.0.11:9100 job=node mode=é\"x node=web01 NaN",
+            "Mem:Total cluster=web instance=elsewhere:1 node=k8s -0",
+        ]
+    );
+    assert_eq!(query(&fixture, VIEWER, "Mem:Total", now).await, [""; 0], "they have ended");
+    assert_eq!(fixture.get("/api/v1/series").await.json()["items"], json!([]));
+    assert_eq!(fixture.get("/api/v1/nodes/web01/counters/agents/samples").await.status, 409);
+}
+
+#[tokio::test]
+async fn samples_of_other_counters_appear_under_their_names() {
+    let (fixture, now) = fleet().await;
+    let sample = |node, instance, v| json!({"counter": "queue", "node": node, "jvm": "app", "instance": instance, "t": now, "v": v});
+    fixture
+        .post("/api/v1/samples", json!({"samples": [sample("web01", "mail", 1), sample("web02", "jobs", 2)]}))
+        .await;
+    let found = query(&fixture, VIEWER, r#"queue{cluster="web", instance!="jobs", other=""}"#, now).await;
+    assert_eq!(found, ["queue cluster=web instance=mail jvm=app node=web01 1"]);
+    assert_eq!(
+        query(&fixture, VIEWER, r#"sum by (cluster) ({__name__=~"q.*"})"#, now).await,
+        ["cluster=web 3"]
+    );
+    assert_eq!(query(&fixture, VIEWER, r#"queue{job="x"} or queue{cluster="db"}"#, now).await, [""; 0]);
+}
+
+#[tokio::test]
+async fn a_limited_role_sees_and_writes_only_its_own_series() {
+    let (fixture, now) = fleet().await;
+    let token = fixture.token("shop", json!({"grants": [{"role": "operator", "clusters": ["web"]}]})).await;
+    let all = [
+        "up instance=web01 a=1",
+        "secret instance=db01 b=1",
+        "secret instance=far cluster=web node=web09 c=1",
+    ];
+    let described = |name: &str| field(3, [vec![8, 2], field(2, name), field(4, "Help.")].concat());
+    let parts =
+        all.map(|text| series(text, &[(now, 1.0)])).into_iter().chain(["up", "secret"].map(described));
+    assert_eq!(write(&fixture, &token, parts.clone()).await["accepted"], 1);
+    assert_eq!(write(&fixture, OPERATOR, parts).await["accepted"], 2);
+    assert_eq!(query(&fixture, VIEWER, r#"count({__name__!=""})"#, now).await, [" 3"]);
+    assert_eq!(
+        query(&fixture, &token, r#"{__name__!=""}"#, now).await,
+        ["up a=1 cluster=web instance=web01 node=web01 1"]
+    );
+    for (path, own, everything) in [
+        ("labels", json!(["__name__", "a", "cluster", "instance", "node"]), 7),
+        ("label/__name__/values", json!(["up"]), 2),
+        ("label/node/values", json!(["web01"]), 3),
+    ] {
+        assert_eq!(ask(&fixture, &token, path, &[]).await.json()["data"], own);
+        assert_eq!(
+            ask(&fixture, VIEWER, path, &[]).await.json()["data"].as_array().unwrap().len(),
+            everything
+        );
+    }
+    assert_eq!(ask(&fixture, &token, "series", &[("match[]", "secret")]).await.json()["data"], json!([]));
+    let metadata = ask(&fixture, &token, "metadata", &[]).await.json();
+    assert_eq!(metadata["data"], json!({"up": [{"type": "gauge", "help": "Help.", "unit": ""}]}));
+    assert_eq!(ask(&fixture, VIEWER, "metadata", &[]).await.json()["data"].as_object().unwrap().len(), 2);
+}
+
+#[tokio::test]
+async fn counters_that_reach_beyond_their_clusters_need_an_admin_of_everything() {
+    let (fixture, _) = fleet().await;
+    let token = fixture.token("shop", json!({"grants": [{"role": "admin", "clusters": ["web"]}]})).await;
+    for (mut counter, is_allowed) in [
+        (json!({"type": "query", "query": "up"}), true),
+        (json!({"type": "query", "query": "up", "scope": "all"}), false),
+        (json!({"type": "scrape", "url": "http://127.0.0.1:9100/", "via": "ssh"}), true),
+        (json!({"type": "scrape", "url": "http://{host}:9100/"}), false),
+    ] {
+        (counter["name"], counter["clusters"]) = (json!("mine"), json!(["web"]));
+        let saved = fixture.send_as(&token, Method::PUT, "counters/mine", counter.clone()).await;
+        assert_eq!(saved.status < 300, is_allowed, "{counter}: {}", saved.text());
+        if !is_allowed {
+            let tried =
+                fixture.send_as(&token, Method::POST, "counters/try", json!({"counter": counter})).await;
+            assert_eq!((saved.status, tried.status), (403, 403));
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_node_that_is_replaced_is_one_series_and_stays_with_its_cluster() {
+    let (fixture, now) = fleet().await;
+    let put = async |cluster| {
+        fixture.put("/api/v1/nodes/db01", json!({"cluster": cluster, "hostname": "10.0.1.1"})).await;
+        let tick = Command::Tick { term: 1, first: false, delta_ms: 0, wall: Timestamp(now + 1000) };
+        fixture.handle.submit(Actor::System, tick).await.unwrap();
+    };
+    let token = fixture.token("shop", json!({"grants": [{"role": "viewer", "clusters": ["web"]}]})).await;
+    write(&fixture, OPERATOR, [series("up instance=db01", &[(now - 1000, 1.0)])]).await;
+    put("web").await;
+    let later = now + 120_000;
+    assert_eq!(
+        query(&fixture, &token, "up", now - 1000).await,
+        [""; 0],
+        "it was measured in another cluster"
+    );
+    assert_eq!(query(&fixture, VIEWER, "up", now - 1000).await, ["up cluster=db instance=db01 node=db01 1"]);
+    assert_eq!(query(&fixture, VIEWER, "up", later).await, [""; 0], "it has ended");
+    put("db").await;
+    write(&fixture, OPERATOR, [series("up instance=db01", &[(later, 2.0)])]).await;
+    assert_eq!(
+        query(&fixture, VIEWER, "sum_over_time(up[1h])", later).await,
+        ["cluster=db instance=db01 node=db01 3"]
+    );
+}
+
+#[tokio::test]
+async fn more_series_than_one_step_looks_at_are_all_found() {
+    let (fixture, now) = fleet().await;
+    let of_one = (0..4000).map(|n| format!("wide instance=web01 n={n}"));
+    let all = of_one.chain((0..2500).map(|n| format!("wide instance=far{n}")));
+    assert_eq!(
+        write(&fixture, OPERATOR, all.map(|text| series(&text, &[(now, 1.0)]))).await["accepted"],
+        6500
+    );
+    assert_eq!(query(&fixture, VIEWER, "sum by (node) (wide)", now).await, [" 2500", "node=web01 4000"]);
+    let listed = ask(&fixture, VIEWER, "series", &[("match[]", "wide"), ("limit", "3")]).await.json();
+    assert_eq!((listed["data"].as_array().unwrap().len(), listed["warnings"].is_array()), (3, true));
+    let deleted = fixture.send_as(ADMIN, Method::DELETE, "samples?counter=agents&dry_run", Value::Null).await;
+    assert_eq!(deleted.json()["series"], 6500);
+}
+
+#[tokio::test]
+async fn answers_and_errors_have_the_form_of_prometheus() {
+    let (fixture, _) = fleet().await;
+    let health = ask(&fixture, VIEWER, "query", &[("query", "1+1"), ("time", "4"), ("stats", "all")]).await;
+    assert_eq!(health.text(), r#"{"status":"success","data":{"resultType":"scalar","result":[4,"2"]}}"#);
+    let range =
+        [("query", "vector(time())"), ("start", "1970-01-01T00:00:01.5Z"), ("end", "62"), ("step", "1m")];
+    let expected = json!([{"metric": {}, "values": [[1.5, "1.5"], [61.5, "61.5"]]}]);
+    assert_eq!(ask(&fixture, VIEWER, "query_range", &range).await.json()["data"]["result"], expected);
+    let deep = "(".repeat(2000) + "1" + &")".repeat(2000);
+    for (token, path, form, status, kind, says) in [
+        (VIEWER, "query", &[("query", "sum(")][..], 400, "bad_data", "invalid parameter \"query\""),
+        (VIEWER, "query", &[("query", deep.as_str())], 400, "bad_data", "200"),
+        (VIEWER, "query", &[("query", "histogram_count(up)")], 400, "bad_data", "histogram_count"),
+        (VIEWER, "query", &[("query", "sum_over_time(vector(1)[1y:1ms])")], 422, "execution", "subquery"),
+        (VIEWER, "query", &[("query", "1"), ("time", "today")], 400, "bad_data", "\"time\""),
+        (
+            VIEWER,
+            "query_range",
+            &[("query", "1"), ("start", "0"), ("end", "20000"), ("step", "1")],
+            400,
+            "bad_data",
+            "11,000",
+        ),
+        (VIEWER, "series", &[], 400, "bad_data", "match[]"),
+        ("wrong", "labels", &[], 401, "unauthenticated", "token"),
+    ] {
+        let answer = ask(&fixture, token, path, form).await;
+        let body = answer.json();
+        assert_eq!(
+            (answer.status, &body["status"], &body["errorType"]),
+            (status, &json!("error"), &json!(kind)),
+            "{body}"
+        );
+        assert!(body["error"].as_str().unwrap().contains(says), "{body}");
+    }
+    let refused = fixture.client(VIEWER).promql("sum(", None).await.unwrap_err();
+    assert_eq!(refused.problem().map(|problem| problem.status), Some(400));
+}

@@ -1,0 +1,66 @@
+//! Counters that are computed from other series.
+
+use rscaler_promql::{Query, ValueType};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::FieldError;
+use crate::documents::variants::same_variants;
+
+/// A counter whose samples are the results of a PromQL expression.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct QueryCounter {
+    /// The expression, which is evaluated for each cluster. Results with the label `node` are stored for that node, others
+    /// for the cluster.
+    #[schema(example = "max by (node) (node_load1)")]
+    pub query: String,
+    /// Which series the expression sees: those of the `cluster`, the default, or `all`.
+    #[serde(default)]
+    pub scope: QueryScope,
+    /// The value to store for a series that has left the result, and for the cluster while the result is empty. Without it,
+    /// they have no data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub default: Option<f64>,
+}
+
+/// Which series an expression sees.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum QueryScope {
+    /// Those of the cluster and its nodes.
+    #[default]
+    Cluster,
+    /// All, also those that belong to no cluster.
+    All,
+}
+
+same_variants! {
+    QueryScope { Cluster, All }
+}
+
+impl QueryCounter {
+    pub(super) fn errors(&self) -> Vec<FieldError> {
+        let detail = match Query::parse(&self.query).map(|query| query.value_type()) {
+            Ok(ValueType::Vector | ValueType::Scalar) => return Vec::new(),
+            Ok(ValueType::Matrix) => {
+                "this gives a range of samples: put it into a function such as `rate()`".to_string()
+            }
+            Ok(ValueType::String) => "this gives a text, and a counter needs numbers".to_string(),
+            Err(error) => error.to_string(),
+        };
+        vec![FieldError::new("/query", detail)]
+    }
+}
+
+impl From<QueryCounter> for rscaler_model::QueryCounter {
+    fn from(QueryCounter { query, scope, default }: QueryCounter) -> Self {
+        rscaler_model::QueryCounter { query, scope: scope.into(), default }
+    }
+}
+
+impl From<&rscaler_model::QueryCounter> for QueryCounter {
+    fn from(counter: &rscaler_model::QueryCounter) -> Self {
+        QueryCounter { query: counter.query.clone(), scope: counter.scope.into(), default: counter.default }
+    }
+}

@@ -1,0 +1,206 @@
+//! Reads the counters that belong to a whole cluster: queries, and URLs that are the same for all nodes.
+//!
+//! They need no assignment. Each peer works out from the sessions which of them are its own. If two peers disagree for a moment,
+//! both give their samples the same time, and the first ones count.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rscaler_command::{Command, Reply, SampleBatch, SampleSource};
+use rscaler_handle::Handle;
+use rscaler_lease::Lease;
+use rscaler_metrics::Metrics;
+use rscaler_model::{Actor, Name, Timestamp, cluster_place};
+use rscaler_state::State;
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+use tracing::{debug, error};
+
+use super::clock::Clock;
+use super::outbox::{Sample, encode, fitting};
+use super::plan::{Job, Planner, Work};
+use super::read_result::Measured;
+use super::schedule::{Cadence, hash};
+use super::ssh::Reader;
+use super::{exporters, query};
+
+/// How often the counters and sessions are looked at.
+const PLAN_EVERY: Duration = Duration::from_secs(1);
+const SUBMIT_TIMEOUT: Duration = Duration::from_secs(5);
+
+pub(super) struct Clusters {
+    lease: Lease,
+    reader: Arc<Reader>,
+    metrics: Arc<Metrics>,
+    planner: Planner,
+    /// By counter and cluster.
+    own: BTreeMap<(Name, Name), Scheduled>,
+    readings: JoinSet<()>,
+}
+
+struct Scheduled {
+    job: Arc<Job>,
+    cadence: Cadence,
+    due_ms: i64,
+    last: Option<AbortHandle>,
+}
+
+impl Clusters {
+    pub(super) fn new(lease: Lease, reader: Arc<Reader>, metrics: Arc<Metrics>) -> Clusters {
+        Clusters {
+            lease,
+            reader,
+            metrics,
+            planner: Planner::default(),
+            own: BTreeMap::new(),
+            readings: JoinSet::new(),
+        }
+    }
+
+    pub(super) async fn run(mut self, stop: CancellationToken) {
+        let (mut clock, mut plan_at) = (Clock::new(self.reader.handle.clone()), Instant::now());
+        loop {
+            if clock.was_set().is_some() {
+                self.own.clear();
+            }
+            let now = clock.now();
+            if Instant::now() >= plan_at {
+                plan_at = Instant::now() + PLAN_EVERY;
+                self.replan(now.0);
+            }
+            while let Some(joined) = self.readings.try_join_next() {
+                if let Err(error) = joined {
+                    error!(%error, "a reading panicked");
+                }
+            }
+            self.begin_due(now.0, self.lease.session().is_some() && clock.is_shared());
+            let next = self.own.values().map(|scheduled| Timestamp(scheduled.due_ms).since(now)).min();
+            let pause = next.unwrap_or(PLAN_EVERY).min(plan_at.saturating_duration_since(Instant::now()));
+            if stop.run_until_cancelled(sleep(pause)).await.is_none() {
+                return;
+            }
+        }
+    }
+
+    fn replan(&mut self, now_ms: i64) {
+        let handle = &self.reader.handle;
+        let (all, peers): (_, Vec<_>) = handle.read(|state| {
+            (self.planner.of_clusters(state), state.sessions().map(|(peer, _)| peer).collect())
+        });
+        let mut before = std::mem::take(&mut self.own);
+        for (job, cluster) in all {
+            // If a peer comes or goes, only its own readings move.
+            let reader = peers.iter().max_by_key(|peer| hash(&format!("{peer} {} {cluster}", job.counter)));
+            if reader != Some(&handle.local()) {
+                continue;
+            }
+            let (cadence, key) =
+                (Cadence::new(job.interval, cluster.as_str()), (job.counter.clone(), cluster));
+            let kept = before.remove(&key).filter(|scheduled| scheduled.job.is_same(&job));
+            self.own.insert(
+                key,
+                kept.unwrap_or(Scheduled { job, cadence, due_ms: cadence.next_due(now_ms), last: None }),
+            );
+        }
+    }
+
+    fn begin_due(&mut self, now_ms: i64, may_read: bool) {
+        for ((_, cluster), scheduled) in self.own.iter_mut().filter(|(_, it)| it.due_ms <= now_ms) {
+            let tick = Timestamp(scheduled.cadence.last_due(now_ms));
+            scheduled.due_ms = scheduled.cadence.next_due(now_ms);
+            if scheduled.last.as_ref().is_some_and(|last| !last.is_finished()) {
+                self.metrics.checks_overrun.add_one();
+            } else if may_read {
+                let (reader, metrics) = (Arc::clone(&self.reader), Arc::clone(&self.metrics));
+                let (job, cluster) = (Arc::clone(&scheduled.job), cluster.clone());
+                let reading = async move { read_and_store(&reader, &metrics, &job, &cluster, tick).await };
+                scheduled.last = Some(self.readings.spawn(reading));
+            }
+        }
+    }
+}
+
+/// Evaluates a query on a thread of its own, when it is its turn.
+pub(super) async fn evaluate(
+    reader: &Reader,
+    job: &Arc<Job>,
+    cluster: &Name,
+    tick: Timestamp,
+) -> Result<query::Results, String> {
+    let turn = Arc::clone(&reader.queries).acquire_owned().await.map_err(|error| error.to_string())?;
+    let (handle, job, cluster) = (reader.handle.clone(), Arc::clone(job), cluster.clone());
+    let evaluated = tokio::task::spawn_blocking(move || {
+        let (Work::Query(counter), _turn) = (&job.work, turn) else { return Ok(query::Results::default()) };
+        query::evaluate(&handle, &job, counter, &cluster, tick)
+    });
+    evaluated.await.map_err(|_| "rscaler has a bug in this reading: see the peer's log")?
+}
+
+async fn read_and_store(reader: &Reader, metrics: &Metrics, job: &Arc<Job>, cluster: &Name, tick: Timestamp) {
+    let handle = &reader.handle;
+    let (measured, trouble): (Vec<(Arc<str>, Measured)>, _) = if let Work::Scrape(scrape) = &job.work {
+        let place: Arc<str> = cluster_place(cluster.as_str()).into();
+        let mut read = exporters::scrape_url(handle, job, scrape, &scrape.url).await;
+        exporters::settle(handle, &place, job, tick, &mut read).await;
+        let trouble = read.trouble().map(String::from);
+        (read.into_measured().map(|measured| (Arc::clone(&place), measured)).collect(), trouble)
+    } else {
+        match evaluate(reader, job, cluster, tick).await {
+            Ok(mut results) => {
+                let warning = results.warning.take();
+                (results.into_measured().collect(), warning)
+            }
+            Err(why) => (Vec::new(), Some(why)),
+        }
+    };
+    metrics.checks.add_one();
+    metrics.checks_failed.add(u64::from(trouble.is_some()));
+    let rows: Vec<_> =
+        measured.into_iter().map(|(place, it)| (place, Sample::new(&job.counter, tick, it))).collect();
+    let full = store(handle, metrics, &rows).await;
+    let failure = trouble.or(full);
+    if handle.read(|state| is_news(state, &job.counter, cluster, failure.is_some())) {
+        let command =
+            Command::ClusterReading { counter: job.counter.clone(), cluster: cluster.clone(), failure };
+        // If this fails, the next reading tells it.
+        let _ = handle.submit_unhurried(SUBMIT_TIMEOUT, Actor::Peer(handle.local()), command).await;
+    }
+}
+
+fn is_news(state: &State, counter: &Name, cluster: &Name, fails: bool) -> bool {
+    state.cluster_reading_failure(counter, cluster).is_some() != fails
+        && state.may_note_failure(counter, cluster)
+}
+
+/// Returns the quota that is full, if one is.
+async fn store(handle: &Handle, metrics: &Metrics, mut rows: &[(Arc<str>, Sample)]) -> Option<String> {
+    let mut quota = None;
+    while !rows.is_empty() {
+        let mut key_bytes_left = SampleBatch::KEY_BYTES_MAX;
+        let some;
+        (some, rows) = rows.split_at(fitting(
+            rows.iter().map(|(_, row)| row),
+            SampleBatch::ROWS_MAX,
+            &mut key_bytes_left,
+        ));
+        let batch = handle
+            .read(|state| encode(state, SampleSource::Push, some.iter().map(|(place, row)| (place, row))));
+        let (actor, command) = (Actor::Peer(handle.local()), Command::Samples(batch));
+        let answer = if rows.is_empty() {
+            handle.submit_unhurried(SUBMIT_TIMEOUT, actor, command).await
+        } else {
+            handle.submit_within(SUBMIT_TIMEOUT, None, actor, command).await
+        };
+        let Ok(Reply::Samples { dropped, full, .. }) = answer else {
+            debug!(?answer, "samples of a cluster could not be committed");
+            metrics.samples_dropped.add((some.len() + rows.len()) as u64);
+            break;
+        };
+        metrics.samples_proposed.add(some.len() as u64);
+        metrics.samples_refused.add(u64::from(dropped));
+        quota = quota.or(full);
+    }
+    quota.map(|full| full.to_string())
+}

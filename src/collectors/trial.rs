@@ -1,0 +1,140 @@
+//! Reads a counter once for a person, and stores nothing.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use rscaler_handle::{Handle, wall_clock};
+use rscaler_inventory::{JvmTargets, Targets};
+use rscaler_jvm::Jvms;
+use rscaler_labels::{Labels, NAME};
+use rscaler_model::{Counter, Name, cluster_of_place};
+use rscaler_series::labelled::{is_target, read_set, read_target};
+use rscaler_ssh::Pool;
+use rscaler_types::{CounterQuestion, CounterTrial, TriedSample};
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
+
+use super::jmx::Rates;
+use super::plan::{Job, Work};
+use super::read_result::{Measured, ReadResult};
+use super::ssh::{Reader, Visit};
+use super::{clusters, exporters};
+
+/// How long a trial may take, so that the person who waits for it gets an answer.
+const TIMEOUT: Duration = Duration::from_secs(28);
+/// The most bytes of the series in an answer.
+const SHOWN_BYTES_MAX: usize = 512 << 10;
+
+/// Tries counters.
+pub struct Trials(Reader);
+
+impl Trials {
+    /// Reads nodes through `pool`, and JVMs through `jvms`.
+    pub fn new(
+        handle: Handle,
+        targets: Arc<Targets>,
+        pool: Pool,
+        jvms: (Arc<JvmTargets>, Arc<Jvms>),
+    ) -> Trials {
+        Trials(Reader::new(handle, targets, pool, jvms))
+    }
+
+    /// Makes one reading.
+    ///
+    /// # Errors
+    /// If this peer can't read such a counter, or is shutting down.
+    pub async fn run(&self, question: CounterQuestion) -> Result<CounterTrial, String> {
+        let CounterQuestion { name, document, cluster, node } = question;
+        let document: rscaler_types::Counter =
+            serde_json::from_value(document).map_err(|error| error.to_string())?;
+        let job = Counter::try_from(document).ok().and_then(|counter| Job::new(&name, &counter));
+        let job = Arc::new(job.ok_or("this peer can't read such a counter")?);
+        let (began, samples) = (Instant::now(), Vec::new());
+        let mut trial = CounterTrial {
+            counter: name,
+            cluster,
+            node,
+            duration_ms: 0,
+            failure: None,
+            warning: None,
+            output: None,
+            series: 0,
+            samples,
+        };
+        let measured = match timeout(TIMEOUT, self.read(&job, &mut trial)).await {
+            Ok(measured) => measured.ok_or("this peer is shutting down")?,
+            Err(_) => {
+                trial.failure = Some(format!("a trial may take {TIMEOUT:?}, and this took longer"));
+                Vec::new()
+            }
+        };
+        (trial.duration_ms, trial.series) = (began.elapsed().as_millis() as u64, measured.len());
+        let mut bytes = 0;
+        let shown =
+            measured.iter().map(|(place, measured)| show(&trial.counter, &trial.cluster, place, measured));
+        let fits = |sample: &TriedSample| {
+            bytes += sample.series.len() + sample.value.len() + 32;
+            bytes <= SHOWN_BYTES_MAX
+        };
+        trial.samples = shown.take_while(fits).collect();
+        Ok(trial)
+    }
+
+    /// Returns the values with their places, and notes the rest in `trial`.
+    async fn read(&self, job: &Arc<Job>, trial: &mut CounterTrial) -> Option<Vec<(Arc<str>, Measured)>> {
+        let (reader, now) = (&self.0, wall_clock());
+        let read: ReadResult = match (&trial.node, &job.work) {
+            (Some(node), _) => {
+                Visit::new(reader, node, &Semaphore::new(1)).read(job, now, &Rates::default()).await?
+            }
+            (None, Work::Scrape(scrape)) => {
+                exporters::scrape_url(&reader.handle, job, scrape, &scrape.url).await
+            }
+            (None, _) => return Some(self.query(job, trial).await),
+        };
+        trial.failure = read.result.as_ref().err().map(|failure| failure.reason.clone());
+        (trial.warning, trial.output) = (read.warning.clone(), read.output.as_ref().map(Into::into));
+        let place = trial.node.as_ref().map_or_else(Arc::default, |node| Arc::clone(node.as_arc()));
+        Some(read.into_measured().map(|measured| (Arc::clone(&place), measured)).collect())
+    }
+
+    async fn query(&self, job: &Arc<Job>, trial: &mut CounterTrial) -> Vec<(Arc<str>, Measured)> {
+        let mut results = match clusters::evaluate(&self.0, job, &trial.cluster, wall_clock()).await {
+            Ok(results) => results,
+            Err(why) => {
+                trial.failure = Some(why);
+                return Vec::new();
+            }
+        };
+        let (not_finite, warning) = (results.not_finite, results.warning.take());
+        let measured: Vec<_> = results.into_measured().collect();
+        let empty =
+            "the result is empty now; without `scope: all`, a query sees only the series of its cluster";
+        trial.warning = warning
+            .or_else(|| {
+                (not_finite > 0)
+                    .then(|| format!("{not_finite} results are NaN or infinite, and are not stored"))
+            })
+            .or_else(|| measured.is_empty().then(|| empty.to_string()));
+        measured
+    }
+}
+
+/// With the labels that PromQL would show.
+fn show(counter: &Name, cluster: &Name, place: &str, measured: &Measured) -> TriedSample {
+    let (jvm, instance) =
+        (measured.jvm.as_deref().unwrap_or_default(), measured.instance.as_deref().unwrap_or_default());
+    let mut labels = vec![
+        ("cluster", cluster.as_str()),
+        ("node", if cluster_of_place(place).is_some() { "" } else { place }),
+    ];
+    if is_target(jvm) {
+        let (metric, others) = read_set(instance);
+        labels.extend([(NAME, metric)].into_iter().chain(read_target(jvm).iter()).chain(others.iter()));
+    } else {
+        labels.extend([(NAME, counter.as_str()), ("jvm", jvm), ("instance", instance)]);
+    }
+    let mut value = String::new();
+    rscaler_promql::format_value(measured.value, &mut value);
+    TriedSample { series: Labels::new(labels).to_string(), value }
+}

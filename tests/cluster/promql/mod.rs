@@ -1,0 +1,6 @@
+//! Series with labels, from the counters that read them to the queries that ask for them.
+
+mod cli;
+mod counters;
+mod dashboard;
+mod rules;
