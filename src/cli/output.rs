@@ -114,7 +114,9 @@ fn grid(header: Vec<String>, rows: impl Iterator<Item = Vec<String>>, width: Opt
 
 fn width() -> Option<u16> {
     let terminal = std::io::stdout().is_terminal();
-    terminal.then(|| rustix::termios::tcgetwinsize(std::io::stdout()).map(|size| size.ws_col).ok()).flatten()
+    let size = terminal.then(|| rustix::termios::tcgetwinsize(std::io::stdout()).ok()).flatten();
+    // A terminal that does not know its size says 0.
+    size.map(|size| size.ws_col).filter(|width| *width > 0)
 }
 
 /// The text of a cell: `-` for nothing, text as it is, the items of a list with commas between them, objects as JSON.
