@@ -169,12 +169,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn every_counter_reads_something_on_a_simulated_host() {
+    async fn every_script_reads_something_on_a_simulated_host() {
         let (_dir, key, fleet) = world(1).await;
         let home = fleet.hosts()[0].home.clone();
         let path = format!("{}:/usr/bin:/bin", home.join("bin").display());
         let mut forms = BTreeSet::new();
-        for counter in of_kind(&parsed(&all(&key, fleet.hosts()).unwrap()), "counter") {
+        let documents = parsed(&all(&key, fleet.hosts()).unwrap());
+        for counter in of_kind(&documents, "counter").into_iter().filter(|it| it["type"] == "ssh") {
             let form = form(counter);
             forms.insert(form.name());
             let mut sh = Command::new("/bin/sh");

@@ -26,11 +26,20 @@ unit: load
 clusters: [web, shop]
 ---
 kind: counter
+name: linux
+description: CPU, memory, disks, network and more, under the names of Prometheus's node exporter
+type: linux
+interval: 3s
+clusters: ["*"]
+---
+kind: counter
 name: cpu
-description: How busy the cores are
-type: ssh
-script: cat proc/cpu
-interval: 5s
+description: How busy the cores are, computed with PromQL from the counter "linux"
+type: query
+query: |-
+  100 * sum by (node) (rate(node_cpu_seconds_total{mode!="idle"}[10s]))
+      / sum by (node) (rate(node_cpu_seconds_total[10s]))
+interval: 3s
 unit: "%"
 clusters: [web, shop]
 ---
@@ -185,13 +194,13 @@ steps:
 ---
 kind: scaling-policy
 name: shop
-description: Keeps the load of each host at 2. With real traffic, the times would be longer
+description: Keeps the cores of each host half busy. With real traffic, the times would be longer
 cluster: shop
 min: 1
 max: 4
 deploy: add-shop-host
 rules:
-  - {type: target, counter: load1, value: 2}
+  - {type: target, counter: cpu, value: 50}
 cooldown_out: 15s
 cooldown_in: 30s
 warm_up: 10s

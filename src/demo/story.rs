@@ -67,7 +67,7 @@ impl Story {
         let rate = self.rate().map_or_else(String::new, |rate| format!(" · {rate:.0} samples/s"));
         let scaled = self
             .scaled
-            .map_or_else(String::new, |(hosts, load)| format!("  {SCALED_CLUSTER} {hosts} × {load:.2}"));
+            .map_or_else(String::new, |(hosts, busy)| format!(" · {SCALED_CLUSTER} {hosts} × {busy:.0} %"));
         format!("{alive} of {all} peers, {leader}{rate} · {LOAD}{}{scaled}", self.loads_in_words())
     }
 

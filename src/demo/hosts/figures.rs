@@ -12,6 +12,10 @@ pub(super) struct Figures {
     pub(super) seconds: u64,
     /// The share of all cores that is busy, 0 to 1.
     pub(super) busy: f64,
+    /// The seconds that each core has been busy since the start.
+    pub(super) busy_total: f64,
+    /// The seconds that each core has been idle since the start.
+    pub(super) idle_total: f64,
     /// The load averages of `loadavg`.
     pub(super) load: [f64; 3],
     /// The share of the memory that is in use, 0 to 1.
@@ -42,9 +46,14 @@ impl Figures {
         ]
     }
 
+    /// The number of processes that run.
+    pub(super) fn running(&self) -> f64 {
+        (self.busy * f64::from(super::CORES)).round().max(1.0)
+    }
+
     fn loadavg(&self) -> String {
         let [load1, load5, load15] = self.load;
-        let running = (self.busy * f64::from(super::CORES)).round().max(1.0);
+        let running = self.running();
         format!("{load1:.2} {load5:.2} {load15:.2} {running}/184 {}\n", 1_000 + self.seconds % 30_000)
     }
 

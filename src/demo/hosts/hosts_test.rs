@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::fleet::set_load;
+use std::collections::BTreeMap;
 use std::time::Instant;
 
 use super::testing::*;
@@ -159,6 +160,45 @@ async fn memory_and_the_plugin_follow_the_load() {
     assert_eq!(collect(&client, "check_load 3 4", &Parse::Nagios).await.readings[0].value, 1.0);
     assert_eq!(collect(&client, "check_load 1 2", &Parse::Nagios).await.readings[0].value, 2.0);
     assert_eq!(collect(&client, "check_load some", &Parse::Nagios).await.readings[0].value, 3.0);
+}
+
+/// What a counter of type `linux` yields, by selectors. As from a peer, the script goes to a shell's input.
+async fn read_linux(client: &russh::client::Handle<Client>) -> BTreeMap<String, f64> {
+    let outcome = exec_with(client, "sh", rscaler_linux::script(&[]).into_bytes()).await;
+    let reading = rscaler_linux::parse(&outcome.stdout, &[]).unwrap();
+    assert_eq!(reading.trouble, None);
+    reading.samples.into_iter().map(|(labels, value)| (labels.to_string(), value)).collect()
+}
+
+#[tokio::test]
+async fn the_linux_script_reads_the_simulated_host_and_not_this_machine() {
+    let world = World::start(&["web01"]).await;
+    let client = world.client().await;
+    world.fleet.set_load("web01", 0.9).unwrap();
+    wait_for("a load above 3.3", || load1(world.host()), |load| *load > 3.3).await;
+    let before = read_linux(&client).await;
+    let uptime = || std::fs::read_to_string(world.host().home.join("proc/uptime")).unwrap();
+    for _ in 0..5 {
+        let last = uptime();
+        wait_for("the next second", uptime, |now| *now != last).await;
+    }
+    let after = read_linux(&client).await;
+
+    let growth = |parts: &[&str]| -> f64 {
+        let meant = after.iter().filter(|(selector, _)| parts.iter().all(|part| selector.contains(part)));
+        meant.map(|(selector, value)| value - before[selector]).sum()
+    };
+    let idle = growth(&["node_cpu_seconds_total", "idle"]) / growth(&["node_cpu_seconds_total"]);
+    assert!((0.0..0.25).contains(&idle), "{idle}");
+    for growing in ["node_disk_written_bytes_total", "node_network_transmit_bytes_total", "node_pressure_cpu"]
+    {
+        assert!(growth(&[growing]) > 0.0, "{growing}: {after:?}");
+    }
+    assert!(growth(&["node_filesystem_avail_bytes"]) < 0.0);
+    assert_eq!(growth(&["node_boot_time_seconds"]), 0.0);
+    let size = r#"node_filesystem_size_bytes{device="/dev/vda1", fstype="ext4", mountpoint="/"}"#;
+    assert_eq!(after[size], (40_u64 << 30) as f64);
+    assert!(after.keys().any(|selector| selector.contains(r#"nodename="web01""#)), "{after:?}");
 }
 
 #[tokio::test]

@@ -32,6 +32,8 @@ pub(super) struct Model {
     load: [f64; 3],
     memory: f64,
     seconds: u64,
+    busy_total: f64,
+    idle_total: f64,
     requests_total: f64,
     errors_total: f64,
 }
@@ -49,6 +51,8 @@ impl Model {
             load: [target * f64::from(CORES); 3],
             memory: memory_at(target),
             seconds: 0,
+            busy_total: 0.0,
+            idle_total: 0.0,
             requests_total: 0.0,
             errors_total: 0.0,
         }
@@ -62,6 +66,8 @@ impl Model {
         self.noise = self.noise * NOISE_KEPT + self.random.random_range(-1.0..=1.0) * (1.0 - NOISE_KEPT);
         // There is less noise at low load, so that an idle host stays idle.
         let busy = (self.demand + 3.0 * NOISE * self.noise * (0.2 + self.demand)).clamp(0.0, 1.0);
+        self.busy_total += busy;
+        self.idle_total += 1.0 - busy;
 
         let [load1, load5, load15] = &mut self.load;
         for (load, seconds) in [(load1, LOAD1_S), (load5, LOAD5_S), (load15, LOAD15_S)] {
@@ -78,6 +84,8 @@ impl Model {
         Figures {
             seconds: self.seconds,
             busy,
+            busy_total: self.busy_total,
+            idle_total: self.idle_total,
             load: self.load,
             memory: self.memory,
             requests,

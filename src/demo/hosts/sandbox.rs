@@ -5,8 +5,8 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-use super::Error;
 use super::figures::Figures;
+use super::{Error, kernel};
 
 /// The load of a new host.
 const LOAD_DEFAULT: f64 = 0.15;
@@ -27,22 +27,33 @@ const PROGRAMS: [(&str, &str); 5] = [
 #[derive(Debug)]
 pub(super) struct Sandbox {
     home: PathBuf,
+    /// The Unix time at which the host was started.
+    booted: i64,
 }
 
 impl Sandbox {
+    fn at(home: PathBuf) -> Self {
+        Self { home, booted: jiff::Timestamp::now().as_second() }
+    }
+
     /// Creates the directory of host `name` below `dir` with all its files, or updates an existing one.
     pub(super) fn create(dir: &Path, name: &str) -> Result<Self, Error> {
         let path = path_of(dir, name);
         let fail = |source| Error::Directory { path: path.clone(), source };
         fs::DirBuilder::new().recursive(true).mode(0o700).create(&path).map_err(fail)?;
         // The path must be absolute, because it is the HOME of scripts.
-        let sandbox = Self { home: fs::canonicalize(&path).map_err(fail)? };
-        for part in ["bin", "proc", "www", "tmp"] {
+        let sandbox = Self::at(fs::canonicalize(&path).map_err(fail)?);
+        for part in
+            ["bin", "proc/net", "proc/pressure", "proc/self", "proc/sys/fs", "proc/sys/kernel", "www", "tmp"]
+        {
             fs::create_dir_all(sandbox.home.join(part)).map_err(fail)?;
         }
         for (program, text) in PROGRAMS {
             let file = sandbox.replace(&format!("bin/{program}"), text)?;
             fs::set_permissions(&file, fs::Permissions::from_mode(0o755)).map_err(fail)?;
+        }
+        for (file, text) in kernel::fixed_files(name) {
+            sandbox.replace(file, &text)?;
         }
         if !sandbox.home.join(LOAD_TARGET).exists() {
             sandbox.set_load_target(LOAD_DEFAULT)?;
@@ -53,7 +64,7 @@ impl Sandbox {
     /// Opens the directory of an existing host.
     pub(super) fn open(dir: &Path, name: &str) -> Result<Self, Error> {
         let home = path_of(dir, name);
-        if home.join(LOAD_TARGET).exists() { Ok(Self { home }) } else { Err(Error::NoHost(name.to_owned())) }
+        if home.join(LOAD_TARGET).exists() { Ok(Self::at(home)) } else { Err(Error::NoHost(name.to_owned())) }
     }
 
     /// The absolute path of the directory.
@@ -84,7 +95,7 @@ impl Sandbox {
 
     /// Writes new values to the files for scripts.
     pub(super) fn write(&self, figures: &Figures) -> Result<(), Error> {
-        for (name, text) in figures.files() {
+        for (name, text) in figures.files().into_iter().chain(kernel::files(figures, self.booted)) {
             self.replace(name, &text)?;
         }
         Ok(())

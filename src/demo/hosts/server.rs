@@ -16,7 +16,7 @@ use tracing::{debug, warn};
 
 use super::session::{Control, Session};
 use super::stdin::{self, Overdrawn, Queue};
-use super::{USER, process};
+use super::{USER, kernel, process};
 
 /// The maximum number of channels per connection, like OpenSSH's `MaxSessions`.
 const CHANNELS_MAX: usize = 10;
@@ -219,7 +219,7 @@ impl Handler for Connection {
         _session: &mut server::Session,
     ) -> Result<(), Self::Error> {
         if let Some(Slot::Running { queue: Some(queue), control }) = self.channels.get(&channel) {
-            match queue.push(data) {
+            match queue.push(&kernel::redirect(data)) {
                 Ok(Duration::ZERO) => (),
                 Ok(pause) => tokio::time::sleep(pause).await,
                 Err(Overdrawn) => control.overdrawn.cancel(),

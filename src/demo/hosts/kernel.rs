@@ -1,0 +1,99 @@
+//! What a counter of type `linux` reads on a simulated host: files in the formats of the kernel.
+
+use std::borrow::Cow;
+
+use super::CORES;
+use super::figures::Figures;
+
+/// How the script of such a counter begins. It names all files relative to this directory.
+const AT_ROOT: &str = "cd / || exit\nexec 2>/dev/null\nexport LC_ALL=C\nsection()";
+/// The same for the host's directory. Its file system is not mounted, so `stat` can't be asked for the size. The script
+/// avoids functions if BusyBox's variable is set. There is no single quote here, because the script arrives within them.
+const AT_HOME: &str = "cd || exit\nexec 2>/dev/null\nexport LC_ALL=C\n\
+    stat() { cat proc/statfs; }\nunset BB_ASH_VERSION\nsection()";
+
+/// The number of blocks of 4 KiB that the file system has.
+const BLOCKS: f64 = 10_485_760.0;
+
+/// Makes the script read the host's directory instead of this machine, if `input` has its beginning.
+///
+/// A peer sends the script at once to a waiting shell, so the beginning is never split between two pieces of input.
+pub(super) fn redirect(input: &[u8]) -> Cow<'_, [u8]> {
+    match str::from_utf8(input).ok().and_then(|text| text.split_once(AT_ROOT)) {
+        Some((before, after)) => [before, AT_HOME, after].concat().into_bytes().into(),
+        None => input.into(),
+    }
+}
+
+/// The files that never change: their paths relative to the host's directory, and their content.
+pub(super) fn fixed_files(host: &str) -> [(&'static str, String); 10] {
+    let no_pressure = pressure("some", 0.0) + &pressure("full", 0.0);
+    [
+        ("proc/sys/kernel/ostype", "Linux"),
+        ("proc/sys/kernel/hostname", host),
+        ("proc/sys/kernel/domainname", "(none)"),
+        ("proc/sys/kernel/osrelease", "6.12.0-demo"),
+        ("proc/sys/kernel/version", "#1 SMP simulated"),
+        ("proc/sys/kernel/arch", "x86_64"),
+        ("proc/sys/fs/file-nr", "1312\t0\t1048576"),
+        ("proc/self/mounts", "/dev/vda1 / ext4 rw,relatime 0 0"),
+        ("proc/pressure/io", no_pressure.trim_end()),
+        ("proc/pressure/memory", no_pressure.trim_end()),
+    ]
+    .map(|(path, text)| (path, format!("{text}\n")))
+}
+
+/// The files that follow the load, of a host that was started at the Unix time `booted`.
+pub(super) fn files(figures: &Figures, booted: i64) -> [(&'static str, String); 5] {
+    [
+        ("proc/stat", stat(figures, booted)),
+        ("proc/pressure/cpu", pressure("some", figures.busy_total * 0.05)),
+        ("proc/diskstats", diskstats(figures.requests_total)),
+        ("proc/net/dev", network(figures.requests_total)),
+        ("proc/statfs", statfs(figures.requests_total)),
+    ]
+}
+
+/// All cores are equally busy. Their times are in hundredths of a second.
+fn stat(figures: &Figures, booted: i64) -> String {
+    let [user, system, softirq] = [80.0, 17.0, 3.0].map(|percent| (figures.busy_total * percent) as u64);
+    let core = [user, 0, system, (figures.idle_total * 100.0) as u64, 0, 0, softirq, 0, 0, 0];
+    let all = numbers(core.map(|ticks| ticks * u64::from(CORES)));
+    let cores: String = (0..CORES).map(|cpu| format!("cpu{cpu} {}\n", numbers(core))).collect();
+    let (requests, running) = (figures.requests_total as u64, figures.running());
+    let (interrupts, switches, forks) = (requests * 9, requests * 20, 1_000 + figures.seconds);
+    format!(
+        "cpu  {all}\n{cores}intr {interrupts}\nctxt {switches}\nbtime {booted}\nprocesses {forks}\n\
+         procs_running {running}\nprocs_blocked 0\n"
+    )
+}
+
+fn pressure(share: &str, seconds: f64) -> String {
+    format!("{share} avg10=0.00 avg60=0.00 avg300=0.00 total={:.0}\n", seconds * 1e6)
+}
+
+/// Every tenth request reads a file, and every fourth one writes to the log.
+fn diskstats(requests: f64) -> String {
+    let (reads, writes) = ((requests / 10.0) as u64, (requests / 4.0) as u64);
+    let ms = reads + writes * 2;
+    let columns = [reads, 0, reads * 64, reads, writes, 0, writes * 8, writes * 2, 0, ms, ms];
+    format!("254 0 vda {}\n", numbers(columns))
+}
+
+fn network(requests: f64) -> String {
+    let each = |bytes: f64, packets: f64| {
+        numbers([(requests * bytes) as u64, (requests * packets) as u64, 0, 0, 0, 0, 0, 0])
+    };
+    let (received, sent) = (each(900.0, 6.0), each(14_000.0, 12.0));
+    format!("Inter-|   Receive |  Transmit\n face |bytes packets|bytes packets\n  eth0: {received} {sent}\n")
+}
+
+/// What `stat` prints for the script. The log fills the file system slowly, until it is rotated.
+fn statfs(requests: f64) -> String {
+    let free = BLOCKS * 0.6 - (requests / 4.0) % (BLOCKS * 0.3);
+    format!("//size 4096 {BLOCKS} {free:.0} {:.0} 2621440 2480000 /\n", free - BLOCKS * 0.05)
+}
+
+fn numbers(numbers: impl IntoIterator<Item = u64>) -> String {
+    numbers.into_iter().map(|number| number.to_string()).collect::<Vec<_>>().join(" ")
+}
