@@ -25,7 +25,7 @@ export function WhyNot({
   if (!found || nodes === undefined) {
     return null;
   }
-  const why = whyNot(counter, nodes ?? [], found);
+  const why = whyNot(counter, nodes ?? [], found, Boolean(node));
   if ("text" in why) {
     return <p className="quiet small">{why.text}</p>;
   }

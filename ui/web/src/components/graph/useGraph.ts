@@ -46,7 +46,8 @@ export function useGraph(counter: Schemas["Counter"], context: Context, enabled:
   const data = useDeferredValue(query.data);
   const shown = useMemo(() => {
     // Several nodes may have a JVM of the same profile. The API selects a JVM only together with its node.
-    const lines = linesOf((data?.series ?? []).filter((one) => !context.jvm || one.jvm === context.jvm));
+    const series = (data?.series ?? []).filter((one) => !context.jvm || one.jvm === context.jvm);
+    const lines = linesOf(series, context.cluster);
     const over = totals.flatMap((one, index) =>
       linesOf(one?.series ?? []).map<Line>((line) => ({
         ...line,

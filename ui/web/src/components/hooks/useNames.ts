@@ -1,13 +1,16 @@
 import { useQuery } from "@tanstack/react-query";
+import type { Schemas } from "../../api/client";
 import type { Kind } from "../../api/kinds";
 import { objects } from "../../api/queries";
+import { isPlain } from "../../lib/fleet/fleet";
 import { MESSAGE_TYPES } from "../../lib/triggers/messages";
 
-/** The names of all objects of a kind, or of those with this type; empty for `null`. */
+/** The names that a field may take: of all objects of a kind, or of those with this type; empty for `null`. */
 export function useNames(kind: Kind | null, type?: string): string[] {
   const query = useQuery({ ...objects(kind ?? "cluster"), enabled: kind !== null });
   const isMeant = (one: object) => type === undefined || ("type" in one && one.type === type);
-  return kind === null ? [] : (query.data ?? []).filter(isMeant).map((one) => one.name);
+  const isUsable = (one: object) => kind !== "counter" || isPlain(one as Schemas["Counter"]);
+  return kind === null ? [] : (query.data ?? []).filter((one) => isMeant(one) && isUsable(one)).map((one) => one.name);
 }
 
 /** The names of the actions that send messages. */

@@ -14,6 +14,12 @@ it("shows the load of a cluster, or what its first trigger watches", () => {
   expect(mainCounter("mail", counters, triggers)?.name).toBe("disk");
 });
 
+it("never shows a counter with labels, which has no graph", () => {
+  const linux = { ...counter("linux", ["*"], "load"), type: "linux" } as Schemas["Counter"];
+  expect(mainCounter("web", [linux], [], "linux")).toBeUndefined();
+  expect(mainCounter("web", [linux, counter("cpu", ["web"])], [])?.name).toBe("cpu");
+});
+
 it("has a unit for each counter, even if it is empty", () => {
   expect(unitsOf([{ name: "heap", unit: "bytes" }, { name: "up" }] as Schemas["Counter"][])).toEqual({
     heap: "bytes",

@@ -7,12 +7,20 @@ export function isReadOn({ clusters }: Counter, cluster: string): boolean {
   return clusters.includes(cluster) || clusters.includes("*");
 }
 
+/** The types of counter that bring many metrics with labels. Only PromQL reads those. */
+export const LABELLED: readonly string[] = ["linux", "scrape", "remote-write"];
+
+/** Whether a counter has plain series, which can be drawn, and which triggers and scaling rules can read. */
+export function isPlain({ type }: Counter): boolean {
+  return !LABELLED.includes(type);
+}
+
 /**
  * The counter that shows how busy a cluster is: the one that is `chosen`, or one in units of `load`, or the one that its first
  * trigger watches.
  */
 export function mainCounter(cluster: string, counters: Counter[], triggers: Schemas["Trigger"][], chosen?: string) {
-  const own = counters.filter((one) => isReadOn(one, cluster));
+  const own = counters.filter((one) => isPlain(one) && isReadOn(one, cluster));
   const watched = triggers.find((one) => one.cluster === cluster)?.when[0]?.counter;
   const named = (name?: string) => own.find((one) => one.name === name);
   return named(chosen) ?? own.find((one) => one.unit === "load") ?? named(watched) ?? own[0];

@@ -1,5 +1,6 @@
 /** Makes the fields of a form from the schemas in the API's description. */
 
+import { LABELLED } from "../fleet/fleet";
 import { MESSAGE_TYPES } from "../triggers/messages";
 import { toPointer } from "./pointer";
 
@@ -86,10 +87,11 @@ const MULTILINE = new Set([
   "user_data",
   "known_hosts",
   "ca",
+  "query",
 ]);
 
 /** Lists of texts that are entered line by line. */
-const LINES = new Set(["tasks", "host_authorities"]);
+const LINES = new Set(["tasks", "host_authorities", "keep", "drop"]);
 
 /** Lists of single words. If there is only one, the API also takes and returns it without a list. */
 const WORDS = new Set(["instance_type"]);
@@ -233,6 +235,11 @@ const ROLLING = new Set(["canary", "batch", "batch_pause", "order", "health", "p
 /** The fields of actions that send messages. They follow the type, in this order. */
 const MESSAGE_FIRST = "preset url token chat host port security username password from to subject body".split(" ");
 
+/** The fields that say what a counter with labels or a query reads. They follow the type, in this order. */
+const SOURCE_FIRST = "query scope default url via probe collect".split(" ");
+/** The other fields of counters with labels. They follow those of all counters, in this order. */
+const SOURCE_LATER = "keep drop username password token ca insecure".split(" ");
+
 /** Fields that are shown last, in this order. */
 const LAST = ["description", "labels"];
 /** Fields in the order in which people think of them. All others follow. */
@@ -359,6 +366,13 @@ export function fieldsOf(schema: Schema, all: Schemas, depth = 0): Field[] {
     if (message >= 0) {
       return FIRST.indexOf("type") - 100 + (message + 1) / 100;
     }
+    const isOfSource = field.only?.every((type) => type === "query" || LABELLED.includes(type));
+    if (isOfSource && SOURCE_FIRST.includes(field.name)) {
+      return FIRST.indexOf("type") - 100 + (SOURCE_FIRST.indexOf(field.name) + 1) / 100;
+    }
+    if (isOfSource && SOURCE_LATER.includes(field.name)) {
+      return 1 + SOURCE_LATER.indexOf(field.name) / 100;
+    }
     const first = FIRST.indexOf(field.name);
     if (first >= 0) {
       return first - 100;
@@ -383,7 +397,8 @@ function fieldsOfTypes(described: Schema[], all: Schemas, depth: number): Field[
   const names = types.map(nameOf);
   const found = new Map<string, { field: Field; only: string[] }>();
   for (const [at, one] of types.entries()) {
-    const isOfUse = ({ name }: Field) => !(SINGLE.has(nameOf(one)) && ROLLING.has(name));
+    const isOfUse = ({ name }: Field) =>
+      !(SINGLE.has(nameOf(one)) && ROLLING.has(name)) && !(LABELLED.includes(nameOf(one)) && name === "unit");
     for (const field of ownFields(one, all, depth).filter(isOfUse)) {
       const key = field.name === "type" ? "type" : JSON.stringify(field);
       const known = found.get(key) ?? { field, only: [] };

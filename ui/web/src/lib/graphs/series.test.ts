@@ -163,6 +163,17 @@ it("orders series by their numbers, and labels each by what differs", () => {
   expect(linesOf(series).map((one) => one.label)).toEqual(["web2", "web10"]);
 });
 
+it("names a series without a node after its cluster", () => {
+  const labels = (...names: object[]) =>
+    linesOf(
+      names.map((name) => ({ ...name, points: [] })),
+      "web",
+    ).map((one) => one.label);
+  expect(labels({})).toEqual(["cluster web"]);
+  expect(labels({ node: "a" }, { node: null })).toEqual(["cluster web", "a"]);
+  expect(labels({ instance: "idle" }, { instance: "user" })).toEqual(["idle", "user"]);
+});
+
 it("gives former nodes lines of their own, after the present ones", () => {
   const of = (node: string, number?: number) => ({ node, former: number ? { number } : null, points: [] });
   const lines = linesOf([of("web1", 12), of("web2", 5), of("web1", 9), of("web3"), of("web1")]);

@@ -135,14 +135,19 @@ function formerMarks(series: readonly SeriesName[]): (one: SeriesName) => string
   };
 }
 
-/** The series of an answer as lines, in the order that people expect: `web2` before `web10`, and former nodes last. */
-export function linesOf(series: readonly (SeriesName & { points: unknown })[]): Line[] {
+/**
+ * The series of an answer as lines, in the order that people expect: `web2` before `web10`, and former nodes last. A series without
+ * a node is named after the `cluster`.
+ */
+export function linesOf(series: readonly (SeriesName & { points: unknown })[], cluster?: string): Line[] {
   const ordered = [...series].sort(
     (a, b) =>
       Number(Boolean(a.former)) - Number(Boolean(b.former)) ||
       seriesKey(a).localeCompare(seriesKey(b), "en", { numeric: true }),
   );
-  const labels = seriesLabels(ordered);
+  const labels = seriesLabels(
+    ordered.map((one) => (cluster && !one.node ? { ...one, node: `cluster ${cluster}` } : one)),
+  );
   return ordered.map((one, index) => ({
     key: seriesKey(one),
     label: labels[index] ?? "",

@@ -18,9 +18,14 @@ export function whyNot(
   counter: Pick<Counter, "name" | "type">,
   nodes: readonly Node[],
   checks: readonly Check[],
+  isOfOneNode = false,
 ): { text: string } | { failed: Check[] } {
   if (counter.type === "push") {
     return { text: "Its samples are pushed, and none came for this time." };
+  }
+  if (counter.type === "query") {
+    const elsewhere = isOfOneNode ? "A result without the label node is drawn only for the cluster. " : "";
+    return { text: `Its query had no result for this time. ${elsewhere}If it fails, an event says why.` };
   }
   if (nodes.length === 0) {
     return { text: "There is no node yet on which it could be read." };

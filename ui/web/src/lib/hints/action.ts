@@ -1,6 +1,4 @@
-import type { Hints } from "./hint";
-
-const SECRET_ONLY = { without: ["text", "file"], options: { secret: "of a secret" } };
+import { type Hints, SECRET_ONLY } from "./hint";
 
 export const action: Hints = {
   type: {

@@ -28,6 +28,9 @@ export const COMMON: Hints = {
   labels: "To find it in lists, such as team=shop.",
 };
 
+/** For credentials that the API takes only from a secret. */
+export const SECRET_ONLY = { without: ["text", "file"], options: { secret: "of a secret" } };
+
 export const COMPARISONS = {
   ">": "above",
   ">=": "at or above",

@@ -33,6 +33,8 @@ const TITLES: Record<Event["type"], string> = {
   "join-token-created": "Join token created",
   "settings-changed": "Settings changed",
   "samples-deleted": "Samples deleted",
+  "counter-tried": "Counter tried",
+  "cluster-reading": "Reading of a cluster",
   "peer-joined": "Peer joined",
   "peer-changed": "Peer changed",
   "peer-removed": "Peer removed",
@@ -66,7 +68,7 @@ export function valueText(value: unknown): string | null {
 
 /** Whether an event is about hosts and runs, not about the control plane, or people who log in or are refused. */
 export function isNews({ type }: Event): boolean {
-  return !/^(peer|clock|keys|join|backup|terminal)-|^log(ged|in)-|^refused$/.test(type);
+  return !/^(peer|clock|keys|join|backup|terminal)-|^log(ged|in)-|^(refused|counter-tried)$/.test(type);
 }
 
 /** An event, how often the same has happened within the list, and to how many other hosts right before it. */
@@ -117,6 +119,9 @@ export function eventTone(event: Event): string {
   }
   if (event.type === "node-reachability") {
     return event.message.includes("cannot") ? "firing" : "ok";
+  }
+  if (event.type === "cluster-reading") {
+    return /^counter `[^`]+` works again/.test(event.message) ? "ok" : "firing";
   }
   if (["login-failed", "refused", "schedule-skipped"].includes(event.type)) {
     return "pending";

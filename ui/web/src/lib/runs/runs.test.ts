@@ -136,6 +136,7 @@ it("shows the value that made a trigger fire, not those before it", () => {
   expect(evidenceText(evidence)).toBe("load 3.46 on a, load{sda} 3 on b");
   expect(evidenceText(evidence, 1)).toBe("load 3.46 on a and 1 more");
   expect(evidenceText([sample("2026-12-19T02:00:00Z", null, { node: "" })])).toBe("load has no data over the cluster");
+  expect(evidenceText([sample("2026-12-19T02:00:00Z", 3, { node: "~web" })])).toBe("load 3 over the cluster");
 });
 
 it("leads to the time when the trigger fired", () => {

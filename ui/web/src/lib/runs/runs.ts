@@ -2,6 +2,7 @@ import type { Schemas } from "../../api/client";
 import { around, type Range } from "../graphs/range";
 import { listText, plural, valueText } from "../graphs/value";
 import { parseSpan, spanText } from "../time";
+import { nodeOf } from "../triggers/evidence";
 import { isMessage, receiverOf, titleOf } from "../triggers/messages";
 import { approvalText, targetText, valuesOf, whenText } from "./steps";
 
@@ -291,7 +292,9 @@ function decisive(evidence: readonly Evidence[]): Evidence[] {
 
 /** `load1 3.46 on web01`: the values at which a trigger fired, for at most `max` series. */
 export function evidenceText(evidence: readonly Evidence[], max = 5): string {
-  const said = decisive(evidence).map(({ counter, instance, jvm, node, value }) => {
+  const said = decisive(evidence).map((one) => {
+    const { counter, instance, jvm, value } = one;
+    const node = nodeOf(one);
     const what = typeof value === "number" ? valueText(value) : "has no data";
     const where = node ? `on ${node}${jvm ? `/${jvm}` : ""}` : "over the cluster";
     return `${counter}${instance ? `{${instance}}` : ""} ${what} ${where}`;

@@ -1,6 +1,7 @@
 import type { Schemas } from "../../api/client";
 import { exactText, numberIn } from "../graphs/value";
 import { parseSpan, spanText } from "../time";
+import { nodeOf } from "./evidence";
 
 export type Trigger = Schemas["Trigger"];
 type Event = Schemas["Event"];
@@ -143,7 +144,7 @@ export function bandsOf(
       continue;
     }
     const at = Date.parse(event.at);
-    const node = trigger.per === "node" ? (event.evidence?.[0]?.node ?? nodeIn(event.message) ?? "") : "";
+    const node = trigger.per === "node" ? nodeOfFiring(event) : "";
     if (event.type === "trigger-fired") {
       end(node, open.get(node)?.changed ?? at);
       open.set(node, { from: at, changed: null });
@@ -194,8 +195,10 @@ function endOf({ from, changed }: Open, node: string, state: Schemas["TriggerSta
   return anew > from ? anew : (changed ?? from);
 }
 
-function nodeIn(message: string): string | null {
-  return /node `([^`]+)`/.exec(message)?.[1] ?? null;
+/** The node for which a trigger has fired or recovered; empty for the whole cluster. */
+function nodeOfFiring({ evidence, message }: Event): string {
+  // Series of the cluster may be among the evidence for a node.
+  return evidence?.map(nodeOf).find(Boolean) ?? /node `([^`]+)`/.exec(message)?.[1] ?? "";
 }
 
 /** Failures that concern the whole host, so that none of its counters can be read. */
@@ -249,10 +252,11 @@ export function failureText(code: string): string {
     unreachable: "the host cannot be reached",
     "host-key": "the host shows another key than the one recorded",
     authentication: "the host refuses the log-in",
-    "timed-out": "the script took longer than its timeout",
+    "timed-out": "the reading took longer than its timeout",
     exit: "the script failed",
     parse: "the output is not what the counter expects",
-    "too-much-output": "the script printed too much",
+    "too-much-output": "the output is too long",
+    http: "the URL gives no answer, or an error",
     configuration: "the counter, or how its node is reached, is not configured right",
     "jvm-unreachable": "the JVM cannot be reached",
     "jvm-authentication": "the JVM refuses the log-in",

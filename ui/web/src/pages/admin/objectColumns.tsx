@@ -27,7 +27,13 @@ const OWN: Partial<Record<Kind, Column<Document>[]>> = {
     { title: "Type", cell: (one) => String(one["type"]) },
     { title: "Every", cell: (one) => String(one["interval"] ?? "10s") },
     { title: "On", cell: (one) => (one["clusters"] as string[]).join(", ") },
-    SCRIPT,
+    {
+      title: "Reads",
+      cell: ({ script, query, url }) => {
+        const text = script ?? query ?? url;
+        return typeof text === "string" ? <code className="small">{text.slice(0, 80)}</code> : null;
+      },
+    },
   ],
   trigger: [
     { title: "Cluster", cell: (one) => String(one["cluster"]) },

@@ -27,7 +27,7 @@ export function Load({ cluster, counter }: { cluster: string; counter: Schemas["
   const [at, last] = points.at(-1) ?? [];
   const isOld = at !== undefined && to - at > 3 * (step ?? parseSpan(counter?.interval ?? "10s") ?? 0);
   if (!counter) {
-    return <span className="quiet">No counters yet</span>;
+    return <span className="quiet">No graph yet</span>;
   }
   return (
     <div className="row nowrap" style={{ gap: 14 }}>

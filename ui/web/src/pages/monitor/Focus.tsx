@@ -3,6 +3,7 @@ import { useQuery } from "@tanstack/react-query";
 import type { Schemas } from "../../api/client";
 import { checks } from "../../api/queries";
 import { GraphCard } from "../../components/graph/GraphCard";
+import { NoGraph } from "../../components/graph/NoGraph";
 import { useGraph } from "../../components/graph/useGraph";
 import type { Context } from "../../components/graph/view";
 import { useQueryString } from "../../components/hooks/useQueryString";
@@ -43,7 +44,7 @@ export function Focus({ counter, context }: { counter: Schemas["Counter"]; conte
       <div className="row nowrap">
         <Tabs
           label="What is shown of it"
-          tabs={TABS}
+          tabs={TABS.filter(({ key }) => key !== "outputs" || counter.type !== "query")}
           shown={tab}
           onShow={(key) => change({ show: key === "summary" ? null : key }, true)}
         />
@@ -58,11 +59,24 @@ export function Focus({ counter, context }: { counter: Schemas["Counter"]; conte
   );
 }
 
-function CounterOutputs({ counter, context }: { counter: string; context: Context }) {
-  const query = useQuery(checks({ counter, cluster: context.cluster }));
+/** One counter with labels: how its last readings went, if it is read on hosts. */
+export function LabelledFocus({ counter, context }: { counter: Schemas["Counter"]; context: Context }) {
+  const items = useChecks(counter.name, context).data ?? [];
   return (
-    <Loaded query={query}>
-      {(items) => <CheckList items={items.filter((check) => !context.node || check.node === context.node)} />}
-    </Loaded>
+    <>
+      <NoGraph counters={[counter]} cluster={context.cluster} />
+      {items.length > 0 && <CheckList items={items} />}
+    </>
   );
+}
+
+function CounterOutputs({ counter, context }: { counter: string; context: Context }) {
+  return <Loaded query={useChecks(counter, context)}>{(items) => <CheckList items={items} />}</Loaded>;
+}
+
+function useChecks(counter: string, { cluster, node }: Context) {
+  return useQuery({
+    ...checks({ counter, cluster }),
+    select: (items) => items.filter((check) => !node || check.node === node),
+  });
 }

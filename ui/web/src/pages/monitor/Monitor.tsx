@@ -4,12 +4,13 @@ import type { Schemas } from "../../api/client";
 import { objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { GraphCard } from "../../components/graph/GraphCard";
+import { NoGraph } from "../../components/graph/NoGraph";
 import { RangeBar } from "../../components/graph/RangeBar";
 import { type Context, useGraphContext, useView } from "../../components/graph/view";
 import { HostCauses } from "../../components/hosts/HostCauses";
 import { Empty, Head, Wait } from "../../components/parts";
-import { isReadOn } from "../../lib/fleet/fleet";
-import { Focus } from "./Focus";
+import { isPlain, isReadOn } from "../../lib/fleet/fleet";
+import { Focus, LabelledFocus } from "./Focus";
 import { Pickers } from "./Pickers";
 
 /** The counters of a cluster, a node or a JVM as graphs, or one of them with its numbers. */
@@ -32,7 +33,7 @@ export function Monitor() {
       </>
     );
   }
-  const here = counters.filter((one) => isReadOn(one, cluster) && (!jvm || one.type !== "ssh"));
+  const here = counters.filter((one) => isReadOn(one, cluster) && (!jvm || (isPlain(one) && one.type !== "ssh")));
   const focus = params.get("counter");
   const counter = here.find((one) => one.name === focus);
   return (
@@ -52,6 +53,8 @@ export function Monitor() {
             All counters
           </button>
         </Empty>
+      ) : counter && !isPlain(counter) ? (
+        <LabelledFocus counter={counter} context={context} />
       ) : counter ? (
         <Focus counter={counter} context={context} />
       ) : (
@@ -84,8 +87,9 @@ function NoClusters() {
 
 function Graphs({ counters, filter, context }: { counters: Schemas["Counter"][]; filter: string; context: Context }) {
   const mayConfigure = useMay("admin", { cluster: context.cluster });
-  const shown = counters.filter((one) => one.name.toLowerCase().includes(filter.toLowerCase()));
-  if (shown.length === 0) {
+  const named = counters.filter((one) => one.name.toLowerCase().includes(filter.toLowerCase()));
+  const shown = named.filter(isPlain);
+  if (named.length === 0) {
     return (
       <Empty
         title={filter ? `No counter is named like “${filter}”.` : `Nothing is measured on ${context.cluster} yet.`}
@@ -93,6 +97,9 @@ function Graphs({ counters, filter, context }: { counters: Schemas["Counter"][];
         {!filter && mayConfigure && <Link to="/admin/counters/+new">Define a counter</Link>}
       </Empty>
     );
+  }
+  if (shown.length === 0) {
+    return <NoGraph counters={named} cluster={context.cluster} />;
   }
   return (
     <div className="graphs">

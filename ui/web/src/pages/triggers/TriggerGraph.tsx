@@ -99,7 +99,7 @@ function useLines(
   });
   const { data } = query;
   const shown = useMemo(() => {
-    const lines = linesOf(data?.series ?? []).map((line) =>
+    const lines = linesOf(data?.series ?? [], cluster).map((line) =>
       across ? { ...line, label: `${across} of ${cluster}` } : line,
     );
     const { step = null, rolledUp = [] } = data ?? {};
