@@ -41,21 +41,6 @@ impl Op {
         SYMBOLS.iter().find(|(_, it)| *it == symbol).map(|(op, _)| *op)
     }
 
-    pub(crate) fn symbol(self) -> &'static str {
-        SYMBOLS.iter().find(|(op, _)| *op == self).map_or("", |(_, symbol)| symbol)
-    }
-
-    /// The comparison that says the same with the operands exchanged.
-    pub(crate) fn mirrored(self) -> Op {
-        match self {
-            Op::Less => Op::Greater,
-            Op::LessOrEqual => Op::GreaterOrEqual,
-            Op::Greater => Op::Less,
-            Op::GreaterOrEqual => Op::LessOrEqual,
-            other => other,
-        }
-    }
-
     /// A comparison yields 1 or 0.
     #[inline(always)]
     pub(crate) fn of(self, left: f64, right: f64) -> f64 {

@@ -7,9 +7,9 @@ use rscaler_labels::{Labels, Matcher};
 use crate::budget::{Budget, Held};
 use crate::column::{Grid, OVERHEAD_BYTES, is_present};
 use crate::eval::{Evaluator, Notes};
-use crate::expr::{Expr, Range, Scalar, Selector, Shift, TIME_MS_MAX, Vector};
+use crate::expr::{Expr, Range, Selector, Shift, TIME_MS_MAX, Vector};
 use crate::text::DURATION_MS_MAX;
-use crate::{Options, Result, Samples, Storage, bad, prepare, tokens};
+use crate::{Options, Result, Samples, Storage, bad, prepare};
 
 /// The most steps of a range query after its first, as in Prometheus.
 const STEPS_MAX: i64 = 11_000;
@@ -17,7 +17,6 @@ const STEPS_MAX: i64 = 11_000;
 /// A parsed query. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Query {
-    text: Arc<str>,
     expr: Arc<Expr>,
 }
 
@@ -66,7 +65,7 @@ impl Query {
     /// # Errors
     /// If it is not valid, too long or too deep, or needs native histograms or experimental features.
     pub fn parse(text: &str) -> Result<Query> {
-        Ok(Query { expr: Arc::new(prepare::parse(text)?), text: text.into() })
+        Ok(Query { expr: Arc::new(prepare::parse(text)?) })
     }
 
     /// What [`Query::instant`] yields.
@@ -145,18 +144,6 @@ impl Query {
             }
             Ok(matrix.sorted())
         })
-    }
-
-    /// If the query filters a vector by comparing it with a constant: the text of the vector, the operator and the constant.
-    /// They are given as if the vector were on the left, so `5 < up` yields `("up", ">", 5.0)`.
-    pub fn threshold(&self) -> Option<(String, &'static str, f64)> {
-        let Expr::Vector(vector) = &*self.expr else { return None };
-        let Vector::WithScalar(_, operation, Scalar::Number(constant)) = &**vector else { return None };
-        let (left, right) = tokens::sides_of_comparison(&self.text).filter(|_| operation.is_filter)?;
-        let (text, op) =
-            if operation.is_mirrored { (right, operation.op.mirrored()) } else { (left, operation.op) };
-        // In `1 < on () up`, the right side is more than the vector.
-        Query::parse(text).is_ok().then(|| (text.to_string(), op.symbol(), *constant))
     }
 }
 

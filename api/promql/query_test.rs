@@ -130,7 +130,7 @@ fn no_mix_of_tokens_panics() {
     for _ in 0..10_000 {
         let text: Vec<_> = (0..=below(6)).map(|_| parts[below(parts.len())]).collect();
         if let Ok(query) = Query::parse(&format!("{}{}", ["", "x_total "][below(2)], text.join(" "))) {
-            let _ = (query.threshold(), query.instant(&memory, MINUTE, &Options::default()));
+            let _ = query.instant(&memory, MINUTE, &Options::default());
         }
     }
 }
@@ -286,24 +286,6 @@ fn a_sliding_window_yields_what_each_window_yields_alone() {
                 "{function}"
             );
         }
-    }
-}
-
-#[test]
-fn a_threshold_is_split_off() {
-    let threshold = |text| Query::parse(text).unwrap().threshold();
-    for (text, vector, op, constant) in [
-        ("((a{b!='>'} / c < .10))", "a{b!='>'} / c", "<", 0.1),
-        ("(a > 1) * 2 >= (60 * 60) # why", "(a > 1) * 2", ">=", 3600.0),
-        ("-5 <= sum(a) by (b)", "sum(a) by (b)", ">=", -5.0),
-        ("a > 1 != 5m", "a > 1", "!=", 300.0),
-    ] {
-        assert_eq!(threshold(text), Some((vector.to_string(), op, constant)));
-    }
-    for text in
-        ["a", "a + 1", "a > b", "a > bool 1", "a > time()", "a > 1 and b > 2", "(a > 1) * 2", "1 > bool 2"]
-    {
-        assert_eq!(threshold(text), None, "{text}");
     }
 }
 

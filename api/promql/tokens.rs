@@ -172,21 +172,3 @@ pub(crate) fn closing(tokens: &[Token]) -> Option<usize> {
         depth == 0
     })
 }
-
-/// The texts on both sides of the last comparison that is in no parentheses but those around the whole query.
-pub(crate) fn sides_of_comparison(query: &str) -> Option<(&str, &str)> {
-    let all = split(query).ok()?;
-    let mut tokens = &all[..];
-    while closing(tokens).is_some_and(|at| at + 1 == tokens.len()) {
-        tokens = &tokens[1..tokens.len() - 1];
-    }
-    let (mut at, mut found) = (0, None);
-    while let Some(token) = tokens.get(at) {
-        found = if token.is_comparison() { Some(at) } else { found };
-        at += closing(&tokens[at..]).unwrap_or(0) + 1;
-    }
-    let text = |tokens: &[Token]| {
-        Some(&query[tokens.first()?.at..tokens.last().map(|last| last.at + last.text.len())?])
-    };
-    Some((text(&tokens[..found?])?, text(&tokens[found? + 1..])?))
-}

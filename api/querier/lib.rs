@@ -12,12 +12,12 @@ mod read;
 mod select;
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
 use rscaler_handle::Handle;
-use rscaler_labels::{Labels, Matcher};
+use rscaler_labels::{Labels, Matcher, NAME};
 use rscaler_model::{FormerNode, Name};
 use rscaler_promql::{SeriesSet, Storage, StorageError};
 use rscaler_state::State;
@@ -58,6 +58,9 @@ pub struct Querier {
     cancelled: Arc<AtomicBool>,
     /// The earliest time that was asked for.
     earliest_ms: AtomicI64,
+    hidden: Option<Name>,
+    /// The first selector that has found nothing.
+    unmatched: OnceLock<String>,
 }
 
 impl Querier {
@@ -68,7 +71,19 @@ impl Querier {
         cancelled: Arc<AtomicBool>,
         sees: impl Fn(&State, Owner<'_>) -> bool + Send + Sync + 'static,
     ) -> Querier {
-        Querier { handle, sees: Box::new(sees), deadline, cancelled, earliest_ms: AtomicI64::new(i64::MAX) }
+        let (earliest_ms, unmatched) = (AtomicI64::new(i64::MAX), OnceLock::new());
+        Querier { handle, sees: Box::new(sees), deadline, cancelled, earliest_ms, hidden: None, unmatched }
+    }
+
+    /// Hides the series of a counter that has no labels, so that its query does not read its own results.
+    #[must_use]
+    pub fn without(self, counter: &Name) -> Querier {
+        Querier { hidden: Some(counter.clone()), ..self }
+    }
+
+    /// The metric of the first selector that has found nothing.
+    pub fn unmatched(&self) -> Option<&str> {
+        self.unmatched.get().map(String::as_str)
     }
 
     /// The options with which a query gives up when this does.
@@ -133,13 +148,16 @@ impl Storage for Querier {
         self.visit(matchers, from_ms, to_ms, |series| {
             let labels = Labels::new(series.labels());
             bytes += labels.packed().len();
-            found.push((labels, Part { id: series.id, ended_ms: series.left_ms }));
+            found.push((labels, Part { id: series.id, ended_ms: series.ended_ms }));
             if found.len() > series_max || bytes > BYTES_MAX {
                 Err(StorageError::TooManySeries)
             } else {
                 Ok(())
             }
         })?;
+        if let Some(metric) = matchers.iter().find(|it| it.name() == NAME).filter(|_| found.is_empty()) {
+            self.unmatched.get_or_init(|| metric.value().to_string());
+        }
         Ok(Box::new(Selected::new(&self.handle, found, from_ms, to_ms)))
     }
 }

@@ -18,7 +18,7 @@ const PLANS_MAX: usize = 5;
 #[derive(Clone, Copy)]
 pub(crate) struct Part {
     pub(crate) id: SeriesId,
-    /// When its node has left. Nobody could mark the series as stale then.
+    /// When it has ended, if no stale marker says so.
     pub(crate) ended_ms: Option<i64>,
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use foldhash::fast::RandomState;
 use rscaler_labels::{LabelsRef, Matcher, NAME};
-use rscaler_model::{Kind, Name, SeriesId, cluster_of_place};
+use rscaler_model::{Counter, CounterSource, Kind, Name, SeriesId, cluster_of_place};
 use rscaler_promql::StorageError;
 use rscaler_series::labelled::{TARGET_LABELS, Target, read_set, read_target};
 use rscaler_series::split_former;
@@ -19,8 +19,8 @@ const AT_ONCE: usize = 2048;
 /// A series that matches.
 pub(crate) struct Found<'a> {
     pub(crate) id: SeriesId,
-    /// When its node has left, if it has.
-    pub(crate) left_ms: Option<i64>,
+    /// When it has ended, if no stale marker says so.
+    pub(crate) ended_ms: Option<i64>,
     metric: &'a str,
     /// Labels that may be empty.
     fixed: [(&'a str, &'a str); 4],
@@ -45,6 +45,14 @@ impl<'a> Found<'a> {
 struct Place {
     cluster: Option<Name>,
     left_ms: Option<i64>,
+    /// How long the last sample of a series counts, if the counter can't mark its end.
+    last_counts_ms: Option<i64>,
+}
+
+impl Place {
+    fn ended_ms(&self, state: &State, id: SeriesId) -> Option<i64> {
+        self.left_ms.or_else(|| Some(self.last_counts_ms? + state.series().latest(id)?.0))
+    }
 }
 
 /// The series of one target or, for series without labels, of one counter at one place.
@@ -52,7 +60,8 @@ struct Listed<T> {
     /// The position of the target or place.
     of: usize,
     place: Place,
-    series: Vec<(T, SeriesId)>,
+    /// Each with when it has ended.
+    series: Vec<(T, SeriesId, Option<i64>)>,
 }
 
 type Visitor<'v> = &'v mut dyn FnMut(Found<'_>) -> Result<(), StorageError>;
@@ -95,7 +104,7 @@ impl Selection<'_> {
     }
 
     /// `None` if the place is hidden, is of another cluster, or has no owner any more.
-    fn place(&self, state: &State, place: &str) -> Option<Place> {
+    fn place(&self, state: &State, counter: &str, place: &str) -> Option<Place> {
         let name = Name::new(cluster_of_place(place).unwrap_or(place));
         let owner = match &name {
             Ok(cluster) if cluster_of_place(place).is_some() => {
@@ -107,7 +116,15 @@ impl Selection<'_> {
         };
         let is_other =
             owner.cluster().zip(self.exact("cluster")).is_some_and(|(its, asked)| its.as_str() != asked);
+        // The series of a query can't store a marker, and a counter that is no longer read here writes none.
+        let is_unmarked = |counter: &&Counter| {
+            matches!(counter.source, CounterSource::Query(_))
+                || counter.is_labelled() && owner.cluster().is_some_and(|cluster| !counter.covers(cluster))
+        };
+        let counter = || Name::new(counter).ok().and_then(|name| state.counter(&name)).filter(is_unmarked);
         (!is_other && (self.querier.sees)(state, owner)).then(|| Place {
+            // The next result may take an interval to be due, and its timeout to come.
+            last_counts_ms: counter().map(|it| (it.interval + it.timeout).as_millis() as i64),
             cluster: owner.cluster().cloned(),
             left_ms: if let Owner::Former(former) = owner { Some(former.left.0) } else { None },
         })
@@ -158,12 +175,16 @@ impl Selection<'_> {
                     left -= 1;
                     let mut all =
                         state.series().of_target(target, metric, after.take().as_deref()).peekable();
-                    if let Some(place) = all.peek().and_then(|_| self.place(state, &target.place)) {
+                    if let Some(place) =
+                        all.peek().and_then(|_| self.place(state, &target.counter, &target.place))
+                    {
                         let some: Vec<_> = all.by_ref().take(AT_ONCE).collect();
                         left = left.saturating_sub(some.len());
                         after = all.peek().and(some.last()).map(|(set, _)| Arc::clone(set));
                         let wanted = some.into_iter().filter(|(_, id)| self.is_wanted(state, &place, *id));
-                        let series = wanted.map(|(set, id)| (Arc::clone(set), id)).collect();
+                        let series = wanted
+                            .map(|(set, id)| (Arc::clone(set), id, place.ended_ms(state, id)))
+                            .collect();
                         lists.push(Listed { of: at, place, series });
                     }
                     at += usize::from(after.is_none());
@@ -179,14 +200,14 @@ impl Selection<'_> {
                     continue;
                 }
                 let fixed = [("node", node_of(&target.place)), ("cluster", cluster), ("", ""), ("", "")];
-                for (set, id) in series {
+                for (set, id, ended_ms) in series {
                     let (metric, others) = read_set(&set);
                     let matches = || {
                         let value = |label: &str| if label == NAME { metric } else { others.get(label) };
                         of_sets.iter().all(|matcher| matcher.matches(value(matcher.name())))
                     };
                     if verdicts.entry(set.as_ptr()).or_insert_with(|| (Arc::clone(&set), matches())).1 {
-                        visit(Found { id, left_ms: place.left_ms, metric, fixed, packed: [own, others] })?;
+                        visit(Found { id, ended_ms, metric, fixed, packed: [own, others] })?;
                     }
                 }
             }
@@ -207,7 +228,9 @@ impl Selection<'_> {
                 self.step(|state| state.objects_of(Kind::Counter).map(|(name, _)| name.clone()).collect())?
             }
         };
-        let mut matching = counters.iter().filter(|counter| self.accepts(NAME, counter.as_str()));
+        let mut matching = counters
+            .iter()
+            .filter(|it| self.accepts(NAME, it.as_str()) && Some(*it) != self.querier.hidden.as_ref());
         matching.try_for_each(|counter| self.of_counter(counter, visit))
     }
 
@@ -224,12 +247,17 @@ impl Selection<'_> {
                 while let Some(name) = places.get(at).filter(|_| left > 0) {
                     left -= 1;
                     // The counter may have had labels before.
-                    if let Some(place) = self.place(state, name).filter(|_| !name.is_empty()) {
+                    if let Some(place) =
+                        self.place(state, counter.as_str(), name).filter(|_| !name.is_empty())
+                    {
                         let ids = state.series().of_counter_on(counter.as_str(), name);
                         left = left.saturating_sub(ids.len());
                         let wanted = ids.into_iter().filter(|id| self.is_wanted(state, &place, *id));
-                        let series =
-                            wanted.filter_map(|id| Some((Arc::clone(state.series().key(id)?), id))).collect();
+                        let series = wanted
+                            .filter_map(|id| {
+                                Some((Arc::clone(state.series().key(id)?), id, place.ended_ms(state, id)))
+                            })
+                            .collect();
                         lists.push(Listed { of: at, place, series });
                     }
                     at += 1;
@@ -237,7 +265,9 @@ impl Selection<'_> {
                 lists
             })?;
             for Listed { of, place, series } in lists {
-                for (key, id) in series.iter().filter(|(key, _)| !key.is_labelled() && !key.is_set_aside()) {
+                for (key, id, ended_ms) in
+                    series.into_iter().filter(|(key, ..)| !key.is_labelled() && !key.is_set_aside())
+                {
                     let fixed = [
                         ("node", node_of(&places[of])),
                         ("cluster", place.cluster.as_ref().map_or("", Name::as_str)),
@@ -245,8 +275,7 @@ impl Selection<'_> {
                         ("instance", key.instance.as_deref().unwrap_or_default()),
                     ];
                     let packed = [LabelsRef::of_packed(""); 2];
-                    let found =
-                        Found { id: *id, left_ms: place.left_ms, metric: counter.as_str(), fixed, packed };
+                    let found = Found { id, ended_ms, metric: counter.as_str(), fixed, packed };
                     if self.matchers.iter().all(|matcher| matcher.matches(found.get(matcher.name()))) {
                         visit(found)?;
                     }

@@ -32,7 +32,7 @@ pub use documents::scalar::{Credential, InvalidSpan, Span, Text, Time};
 pub use documents::size::{InvalidSize, Size};
 pub use documents::typed::Typed;
 pub use documents::unique::UniqueFields;
-pub use monitoring::check::{Check, CheckFailure, CheckOutput, HostKeys, PluginAlert};
+pub use monitoring::check::{Check, CheckFailure, CheckOutput, ClusterFailure, HostKeys, PluginAlert};
 pub use monitoring::connection_test::{ConnectionQuestion, ConnectionStage, ConnectionStep, ConnectionTest};
 pub use monitoring::counter_trial::{CounterQuestion, CounterTrial, TriedSample, TryCounter};
 pub use monitoring::delivery::DeliveryTrouble;

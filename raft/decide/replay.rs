@@ -120,7 +120,7 @@ where
     let interval =
         |counter: &Name| intervals.get(counter.as_str()).copied().unwrap_or(Duration::from_secs(10));
     let row = Watched { from, ..Watched::default() };
-    let mut watch = Watch::new(Plan::new(trigger, interval), row, []);
+    let mut watch = Watch::new(Plan::new(trigger, interval).reading_cluster(true), row, []);
     let mut past = Past { from, wall: from, history: RefCell::default(), unmeasured: BTreeMap::new() };
     let mut heap = BinaryHeap::new();
     let mut fleet = Fleet::new(stays);

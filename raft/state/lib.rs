@@ -1,6 +1,6 @@
 //! The replicated state machine. [`State`] is the result of applying the entries of the log in their order.
 //!
-//! Of our crates it uses `codec`, `command`, `decide`, `model`, `series` and `util`.
+//! Of our crates it uses `codec`, `command`, `decide`, `labels`, `model`, `series` and `util`.
 //!
 //! [`State::apply`] is a pure function of the state and the entry. It reads no clock, no random source and no unordered map;
 //! the time comes with commands such as [`Command::Tick`]. An invalid command gets the same [`Rejection`] on every peer.

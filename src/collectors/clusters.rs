@@ -4,17 +4,19 @@
 //! both give their samples the same time, and the first ones count.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use rscaler_command::{Command, Reply, SampleBatch, SampleSource};
 use rscaler_handle::Handle;
 use rscaler_lease::Lease;
 use rscaler_metrics::Metrics;
 use rscaler_model::{Actor, Name, Timestamp, cluster_place};
 use rscaler_state::State;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::{AbortHandle, JoinSet};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, error};
 
@@ -28,6 +30,8 @@ use super::{exporters, query};
 
 /// How often the counters and sessions are looked at.
 const PLAN_EVERY: Duration = Duration::from_secs(1);
+/// Each query takes a core, and the peer has other work.
+const QUERIES_MAX: usize = 3;
 const SUBMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) struct Clusters {
@@ -122,6 +126,32 @@ impl Clusters {
     }
 }
 
+/// Lets a few queries run at once, and one for each cluster: the admin of one cluster must not hold up the others.
+pub(super) struct Turns {
+    all: Arc<Semaphore>,
+    each: Mutex<BTreeMap<Name, Weak<Semaphore>>>,
+}
+
+impl Default for Turns {
+    fn default() -> Turns {
+        Turns { all: Arc::new(Semaphore::new(QUERIES_MAX)), each: Mutex::default() }
+    }
+}
+
+impl Turns {
+    async fn acquire(&self, cluster: &Name) -> Option<[OwnedSemaphorePermit; 2]> {
+        let own = {
+            let mut each = self.each.lock();
+            each.retain(|_, own| own.strong_count() > 0);
+            let own =
+                each.get(cluster).and_then(Weak::upgrade).unwrap_or_else(|| Arc::new(Semaphore::new(1)));
+            each.insert(cluster.clone(), Arc::downgrade(&own));
+            own
+        };
+        Some([own.acquire_owned().await.ok()?, Arc::clone(&self.all).acquire_owned().await.ok()?])
+    }
+}
+
 /// Evaluates a query on a thread of its own, when it is its turn.
 pub(super) async fn evaluate(
     reader: &Reader,
@@ -129,7 +159,12 @@ pub(super) async fn evaluate(
     cluster: &Name,
     tick: Timestamp,
 ) -> Result<query::Results, String> {
-    let turn = Arc::clone(&reader.queries).acquire_owned().await.map_err(|error| error.to_string())?;
+    let waited = || "it has waited too long for other queries: give those a shorter `timeout`";
+    let turn = timeout(job.interval.max(job.timeout), reader.queries.acquire(cluster))
+        .await
+        .ok()
+        .flatten()
+        .ok_or_else(waited)?;
     let (handle, job, cluster) = (reader.handle.clone(), Arc::clone(job), cluster.clone());
     let evaluated = tokio::task::spawn_blocking(move || {
         let (Work::Query(counter), _turn) = (&job.work, turn) else { return Ok(query::Results::default()) };
@@ -155,6 +190,10 @@ async fn read_and_store(reader: &Reader, metrics: &Metrics, job: &Arc<Job>, clus
             Err(why) => (Vec::new(), Some(why)),
         }
     };
+    // Triggers have forgotten what a changed counter measured before, and must not learn it again.
+    if !handle.read(|state| job.is_current(state)) {
+        return;
+    }
     metrics.checks.add_one();
     metrics.checks_failed.add(u64::from(trouble.is_some()));
     let rows: Vec<_> =

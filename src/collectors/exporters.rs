@@ -12,8 +12,8 @@ use rscaler_model::{
     Actor, FailureKind, LinuxCounter, MetricFilter, MetricMetadata, ScrapeCounter, Timestamp, Value, Via,
 };
 use rscaler_scrape::{Credentials, Dial, Direct, Probed, Scraped, Stream, Target, Trust};
-use rscaler_series::KeyRef;
 use rscaler_series::labelled::{SET_BYTES_MAX, TARGET_LABELS, read_set, write_set, write_target};
+use rscaler_series::{FUTURE_MS, KeyRef};
 use rscaler_ssh::mask::Secrets;
 use rscaler_ssh::{CheckEnd, Connection};
 use rscaler_state::State;
@@ -166,6 +166,9 @@ async fn get(
     };
     let usual = if scrape.insecure { Trust::Anybody } else { Trust::System };
     let trust = text(&scrape.ca)?.map_or(usual, |pem| Trust::Authority(pem.into_bytes()));
+    // A server may repeat the credentials, cut or encoded so that they can't be masked. So nothing of its answers is quoted.
+    let may_quote = matches!(credentials, Credentials::None);
+    let told = |text: String| if may_quote { text } else { without_quote(&text) };
     let target = Target::new(url, credentials, &trust, job.timeout).map_err(misconfigured)?;
     let late = || format!("{url} did not answer within {:?}", job.timeout);
     if scrape.probe {
@@ -173,7 +176,7 @@ async fn get(
             || Probed { samples: vec![(Labels::new([(NAME, "probe_success")]), 0.0)], trouble: Some(late()) };
         let Probed { samples, trouble } =
             timeout(job.timeout, target.probe(dial)).await.unwrap_or_else(|_| failed());
-        return Ok(Exposed::filtered(samples, trouble, &scrape.filter));
+        return Ok(Exposed::filtered(samples, trouble.map(told), &scrape.filter));
     }
     let counter = Arc::clone(scrape);
     let scraped = target.scrape(dial, Arc::new(move |metric| counter.filter.accepts(metric)), SERIES_MAX);
@@ -185,8 +188,12 @@ async fn get(
             rscaler_scrape::Error::Parse(_) => FailureKind::Parse,
             _ => FailureKind::Http,
         };
-        Failure::new(kind, format!("{url}: {error}"))
+        Failure::new(kind, format!("{url}: {}", told(error.to_string())))
     })
+}
+
+fn without_quote(text: &str) -> String {
+    text.split_once('"').map_or_else(|| text.to_string(), |(before, _)| format!("{before}\"***\""))
 }
 
 fn result(
@@ -287,6 +294,12 @@ fn interval_ms(job: &Job) -> i64 {
 /// Returns whether some series are new. The state tells which have ended, so it does not matter who made the reading before.
 fn find_series(state: &State, place: &str, job: &Job, tick: Timestamp, read: &mut ReadResult) -> bool {
     let (store, counter) = (state.series(), job.counter.as_str());
+    let is_untimely = |at: i64| at < store.raw_since() || at > tick.0.saturating_add(FUTURE_MS);
+    if read.result.iter().flatten().any(|measured| measured.at.is_some_and(is_untimely)) {
+        let why =
+            "samples are left out whose own time is older than `keep_raw`, or more than 5 minutes ahead";
+        read.warning.get_or_insert_with(|| why.to_string());
+    }
     let (mut present, mut has_new) = (HashSet::new(), false);
     for measured in read.result.iter_mut().flatten().chain(&mut read.report) {
         let (jvm, instance) = (measured.jvm.as_deref(), measured.instance.as_deref());
@@ -315,6 +328,15 @@ mod tests {
         let read: BTreeSet<_> =
             rscaler_linux::DEFAULT_GROUPS.iter().chain(rscaler_linux::EXTRA_GROUPS).copied().collect();
         assert_eq!(rscaler_types::LINUX_GROUPS.split(' ').collect::<BTreeSet<_>>(), read);
+    }
+
+    #[test]
+    fn what_a_server_said_is_left_out() {
+        let error =
+            rscaler_scrape::parse(b"bad token Basic b3BzOg==", rscaler_scrape::Format::Text, &|_| true, 9)
+                .err();
+        let told = without_quote(&error.map(|error| error.to_string()).unwrap_or_default());
+        assert!(told.contains("line 1") && !told.contains("b3Bz"), "{told}");
     }
 
     #[test]

@@ -101,6 +101,13 @@ impl Job {
         self.definition.is_read_on(node)
     }
 
+    /// Whether the counter is still what it was.
+    pub(super) fn is_current(&self, state: &State) -> bool {
+        state
+            .object(Kind::Counter, &self.counter)
+            .is_some_and(|it| (it.meta.uid, it.meta.version) == self.origin)
+    }
+
     pub(super) fn covers(&self, cluster: &Name) -> bool {
         self.definition.covers(cluster)
     }

@@ -8,6 +8,7 @@ use rscaler_model::{CheckOutput, FailureKind, Name, Timestamp};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
+use super::clusters::Turns;
 use super::exporters;
 use super::jmx::{JmxReader, Rates};
 use super::parse::{self, ParseError, Parsed, Warnings};
@@ -26,8 +27,6 @@ const FLOOD_BYTES_MAX: u64 = 8 << 20;
 const QUOTE_BYTES_MAX: usize = 200;
 /// Output of more bytes than this is parsed on a blocking thread, so that it doesn't delay other work.
 pub(super) const LARGE_BYTES: usize = 64 << 10;
-/// Each query takes a core, and the peer has other work.
-const QUERIES_MAX: usize = 2;
 
 pub(super) struct Reader {
     pub(super) handle: Handle,
@@ -35,7 +34,7 @@ pub(super) struct Reader {
     pub(super) pool: Pool,
     pub(super) jmx: JmxReader,
     /// Limits the queries that are evaluated at once.
-    pub(super) queries: Arc<Semaphore>,
+    pub(super) queries: Turns,
 }
 
 impl Reader {
@@ -46,7 +45,7 @@ impl Reader {
         jvms: (Arc<JvmTargets>, Arc<Jvms>),
     ) -> Reader {
         let jmx = JmxReader { targets: jvms.0, jvms: jvms.1 };
-        Reader { handle, targets, pool, jmx, queries: Arc::new(Semaphore::new(QUERIES_MAX)) }
+        Reader { handle, targets, pool, jmx, queries: Turns::default() }
     }
 }
 

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use rscaler_handle::{Handle, wall_clock};
 use rscaler_inventory::{JvmTargets, Targets};
 use rscaler_jvm::Jvms;
-use rscaler_labels::{Labels, NAME};
+use rscaler_labels::{Labels, NAME, is_stale};
 use rscaler_model::{Counter, Name, cluster_of_place};
 use rscaler_series::labelled::{is_target, read_set, read_target};
 use rscaler_ssh::Pool;
@@ -106,17 +106,13 @@ impl Trials {
                 return Vec::new();
             }
         };
-        let (not_finite, warning) = (results.not_finite, results.warning.take());
-        let measured: Vec<_> = results.into_measured().collect();
-        let empty =
-            "the result is empty now; without `scope: all`, a query sees only the series of its cluster";
-        trial.warning = warning
-            .or_else(|| {
-                (not_finite > 0)
-                    .then(|| format!("{not_finite} results are NaN or infinite, and are not stored"))
-            })
-            .or_else(|| measured.is_empty().then(|| empty.to_string()));
-        measured
+        let unmatched = results.unmatched.take().map(|metric| {
+            format!("a selector of `{metric}` finds no series; without `scope: all`, a query sees only those of its cluster")
+        });
+        let not_numbers = (results.not_numbers > 0)
+            .then(|| format!("{} results are NaN, and are not stored", results.not_numbers));
+        trial.warning = results.warning.take().or(not_numbers).or(unmatched);
+        results.into_measured().filter(|(_, measured)| !is_stale(measured.value)).collect()
     }
 }
 

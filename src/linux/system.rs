@@ -90,6 +90,8 @@ const MAIN_MEMORY: &[&str] = &[
     "Shmem",
     "Slab",
     "SReclaimable",
+    "PageTables",
+    "HardwareCorrupted",
 ];
 
 pub(crate) fn memory(output: &Output<'_>, samples: &mut Samples) {

@@ -9,8 +9,8 @@ use super::objects::object_path;
 use super::segment;
 use crate::{Call, Client, Error};
 use rscaler_types::{
-    CounterTrial, DeleteSamples, FormerNode, Kind, PromqlAnswer, Pushed, SampleQuery, SampleUsage,
-    SamplesAnswer, SamplesDeleted, SamplesPushed, SeriesInfo, TryCounter,
+    ClusterFailure, CounterTrial, DeleteSamples, FormerNode, Kind, PromqlAnswer, Pushed, SampleQuery,
+    SampleUsage, SamplesAnswer, SamplesDeleted, SamplesPushed, SeriesInfo, TryCounter,
 };
 
 impl Client {
@@ -74,6 +74,11 @@ impl Client {
         let [start, end, step] = [*range_ms.start(), *range_ms.end(), step_ms].map(seconds);
         let asked = json!({"query": query, "start": start, "end": end, "step": step});
         self.fetch(Call::get("/prometheus/api/v1/query_range").filter(&asked)?).await
+    }
+
+    /// The counters that are read once for a cluster, and fail there.
+    pub async fn cluster_failures(&self) -> Result<Vec<ClusterFailure>, Error> {
+        self.read_list(Call::get("/api/v1/cluster-failures"), crate::ITEMS_MAX).await
     }
 
     /// Reads a counter once, and stores nothing.

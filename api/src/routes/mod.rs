@@ -6,6 +6,7 @@
 //! | `files` | `GET /api/v1/files/{name}/versions`, `GET PUT /api/v1/files/{name}/content` |
 //! | `files/projects` | `GET /api/v1/project-states`, `/projects/{name}/state`, `/files`, `/content`; `POST .../versions`, `/pieces`, `/sync` |
 //! | `files/puts` | `POST /api/v1/puts`: contents of files, one after the other |
+//! | `fleet/cluster_failures` | `GET /api/v1/cluster-failures` |
 //! | `fleet/connection_test` | `POST /api/v1/nodes/test-connection`, `/nodes/{name}/test-connection` |
 //! | `fleet/counter_trial` | `POST /api/v1/counters/try` |
 //! | `fleet/ec2_profiles` | `POST /api/v1/ec2-profiles/{name}/check`, `GET …/policy`, `GET …/instances` |
@@ -23,7 +24,7 @@
 //! | `plane/settings` | `GET PATCH /api/v1/settings` |
 //! | `plane/usage` | `GET /api/v1/usage`, `/counts` |
 //! | `plane/watch` | `GET /api/v1/watch` |
-//! | `prometheus` | `GET POST /prometheus/api/v1/query`, `/query_range`, `/series`, `/labels`, `/label/{label}/values`, `/metadata`, `/status/buildinfo` |
+//! | `prometheus` | `GET POST /prometheus/api/v1/query`, `/query_range`, `/series`, `/labels`, `/label/{label}/values`, `/metadata` and others |
 //! | `resources` | `GET POST /api/v1/{kind}`, `GET PUT PATCH DELETE /api/v1/{kind}/{name}`, `POST /api/v1/apply` |
 //! | `runs` | `GET /api/v1/runs`, `/runs/{id}`, `/tasks`, `/tasks/{id}`; `POST .../cancel`, `/runs/{id}/retry`, `/pause`, `/resume`, `/approve`, `/reject` |
 //! | `runs/act` | `POST /api/v1/clusters/{name}/run`, `/nodes/{name}/run`, `/nodes/run`, `GET /api/v1/selected-nodes` |
@@ -85,6 +86,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         fleet::node_states::endpoints(),
         fleet::connection_test::endpoints(),
         fleet::counter_trial::endpoints(),
+        fleet::cluster_failures::endpoints(),
         runs::terminals::endpoints(),
         fleet::ec2_profiles::endpoints(),
         fleet::jvms::endpoints(),

@@ -270,3 +270,12 @@ async fn answers_and_errors_have_the_form_of_prometheus() {
     let refused = fixture.client(VIEWER).promql("sum(", None).await.unwrap_err();
     assert_eq!(refused.problem().map(|problem| problem.status), Some(400));
 }
+
+#[tokio::test]
+async fn a_series_whose_labels_fit_two_clusters_or_repeat_goes_to_no_node() {
+    let (fixture, now) = fleet().await;
+    fixture.put("/api/v1/nodes/10.0.0.11", json!({"cluster": "db", "hostname": "10.0.1.2"})).await;
+    let all = ["up instance=10.0.0.11:9100", "up instance=db01 cluster=web", "up b=1 a=1 b=2"];
+    assert_eq!(write(&fixture, OPERATOR, all.map(|text| series(text, &[(now, 1.0)]))).await["dropped"], 1);
+    assert_eq!(query(&fixture, VIEWER, "count by (node) (up)", now).await, [" 2"]);
+}

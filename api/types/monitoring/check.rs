@@ -54,6 +54,17 @@ pub struct CheckFailure {
     pub detail: String,
 }
 
+/// A counter that is read once for a cluster, and fails there.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct ClusterFailure {
+    /// The name of the counter.
+    pub counter: String,
+    /// The name of the cluster.
+    pub cluster: String,
+    /// Why it began to fail, or what was wrong with a part of it.
+    pub reason: String,
+}
+
 /// A problem that a Nagios plugin reports.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 pub struct PluginAlert {

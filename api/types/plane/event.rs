@@ -96,7 +96,7 @@ pub struct Evidence {
     /// The name of the counter whose value was compared.
     pub counter: String,
     /// The node. Empty for a value over the cluster; `counter` is then the counter of the `avg`, `min`, `max`, `sum` or
-    /// `count` that was compared.
+    /// `count` that was compared, or a query with a value for the whole cluster.
     pub node: String,
     /// The JVM, if the value is of one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -114,7 +114,10 @@ impl From<&rscaler_model::Evidence> for Evidence {
     fn from(evidence: &rscaler_model::Evidence) -> Self {
         Evidence {
             counter: evidence.series.counter.to_string(),
-            node: evidence.series.node.to_string(),
+            node: Some(&*evidence.series.node)
+                .filter(|it| rscaler_model::cluster_of_place(it).is_none())
+                .unwrap_or_default()
+                .to_string(),
             jvm: evidence.series.jvm.as_deref().map(str::to_string),
             instance: evidence.series.instance.as_deref().map(str::to_string),
             at: evidence.at.into(),

@@ -78,15 +78,20 @@ impl Watch {
     /// Stops watching a series and drops its subjects. Does nothing if the series is not watched.
     pub fn remove_series(&mut self, id: SeriesId, at: Timestamp, out: &mut Vec<TriggerEvent>) {
         let Some(member) = self.members.get(&id) else { return };
-        let (conditions, node) = (member.conditions, member.node.clone());
+        let node = member.node.clone();
         self.newest_is_known &= member.latest.is_none_or(|latest| latest.at < self.newest);
         self.check_soon();
-        for position in bits(conditions) {
-            self.drop_subject(&Subject::Series { condition: to_u8(position), series: id }, at, out);
-        }
+        self.end_series(id, at, out);
         self.members.remove(&id);
         if let Some(series) = self.series_at(node.as_ref()) {
             series.remove(&id);
+        }
+    }
+
+    /// Drops the subjects of a series that has ended. It is still watched, and a new sample begins them again.
+    pub fn end_series(&mut self, id: SeriesId, at: Timestamp, out: &mut Vec<TriggerEvent>) {
+        for position in bits(self.members.get(&id).map_or(0, |member| member.conditions)) {
+            self.drop_subject(&Subject::Series { condition: to_u8(position), series: id }, at, out);
         }
     }
 

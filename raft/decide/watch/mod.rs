@@ -19,8 +19,8 @@
 //! nodes report within a second. For each second and trigger, the cost is one walk over the subjects with new samples (if
 //! `aggregate` is over the cluster: over its series), however many nodes report. A sample by itself costs one lookup.
 //!
-//! A query counter may have series of the whole cluster. Each is a subject without a node. For `match: all` and for missing data
-//! it counts as a series of every node.
+//! A query counter may have series of the whole cluster. Each is a subject without a node. For missing data it counts as a
+//! series of every node, and so it does for `match: all` if it has no instance, or the condition names that.
 //!
 //! # Time
 //! Triggers go by the time at which samples were measured. A sample is not evaluated if it is not newer than the last one of
@@ -331,12 +331,11 @@ impl Watch {
         }
         let conditions = self.plan.conditions_on(key);
         let node = self.nodes.get_key_value(&*key.node).map(|(name, _)| name.clone());
+        let is_of_cluster = cluster_of_place(&key.node) == Some(self.plan.trigger.cluster.as_str());
         let series = match self.nodes.get_mut(&*key.node) {
             _ if conditions == 0 => return false,
             Some(place) => &mut place.series,
-            None if cluster_of_place(&key.node) == Some(self.plan.trigger.cluster.as_str()) => {
-                &mut self.of_cluster
-            }
+            None if is_of_cluster && self.plan.may_read_cluster => &mut self.of_cluster,
             None => return false,
         };
         series.insert(id);

@@ -53,7 +53,7 @@ impl Watch {
     /// For each condition, its series on a node that have samples, by their JVM and instance.
     fn spots(&self, node: &Name) -> Vec<BTreeMap<Spot, (SeriesId, Sample)>> {
         let conditions = &self.plan.trigger.conditions;
-        let mut spots = vec![BTreeMap::new(); conditions.len()];
+        let mut spots = vec![BTreeMap::<Spot, (SeriesId, Sample)>::new(); conditions.len()];
         let Some(place) = self.nodes.get(node) else { return spots };
         for (id, member) in self.members_of(place) {
             let Some(sample) = member.latest else { continue };
@@ -63,7 +63,15 @@ impl Watch {
                     Some(_) => None,
                     None => member.key.instance.clone(),
                 };
-                spots[position].insert((member.key.jvm.clone(), instance), (id, sample));
+                // Otherwise each instance of the cluster would be a place of every node.
+                if member.node.is_none() && instance.is_some() {
+                    continue;
+                }
+                // A query may have moved from the nodes to the cluster, or back.
+                let spot = spots[position].entry((member.key.jvm.clone(), instance)).or_insert((id, sample));
+                if sample.at > spot.1.at {
+                    *spot = (id, sample);
+                }
             }
         }
         spots

@@ -162,7 +162,9 @@ impl State {
     }
 
     pub(crate) fn put_drafted(&mut self, preview: Preview, keys: Vec<(Kind, Name)>) -> Reply {
-        let moves_work = keys.iter().any(|(kind, _)| matches!(kind, Kind::Node | Kind::JvmProfile));
+        let objects = preview.objects.iter().flat_map(|(before, after)| [before, after]).flatten();
+        let moves_work = keys.iter().any(|(kind, _)| matches!(kind, Kind::Node | Kind::JvmProfile))
+            || objects.filter_map(|object| object.spec.get::<Counter>()).any(Counter::needs_only_hostname);
         let mut left_host_keys = Vec::new();
         self.keep_former_nodes(&preview, &keys);
         for ((key, changed), (before, after)) in keys.into_iter().zip(&preview.changed).zip(&preview.objects)

@@ -3,7 +3,7 @@
 //! A peer that is alive has a session, and renews it again and again. If it does not, a tick gives its nodes to other peers,
 //! and the session is stalled (`stalls.rs`). When a session ends, its tasks are lost or queued again.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::tasks::Loss;
@@ -13,7 +13,8 @@ use rscaler_command::{Outcome, Rejection, Reply};
 use rscaler_decide::spread;
 use rscaler_decide::spread::Group;
 use rscaler_model::{
-    Actor, Assignment, Capabilities, EventKind, Kind, Name, Needs, PeerId, Session, Spec, Timestamp,
+    Actor, Assignment, Capabilities, ClusterSelector, Counter, EventKind, Kind, Name, Needs, PeerId, Session,
+    Spec, Timestamp,
 };
 
 impl State {
@@ -214,9 +215,17 @@ impl State {
         let mut working = self.working_sessions();
         working.retain(|(_, session)| session.capabilities.takes(Capabilities::SSH));
         let mut groups: BTreeMap<Needs, Group> = BTreeMap::new();
+        let counters = self.objects_of(Kind::Counter).filter_map(|(_, object)| object.spec.get::<Counter>());
+        let scraped: BTreeSet<_> =
+            counters.filter(|it| it.needs_only_hostname()).flat_map(|it| &it.clusters).collect();
         for (name, object) in self.objects_of(Kind::Node) {
             let Spec::Node(node) = &object.spec else { continue };
-            if node.ssh_profile.is_none() && node.jvms.is_empty() || !self.is_up(name) {
+            let is_scraped = || {
+                [ClusterSelector::All, ClusterSelector::Named(node.cluster.clone())]
+                    .iter()
+                    .any(|it| scraped.contains(it))
+            };
+            if node.ssh_profile.is_none() && node.jvms.is_empty() && !is_scraped() || !self.is_up(name) {
                 continue;
             }
             let needs = self.needs_of_node(node);

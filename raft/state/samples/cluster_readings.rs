@@ -48,6 +48,11 @@ impl State {
         self.samples.failing_readings.get(&(counter.clone(), cluster.clone())).map(|why| why.as_str())
     }
 
+    /// The counter, the cluster and the reason of all such failures.
+    pub fn cluster_reading_failures(&self) -> impl Iterator<Item = (&Name, &Name, &str)> {
+        self.samples.failing_readings.iter().map(|((counter, cluster), why)| (counter, cluster, why.as_str()))
+    }
+
     /// Forgets the failures of a counter that was changed or deleted.
     pub(crate) fn forget_failures_of(&mut self, counter: &Name) {
         let own = self.samples.failing_readings.range((counter.clone(), Name::first())..).map(|(key, _)| key);

@@ -31,9 +31,9 @@ impl State {
             && self.counter(counter).is_some_and(|counter| counter.is_labelled())
     }
 
-    /// All descriptions, by counter and metric.
-    pub fn metric_metadata(&self) -> impl Iterator<Item = &Arc<MetricMetadata>> {
-        self.samples.metadata.iter().map(|(_, metadata)| metadata)
+    /// All descriptions with their counters.
+    pub fn metric_metadata(&self) -> impl Iterator<Item = (&Name, &Arc<MetricMetadata>)> {
+        self.samples.metadata.iter().map(|((counter, _), metadata)| (counter, metadata))
     }
 
     pub(crate) fn forget_metadata(&mut self, counter: &Name) {

@@ -24,6 +24,8 @@ use super::{Notice, State};
 use rscaler_command::{
     CheckBatch, CheckReport, Collected, Outcome, Rejection, Reply, RowSeries, SampleBatch, SampleSource,
 };
+use rscaler_decide::watch::Watch;
+use rscaler_labels::is_stale;
 use rscaler_model::{
     Actor, CheckOutput, CheckStatus, ClusterSelector, Counter, CounterSource, EventKind, FailureKind, Kind,
     Name, cluster_of_place,
@@ -74,7 +76,7 @@ impl State {
         let mut full = BTreeMap::new();
         let known: Vec<Option<SeriesId>> =
             batch.keys.iter().map(|key| self.known_series(at, key, client.as_deref(), &mut full)).collect();
-        let mut accepted = Vec::with_capacity(batch.rows.len());
+        let (mut accepted, mut ended) = (Vec::with_capacity(batch.rows.len()), Vec::new());
         for row in &batch.rows {
             let id = match row.series {
                 RowSeries::Known(id) if self.series.is_former(id) => self
@@ -85,18 +87,26 @@ impl State {
             };
             // No series has this id: the store refuses the sample and counts it as one of an unknown series.
             let id = id.unwrap_or(SeriesId(u32::MAX));
-            if self.series.push(at, id, row.at, row.value).is_ok() {
+            if is_stale(row.value)
+                && let Some(key) = self.series.key(id).filter(|key| self.is_of_query(key))
+            {
+                ended.push((id, Arc::clone(key)));
+            } else if self.series.push(at, id, row.at, row.value).is_ok() {
                 accepted.push((id, row.at, row.value));
             }
         }
         self.notice_samples(batch, &accepted);
-        let taken = u32::try_from(accepted.len()).unwrap_or(u32::MAX);
+        let taken = u32::try_from(accepted.len() + ended.len()).unwrap_or(u32::MAX);
         // Triggers and policies read series with labels only through query counters.
         accepted.retain(|(id, ..)| !self.series.is_labelled(*id));
         if self.scale_by_samples(&accepted) {
             self.dispatch();
         }
         self.observe(accepted);
+        if !ended.is_empty() {
+            self.tell_readers(&ended, Watch::end_series);
+            self.dispatch();
+        }
         let dropped = u32::try_from(batch.rows.len()).unwrap_or(u32::MAX) - taken;
         let reason = full.values().min().copied();
         self.note_full(full);
@@ -130,6 +140,12 @@ impl State {
                 None
             }
         }
+    }
+
+    /// The series of a query can't store a stale marker. It only ends what triggers have tracked of them.
+    fn is_of_query(&self, key: &SeriesKey) -> bool {
+        let counter = Name::new(&key.counter).ok().and_then(|name| self.counter(&name));
+        counter.is_some_and(|counter| matches!(counter.source, CounterSource::Query(_)))
     }
 
     /// Whether a counter can have a series with this key.

@@ -167,7 +167,54 @@ fn the_first_description_of_a_metric_stays_until_its_counter_is_deleted() {
         driver.apply(Command::DescribeMetrics { counter: name(counter), metrics: vec![metadata] }).unwrap();
     }
     driver.restart();
-    assert_eq!(driver.state.metric_metadata().map(|it| it.help.as_str()).collect::<Vec<_>>(), ["first"]);
+    assert_eq!(driver.state.metric_metadata().map(|(_, it)| it.help.as_str()).collect::<Vec<_>>(), ["first"]);
     driver.try_delete(Kind::Counter, "all").unwrap();
     assert_eq!(driver.state.metric_metadata().count(), 0);
+}
+
+#[test]
+fn a_stale_marker_ends_the_alarm_of_a_query() {
+    let mut driver = queried(&["web01"]);
+    driver.put("busy", alarm(|_| {}));
+    now(&mut driver, 10, "~web", 5.0);
+    let fired = driver.events(|kind| matches!(kind, EventKind::TriggerFired { .. }));
+    assert!(fired[0].contains("load1 of cluster `web` is 5"), "{fired:?}");
+    driver.restart();
+    now(&mut driver, 20, "~web", rscaler_labels::STALE);
+    assert_eq!(standing(&driver).0, "ok");
+    driver.restart();
+    now(&mut driver, 30, "~web", 5.0);
+    assert_eq!(standing(&driver).0, "firing");
+}
+
+#[test]
+fn a_late_sample_of_a_former_query_fires_nothing() {
+    let mut driver = queried(&["web01"]);
+    driver.put("busy", alarm(|it| it.per = Per::Node));
+    now(&mut driver, 10, "~web", 1.0);
+    driver.put("load1", counter(10));
+    now(&mut driver, 20, "~web", 5.0);
+    assert_eq!(standing(&driver).0, "ok");
+}
+
+#[test]
+fn a_node_with_only_a_hostname_is_assigned_while_it_is_scraped() {
+    let mut driver = Driver::with_peers(1);
+    driver.fleet(&[]);
+    driver.put("bare", node_with("web", None));
+    let scrape = ScrapeCounter {
+        url: "http://{host}/".to_string(),
+        via: Via::Peer,
+        probe: false,
+        filter: MetricFilter::default(),
+        username: None,
+        password: None,
+        token: None,
+        ca: None,
+        insecure: false,
+    };
+    driver.put("site", of_type(CounterSource::Scrape(Box::new(scrape)), ClusterSelector::All));
+    assert!(driver.state.assignment(&name("bare")).is_some());
+    driver.try_delete(Kind::Counter, "site").unwrap();
+    assert!(driver.state.assignment(&name("bare")).is_none());
 }

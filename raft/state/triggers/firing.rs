@@ -1,7 +1,9 @@
 //! The message of the event that records a firing. It has the values that were compared, and their thresholds.
 
 use crate::tasks::shorten;
-use rscaler_model::{Aggregate, Condition, Detail, Evidence, Matching, Name, RunId, Timestamp, Trigger};
+use rscaler_model::{
+    Aggregate, Condition, Detail, Evidence, Matching, Name, RunId, Timestamp, Trigger, cluster_of_place,
+};
 
 /// Says that a trigger fired, why, and what followed: a run, or the reason why there is none.
 pub(crate) fn message(
@@ -63,6 +65,9 @@ fn tell(trigger: &Trigger, node: Option<&Name>, one: &Evidence, condition: Optio
     let series = &one.series;
     let place = match (&series.instance, node) {
         (Some(instance), _) => format!(" `{instance}`"),
+        (None, None) if let Some(cluster) = cluster_of_place(&series.node) => {
+            format!(" of cluster `{cluster}`")
+        }
         (None, None) if !series.node.is_empty() => format!(" of `{}`", series.node),
         _ => String::new(),
     };

@@ -399,14 +399,25 @@ impl State {
 
     /// Removes series from watches. They were deleted by the control plane itself, not together with a node or a counter.
     pub(crate) fn series_forgotten(&mut self, gone: &[(SeriesId, Arc<SeriesKey>)]) {
+        for (id, _) in gone {
+            self.triggers.watching.readers.remove(id);
+        }
+        self.tell_readers(gone, Watch::remove_series);
+    }
+
+    /// Tells the watches that read these series what has happened to them.
+    pub(crate) fn tell_readers(
+        &mut self,
+        series: &[(SeriesId, Arc<SeriesKey>)],
+        tell: fn(&mut Watch, SeriesId, Timestamp, &mut Vec<TriggerEvent>),
+    ) {
         let now = self.globals.clock.wall;
         let mut found = WatchResults::default();
-        for (id, key) in gone {
-            self.triggers.watching.readers.remove(id);
+        for (id, key) in series {
             for name in self.objects.triggers_reading().get(&*key.counter).into_iter().flatten() {
                 let Some(watch) = self.triggers.watching.watches.get_mut(name) else { continue };
                 let mut out = Vec::new();
-                watch.remove_series(*id, now, &mut out);
+                tell(watch, *id, now, &mut out);
                 found.events.extend(out.into_iter().map(|event| (name.clone(), event)));
                 if watch.has_changes() {
                     found.changed.insert(name.clone());

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use rscaler_client::{CheckFilter, Client};
-use rscaler_types::{Check, Kind, Name};
+use rscaler_types::{Check, ClusterFailure, Kind, Name};
 
 use crate::complete;
 use crate::failure::Done;
@@ -85,5 +85,22 @@ pub(crate) async fn checks(client: &Client, format: Format, args: ChecksArgs) ->
     if let Some(node) = &args.node {
         checks.retain(|check| check.node == *node);
     }
-    output::items(format, &checks, COLUMNS)
+    // An older peer does not know them.
+    let mut failures = client.cluster_failures().await.unwrap_or_default();
+    let is = |asked: &Option<Name>, name: &str| asked.as_ref().is_none_or(|asked| asked.as_str() == name);
+    failures.retain(|it| {
+        args.node.is_none()
+            && is(&filter.cluster, &it.cluster)
+            && is(&filter.counter, &it.counter)
+            && filter.search.as_ref().is_none_or(|text| it.reason.contains(text))
+    });
+    if format != Format::Table || !checks.is_empty() || failures.is_empty() {
+        output::items(format, &checks, COLUMNS)?;
+    }
+    for ClusterFailure { counter, cluster, reason } in failures {
+        let line = format!("counter {counter} fails for cluster {cluster}: {}\n", cell(&reason));
+        // Programs expect only readings on nodes.
+        if format == Format::Table { output::say(&line)? } else { eprint!("{line}") }
+    }
+    Ok(())
 }

@@ -49,6 +49,7 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     let events = telling(client.events(&EventFilter::default(), EVENTS_READ).await?);
     let failing = CheckFilter { failing: true, ..CheckFilter::default() };
     let failing = client.search_checks(&failing, FAILING_MAX).await?.len();
+    let failing = (failing + client.cluster_failures().await.map_or(0, |all| all.len())).min(FAILING_MAX);
     let running = RunFilter { state: Some("running".to_string()), ..RunFilter::default() };
     let running = client.runs(&running, RUNNING_MAX).await?;
     let usage = client.usage().await?;

@@ -113,7 +113,9 @@ async fn check_receiver(client: &Client, name: &str) -> Result<Finding, Error> {
 async fn check_readings(client: &Client) -> Result<Vec<Finding>, Error> {
     let filter = CheckFilter { failing: true, ..CheckFilter::default() };
     let failing = client.search_checks(&filter, FAILING_MAX).await?;
-    if failing.is_empty() {
+    // An older peer does not know them.
+    let of_clusters = client.cluster_failures().await.unwrap_or_default();
+    if failing.is_empty() && of_clusters.is_empty() {
         return Ok(vec![Finding::ok("checks", "no reading of a counter fails")]);
     }
     let mut by_cause: BTreeMap<&str, Vec<&Check>> = BTreeMap::new();
@@ -145,7 +147,17 @@ async fn check_readings(client: &Client) -> Result<Vec<Finding>, Error> {
             format!("{}{more} failing ({cause}), such as {counter} on {node}: {detail}", checks.len());
         Finding::warning("checks", message, advice)
     };
-    Ok(by_cause.into_iter().map(finding).collect())
+    let of_cluster = of_clusters.first().map(|rscaler_types::ClusterFailure { counter, cluster, reason }| {
+        let reason = shortened(reason, REASON_CHARS_MAX);
+        let message =
+            format!("{} failing for a cluster, such as {counter} for {cluster}: {reason}", of_clusters.len());
+        Finding::warning(
+            "checks",
+            message,
+            format!("`rscaler counters try {counter} --cluster {cluster}` reads it now"),
+        )
+    });
+    Ok(by_cause.into_iter().map(finding).chain(of_cluster).collect())
 }
 
 async fn check_need_for_java(client: &Client, abilities: Abilities) -> Result<Vec<Finding>, Error> {

@@ -71,6 +71,10 @@ async fn hosts_without_an_agent_feed_queries_and_triggers_also_after_a_peer_has_
 ---
 {kind: counter, name: wrong, type: query, query: "up * on (job) up", interval: 1s, clusters: [web]}
 ---
+{kind: counter, name: node_load5, type: query, query: "count(node_load5) / 0", interval: 1s, clusters: [web]}
+---
+{kind: counter, name: node_load15, type: query, query: "count(node_load15)", interval: 1s, clusters: [web]}
+---
 {kind: action, name: nothing, type: pause}
 ---
 {kind: trigger, name: few, cluster: web, when: [{counter: answering, op: "==", threshold: 1}], steps: [{action: nothing}]}
@@ -101,6 +105,13 @@ async fn hosts_without_an_agent_feed_queries_and_triggers_also_after_a_peer_has_
         if events.contains("counter `wrong` has trouble on cluster `web`") { Ok(()) } else { Err(events) }
     })
     .await;
+
+    assert!(plane.cli_ok(&["checks", "--failing"]).contains("counter wrong fails for cluster web: "));
+    becomes(&plane, r#"node_load5{job=""}"#, "cluster", &[("web", 1e300)]).await;
+    becomes(&plane, r#"count_over_time(node_load15{job=""}[1h]) > bool 3"#, "cluster", &[("web", 1.0)]).await;
+    becomes(&plane, r#"max_over_time(node_load15{job=""}[1h])"#, "cluster", &[("web", 2.0)]).await;
+    plane.apply("{kind: counter, name: node_load5, type: query, query: absent(up), interval: 1s, timeout: 1s, clusters: [web]}");
+    becomes(&plane, r#"node_load5{job=""}"#, "cluster", &[]).await;
 
     let leader = plane.leader().await;
     plane.peers[leader].kill();
@@ -191,6 +202,10 @@ async fn an_exporter_is_scraped_from_the_peer_and_through_ssh_and_is_probed() {
         "{tried}"
     );
     assert!(plane.get("events?audit").await.unwrap().to_string().contains("counter `new` was tried"));
+
+    plane.apply("{kind: node, name: bare, cluster: web, hostname: 127.0.0.1}");
+    becomes(&plane, r#"up{job="direct"}"#, "node", &[("bare", 1.0), ("web00", 1.0)]).await;
+    plane.cli_ok(&["delete", "node", "bare", "--yes"]);
 
     own("jobs{queue=\"a\",node=\"db01\"} 3\n");
     becomes(&plane, "sum by (job) (jobs)", "job", &all(3.0)).await;

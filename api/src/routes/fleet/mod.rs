@@ -1,5 +1,6 @@
 //! Nodes, their JVMs, and the machines behind them.
 
+pub(super) mod cluster_failures;
 pub(super) mod connection_test;
 pub(super) mod counter_trial;
 pub(super) mod ec2_check;

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use rscaler_labels::{Labels, Matcher, NAME};
-use rscaler_model::{Kind, Timestamp};
+use rscaler_model::{Kind, Name, Timestamp};
 use rscaler_promql::{Error, Query, Storage, StorageError};
 use rscaler_querier::{Owner, Querier};
 use serde_json::json;
@@ -42,7 +42,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
     let time =
         ("time", "The time of the evaluation: RFC 3339, or seconds since the Unix epoch. Default: now.");
     let step = ("step", "The time between two evaluations: a duration such as `1m`, or seconds.");
-    let all: [(&str, &str, Parameters<'_>, Handler); 7] = [
+    let all: [(&str, &str, Parameters<'_>, Handler); 9] = [
         ("query", "Evaluates a PromQL expression at one time", &[expression, time, timeout], |it| {
             Box::pin(instant(it))
         }),
@@ -69,6 +69,10 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         ("status/buildinfo", "Tells which version of Prometheus's API this is", &[], |it| {
             Box::pin(build_info(it))
         }),
+        ("rules", "Lists no rules: triggers take their place", &[], |_| {
+            Box::pin(nothing(json!({"groups": []})))
+        }),
+        ("query_exemplars", "Lists no exemplars: none are stored", &[], |_| Box::pin(nothing(json!([])))),
     ];
     let both = |(path, summary, parameters, handler): (&str, &str, Parameters<'_>, Handler)| {
         let (path, access) = (format!("/prometheus/api/v1/{path}"), Access::VIEWER.somewhere());
@@ -140,8 +144,9 @@ async fn series(mut request: Request) -> Answer {
     with_querier(&request, form, |querier, form| {
         let (from, to) = form.time_range()?;
         let mut found = BTreeSet::<Labels>::new();
-        for matchers in selectors(form)? {
-            let selected = querier.select(&matchers, from, to, LISTED_MAX - found.len()).map_err(unlisted)?;
+        for matchers in selectors(form) {
+            let selected =
+                querier.select(&matchers?, from, to, LISTED_MAX - found.len()).map_err(unlisted)?;
             found.extend(selected.labels().iter().cloned());
         }
         json::list(found.iter(), form.limit()?, json::labels)
@@ -153,9 +158,9 @@ async fn label_texts(mut request: Request, label: Option<String>) -> Answer {
     let form = Form::of(&mut request).await?;
     with_querier(&request, form, move |querier, form| {
         let mut found = BTreeSet::new();
-        for matchers in selectors(form)? {
+        for matchers in selectors(form) {
             let listed =
-                querier.label_texts(&matchers, form.time_range()?, label.as_deref(), LISTED_MAX, &mut found);
+                querier.label_texts(&matchers?, form.time_range()?, label.as_deref(), LISTED_MAX, &mut found);
             listed.map_err(unlisted)?;
         }
         json::list(found.iter().map(String::as_str), form.limit()?, json::text)
@@ -165,7 +170,8 @@ async fn label_texts(mut request: Request, label: Option<String>) -> Answer {
 
 async fn metadata(mut request: Request) -> Answer {
     let form = Form::of(&mut request).await?;
-    let (handle, sees_all) = (request.ctx.handle().clone(), request.caller()?.has(VIEW));
+    let (handle, caller) = (request.ctx.handle().clone(), request.caller()?.clone());
+    let sees_all = caller.has(VIEW);
     with_querier(&request, form, move |querier, form| {
         let mut names = BTreeSet::new();
         if !sees_all {
@@ -175,7 +181,20 @@ async fn metadata(mut request: Request) -> Answer {
             let endings = ["", "_total", "_bucket", "_count", "_info"];
             sees_all || endings.iter().any(|ending| names.contains(&format!("{metric}{ending}")))
         };
-        let all: Vec<_> = handle.read(|state| state.metric_metadata().cloned().collect());
+        let all: Vec<_> = handle.read(|state| {
+            let sees =
+                |cluster: &&Name| caller.sees(state, &ResourceRef::Object(Kind::Cluster, (*cluster).clone()));
+            let clusters: Vec<_> =
+                state.objects_of(Kind::Cluster).map(|(name, _)| name).filter(sees).collect();
+            let is_own = |name: &Name| {
+                state.counter(name).is_some_and(|it| clusters.iter().any(|cluster| it.covers(cluster)))
+            };
+            let mut verdicts = BTreeMap::new();
+            let own = state
+                .metric_metadata()
+                .filter(|(it, _)| sees_all || *verdicts.entry(*it).or_insert_with(|| is_own(it)));
+            own.map(|(_, metadata)| Arc::clone(metadata)).collect()
+        });
         let asked = form.text("metric");
         let mut found = BTreeMap::<&str, Vec<_>>::new();
         for it in all.iter().filter(|it| asked.is_none_or(|asked| asked == it.metric) && is_seen(&it.metric))
@@ -200,11 +219,17 @@ async fn build_info(_: Request) -> Answer {
     reply::ok(&json!({"status": "success", "data": data}))
 }
 
-/// The selectors in `match[]`, or one that matches everything.
-fn selectors(form: &Form) -> Result<Vec<Vec<Matcher>>, Problem> {
+/// The selectors in `match[]`, or one that matches everything. Each is parsed when it is needed, because its patterns may take
+/// megabytes.
+fn selectors(form: &Form) -> impl Iterator<Item = Result<Vec<Matcher>, Problem>> {
     let parse = |text| rscaler_promql::parse_selector(text).map_err(|error| form::invalid("match[]", error));
-    let all: Vec<_> = form.all("match[]").map(parse).collect::<Result<_, _>>()?;
-    Ok(if all.is_empty() { vec![Vec::new()] } else { all })
+    let everything = form.all("match[]").next().is_none().then_some(Ok(Vec::new()));
+    form.all("match[]").map(parse).chain(everything)
+}
+
+/// Grafana asks for these, and shows an error if the route is missing.
+async fn nothing(data: serde_json::Value) -> Answer {
+    reply::ok(&json!({"status": "success", "data": data}))
 }
 
 /// Ends the work of a request whose client has gone.

@@ -326,18 +326,18 @@ impl TryFrom<Counter> for rscaler_model::Counter {
                 },
             }
         }
-        if !errors.is_empty() {
-            return Err(errors);
-        }
         let is_sent = matches!(source, CounterSource::Push(_) | CounterSource::RemoteWrite(_));
         let usual_interval = Span::secs(if is_sent { 60 } else { 10 });
-        Ok(rscaler_model::Counter {
+        let counter = rscaler_model::Counter {
             source: source.into(),
             interval: options.interval.unwrap_or(usual_interval).into(),
             timeout: options.timeout.into(),
             unit: options.unit,
             clusters,
-        })
+        };
+        let mistakes = counter.filter().into_iter().flat_map(|filter| filter.mistakes());
+        errors.extend(mistakes.map(|(pointer, detail)| FieldError::new(pointer, detail)));
+        if errors.is_empty() { Ok(counter) } else { Err(errors) }
     }
 }
 

@@ -41,6 +41,13 @@ same_variants! {
 
 impl QueryCounter {
     pub(super) fn errors(&self) -> Vec<FieldError> {
+        if let Some(variable) = grafana_variable(&self.query) {
+            let detail = format!(
+                "`{variable}` is a variable of Grafana: write an interval such as `1m`, and leave out matchers such as \
+                 `instance=\"$node\"`, or aggregate `by (node)`"
+            );
+            return vec![FieldError::new("/query", detail)];
+        }
         let detail = match Query::parse(&self.query).map(|query| query.value_type()) {
             Ok(ValueType::Vector | ValueType::Scalar) => return Vec::new(),
             Ok(ValueType::Matrix) => {
@@ -53,6 +60,19 @@ impl QueryCounter {
     }
 }
 
+/// An expression that was copied from a panel would be valid, and match nothing.
+fn grafana_variable(query: &str) -> Option<&str> {
+    query.match_indices('$').find_map(|(at, _)| {
+        let (before, rest) = query.split_at(at);
+        let length = rest[1..]
+            .find(|c: char| !c.is_ascii_alphanumeric() && !"_{".contains(c))
+            .unwrap_or(rest.len() - 1);
+        let in_matcher =
+            before.strip_suffix(['"', '\'']).is_some_and(|it| it.trim_end().ends_with(['=', '~']));
+        (length > 0 && (in_matcher || before.ends_with('['))).then(|| &rest[..=length])
+    })
+}
+
 impl From<QueryCounter> for rscaler_model::QueryCounter {
     fn from(QueryCounter { query, scope, default }: QueryCounter) -> Self {
         rscaler_model::QueryCounter { query, scope: scope.into(), default }
@@ -62,5 +82,20 @@ impl From<QueryCounter> for rscaler_model::QueryCounter {
 impl From<&rscaler_model::QueryCounter> for QueryCounter {
     fn from(counter: &rscaler_model::QueryCounter) -> Self {
         QueryCounter { query: counter.query.clone(), scope: counter.scope.into(), default: counter.default }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn variables_of_grafana_are_told_from_other_dollars() {
+        let queries = [
+            r#"up{job=~"$job"}"#,
+            "rate(a[$__rate_interval])",
+            r#"label_replace(a{b=~"c$"}, "d", "$e", "f", "(?P<e>.*)")"#,
+        ];
+        assert_eq!(queries.map(grafana_variable), [Some("$job"), Some("$__rate_interval"), None]);
     }
 }

@@ -46,9 +46,16 @@ impl MetricFilter {
             && !drop.as_ref().is_some_and(|drop| drop.is_match(metric))
     }
 
+    /// The field `/keep` or `/drop` with why its patterns can't be compiled. That may differ between versions of the library,
+    /// so it is checked before a counter is proposed, and not when it is applied.
+    pub fn mistakes(&self) -> Vec<(&'static str, String)> {
+        let both = [("/keep", &self.keep), ("/drop", &self.drop)].into_iter().filter(|(_, it)| fits(it));
+        both.filter_map(|(pointer, patterns)| Some((pointer, any_of(patterns).err()?.to_string()))).collect()
+    }
+
     pub(super) fn check(&self, errors: &mut ValidationErrors) {
         for (pointer, patterns) in [("/keep", &self.keep), ("/drop", &self.drop)] {
-            if patterns.len() > PATTERNS_MAX || patterns.iter().map(String::len).sum::<usize>() > BYTES_MAX {
+            if !fits(patterns) {
                 errors.fail(pointer, "at most 256 patterns, and 16 KiB in all");
                 continue;
             }
@@ -59,14 +66,12 @@ impl MetricFilter {
                     format!("this is a regular expression: write `{meant}`"),
                 );
             }
-            // Together first: that limits the work for all of them.
-            if !patterns.is_empty()
-                && let Err(error) = any_of(patterns)
-            {
-                errors.fail(pointer, error.to_string());
-            }
         }
     }
+}
+
+fn fits(patterns: &[String]) -> bool {
+    patterns.len() <= PATTERNS_MAX && patterns.iter().map(String::len).sum::<usize>() <= BYTES_MAX
 }
 
 fn any_of(patterns: &[String]) -> Result<Regex, rscaler_labels::BadPattern> {
@@ -98,11 +103,11 @@ mod tests {
     #[test]
     fn a_wildcard_is_refused_with_what_it_means() {
         let mut errors = ValidationErrors::default();
-        filter(&["node_.*", "go_*"], &["("]).check(&mut errors);
+        filter(&["node_.*", "go_*"], &[]).check(&mut errors);
         assert_eq!(
             errors.found[0],
             ("/keep/1".to_string(), "this is a regular expression: write `go_.*`".to_string())
         );
-        assert_eq!(errors.found[1].0, "/drop");
+        assert_eq!(filter(&["a"], &["("]).mistakes()[0].0, "/drop");
     }
 }

@@ -10,6 +10,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use self::exporters::{LinuxCounter, RemoteWriteCounter, ScrapeCounter, Via};
+use self::filter::MetricFilter;
 use self::query::QueryCounter;
 use super::{Kind, KindInfo, Node, ObjectContent};
 use crate::level::{FIRST, LABELS};
@@ -48,10 +49,7 @@ impl Counter {
 
     /// Whether its series have labels. Only PromQL reads those.
     pub fn is_labelled(&self) -> bool {
-        matches!(
-            self.source,
-            CounterSource::Linux(_) | CounterSource::Scrape(_) | CounterSource::RemoteWrite(_)
-        )
+        self.filter().is_some()
     }
 
     /// Whether peers read it once for each cluster, and not on each node.
@@ -60,6 +58,21 @@ impl Counter {
             CounterSource::Query(_) => true,
             CounterSource::Scrape(scrape) => !scrape.depends_on_node(),
             _ => false,
+        }
+    }
+
+    /// Whether peers read it also on nodes that have neither an SSH profile nor JVMs.
+    pub fn needs_only_hostname(&self) -> bool {
+        matches!(&self.source, CounterSource::Scrape(it) if it.via == Via::Peer && it.depends_on_node())
+    }
+
+    /// Which metrics it stores, if it has labels.
+    pub fn filter(&self) -> Option<&MetricFilter> {
+        match &self.source {
+            CounterSource::Linux(linux) => Some(&linux.filter),
+            CounterSource::Scrape(scrape) => Some(&scrape.filter),
+            CounterSource::RemoteWrite(sent) => Some(&sent.filter),
+            _ => None,
         }
     }
 

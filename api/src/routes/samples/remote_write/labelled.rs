@@ -7,7 +7,7 @@ use std::sync::Arc;
 use foldhash::fast::RandomState;
 use rscaler_command::{Command, Reply, RowSeries, SampleBatch, SampleRow, SampleSource};
 use rscaler_labels::NAME;
-use rscaler_model::{ClusterSelector, Counter, CounterSource, MetricMetadata, Name};
+use rscaler_model::{ClusterSelector, Counter, Kind, MetricMetadata, Name};
 use rscaler_series::KeyRef;
 use rscaler_series::labelled::{SET_BYTES_MAX, TARGET_BYTES_MAX, read_set, write_set, write_target};
 use rscaler_state::State;
@@ -99,7 +99,7 @@ pub(super) fn decode(plain: &[u8], counters: Vec<(Name, Arc<Counter>)>) -> Resul
 }
 
 fn keeps(counter: &Counter, metric: &str) -> bool {
-    matches!(&counter.source, CounterSource::RemoteWrite(it) if it.filter.accepts(metric))
+    counter.filter().is_some_and(|filter| filter.accepts(metric))
 }
 
 /// Returns the metric and the origin of a series, and puts the labels of its label set into `others`.
@@ -107,14 +107,14 @@ fn split<'a>(
     labels: &[Label<'a>],
     others: &mut Vec<(&'a str, &'a str)>,
 ) -> Result<(&'a str, Origin<&'a str>), String> {
-    let (mut metric, mut origin) = ("", Origin::default());
+    let (mut metric, mut origin, mut is_sorted) = ("", Origin::default(), true);
     others.clear();
     for (position, (name, value)) in labels.iter().enumerate() {
         let (Ok(name), Ok(value)) = (str::from_utf8(name), str::from_utf8(value)) else {
             return Err(format!("a label of `{metric:.80}` is not UTF-8"));
         };
         // Senders sort the labels, so that the search is seldom needed.
-        let is_sorted = position == 0 || labels[position - 1].0 < name.as_bytes();
+        is_sorted &= position == 0 || labels[position - 1].0 < name.as_bytes();
         if name.is_empty()
             || !is_sorted && labels[..position].iter().any(|(other, _)| *other == name.as_bytes())
         {
@@ -149,7 +149,17 @@ fn home(state: &State, caller: &Caller, origin: &Origin<String>) -> Result<Home,
     let address = str::from_utf8(split_port(instance.as_bytes()).0).unwrap_or_default();
     let mut found = Err("it has none of the labels `node`, `instance` and `host`");
     for host in [node, address, host].into_iter().filter(|host| !host.is_empty()) {
-        found = found.or_else(|_| own_node(state, caller, host));
+        found = found.or_else(|_| {
+            let (name, own) = own_node(state, caller, host)?;
+            // Otherwise the admin of a cluster could name a node so that it gets the series of another cluster.
+            let is_named =
+                Name::new(cluster).is_ok_and(|it| it != own && state.object(Kind::Cluster, &it).is_some());
+            let mut namesakes = state.nodes_at_host(host).filter_map(|other| state.node(other));
+            if is_named || host != node && namesakes.any(|other| other.cluster != own) {
+                return Err("its labels fit more than one cluster");
+            }
+            Ok((name, own))
+        });
     }
     let (mut labels, mut exported) = (vec![("instance", instance), ("job", job)], Vec::new());
     match &found {

@@ -2,8 +2,8 @@
 //!
 //! The counter is 1 for each series that the expression yields, and 0 once a series is gone; the trigger asks for `> 0`. The
 //! comparison stays in the query, even where it could move into the trigger and show the measured value. There it would mean
-//! something else: `+Inf > 80` holds in Prometheus, but infinities are not stored, and a series that vanishes or becomes NaN
-//! would need a made-up value to recover. This way only the series that have matched are stored, too, and not those of all disks.
+//! something else: a series that vanishes or becomes NaN would need a made-up value to recover. This way only the series that
+//! have matched are stored, too, and not those of all disks.
 
 use std::collections::{BTreeMap, BTreeSet};
 

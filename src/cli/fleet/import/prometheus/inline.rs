@@ -142,6 +142,11 @@ impl<'a> Records<'a> {
                         "check the matchers on `{label}`, which a counter of type linux or scrape sets by itself"
                     ));
                 }
+                [label @ ("node" | "cluster"), ..] => {
+                    notes.insert(format!(
+                        "check the matchers on `{label}`, which is rscaler's own: that of an exporter is `exported_{label}`"
+                    ));
+                }
                 _ => {}
             }
         }

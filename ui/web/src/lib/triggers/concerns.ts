@@ -55,6 +55,8 @@ export interface Known {
   steadiness?: Schemas["Steadiness"] | undefined;
   /** Actions whose messages don't get through. */
   troubles?: readonly Schemas["DeliveryTrouble"][] | undefined;
+  /** Counters that fail for a whole cluster. */
+  failures?: readonly Schemas["ClusterFailure"][] | undefined;
   /** One for each cluster with a scaling policy. */
   scalings: readonly Scaling[];
   /** The units of the counters, by their names. */
@@ -88,6 +90,7 @@ export function concernsOf(known: Known): Concern[] {
     ...ofSteadiness(known.steadiness),
     ...ofPlugins(checks),
     ...ofChecks(failing),
+    ...(known.failures ?? []).map(ofFailure),
     ...known.scalings.flatMap(ofLack),
     ...unmended(
       runs.filter((run) => !isMessage(run)),
@@ -310,6 +313,18 @@ function ofTrouble({ action, since, reason, run, waiting }: Schemas["DeliveryTro
     cause: `${what}: ${reason}`,
     since,
     act: run ? "See message" : "Open",
+  };
+}
+
+function ofFailure({ counter, cluster, reason }: Schemas["ClusterFailure"]): Concern {
+  return {
+    id: JSON.stringify(["reading", counter, cluster]),
+    what: counter,
+    to: `/admin/counters/${encodeURIComponent(counter)}`,
+    state: "failing",
+    cause: `has trouble on cluster ${cluster}: ${reason}`,
+    since: null,
+    act: "Open",
   };
 }
 

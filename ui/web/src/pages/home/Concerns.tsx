@@ -2,6 +2,7 @@ import { Button } from "@mantine/core";
 import { useQueries, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link } from "react-router";
+import { clusterFailures } from "../../api/clusterFailures";
 import { deliveryTroubles } from "../../api/deliveries";
 import { checks, heldRuns, nodeStates, objects, peers, running, runsSince, triggerStates } from "../../api/queries";
 import { scaling } from "../../api/scaling";
@@ -32,6 +33,7 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
   const plane = useQuery(peers).data ?? [];
   const disturbances = useQuery(steadiness).data;
   const troubles = useQuery(deliveryTroubles).data;
+  const failures = useQuery(clusterFailures).data;
   const scalings = useScalings();
   const counters = useQuery(objects("counter")).data ?? [];
   const windows = useQuery(objects("maintenance-window")).data ?? [];
@@ -54,6 +56,7 @@ export function Concerns({ clusters, nodes }: { clusters: number; nodes: number 
     peers: plane,
     steadiness: disturbances,
     troubles,
+    failures,
     scalings,
     units,
     now,
