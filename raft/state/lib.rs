@@ -60,6 +60,8 @@ pub mod testing;
 #[cfg(any(test, feature = "testing"))]
 #[doc(hidden)]
 pub mod workload;
+#[cfg(test)]
+mod workload_test;
 
 use std::collections::BTreeSet;
 

@@ -534,6 +534,7 @@ impl Workload<'_> {
         self.apply("a level is used", Command::UseLevel(rscaler_model::level::FEATURE_LEVEL)).unwrap();
         let resent = Command::Resent { action: name("tidy"), failure: Some("why".to_string()) };
         self.apply("alerts are not taken", resent).unwrap();
+        self.read_with_labels();
         self.apply("a digest", Command::VerifyDigest { index: 1, digest: [0; 32] }).unwrap();
         self.configure("a node is changed", vec![put(&first, node_with("web", None))]);
         self.configure("a node is deleted", vec![delete(Kind::Node, &first)]);
@@ -572,6 +573,33 @@ impl Workload<'_> {
         self.apply("a login", login).unwrap();
         self.apply("a survivor goes on alone", Command::GoOnAlone { newest_key: key, wall: Timestamp(0) })
             .unwrap();
+    }
+
+    /// The commands of counters that have labels, or are read once for a cluster.
+    fn read_with_labels(&mut self) {
+        let Spec::Counter(usual) = counter(10) else { return };
+        let of = |source| Spec::Counter(Arc::new(Counter { source, ..Counter::clone(&usual) }));
+        let sent = CounterSource::RemoteWrite(RemoteWriteCounter { filter: MetricFilter::default() });
+        let query = QueryCounter { query: "up".to_string(), scope: QueryScope::Cluster, default: None };
+        self.configure(
+            "counters are created",
+            vec![put("agents", of(sent)), put("up", of(CounterSource::Query(query)))],
+        );
+        let described =
+            |number: usize| MetricMetadata { metric: format!("m{number}"), ..MetricMetadata::default() };
+        let metrics = (0..MetricMetadata::AT_ONCE_MAX).map(described).collect();
+        self.apply("metrics are described", Command::DescribeMetrics { counter: name("agents"), metrics })
+            .unwrap();
+        let failed = Command::ClusterReading {
+            counter: name("up"),
+            cluster: name("web"),
+            failure: Some("why".to_string()),
+        };
+        self.apply("a query fails", failed).unwrap();
+        self.configure(
+            "counters are deleted",
+            vec![delete(Kind::Counter, "agents"), delete(Kind::Counter, "up")],
+        );
     }
 
     fn push_project(&mut self) {
@@ -652,31 +680,5 @@ impl Workload<'_> {
         self.configure("the cluster is deleted", vec![window, delete(Kind::Cluster, "web")]);
         assert_eq!(self.driver.state.series().status().series, 0);
         assert_eq!(self.driver.state.samples.checks().len(), 0);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
-    use std::mem::discriminant;
-
-    use super::*;
-    use rscaler_util::work::count_rows;
-
-    #[test]
-    fn no_command_touches_more_rows_than_its_bound() {
-        let fleet = Fleet { nodes: 200, counters: 40 };
-        let mut missing: Vec<Command> = rscaler_command::testing::commands();
-        let mut over = BTreeSet::new();
-        apply_all(fleet, &mut |what, command, apply| {
-            missing.retain(|other| discriminant(other) != discriminant(command));
-            let ((), rows) = count_rows(apply);
-            let max = rows_max(command, fleet);
-            if rows > max {
-                over.insert(format!("{what}: {rows} rows, and {max} are allowed"));
-            }
-        });
-        assert_eq!(over, BTreeSet::new());
-        assert_eq!(missing, [], "every command is applied at its worst");
     }
 }
