@@ -12,6 +12,9 @@ use crate::request::Seed;
 use rscaler_types::Problem;
 use rscaler_types::{Expiry, GivenRights, Token};
 
+/// The clock may advance by this much between the request for a token, from which its duration counts, and its creation.
+const CREATION_MS_MAX: u64 = 2000;
+
 pub(super) fn prepare(
     ctx: &Context,
     name: &Name,
@@ -25,7 +28,10 @@ pub(super) fn prepare(
     let begin = present.map_or_else(|| ctx.now(), |(_, meta)| meta.created);
     let expires = token.expires.map(|expiry| match expiry {
         Expiry::At(time) => time.0,
-        Expiry::After(span) => begin + span.0,
+        Expiry::After(span) => {
+            let (end, stored) = (begin + span.0, present.and_then(|(token, _)| token.expires));
+            stored.filter(|stored| stored.0.abs_diff(end.0) <= CREATION_MS_MAX).unwrap_or(end)
+        }
     });
     if present.is_none() && expires.is_some_and(|expires| expires <= ctx.now()) {
         return Err(Problem::field("/expires", "this time has passed already"));
