@@ -161,8 +161,9 @@ mod tests {
             let declared = format!("\n{} = {{ path = \"", package.replace('_', "-"));
             let folder =
                 workspace.split_once(&declared).map_or(".", |(_, rest)| rest.split('"').next().unwrap());
-            let file = format!("{}.rs", inner.replace("::", "/"));
-            let exists = |within: &str| root.join(folder).join(within).join(&file).exists();
+            let files = [".rs", "/mod.rs"].map(|ending| inner.replace("::", "/") + ending);
+            let exists =
+                |within: &str| files.iter().any(|file| root.join(folder).join(within).join(file).exists());
             assert!((folder != "." || package == "rscaler") && (exists("") || exists("src")), "{module}");
         }
     }

@@ -42,8 +42,9 @@ fn put_action(plane: &Plane, kind: &str, fields: &Value) {
     plane.apply(&document.to_string());
 }
 
+/// During an election the command prints the output too, but fails.
 fn output(plane: &Plane, task: &Value) -> String {
-    plane.cli_ok(&["tasks", "output", &task["id"].to_string()])
+    String::from_utf8(plane.cli(&["tasks", "output", &task["id"].to_string()]).stdout).unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread")]
