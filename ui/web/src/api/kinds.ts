@@ -1,8 +1,11 @@
-import { KINDS } from "../../generated/kinds";
+import { KINDS as DESCRIBED } from "../../generated/kinds";
 import type { Schemas } from "./client";
 
 /** Kinds of configuration objects, with their names in paths, on the page and in the API's description. */
-export { KINDS };
+export const KINDS = {
+  ...DESCRIBED,
+  "maintenance-window": { ...DESCRIBED["maintenance-window"], one: "mute", title: "Mutes" },
+} as const;
 
 export type Kind = keyof typeof KINDS;
 

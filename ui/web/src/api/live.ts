@@ -53,6 +53,10 @@ export const currentLive = live.get;
 /** How many forms have unsaved changes. As long as there are any, the page does not move by itself. */
 let unsaved = 0;
 
+export function hasUnsaved(): boolean {
+  return unsaved > 0;
+}
+
 /** Keeps the page here until the returned function is called. The browser also asks before the tab is closed. */
 export function holdPage(): () => void {
   const warn = (event: BeforeUnloadEvent) => event.preventDefault();

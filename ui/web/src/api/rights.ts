@@ -1,5 +1,6 @@
 import { useQuery } from "@tanstack/react-query";
-import { allows, isLimited, type Right, type Where } from "../lib/plane/rights";
+import { useRef } from "react";
+import { allows, type Grant, isLimited, type Right, type Where } from "../lib/plane/rights";
 import { objects } from "./queries";
 import { useSession } from "./session";
 
@@ -12,7 +13,10 @@ const NONE = new Map<string, never>();
 /** Like `useMay`, for a list of things in different places. */
 export function useRights(): (right: Right, where?: Where) => boolean {
   const now = useSession();
-  const grants = now.phase === "in" ? now.session.grants : [];
+  // A form that waits for a new log-in keeps its rights. Without them it would close, and lose its input.
+  const last = useRef<Grant[]>([]);
+  const grants = now.phase === "in" ? now.session.grants : last.current;
+  last.current = grants;
   const enabled = grants.some(isLimited);
   const clusters = useQuery({ ...objects("cluster"), select: byName, enabled }).data ?? NONE;
   const nodes = useQuery({ ...objects("node"), select: byName, enabled }).data ?? NONE;

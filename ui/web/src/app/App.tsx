@@ -8,8 +8,10 @@ import { ended, resume, useSession } from "../api/session";
 import { Empty, Head, Trouble, Wait } from "../components/parts";
 import { PAGES } from "../pages";
 import { Login } from "../pages/Login";
+import { LoginAgain } from "./LoginAgain";
 import { Shell } from "./Shell";
 import { Toasts } from "./toast";
+import { useOwner } from "./useOwner";
 
 const theme = createTheme({
   fontFamily: "var(--sans)",
@@ -98,14 +100,22 @@ void resume();
 
 function Gate() {
   const session = useSession();
+  const { owner, discard } = useOwner();
   if (session.phase === "asking") {
     return null;
   }
-  if (session.phase === "out") {
+  if (session.phase === "out" && !owner) {
     return <Login why={session.why} error={session.error} />;
   }
   router ??= createBrowserRouter(ROUTES);
-  return <RouterProvider router={router} />;
+  return (
+    <>
+      <div inert={owner?.isHeld}>
+        <RouterProvider key={owner?.actor} router={router} />
+      </div>
+      {owner?.isHeld && <LoginAgain actor={owner.actor} onDiscard={discard} />}
+    </>
+  );
 }
 
 export function App() {

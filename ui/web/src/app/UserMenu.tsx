@@ -2,7 +2,9 @@ import { Menu, useMantineColorScheme } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { api, must } from "../api/client";
+import { hasUnsaved } from "../api/live";
 import { logOut, useSession } from "../api/session";
+import { Confirm } from "../components/Confirm";
 import { Icon } from "../components/Icon";
 import { grantText, isLimited, personOf } from "../lib/plane/rights";
 import { ChangePassword } from "./ChangePassword";
@@ -16,6 +18,7 @@ export function UserMenu() {
   const { zone } = usePrefs();
   const { colorScheme, setColorScheme } = useMantineColorScheme();
   const [changesPassword, setChangesPassword] = useState(false);
+  const [isLeaving, setLeaving] = useState(false);
   const token = useMutation({
     mutationFn: () => must(api.POST("/api/v1/login/token")),
     onError: sayProblem,
@@ -73,8 +76,16 @@ export function UserMenu() {
         <Menu.Item component="a" href="/api/docs">
           API documentation
         </Menu.Item>
-        <Menu.Item onClick={() => void logOut()}>Log out</Menu.Item>
+        <Menu.Item onClick={() => (hasUnsaved() ? setLeaving(true) : void logOut())}>Log out</Menu.Item>
       </Menu.Dropdown>
+      <Confirm
+        open={isLeaving}
+        title="Log out?"
+        text="What you have not saved on this page is lost."
+        verb="Log out"
+        onClose={() => setLeaving(false)}
+        onYes={logOut}
+      />
       {token.data && <LoginToken login={token.data} onClose={token.reset} />}
       {changesPassword && <ChangePassword user={personOf(actor)} onClose={() => setChangesPassword(false)} />}
     </Menu>

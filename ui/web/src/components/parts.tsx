@@ -5,6 +5,7 @@ import { ApiError } from "../api/client";
 import { useNow, usePrefs } from "../app/prefs";
 import { placeText } from "../lib/forms/fieldNames";
 import { problemText, tidied } from "../lib/plane/problem";
+import { inPageWords } from "../lib/plane/wording";
 import { agoText, clockText, fullText, momentText } from "../lib/time";
 import { type Tone, toneOf } from "../lib/tone";
 import "./parts.css";
@@ -28,7 +29,7 @@ export function Head({
     <div className="head">
       <h1>
         {crumbs.map((crumb) => (
-          <Link key={crumb.to} to={crumb.to} className="crumb">
+          <Link key={crumb.to + crumb.text} to={crumb.to} className="crumb">
             {crumb.text}
           </Link>
         ))}
@@ -98,7 +99,7 @@ export function Trouble({ error, again }: { error: unknown; again?: () => void }
       {fields.map((field) => (
         <p key={field.pointer + field.detail}>
           {field.pointer && <strong>{placeText(field.pointer)}: </strong>}
-          <Words text={field.detail} />
+          <Words text={inPageWords(field.detail)} />
         </p>
       ))}
       <p className="quiet small">

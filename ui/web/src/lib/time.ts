@@ -1,5 +1,7 @@
 /** Moments and durations as people read them. Moments are in ms since the epoch, durations in ms. */
 
+export { parseSpan } from "./typed/span";
+
 const UNITS: [string, number][] = [
   ["d", 86_400_000],
   ["h", 3_600_000],
@@ -7,18 +9,6 @@ const UNITS: [string, number][] = [
   ["s", 1000],
   ["ms", 1],
 ];
-
-/** `"1h30m"`, `"90s"`, `"250ms"` as ms; `null` if it is not a duration. */
-export function parseSpan(text: string): number | null {
-  const parts = [...text.trim().matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d)/g)];
-  if (parts.length === 0 || parts.map((part) => part[0]).join("") !== text.trim()) {
-    return null;
-  }
-  return parts.reduce((sum, [, amount, unit]) => {
-    const size = UNITS.find(([name]) => name === unit)?.[1] ?? 0;
-    return sum + Number(amount) * size;
-  }, 0);
-}
 
 /** A duration in at most two units: `"2 h 5 min"`. */
 export function spanText(ms: number): string {

@@ -1,3 +1,4 @@
+import { page as actions } from "./actions/page";
 import { page as admin } from "./admin/page";
 import { page as clusters } from "./clusters/page";
 import { page as control } from "./control/page";
@@ -6,6 +7,7 @@ import { page as home } from "./home/page";
 import { page as hosts } from "./hosts/page";
 import { page as jmx } from "./jmx/page";
 import { page as monitor } from "./monitor/page";
+import { page as notifications } from "./notifications/page";
 import { page as outputs } from "./outputs/page";
 import { page as peers } from "./peers/page";
 import { page as projects } from "./projects/page";
@@ -22,7 +24,9 @@ export const PAGES = [
   outputs,
   monitor,
   triggers,
+  notifications,
   control,
+  actions,
   schedules,
   projects,
   terminals,

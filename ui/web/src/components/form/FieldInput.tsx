@@ -1,21 +1,23 @@
-import { ActionIcon, Button, NumberInput, PasswordInput, Select, Switch, Textarea, TextInput } from "@mantine/core";
+import { ActionIcon, Button, PasswordInput, Select, Switch, Textarea, TextInput } from "@mantine/core";
 import { type ChangeEvent, useState } from "react";
 import { labelOf, optionText } from "../../lib/forms/fieldNames";
 import { errorsBelow, type Path, toPointer, valueAt, withValue } from "../../lib/forms/pointer";
-import { blank, type Field, fitted, isKept, isOffered } from "../../lib/forms/schema";
+import { blank, type Field, isKept, isOffered } from "../../lib/forms/schema";
 import { emptyIn, formOf, formsFor, isFlat, narrowed } from "../../lib/forms/variants";
 import { LazyEditor } from "../editor/LazyEditor";
 import { Icon } from "../Icon";
 import { Words } from "../parts";
-import { type FormState, MONO, type Part, useField } from "./field";
+import { Fold } from "./Fold";
+import { type FormState, isInUse, MONO, type Part, useAside, useField, useRetype } from "./field";
 import { GroupMap } from "./GroupMap";
 import { Masked } from "./Masked";
+import { NumberField } from "./NumberField";
 import { Lines, Notify, Text, Texts } from "./TextInputs";
 import { useNewPair } from "./useNewPair";
 
 /** The input for a field, with inputs for all that it contains. */
 export function FieldInput(part: Part) {
-  const { field, path, state } = part;
+  const { field } = part;
   const { value, set, common } = useField(part);
   switch (field.type) {
     case "text":
@@ -49,13 +51,13 @@ export function FieldInput(part: Part) {
       );
     case "number":
       return (
-        <NumberInput
+        <NumberField
           {...common}
-          {...(field.min === undefined ? {} : { min: field.min })}
-          {...(field.max === undefined ? {} : { max: field.max })}
-          allowDecimal={!field.integer}
-          value={typeof value === "number" ? value : ""}
-          onChange={(next) => set(next === "" ? undefined : Number(next))}
+          min={field.min}
+          max={field.max}
+          integer={field.integer}
+          value={value as number | string | undefined}
+          onChange={set}
         />
       );
     case "choice":
@@ -72,18 +74,33 @@ export function FieldInput(part: Part) {
         />
       );
     case "object":
-      return (
-        <fieldset className="field-group">
-          <legend>{common.label}</legend>
-          {common.description && <p className="hint">{common.description}</p>}
-          <div className="two">
-            <Fields fields={field.fields} path={path} state={removedIfEmpty(field, path, state)} />
-          </div>
-        </fieldset>
-      );
+      return <Group {...part} field={field} />;
     default:
       return null;
   }
+}
+
+/** The inputs for an object. An optional one is folded, and none of its fields is required while all are empty. */
+function Group(part: Part & { field: Extract<Field, { type: "object" }> }) {
+  const { field, path, state } = part;
+  const { value, common } = useField(part);
+  const fields = field.optional && !value ? field.fields.map((one) => ({ ...one, required: false })) : field.fields;
+  const group = (
+    <fieldset className="field-group">
+      <legend className={field.optional ? "sr" : undefined}>{common.label}</legend>
+      {common.description && <p className="hint">{common.description}</p>}
+      <div className="two">
+        <Fields fields={fields} path={path} state={removedIfEmpty(field, path, state)} />
+      </div>
+    </fieldset>
+  );
+  return field.optional ? (
+    <Fold title={common.label} isNeeded={isInUse(part)}>
+      {group}
+    </Fold>
+  ) : (
+    group
+  );
 }
 
 /** An optional object with required fields is not valid if it is empty, so it is removed with its last value. */
@@ -99,10 +116,11 @@ function removedIfEmpty(field: Extract<Field, { type: "object" }>, path: Path, s
 function Fields({ fields, path, state }: { fields: Field[]; path: Path; state: FormState }) {
   const objectIn = (form: unknown) => (valueAt(form, path) ?? {}) as Record<string, unknown>;
   const object = objectIn(state.value);
+  const retype = useRetype(fields, path, state);
   const change = (form: Record<string, unknown>) => {
     const next = objectIn(form);
     const isSameType = next["type"] === object["type"];
-    const changed = isSameType ? next : blank(fields, fitted(next, fields));
+    const changed = isSameType ? next : blank(fields, retype(next));
     state.onChange(withValue(form, path, changed) as Record<string, unknown>);
   };
   return fields
@@ -115,14 +133,14 @@ function Fields({ fields, path, state }: { fields: Field[]; path: Path; state: F
 /** The inputs for an item of a list. Rare ones appear on request, or if they have a value or an error. */
 function ItemFields({ fields, path, state }: { fields: Field[]; path: Path; state: FormState }) {
   const [opened, setOpened] = useState<Field["name"][]>([]);
-  const isInUse = ({ name }: Field) =>
+  const isGiven = ({ name }: Field) =>
     valueAt(state.value, [...path, name]) !== undefined ||
     state.errors.has(toPointer([...path, name])) ||
     errorsBelow(state.errors, [...path, name]).length > 0;
   const closed = fields.filter((one) => one.isRare && !opened.includes(one.name));
   // An input stays while its value is deleted and typed again.
-  if (closed.some(isInUse)) {
-    setOpened([...opened, ...closed.filter(isInUse).map(({ name }) => name)]);
+  if (closed.some(isGiven)) {
+    setOpened([...opened, ...closed.filter(isGiven).map(({ name }) => name)]);
   }
   return (
     <>
@@ -144,10 +162,16 @@ function Variants(part: Part) {
   const { value, set, common } = useField(part);
   // A stored credential can be chosen again after another form was.
   const [wasKept] = useState(isKept(value));
+  const aside = useAside(state);
   if (field.type !== "variants") {
     return null;
   }
-  const form = formOf(field, value);
+  const isTextFirst = field.required && narrowed(field, "", state.value).free;
+  const form = formOf(field, value) || (isTextFirst ? "text" : "");
+  const choose = (next: string | null) => {
+    aside.set(`${toPointer(path)}#${form}`, value);
+    set(aside.get(`${toPointer(path)}#${next}`) ?? emptyIn(field, next));
+  };
   const shape = field.shapes.find(({ name }) => form === `of:${name}`);
   return (
     <div className="stack">
@@ -156,7 +180,7 @@ function Variants(part: Part) {
         error={form === "text" || (shape && !isFlat(shape)) ? undefined : common.error}
         data={formsFor(narrowed(field, form, state.value), form, wasKept)}
         value={form === "" && !field.optional ? null : form}
-        onChange={(next) => set(emptyIn(field, next))}
+        onChange={choose}
       />
       {form === "text" && <FreeText {...part} />}
       {shape && isFlat(shape) && (
@@ -209,6 +233,15 @@ function List(part: Part) {
   }
   const items = Array.isArray(value) ? value : [];
   const item = field.item;
+  const remove = (index: number) => {
+    // The later items move up, and must not get what was set aside for their new places.
+    for (const key of state.aside?.keys() ?? []) {
+      if (key.startsWith(`${toPointer(path)}/`)) {
+        state.aside?.delete(key);
+      }
+    }
+    set(items.length === 1 && field.optional ? undefined : items.filter((_one, at) => at !== index));
+  };
   return (
     <fieldset className="field-group" data-pointer={toPointer(path)}>
       <legend>{labelOf(field)}</legend>
@@ -231,12 +264,7 @@ function List(part: Part) {
               <FieldInput field={item} path={[...path, index]} state={state} label={`${index + 1}.`} />
             )}
           </div>
-          <RemoveButton
-            what={`${labelOf(field)} ${index + 1}`}
-            onClick={() =>
-              set(items.length === 1 && field.optional ? undefined : items.filter((_one, at) => at !== index))
-            }
-          />
+          <RemoveButton what={`${labelOf(field)} ${index + 1}`} onClick={() => remove(index)} />
         </div>
       ))}
       {common.error && <p className="field-error">{common.error}</p>}

@@ -1,7 +1,7 @@
-import { useRef } from "react";
-import { type Field, isOffered, refitted } from "../../lib/forms/schema";
+import { type Field, isOffered } from "../../lib/forms/schema";
 import { FieldInput } from "./FieldInput";
-import type { FormState } from "./field";
+import { Fold } from "./Fold";
+import { type FormState, isInUse, useRetype } from "./field";
 import "./form.css";
 
 const SHORT = new Set(["choice", "number", "flag", "texts"]);
@@ -10,21 +10,33 @@ function isShort(field: Field): boolean {
   return SHORT.has(field.type) || (field.type === "text" && !field.multiline);
 }
 
-/** A form made from the API's description of an object. Short fields stand side by side. */
+/** A form made from the API's description of an object. Rare fields are folded. */
 export function SchemaForm({ fields, state: given }: { fields: Field[]; state: FormState }) {
-  // What was typed for other types of the object.
-  const aside = useRef({});
-  const retype = (next: FormState["value"]) => {
-    const changed = refitted(next, aside.current, fields);
-    aside.current = changed.aside;
-    return changed.value;
-  };
+  const retype = useRetype(fields, [], given);
   const state: FormState = {
     ...given,
     onChange: (next) => given.onChange(next["type"] === given.value["type"] ? next : retype(next)),
   };
+  const isShown = (field: Field) =>
+    field.isFor?.(state.value) !== false || isInUse({ field, path: [field.name], state });
+  const offered = fields.filter((one) => !state.fixed?.has(one.name) && isOffered(one, state.value) && isShown(one));
+  const rare = offered.filter(({ isRare }) => isRare);
+  return (
+    <>
+      <Rows fields={offered.filter(({ isRare }) => !isRare)} state={state} />
+      {rare.length > 0 && (
+        <Fold title="More options" isNeeded={rare.some((field) => isInUse({ field, path: [field.name], state }))}>
+          <Rows fields={rare} state={state} />
+        </Fold>
+      )}
+    </>
+  );
+}
+
+/** Short fields stand side by side. */
+function Rows({ fields, state }: { fields: Field[]; state: FormState }) {
   const groups: Field[][] = [];
-  for (const field of fields.filter((one) => !state.fixed?.has(one.name) && isOffered(one, state.value))) {
+  for (const field of fields) {
     const last = groups.at(-1);
     if (last?.[0] && isShort(last[0]) && isShort(field)) {
       last.push(field);

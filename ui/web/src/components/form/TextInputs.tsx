@@ -1,13 +1,4 @@
-import {
-  Autocomplete,
-  Checkbox,
-  defaultOptionsFilter,
-  type OptionsFilter,
-  PasswordInput,
-  TagsInput,
-  Textarea,
-  TextInput,
-} from "@mantine/core";
+import { Checkbox, PasswordInput, TagsInput, Textarea, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { usePrefs } from "../../app/prefs";
 import { ACTION_TYPES, refersTo } from "../../lib/forms/fieldNames";
@@ -16,22 +7,16 @@ import { typedInto } from "../../lib/forms/schema";
 import { inputMoment, inputText } from "../../lib/time";
 import { useNames, useReceivers } from "../hooks/useNames";
 import { MONO, type Part, useField } from "./field";
-
-/** Offers all names if one is chosen already, so that another can be picked. The chosen one is first: Enter takes the first. */
-export const unlessChosen: OptionsFilter = (input) => {
-  const isChosen = (one: (typeof input.options)[number]) => "value" in one && one.value === input.search;
-  const chosen = input.options.filter(isChosen);
-  return chosen.length > 0
-    ? [...chosen, ...input.options.filter((one) => !isChosen(one))]
-    : (defaultOptionsFilter(input) as typeof input.options);
-};
+import { NameField, OFFERED_MAX } from "./NameField";
+import { SpanField } from "./SpanField";
+import { useCreate } from "./useCreate";
 
 /** The input for a text: a line, several lines, a time, a password or the name of an object. */
 export function Text(part: Part) {
   const { field, path, state } = part;
   const { value, set, common } = useField(part);
   const isAmount = field.type === "text" && field.isAmount;
-  const names = useNames(isAmount ? null : refersTo(field.name), ACTION_TYPES[field.name]);
+  const kind = isAmount ? null : refersTo(field.name);
   const { zone } = usePrefs();
   const text = value === undefined || value === null ? "" : String(value);
   const change = (next: string) => set(typedInto(field, next));
@@ -64,13 +49,15 @@ export function Text(part: Part) {
       />
     );
   }
-  if (names.length > 0) {
+  if (field.format === "duration") {
+    return <SpanField {...common} value={text} onChange={change} />;
+  }
+  if (kind) {
     return (
-      <Autocomplete
+      <NameField
         {...common}
-        filter={unlessChosen}
-        selectFirstOptionOnChange
-        data={names}
+        kind={kind}
+        type={ACTION_TYPES[field.name]}
         value={text}
         onChange={change}
         disabled={disabled}
@@ -103,15 +90,23 @@ export function Texts(part: Part) {
   // An empty list would keep an escalation that somebody wants to remove.
   const isEscalation = part.path.join(".") === "escalate.to";
   const names = isEscalation ? receivers : named;
+  const chosen = [value ?? []].flat().map(String);
+  const { button, dialog } = useCreate(isEscalation ? "receiver" : refersTo(part.field.name), {}, (name) =>
+    set([...new Set([...chosen, name])]),
+  );
   return (
-    <TagsInput
-      {...common}
-      data={part.path.join(".") === "clusters" ? ["*", ...names] : names}
-      value={[value ?? []].flat().map(String)}
-      placeholder="Enter adds one"
-      onChange={(next) => set(next.length === 0 && (part.field.optional || isEscalation) ? undefined : next)}
-      clearable
-    />
+    <>
+      <TagsInput
+        {...common}
+        {...button}
+        limit={OFFERED_MAX}
+        data={part.path.join(".") === "clusters" ? ["*", ...names] : names}
+        value={chosen}
+        placeholder="Add…"
+        onChange={(next) => set(next.length === 0 && (part.field.optional || isEscalation) ? undefined : next)}
+      />
+      {dialog}
+    </>
   );
 }
 
@@ -120,17 +115,20 @@ export function Notify(part: Part) {
   const { value, set, common } = useField(part);
   const isNobody = Array.isArray(value) && value.length === 0;
   const names = Array.isArray(value) ? value.map(String) : [];
+  const { button, dialog } = useCreate("receiver", {}, (name) => set([...new Set([...names, name])]));
   return (
     <div>
       <TagsInput
         {...common}
+        {...button}
         data={useReceivers()}
         value={names}
-        placeholder={isNobody ? "nobody" : names.length > 0 ? "Enter adds one" : "as in the settings"}
+        placeholder={isNobody ? "nobody" : names.length > 0 ? "Add…" : "as in the settings"}
         onChange={(next) => set(next.length === 0 ? undefined : next)}
       />
+      {dialog}
       {names.length === 0 && (
-        <Checkbox mt={8} label="Tell nobody" checked={isNobody} onChange={() => set(isNobody ? undefined : [])} />
+        <Checkbox mt={8} label="Notify nobody" checked={isNobody} onChange={() => set(isNobody ? undefined : [])} />
       )}
     </div>
   );

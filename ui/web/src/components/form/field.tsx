@@ -1,6 +1,8 @@
+import { useState } from "react";
 import { labelOf, optionText } from "../../lib/forms/fieldNames";
-import { type Path, toPointer, valueAt, withValue } from "../../lib/forms/pointer";
-import type { Field } from "../../lib/forms/schema";
+import { errorsBelow, type Path, toPointer, valueAt, withValue } from "../../lib/forms/pointer";
+import { type Field, refitted } from "../../lib/forms/schema";
+import { inPageWords } from "../../lib/plane/wording";
 import { Words } from "../parts";
 
 export interface FormState {
@@ -12,6 +14,8 @@ export interface FormState {
   fixed?: ReadonlySet<string>;
   /** The version that is edited. It changes when the form is saved. */
   version?: number | undefined;
+  /** See `useAside`. Without it, each input keeps its own for as long as it is shown. */
+  aside?: Map<string, unknown>;
 }
 
 /** A field of a form, and where its value is. */
@@ -39,7 +43,7 @@ export function useField({ field, path, state, label }: Part) {
   const common = {
     label: label ?? labelOf(field),
     description: field.description ? <Words text={field.description} /> : undefined,
-    error: error && <Words text={error} />,
+    error: error && <Words text={inPageWords(error)} />,
     required: field.required,
     "data-pointer": pointer,
     withAsterisk: field.required,
@@ -51,3 +55,28 @@ export function useField({ field, path, state, label }: Part) {
 
 /** The font of inputs for scripts and the like. */
 export const MONO = { input: { fontFamily: "var(--mono)", fontSize: "12.5px" } };
+
+/** What was typed for types and forms that are not chosen now. Its keys begin with the pointer of their field. */
+export function useAside(state: FormState): Map<string, unknown> {
+  const [own] = useState(() => new Map<string, unknown>());
+  return state.aside ?? own;
+}
+
+/** A function that fits an object to its new type. What that type does not have comes back with a type that has it. */
+export function useRetype(fields: Field[], path: Path, state: FormState) {
+  const aside = useAside(state);
+  const key = `${toPointer(path)}#type`;
+  return (object: FormState["value"]) => {
+    const changed = refitted(object, (aside.get(key) ?? {}) as FormState["value"], fields);
+    aside.set(key, changed.aside);
+    return changed.value;
+  };
+}
+
+/** Whether a field must be in sight, because it has an error or a value other than its default. */
+export function isInUse({ field, path, state }: Part): boolean {
+  const value = valueAt(state.value, path) ?? "";
+  const isEmpty = value === "" || (typeof value === "object" && Object.keys(value).length === 0);
+  const isDefault = value === (field.default ?? (field.optionLabels ? undefined : false));
+  return !(isEmpty || isDefault) || state.errors.has(toPointer(path)) || errorsBelow(state.errors, path).length > 0;
+}

@@ -39,6 +39,8 @@ export function refersTo(name: string): Kind | null {
 /** `ssh_profile` as people read it. */
 export function title(name: string): string {
   const words: Record<string, string> = {
+    node: "host",
+    nodes: "hosts",
     ssh: "SSH",
     ec2: "EC2",
     id: "ID",

@@ -1,6 +1,7 @@
 /** What must still be filled in before a form can be saved: all fields at once, because the API names only the first. */
 
 import type { Kind } from "../../api/kinds";
+import { numberError } from "../typed/number";
 import { type Path, toPointer } from "./pointer";
 import { type Field, isOffered } from "./schema";
 
@@ -17,7 +18,7 @@ function isGiven(value: unknown): boolean {
   return value !== undefined && value !== null && value !== "";
 }
 
-/** The message for each field that must be filled in, by its JSON pointer. */
+/** The message for each field that must be filled in or corrected, by its JSON pointer. */
 export function missingIn(fields: readonly Field[], value: Value, path: Path = []): Map<string, string> {
   const found = new Map<string, string>();
   for (const field of fields.filter((one) => isOffered(one, value))) {
@@ -35,6 +36,10 @@ export function missingIn(fields: readonly Field[], value: Value, path: Path = [
 }
 
 function missingWithin(field: Field, given: unknown, here: Path): Map<string, string> {
+  if (field.type === "number") {
+    const wrong = numberError(given, field);
+    return new Map(wrong ? [[toPointer(here), wrong]] : []);
+  }
   if (field.type === "object") {
     return missingIn(field.fields, given as Value, here);
   }

@@ -43,8 +43,10 @@ interface Base {
   writeOnly: boolean;
   /** The types of object that have this field, if not all do. */
   only?: string[];
-  /** Most people do not need it, so an item of a list shows it only on request, or if it has a value. */
+  /** Most people do not need it, so a form shows it only on request, or if it has a value. */
   isRare?: true;
+  /** Whether it is of use to this object. If not, it is shown only while it has a value or an error. */
+  isFor?: (object: Record<string, unknown>) => boolean;
 }
 
 export type Field = Base &
@@ -100,7 +102,7 @@ function resolve(schema: Schema, all: Schemas, depth = 0): Schema {
   if (schema.$ref && depth < 20) {
     const { $ref, ...own } = schema;
     const named = all[$ref.split("/").at(-1) ?? ""] ?? {};
-    return { ...resolve(named, all, depth + 1), ...own };
+    return { ...resolve(named, all, depth + 1), ...(/\/(Span|Expiry)$/.test($ref) && { format: "duration" }), ...own };
   }
   if (schema.oneOf) {
     const real = schema.oneOf.filter((one) => one.type !== "null");

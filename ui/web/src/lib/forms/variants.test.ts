@@ -21,7 +21,7 @@ it("knows each form again by the value that it begins with", () => {
 
 it("offers to keep a stored credential only if there was one", () => {
   const labels = (form: string, wasKept: boolean) => formsFor(field, form, wasKept).map((one) => one.label);
-  expect(labels("", false)).toEqual(["none", "enter it here", "ask", "of a secret"]);
-  expect(labels("kept", true)).toEqual(["none", "set, not shown", "enter a new one…", "ask", "of a secret"]);
+  expect(labels("", false)).toEqual(["none", "enter it here", "ask", "from a secret"]);
+  expect(labels("kept", true)).toEqual(["none", "set, not shown", "enter a new one…", "ask", "from a secret"]);
   expect(labels("text", true)).toContain("set, not shown");
 });

@@ -54,7 +54,7 @@ export function formsFor(field: Variants, form: string, wasKept: boolean): { val
     ...words.map((word) => ({ value: word, label: optionText(field, word) })),
     ...shapes.map(({ name }) => ({
       value: `of:${name}`,
-      label: field.optionLabels?.[name] ?? (free ? `of a ${name}` : `${name.replaceAll("_", " ")}…`),
+      label: field.optionLabels?.[name] ?? (free ? `from a ${name}` : `${name.replaceAll("_", " ")}…`),
     })),
   ];
 }

@@ -1,6 +1,18 @@
-import { type Hints, SECRET_ONLY } from "./hint";
+import { type Hints, SECRET_ONLY, withRare } from "./hint";
 
-export const counter: Hints = {
+const RARE = [
+  "timeout",
+  "keep",
+  "drop",
+  "scrape:username",
+  "scrape:password",
+  "scrape:token",
+  "scrape:ca",
+  "scrape:insecure",
+  "labels",
+];
+
+export const counter: Hints = withRare(RARE, {
   type: {
     about: {
       ssh: "Runs a script on each host and reads the values from what it prints.",
@@ -9,6 +21,7 @@ export const counter: Hints = {
       linux: "Reads CPU, memory, disks, network and more over SSH, under the names of Prometheus's node exporter.",
       scrape: "Reads the metrics of a Prometheus exporter, or probes a URL.",
       "remote-write": "Takes all metrics that agents send to /prometheus/api/v1/write.",
+      peers: "Stores the metrics of the peers themselves, for the dashboard of the control plane.",
       query: "Computes values from other metrics with PromQL, for graphs, triggers and scaling.",
     },
   },
@@ -69,4 +82,4 @@ export const counter: Hints = {
     "From 1s to 1d. If empty, 10s; for push and remote-write, 1m. After three missed values, triggers see no data.",
   timeout: "A reading that takes longer fails. At most 10m.",
   unit: "Shown beside the values, such as bytes, % or load.",
-};
+});

@@ -1,6 +1,21 @@
-import type { Hints } from "./hint";
+import { type Hints, withRare } from "./hint";
 
-export const ec2Profile: Hints = {
+const RARE = [
+  "launch_template_version",
+  "load_balancers",
+  "endpoint_url",
+  "on_demand_base",
+  "on_demand_fallback",
+  "replace_unhealthy",
+  "public_ip",
+  "role_arn",
+  "external_id",
+  "metadata_tokens",
+  "disks",
+  "labels",
+];
+
+export const ec2Profile: Hints = withRare(RARE, {
   region: "",
   image_id: { label: "Image (AMI)", hint: "Leave empty if the launch template has one." },
   launch_template: "Its name or ID, if you have one. What you enter in this form overrides it.",
@@ -65,4 +80,4 @@ export const ec2Profile: Hints = {
   "disks.kms_key": { label: "KMS key", hint: "For an encrypted disk. If empty, the default key.", isRare: true },
   "disks.iops": { label: "IOPS", hint: "Needed for io1 and io2, possible for gp3.", isRare: true },
   "disks.throughput": { label: "Throughput (MiB/s)", hint: "Only for gp3.", isRare: true },
-};
+});

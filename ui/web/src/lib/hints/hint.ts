@@ -13,6 +13,8 @@ export type Hint =
       without?: string[];
       /** See `Field.isRare`. */
       isRare?: true;
+      /** See `Field.isFor`. */
+      isFor?: (object: Record<string, unknown>) => boolean;
     };
 
 /**
@@ -29,7 +31,7 @@ export const COMMON: Hints = {
 };
 
 /** For credentials that the API takes only from a secret. */
-export const SECRET_ONLY = { without: ["text", "file"], options: { secret: "of a secret" } };
+export const SECRET_ONLY = { without: ["text", "file"], options: { secret: "from a secret" } };
 
 export const COMPARISONS = {
   ">": "above",
@@ -39,3 +41,9 @@ export const COMPARISONS = {
   "==": "equal to",
   "!=": "not equal to",
 };
+
+/** These hints, with some fields marked as rare. */
+export function withRare(rare: string[], hints: Hints): Hints {
+  const marked = (hint: Hint = ""): Hint => ({ ...(typeof hint === "string" ? { hint } : hint), isRare: true });
+  return { ...hints, ...Object.fromEntries(rare.map((key) => [key, marked(hints[key] ?? COMMON[key])])) };
+}

@@ -2,6 +2,7 @@
 
 import type { Kind } from "../../api/kinds";
 import type { Field } from "../forms/schema";
+import { inPageWords } from "../plane/wording";
 import { action } from "./action";
 import { cluster } from "./cluster";
 import { counter } from "./counter";
@@ -59,7 +60,7 @@ function hinted(field: Field, hints: Hints, within: string): Field {
   const key = keysOf(field, within).find((one) => one in hints);
   const found = hints[key ?? ""];
   if (found === undefined) {
-    return field;
+    return { ...field, description: inPageWords(field.description) };
   }
   const {
     label,
@@ -68,6 +69,7 @@ function hinted(field: Field, hints: Hints, within: string): Field {
     about,
     without = [],
     isRare,
+    isFor,
   } = typeof found === "string" ? { hint: found } : found;
   const own = {
     ...field,
@@ -75,6 +77,7 @@ function hinted(field: Field, hints: Hints, within: string): Field {
     ...(label && { label }),
     ...(options && { optionLabels: options }),
     ...(isRare && { isRare }),
+    ...(isFor && { isFor }),
   };
   const isOption = (option: string) => !without.includes(option);
   const inner = (one: Field) => hinted(one, hints, `${key}.`);

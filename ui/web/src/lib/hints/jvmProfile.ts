@@ -1,6 +1,8 @@
-import type { Hints } from "./hint";
+import { type Hints, withRare } from "./hint";
 
-export const jvmProfile: Hints = {
+const RARE = ["tls_server_name", "trust_store", "trust_store_password", "labels"];
+
+export const jvmProfile: Hints = withRare(RARE, {
   port: "The port of JMX or Jolokia on the host.",
   user: "Only if the JVM asks for a login.",
   password: "",
@@ -17,4 +19,4 @@ export const jvmProfile: Hints = {
     "For TLS: the certificates to trust, as PEM, PKCS #12 or JKS. Without it, those that Java or the system trusts.",
   trust_store_password: "Only for PKCS #12 or JKS.",
   url: "Instead of the port, if that is not enough, such as http://{host}:8778/jolokia/. {host} stands for the host's address.",
-};
+});

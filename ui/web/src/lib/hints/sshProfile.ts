@@ -1,6 +1,8 @@
-import type { Hints } from "./hint";
+import { type Hints, withRare } from "./hint";
 
-export const sshProfile: Hints = {
+const RARE = ["certificate", "sudo_password", "host_authorities", "legacy_algorithms", "jump", "labels"];
+
+export const sshProfile: Hints = withRare(RARE, {
   port: "A host can have its own port instead.",
   user: "The account on the hosts, such as ops.",
   key: { label: "Private key", hint: "Ed25519, ECDSA or RSA. Give a key, a password or both." },
@@ -21,4 +23,4 @@ export const sshProfile: Hints = {
   host_authorities: "The public keys of authorities that sign host certificates, one on each line.",
   legacy_algorithms: { label: "Old algorithms", hint: "Only for old servers that have no better ones." },
   jump: { label: "Jump host", hint: "Only if the peers cannot reach the hosts directly." },
-};
+});

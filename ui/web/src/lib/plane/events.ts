@@ -11,7 +11,7 @@ const TITLES: Record<Event["type"], string> = {
   deleted: "Deleted",
   "trigger-fired": "Trigger fired",
   "trigger-recovered": "Trigger recovered",
-  "trigger-silenced": "Trigger silenced",
+  "trigger-silenced": "Trigger muted",
   "trigger-acknowledged": "Trigger acknowledged",
   "notification-dropped": "Message dropped",
   "run-started": "Run started",

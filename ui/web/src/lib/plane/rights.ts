@@ -94,6 +94,7 @@ function selectedPlace(selector: string): Place {
 const PLACES: Partial<Record<Kind, (object: Document) => Where>> = {
   cluster: ({ name }) => ({ cluster: name }),
   node: ({ name }) => ({ node: name }),
+  dashboard: ({ cluster }) => (cluster ? { cluster: String(cluster) } : "everywhere"),
   trigger: namedPlace,
   schedule: namedPlace,
   "scaling-policy": namedPlace,

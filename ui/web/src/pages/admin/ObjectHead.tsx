@@ -6,26 +6,25 @@ import { useRights } from "../../api/rights";
 import { HistoryButton } from "../../components/HistoryButton";
 import { Icon } from "../../components/Icon";
 import { Empty, Head } from "../../components/parts";
+import { placeOf } from "../../lib/navigation/menu";
 import { clusterPath, mbeansPath, projectPath, scalingPath } from "../../lib/navigation/paths";
 import { needToChange } from "../../lib/plane/rights";
 import { MESSAGE_TYPES } from "../../lib/triggers/messages";
+import { MENU } from "..";
 import { TestMessage } from "./kinds/TestMessage";
 
 /** The name under which the address has an object that is not created yet. */
 export const NEW = "+new";
 
+/** The way to the list of a kind: its entry in the menu, and the list itself if that has another name. */
+export function crumbsOf(kind: Kind): { to: string; text: string }[] {
+  const list = { to: `/admin/${KINDS[kind].path}`, text: KINDS[kind].title };
+  const entry = placeOf(MENU, list.to) ?? list;
+  return entry.text === list.text ? [entry] : [entry, list];
+}
+
 export function ObjectHead({ kind, name, actions }: { kind: Kind; name: string; actions?: ReactNode }) {
-  const { path, title, one } = KINDS[kind];
-  return (
-    <Head
-      title={name === NEW ? `New ${one}` : name}
-      crumbs={[
-        { to: "/admin", text: "All configuration" },
-        { to: `/admin/${path}`, text: title },
-      ]}
-      actions={actions}
-    />
-  );
+  return <Head title={name === NEW ? `New ${KINDS[kind].one}` : name} crumbs={crumbsOf(kind)} actions={actions} />;
 }
 
 /** Takes the place of a kind that the person may not read. */
@@ -56,6 +55,7 @@ export function ObjectLinks({ kind, object, isDirty }: { kind: Kind; object: Doc
             {jvm}
           </LinkButton>
         ))}
+      {kind === "action" && <LinkButton to={`/actions/${name}`}>Action page</LinkButton>}
       {kind === "trigger" && <LinkButton to={`/triggers/${name}`}>State</LinkButton>}
       {kind === "action" && may("operator") && MESSAGE_TYPES.includes(String(object["type"])) && (
         <TestMessage name={object.name} isDirty={isDirty} />

@@ -1,8 +1,8 @@
 import { useQuery } from "@tanstack/react-query";
-import { useMemo, useState } from "react";
+import { type ComponentType, useMemo, useState } from "react";
 import { useLocation, useParams, useSearchParams } from "react-router";
 import { ApiError } from "../../api/client";
-import { KINDS, kindOfPath, writable } from "../../api/kinds";
+import { KINDS, type Kind, kindOfPath, writable } from "../../api/kinds";
 import { description, object } from "../../api/queries";
 import { useRights } from "../../api/rights";
 import { Empty, Trouble, Wait } from "../../components/parts";
@@ -10,13 +10,26 @@ import { neededAtFirst } from "../../lib/forms/missing";
 import { blank, fieldsOf, isKept } from "../../lib/forms/schema";
 import { withHints } from "../../lib/hints";
 import { needToChange, needToRead } from "../../lib/plane/rights";
-import { ObjectEditor } from "./edit/ObjectEditor";
+import { type EditorProps, ObjectEditor } from "./edit/ObjectEditor";
 import { NEW, NotShown, ObjectHead } from "./ObjectHead";
 
-/** Reads an object and the description of its kind, and opens it in the editor. */
-export function ObjectPage() {
-  const { kind: path, name = "" } = useParams();
-  const kind = kindOfPath(path);
+/** The page of an object. A kind with a route of its own names itself, and may bring its own form. */
+export function ObjectPage({ kind, Form }: { kind?: Kind; Form?: EditorProps["Form"] }) {
+  const path = useParams().kind;
+  return <ObjectLoader kind={kind ?? kindOfPath(path)} Editor={ObjectEditor} Form={Form} />;
+}
+
+/** Reads an object and the description of its kind, and opens it in an editor. */
+export function ObjectLoader({
+  kind,
+  Editor,
+  Form,
+}: {
+  kind: Kind | null;
+  Editor: ComponentType<EditorProps>;
+  Form?: EditorProps["Form"];
+}) {
+  const { name = "" } = useParams();
   const isNew = name === NEW;
   const may = useRights();
   const mayRead = kind !== null && may(...needToRead(kind));
@@ -75,7 +88,8 @@ export function ObjectPage() {
   const original = copied ? Object.fromEntries(copied) : (saved ?? { ...blank(fields), ...preset });
   const start = saved ? original : { ...original, ...given };
   return (
-    <ObjectEditor
+    <Editor
+      Form={Form}
       key={`${kind}/${name}`}
       edited={{ kind, name, fields, start, original, saved: isNew ? undefined : query.data }}
       onDelete={(isGone) => setDeleted(isGone ? name : null)}

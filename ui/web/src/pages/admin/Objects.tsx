@@ -11,7 +11,7 @@ import { Table } from "../../components/Table";
 import { TabLinks } from "../../components/Tabs";
 import { plural } from "../../lib/graphs/value";
 import { needToChange, needToRead } from "../../lib/plane/rights";
-import { NotShown } from "./ObjectHead";
+import { crumbsOf, NotShown } from "./ObjectHead";
 import { objectColumns } from "./objectColumns";
 
 /** Whether a token belongs to somebody who is logged in, not to a program. */
@@ -48,11 +48,7 @@ function ObjectList({ kind }: { kind: Kind }) {
   );
   return (
     <>
-      <Head
-        title={title}
-        crumbs={[{ to: "/admin", text: "All configuration" }]}
-        actions={mayChange && <NewButton kind={kind} />}
-      />
+      <Head title={title} crumbs={crumbsOf(kind).slice(0, -1)} actions={mayChange && <NewButton kind={kind} />} />
       {kinds && (
         <TabLinks
           label="Kinds"
@@ -64,7 +60,7 @@ function ObjectList({ kind }: { kind: Kind }) {
           size="xs"
           w={220}
           aria-label="Filter"
-          placeholder={`${title} like…`}
+          placeholder="Filter"
           value={filter}
           onChange={(event) => change({ filter: event.currentTarget.value }, true)}
         />
@@ -91,7 +87,7 @@ function ObjectList({ kind }: { kind: Kind }) {
 }
 
 function isLike(item: Document, typed: string): boolean {
-  const texts = [item.name, item.description, item["cluster"], item["hostname"]];
+  const texts = [item.name, item.description, item["title"], item["type"], item["cluster"], item["hostname"]];
   return texts.join(" ").toLowerCase().includes(typed.toLowerCase());
 }
 

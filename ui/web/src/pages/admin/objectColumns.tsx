@@ -26,7 +26,11 @@ const OWN: Partial<Record<Kind, Column<Document>[]>> = {
   counter: [
     { title: "Type", cell: (one) => String(one["type"]) },
     { title: "Every", cell: (one) => String(one["interval"] ?? "10s") },
-    { title: "On", cell: (one) => (one["clusters"] as string[]).join(", ") },
+    {
+      title: "On",
+      cell: (one) =>
+        one["type"] === "peers" ? "the peers" : (one["clusters"] as string[]).join(", ").replace("*", "all clusters"),
+    },
     {
       title: "Reads",
       cell: ({ script, query, url }) => {
@@ -35,17 +39,13 @@ const OWN: Partial<Record<Kind, Column<Document>[]>> = {
       },
     },
   ],
-  trigger: [
-    { title: "Cluster", cell: (one) => String(one["cluster"]) },
-    { title: "Enabled", cell: (one) => (one["enabled"] === false ? "no" : "yes") },
-  ],
   schedule: [
     { title: "Times", cell: (one) => <Link to={schedulePath(one.name)}>{timesText(one as Partial<Schedule>)}</Link> },
     { title: "Enabled", cell: (one) => (one["enabled"] === false ? "no" : "yes") },
   ],
   action: [{ title: "Type", cell: (one) => String(one["type"]) }, SCRIPT],
   "maintenance-window": [
-    { title: "Silences", cell: (one) => scopeText(one as Partial<Window>) },
+    { title: "Mutes", cell: (one) => scopeText(one as Partial<Window>) },
     { title: "Holds back", cell: (one) => heldText(one as Partial<Window>) },
     { title: "From", cell: (one) => <When at={one["from"] as string} as="moment" /> },
     { title: "To", cell: (one) => <When at={one["to"] as string} as="moment" /> },
@@ -108,8 +108,14 @@ export function objectColumns(kind: Kind): Column<Document>[] {
       ),
     },
     ...(OWN[kind] ?? []),
-    { title: "Labels", cell: labelTags },
-    { title: "Changed", tight: true, sort: ({ updated }) => updated, cell: ({ updated }) => <When at={updated} /> },
+    { title: "Labels", minor: true, cell: labelTags },
+    {
+      title: "Changed",
+      minor: true,
+      tight: true,
+      sort: ({ updated }) => updated,
+      cell: ({ updated }) => <When at={updated} />,
+    },
   ];
 }
 

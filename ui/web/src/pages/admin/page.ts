@@ -13,6 +13,13 @@ export const page: Page = {
     { path: "/admin/:kind/:name", Content: later(all, (m) => m.ObjectPage) },
   ],
   menu: [
+    {
+      to: "/admin/counters",
+      text: "Counters",
+      icon: "counter",
+      group: "Metrics",
+      more: "metrics scripts exporters scrape collect",
+    },
     { to: "/admin", text: "All configuration", icon: "admin", group: "Settings", more: "administration apply YAML" },
   ],
   found: Object.entries(KINDS).map(([kind, { path, title }]) => ({

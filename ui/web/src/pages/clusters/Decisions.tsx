@@ -1,5 +1,6 @@
 import { useState } from "react";
 import type { Schemas } from "../../api/client";
+import { decisionText, reasonText } from "../../lib/plane/wording";
 import "../../components/Feed.css";
 import { Empty, When, Words } from "../../components/parts";
 import { inputsText } from "../../lib/fleet/scaling";
@@ -18,11 +19,11 @@ export function Decisions({ items }: { items: Schemas["ScalingDecision"][] }) {
         <li key={`${at} ${from} ${to}`}>
           <When at={at} />
           <p>
-            <strong className="num">
-              {from} → {to}
-            </strong>{" "}
-            <Words text={reason} />
-            {isDry && <span className="quiet"> · only recorded</span>}
+            <strong>{decisionText(from, to, isDry)}:</strong> <Words text={reasonText(reason)} />
+            <span className="quiet num">
+              {" "}
+              · {from} → {to}
+            </span>
             {inputs.length > 0 && (
               <>
                 <br />

@@ -1,4 +1,4 @@
-import { Button, Modal, NumberInput } from "@mantine/core";
+import { Button, Modal } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import type { Schemas } from "../../api/client";
@@ -7,6 +7,7 @@ import { useMay } from "../../api/rights";
 import { renew, scaling as scalingOf } from "../../api/scaling";
 import { sayProblem } from "../../app/toast";
 import { Confirm } from "../../components/Confirm";
+import { NumberField } from "../../components/form/NumberField";
 import { renewalText, type Scaling } from "../../lib/fleet/scaling";
 
 /** Replaces all machines of a cluster by new ones, or shows how far that has come. */
@@ -83,7 +84,7 @@ function Undo({ onYes }: { onYes: () => Promise<unknown> }) {
 }
 
 function Start({ isBusy, onStart }: { isBusy: boolean; onStart: (batch: number) => void }) {
-  const [batch, setBatch] = useState<number | string>(1);
+  const [batch, setBatch] = useState<number | string | undefined>(1);
   return (
     <form
       className="stack"
@@ -93,7 +94,7 @@ function Start({ isBusy, onStart }: { isBusy: boolean; onStart: (batch: number) 
       }}
     >
       <p>Each machine is replaced by a new one, and removed only when the new one has warmed up and works.</p>
-      <NumberInput label="How many at a time" min={1} allowDecimal={false} value={batch} required onChange={setBatch} />
+      <NumberField label="How many at a time" min={1} integer value={batch} required onChange={setBatch} />
       <div>
         <Button type="submit" variant="filled" loading={isBusy}>
           Renew all machines

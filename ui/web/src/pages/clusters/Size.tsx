@@ -1,4 +1,4 @@
-import { Button, NumberInput } from "@mantine/core";
+import { Button } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link } from "react-router";
@@ -8,9 +8,11 @@ import { resize, scaling as scalingOf } from "../../api/scaling";
 import { useNow } from "../../app/prefs";
 import { sayProblem } from "../../app/toast";
 import { Confirm } from "../../components/Confirm";
+import { NumberField } from "../../components/form/NumberField";
 import { Badge, When, Words } from "../../components/parts";
 import { peakOf, resizeText, type Scaling, shrinkWarnings } from "../../lib/fleet/scaling";
 import { plural } from "../../lib/graphs/value";
+import { inPageWords } from "../../lib/plane/wording";
 import { Renewal } from "./Renewal";
 
 /** The size of a cluster, what it does now and why, and the controls to change that. */
@@ -31,7 +33,7 @@ export function Size({ scaling }: { scaling: Scaling }) {
   return (
     <div className="card pad stack">
       <p className="why" role="status">
-        <Words text={explanation} />{" "}
+        <Words text={inPageWords(explanation)} />{" "}
         {isHeldBack && (
           <span className="quiet">
             That is at <When at={until} as="clock" />.
@@ -85,6 +87,7 @@ function Resize({ scaling }: { scaling: Scaling }) {
   return (
     <form
       className="row"
+      style={{ alignItems: "flex-start" }}
       onSubmit={(event) => {
         event.preventDefault();
         if (wanted < now) {
@@ -94,17 +97,14 @@ function Resize({ scaling }: { scaling: Scaling }) {
         }
       }}
     >
-      <NumberInput
+      <NumberField
         size="xs"
-        w={76}
+        styles={{ wrapper: { width: 76 } }}
         aria-label={`How many hosts ${cluster} should have`}
-        min={min ?? 0}
-        {...(typeof max === "number" ? { max } : {})}
-        clampBehavior="none"
-        allowDecimal={false}
+        integer
         error={!isAllowed}
         value={typed ?? now}
-        onChange={setTyped}
+        onChange={(next) => setTyped(next ?? "")}
       />
       <Button type="submit" loading={change.isPending} disabled={wanted === now || !isAllowed}>
         {isAllowed ? resizeText(now, wanted) : `Only ${min} to ${max}`}

@@ -5,6 +5,7 @@ import { usePrefs } from "../../app/prefs";
 import { Words } from "../../components/parts";
 import { type Column, Table } from "../../components/Table";
 import { eventTitle, fieldText, valueText } from "../../lib/plane/events";
+import { eventText } from "../../lib/plane/wording";
 import { fullText } from "../../lib/time";
 import "./Events.css";
 
@@ -29,7 +30,7 @@ export function EventDetails({
     <Modal opened onClose={onClose} size={760} title={eventTitle(event)}>
       <div className="stack event">
         <p>
-          <Words text={event.message} />
+          <Words text={eventText(event)} />
         </p>
         {changes.length > 0 && (
           <Table label="Changed fields" items={changes} id={(one) => one.pointer} columns={COLUMNS} />

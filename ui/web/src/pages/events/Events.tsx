@@ -16,6 +16,7 @@ import { type Column, Table } from "../../components/Table";
 import { isRelative, rangeIn } from "../../lib/graphs/range";
 import { EVENT_TYPES, eventTone } from "../../lib/plane/events";
 import { actorOf } from "../../lib/plane/rights";
+import { eventText } from "../../lib/plane/wording";
 import { EventDetails } from "./EventDetails";
 import "./Events.css";
 
@@ -109,7 +110,7 @@ function Filters({ filter: { filter, set } }: { filter: Filter }) {
       />
       <Pick
         label="Kind of object"
-        data={Object.keys(KINDS)}
+        data={Object.entries(KINDS).map(([value, { one }]) => ({ value, label: one }))}
         value={filter["object"]}
         onPick={(value) => set("object", value)}
         width={170}
@@ -172,7 +173,7 @@ const columns = (open: (event: Event) => void): Column<Event>[] => [
       <button type="button" className="event-line" aria-haspopup="dialog" onClick={() => open(event)}>
         <span>
           <span className={`dot tone-${eventTone(event)}`} style={{ marginRight: 8 }} />
-          <Words text={event.message} />
+          <Words text={eventText(event)} />
         </span>
       </button>
     ),

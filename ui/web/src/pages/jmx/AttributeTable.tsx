@@ -43,7 +43,7 @@ export function AttributeTable({
   );
   return (
     <div className="card scroll">
-      <table className="t fold attributes" aria-label="Attributes">
+      <table className="t attributes" aria-label="Attributes">
         <thead>
           <tr>
             <th scope="col">Attribute</th>
@@ -62,12 +62,12 @@ export function AttributeTable({
                 <td>
                   <Name row={row} attribute={attribute} />
                 </td>
-                <td data-label="Value">
+                <td>
                   <div className="cell">
                     <Value row={row} attribute={attribute} />
                   </div>
                 </td>
-                <td data-label="Counter" className="tight">
+                <td className="tight">
                   <div className="cell">
                     {own.map(({ name }) => (
                       <CounterLink key={name} counter={name} place={place} />

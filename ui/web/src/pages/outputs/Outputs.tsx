@@ -4,7 +4,7 @@ import { checks, objects } from "../../api/queries";
 import { useQueryString, useTypedSearch } from "../../components/hooks/useQueryString";
 import { CheckList } from "../../components/hosts/CheckList";
 import { HostCauses } from "../../components/hosts/HostCauses";
-import { Empty, Head, Loaded, Section } from "../../components/parts";
+import { Empty, Head, Loaded } from "../../components/parts";
 import { plural } from "../../lib/graphs/value";
 import { byCause } from "../../lib/triggers/triggers";
 
@@ -27,7 +27,7 @@ export function Outputs() {
   const listed = search === "" ? byCause(all).others : all;
   return (
     <>
-      <Head title="Checks" />
+      <Head title="Last readings" />
       <div className="bar">
         <TextInput
           size="xs"
@@ -49,7 +49,7 @@ export function Outputs() {
         />
         <SegmentedControl
           size="xs"
-          aria-label="Which checks"
+          aria-label="Which readings"
           data={[
             { value: "all", label: "All" },
             { value: "failing", label: "Failing" },
@@ -57,24 +57,25 @@ export function Outputs() {
           value={failing ? "failing" : "all"}
           onChange={(value) => change({ failing: value === "failing" ? "true" : null })}
         />
-        {query.data && <span className="quiet small push">{plural(listed.length, "check")}</span>}
+        {query.data && <span className="quiet small push">{plural(listed.length, "reading")}</span>}
       </div>
       {search === "" && <HostCauses cluster={cluster} />}
-      <Section title={<span className="sr">Last outputs</span>}>
-        <Loaded query={query} lines={8}>
-          {(items) =>
-            failing && listed.length === 0 ? (
-              <Empty
-                title={
-                  items.length === 0 ? "Every script's last run went well." : "No script of any other host failed."
-                }
-              />
-            ) : (
-              <CheckList items={listed} search={search} />
-            )
-          }
-        </Loaded>
-      </Section>
+
+      <Loaded query={query} lines={8}>
+        {(items) =>
+          failing && listed.length === 0 ? (
+            <Empty
+              title={
+                items.length === 0
+                  ? "No reading has failed or reports a problem."
+                  : "No reading of any other host has failed."
+              }
+            />
+          ) : (
+            <CheckList items={listed} search={search} />
+          )
+        }
+      </Loaded>
     </>
   );
 }

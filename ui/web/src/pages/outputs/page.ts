@@ -13,11 +13,11 @@ export const page: Page = {
   menu: [
     {
       to: "/outputs",
-      text: "Checks",
+      text: "Last readings",
       icon: "outputs",
       group: "Fleet",
       key: "k",
-      more: "outputs scripts last output failing",
+      more: "checks outputs scripts last output failing",
     },
   ],
 };

@@ -6,6 +6,7 @@ import { sampleUsage, settings } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { usePrefs } from "../../app/prefs";
 import { say } from "../../app/toast";
+import { typedSpan } from "../../lib/typed/span";
 import "../../components/form/form.css";
 import { Unsaved } from "../../components/editor/Unsaved";
 import { useReceivers } from "../../components/hooks/useNames";
@@ -41,6 +42,8 @@ const WORDS: Record<string, { label: string; hint: string }> = {
   },
 };
 
+const SPANS = new Set(["keep_raw", "keep_five_minutes", "keep_hours", "keep_audit"]);
+
 export function SettingsPage() {
   const query = useQuery(settings);
   const mayChange = useMay("admin");
@@ -74,7 +77,7 @@ export function SettingsPage() {
             ))}
             <TagsInput
               label="Notify"
-              description="Mail or webhook actions for triggers and schedules that name none, and for failed scaling."
+              description="Receivers for triggers and schedules that name none, and for failed scaling."
               disabled={!mayChange}
               data={receivers}
               value={[value["notify"] ?? notify].flat()}
@@ -119,7 +122,9 @@ function useChanges() {
   const isMoved = (problem: unknown) => problem instanceof ApiError && problem.status === 412;
   const save = useMutation({
     mutationFn: () => {
-      const body = Object.fromEntries(Object.entries(value).map(([key, text]) => [key, text || null]));
+      const body = Object.fromEntries(
+        Object.entries(value).map(([key, text]) => [key, (SPANS.has(key) ? typedSpan(String(text)) : text) || null]),
+      );
       return send("PATCH", "/api/v1/settings", body, { "if-match": `"${version}"` });
     },
     onSuccess: async () => {

@@ -1,6 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
 import { triggerState } from "../../../api/queries";
-import "./FiresAgain.css";
 
 /** Warns that a trigger which is firing will fire again after it is saved. */
 export function FiresAgain({ trigger }: { trigger: string }) {

@@ -1,3 +1,4 @@
+import type { ComponentType } from "react";
 import { useSearchParams } from "react-router";
 import { useMay } from "../../../api/rights";
 import { Confirm } from "../../../components/Confirm";
@@ -12,14 +13,21 @@ import { HostKeys } from "../kinds/HostKeys";
 import { NewToken } from "../kinds/NewToken";
 import { ProfileTest } from "../kinds/TestConnection";
 import { Versions } from "../kinds/Versions";
+import { NextSteps } from "../NextSteps";
 import { ObjectHead, ObjectLinks } from "../ObjectHead";
-import { ObjectForm } from "./ObjectForm";
+import { type FormProps, ObjectForm } from "./ObjectForm";
 import type { Edited } from "./useEdit";
 import { useObjectForm } from "./useObjectForm";
 import { YamlEditor } from "./YamlEditor";
 
+export interface EditorProps {
+  edited: Edited;
+  onDelete: (isGone: boolean) => void;
+  Form?: ComponentType<FormProps> | undefined;
+}
+
 /** Shows an object, stored or new, and changes it as a form or as YAML. */
-export function ObjectEditor({ edited, onDelete }: { edited: Edited; onDelete: (isGone: boolean) => void }) {
+export function ObjectEditor({ edited, onDelete, Form = ObjectForm }: EditorProps) {
   const { kind, name, saved } = edited;
   const mayChange = useMay(...needToChange(kind, saved));
   const [params, setParams] = useSearchParams();
@@ -53,6 +61,7 @@ export function ObjectEditor({ edited, onDelete }: { edited: Edited; onDelete: (
           )
         }
       />
+      {saved && <NextSteps kind={kind} object={saved} />}
       {kind === "node" && saved && <HostCauses cluster={String(saved["cluster"])} node={name} />}
       <Tabs
         label="How it is shown"
@@ -60,7 +69,7 @@ export function ObjectEditor({ edited, onDelete }: { edited: Edited; onDelete: (
         shown={view}
         onShow={(next) => setParams(next === "form" ? {} : { view: next }, { replace: true })}
       />
-      {view === "form" && <ObjectForm edited={edited} form={form} />}
+      {view === "form" && <Form edited={edited} form={form} />}
       {view === "form" && kind === "ssh-profile" && saved && !isDirty && <ProfileTest profile={name} />}
       {view === "yaml" && <YamlEditor edited={edited} form={form} />}
       {view === "versions" && <Versions name={name} />}

@@ -1,24 +1,23 @@
 import { Button } from "@mantine/core";
-import { useEffect, useRef } from "react";
+import { type ReactNode, useEffect, useRef } from "react";
 import { KINDS } from "../../../api/kinds";
-import { SchemaForm } from "../../../components/form/SchemaForm";
+import { KindFields } from "../../../components/form/KindFields";
 import { Trouble, When } from "../../../components/parts";
 import { plural } from "../../../lib/graphs/value";
-import { FileFields } from "../kinds/FileFields";
-import { SecretFields } from "../kinds/SecretFields";
 import { TestResult } from "../kinds/TestConnection";
+import { TryCounter } from "../kinds/TryCounter";
 import { Notices } from "../Notices";
 import { NotSaved } from "./NotSaved";
 import type { Edited } from "./useEdit";
 import type { ObjectFormState } from "./useObjectForm";
 
-interface Props {
+export interface FormProps {
   edited: Edited;
   form: ObjectFormState;
 }
 
-/** An object as a form. */
-export function ObjectForm({ edited, form }: Props) {
+/** An object as a form. `children` take the place of the usual inputs. */
+export function ObjectForm({ edited, form, children }: FormProps & { children?: ReactNode }) {
   const { kind, fields, saved } = edited;
   const { state, test, problem, refused, missing } = form;
   const element = useRef<HTMLFormElement>(null);
@@ -39,24 +38,27 @@ export function ObjectForm({ edited, form }: Props) {
       }}
       noValidate
     >
-      {kind === "file" ? (
-        <FileFields fields={fields} state={state} />
-      ) : kind === "secret" ? (
-        <SecretFields fields={fields} state={state} isNew={!saved} />
-      ) : (
-        <SchemaForm fields={fields} state={state} />
+      {children ?? <KindFields kind={kind} fields={fields} state={state} isNew={!saved} />}
+      {kind === "counter" && <TryCounter counter={state.value} />}
+      {form.lacking > 0 && (
+        <p role="alert">Not saved. {plural(form.lacking, "field")} above must be filled in or corrected.</p>
       )}
-      {form.lacking > 0 && <p role="alert">Not saved. {plural(form.lacking, "field")} above must be filled in.</p>}
       <NotSaved errors={form.unsaved} fields={fields} />
       {problem && <Trouble error={problem} />}
-      {test.data && test.variables === state.value && <TestResult result={test.data} />}
+      {test.data && test.variables === state.value && (
+        <TestResult
+          result={test.data}
+          node={form.edit.isDirty ? undefined : saved?.name}
+          onTrusted={() => test.mutate(state.value)}
+        />
+      )}
       <Notices edited={edited} form={form} />
       <Buttons edited={edited} form={form} />
     </form>
   );
 }
 
-function Buttons({ edited: { kind, saved }, form }: Props) {
+function Buttons({ edited: { kind, saved }, form }: FormProps) {
   const { save, test, edit } = form;
   return (
     <div className="row">

@@ -9,19 +9,20 @@ import { isSameAt } from "../../../lib/forms/pointer";
 import { haveInputs } from "../../../lib/forms/schema";
 import { useConnectionTest } from "../kinds/TestConnection";
 import { type Edited, useEdit } from "./useEdit";
-import { useSave } from "./useSave";
+import { type Task, useSave } from "./useSave";
 import { useShrinkCheck } from "./useShrinkCheck";
 
 /** All that the editor of an object does: edit, save, test, and say what is wrong. */
-export function useObjectForm(edited: Edited) {
+export function useObjectForm(edited: Edited, task: Task = {}) {
   const { kind, fields, start, saved } = edited;
   const edit = useEdit(edited);
-  const { value, isDirty, version } = edit;
+  const { value, version } = edit;
+  const isDirty = edit.isDirty || Boolean(task.isDirty);
   // The test could lead to any host, so a role for some clusters is not enough.
   const mayTest = useMay("admin");
   const test = useConnectionTest();
   const canTest = kind === "node" && mayTest && Boolean(value["ssh_profile"]);
-  const save = useSave(edited, edit, (stored) => canTest && test.mutate(stored));
+  const save = useSave(edited, edit, (stored) => canTest && test.mutate(stored), task);
   const shrink = useShrinkCheck(edited, save.mutate);
   const [missing, setMissing] = useState({ value: start, errors: new Map<string, string>() });
   const restart = (begin: () => void) => () => {
@@ -48,7 +49,10 @@ export function useObjectForm(edited: Edited) {
   const lacking = [...missing.errors].filter(([pointer]) => isSameAt(missing.value, value, pointer));
   const wrong = [...refused].filter(([pointer]) => isSameAt(sent, value, pointer));
   const errors = new Map([...wrong, ...lacking]);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: it may hold passwords, so it is dropped when the form is saved
+  const aside = useMemo(() => new Map<string, unknown>(), [version]);
   const state: FormState = {
+    aside,
     value,
     onChange: edit.setValue,
     errors,
@@ -79,9 +83,10 @@ export function useObjectForm(edited: Edited) {
     missing: missing.errors,
     /** How many fields must still be filled in. */
     lacking: lacking.length,
-    submit: () => {
+    /** Saves, unless a field is missing or the form knows of `more` errors. */
+    submit: (more?: ReadonlyMap<string, string>) => {
       test.reset();
-      const found = missingIn(fields, value);
+      const found = new Map([...missingIn(fields, value), ...(more ?? [])]);
       setMissing({ value, errors: found });
       if (found.size === 0) {
         shrink.save(value);

@@ -1,7 +1,7 @@
 import { useMutation } from "@tanstack/react-query";
 import { useNavigate } from "react-router";
 import { ApiError, send } from "../../../api/client";
-import { type Document, KINDS, writable } from "../../../api/kinds";
+import { type Document, KINDS, type Kind, writable } from "../../../api/kinds";
 import { client } from "../../../api/queries";
 import { say } from "../../../app/toast";
 import { DONE } from "../../../components/editor/Unsaved";
@@ -9,15 +9,30 @@ import type { Edit, Edited } from "./useEdit";
 
 type Value = Record<string, unknown>;
 
+/** What a form that is made for one task does differently. */
+export interface Task {
+  /** Takes the place of the request that saves the object. */
+  store?: (value: Value, version: number | undefined) => Promise<Document>;
+  /** The page to open after each save. */
+  placeOf?: (name: string) => string;
+  /** Whether the form has changes outside the object. */
+  isDirty?: boolean;
+}
+
+/** After one of these is created, its own page shows what it does. Others stay in their form, with the next steps. */
+const WITH_PAGE = new Set<Kind>(["trigger", "schedule", "action"]);
+
 /** Saves an object. A new one gets its own page; `onSaved` is called if it had one already. */
-export function useSave({ kind, name, saved }: Edited, edit: Edit, onSaved: (stored: Value) => void) {
+export function useSave({ kind, name, saved }: Edited, edit: Edit, onSaved: (stored: Value) => void, task: Task = {}) {
   const navigate = useNavigate();
   const path = `/api/v1/${KINDS[kind].path}`;
   return useMutation({
     mutationFn: (body: Value) =>
-      saved
-        ? send<Document>("PUT", `${path}/${encodeURIComponent(name)}`, body, { "if-match": `"${edit.version}"` })
-        : send<Document>("POST", path, body),
+      task.store
+        ? task.store(body, edit.version)
+        : saved
+          ? send<Document>("PUT", `${path}/${encodeURIComponent(name)}`, body, { "if-match": `"${edit.version}"` })
+          : send<Document>("POST", path, body),
     onError: (error) => {
       // Somebody else has saved it: their version is read, to show what differs.
       if (error instanceof ApiError && error.status === 412) {
@@ -31,13 +46,15 @@ export function useSave({ kind, name, saved }: Edited, edit: Edit, onSaved: (sto
         return;
       }
       say(`${document.name} is saved.`);
-      if (saved) {
+      if (task.placeOf) {
+        void navigate(task.placeOf(document.name), { ...DONE, replace: !saved });
+      } else if (saved) {
         // The answer has no content of files.
         const stored = { ...writable(document), ...(kind === "file" ? { content: sent["content"] } : {}) };
         edit.goOn(stored, document.version, sent);
         onSaved(stored);
       } else {
-        const place = `/admin/${KINDS[kind].path}/${encodeURIComponent(document.name)}`;
+        const place = `${WITH_PAGE.has(kind) ? "" : "/admin"}/${KINDS[kind].path}/${encodeURIComponent(document.name)}`;
         void navigate(place, { replace: true, state: { ...DONE.state, isNew: true } });
       }
     },

@@ -1,7 +1,7 @@
-import { LazyEditor } from "../../../components/editor/LazyEditor";
-import type { FormState } from "../../../components/form/field";
-import { SchemaForm } from "../../../components/form/SchemaForm";
-import type { Field } from "../../../lib/forms/schema";
+import type { Field } from "../../lib/forms/schema";
+import { LazyEditor } from "../editor/LazyEditor";
+import type { FormState } from "./field";
+import { SchemaForm } from "./SchemaForm";
 
 export function FileFields({ fields, state }: { fields: Field[]; state: FormState }) {
   const { value, onChange, errors } = state;

@@ -3,7 +3,7 @@ import { expect, it, vi } from "vitest";
 vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
 
 it("offers first what Enter should take: the name that is typed, or one that holds what is typed", async () => {
-  const { unlessChosen } = await import("./TextInputs");
+  const { unlessChosen } = await import("./NameField");
   const options = ["db", "my-web", "web"].map((name) => ({ value: name, label: name }));
   const offered = (search: string) =>
     unlessChosen({ options, search, limit: 100 }).map((one) => ("value" in one ? one.value : ""));

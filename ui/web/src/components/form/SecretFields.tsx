@@ -1,9 +1,9 @@
 import { Switch } from "@mantine/core";
 import { useState } from "react";
-import type { FormState } from "../../../components/form/field";
-import { Masked } from "../../../components/form/Masked";
-import { SchemaForm } from "../../../components/form/SchemaForm";
-import type { Field } from "../../../lib/forms/schema";
+import type { Field } from "../../lib/forms/schema";
+import type { FormState } from "./field";
+import { Masked } from "./Masked";
+import { SchemaForm } from "./SchemaForm";
 
 /** The fields of a secret. Its value is text or base64; the API has a field for each of these. */
 export function SecretFields({ fields, state, isNew }: { fields: Field[]; state: FormState; isNew: boolean }) {

@@ -1,0 +1,126 @@
+import type { Locator, Page } from "@playwright/test";
+import { accessible, ask, expect, logIn, PASSWORD, shot, test } from "./fixture";
+
+const stored = async (path: string) => (await ask("GET", `${path}?consistency=linearizable`, undefined, 0)).json();
+
+async function choose(input: Locator, option: string): Promise<void> {
+  await input.click();
+  await input.page().getByRole("option", { name: option }).click();
+}
+
+const field = (within: Page | Locator, pointer: string) => within.locator(`input[data-pointer="${pointer}"]`);
+
+test("a counter keeps its script, is tried before it is saved, and leads on", async ({ page }) => {
+  await logIn(page, "ada");
+  await page.getByRole("navigation", { name: "Main" }).getByRole("link", { name: "Counters" }).click();
+  await page.getByRole("link", { name: "New counter" }).click();
+  const script = page.locator("textarea[aria-label=Script]");
+  await script.fill("echo no number");
+  await choose(field(page, "/script"), "from a file");
+  await choose(field(page, "/type"), "push");
+  await choose(field(page, "/type"), "ssh");
+  await choose(field(page, "/script"), "enter it here");
+  await expect(script).toHaveValue("echo no number");
+  await field(page, "/clusters").fill("web");
+  await page.keyboard.press("Enter");
+  await field(page, "/name").fill("answer");
+  await field(page, "/interval").fill("5 minutes");
+  const trial = page.getByRole("region", { name: "Trial" });
+  await trial.getByRole("button", { name: "Try it" }).click();
+  await expect(trial).toContainText(/failed on web.*no number/);
+  await script.fill("echo 42");
+  await expect(trial).toContainText("The form has changed since.");
+  await trial.getByRole("button", { name: "Try it" }).click();
+  await expect(trial.getByRole("cell", { name: "42", exact: true })).toBeVisible();
+  expect(await stored("counters/answer")).toMatchObject({ status: 404 });
+  await accessible(page);
+  await shot(page, "counter-tried");
+  await page.getByRole("button", { name: "Create counter" }).click();
+  await expect(page.getByRole("navigation", { name: "Next steps" })).toContainText("See its graph");
+  await shot(page, "next-steps");
+  expect(await stored("counters/answer")).toMatchObject({ interval: "5m", script: "echo 42" });
+  await page.close();
+  await ask("DELETE", "counters/answer", undefined, 0);
+});
+
+test("a profile and its secret are made from the form of a host, and 1,000 is not saved as 1", async ({ page }) => {
+  await logIn(page, "ada", 0, "/admin/nodes/+new");
+  await field(page, "/name").fill("unsaved");
+  await page.getByRole("button", { name: "New SSH profile" }).click();
+  const profile = page.getByRole("dialog", { name: "New SSH profile" });
+  await field(profile, "/name").fill("in-place");
+  await field(profile, "/user").fill("ops");
+  await field(profile, "/port").pressSequentially("1,000");
+  await choose(field(profile, "/password"), "from a secret");
+  await profile.getByRole("button", { name: "New secret" }).click();
+  const secret = page.getByRole("dialog", { name: "New secret" });
+  await field(secret, "/name").fill("in-place");
+  await secret.getByRole("textbox", { name: "Value" }).fill("not for the page");
+  await secret.getByRole("button", { name: "Create secret" }).click();
+  await expect(field(profile, "/password/secret")).toHaveValue("in-place");
+  await profile.getByRole("button", { name: "Create SSH profile" }).click();
+  await expect(profile).toContainText(/Write it without a comma: 1000\..*Not saved/);
+  await accessible(page);
+  await shot(page, "made-in-place");
+  await field(profile, "/port").fill("1000");
+  await profile.getByRole("button", { name: "Create SSH profile" }).click();
+  await expect(field(page, "/ssh_profile")).toHaveValue("in-place");
+  await expect(field(page, "/name")).toHaveValue("unsaved");
+  await expect(page.getByText("This is needed."), "the host's form was not sent").toHaveCount(0);
+  expect(await stored("ssh-profiles/in-place")).toMatchObject({ port: 1000, password: { secret: "in-place" } });
+});
+
+test("a cluster needs only a name, and its form outlasts the session", async ({ page, complaints }) => {
+  await logIn(page, "ada", 0, "/admin/clusters/+new");
+  const stars = page.locator(".mantine-InputWrapper-required");
+  await field(page, "/name").fill("outlasting");
+  await expect(field(page, "/follow/tag")).toHaveCount(0);
+  await page.getByRole("button", { name: "Follow EC2 instances" }).click();
+  await expect(stars).toHaveCount(1);
+  await field(page, "/follow/tag").fill("role=web");
+  await expect(stars).toHaveCount(3);
+  await field(page, "/follow/tag").fill("");
+  await page.context().clearCookies();
+  // Any other request may notice first, and then the button is covered.
+  await page.locator("main button[type=submit]").dispatchEvent("click");
+  const again = page.getByRole("dialog", { name: "Log in again" });
+  await again.getByRole("textbox", { name: "Password" }).fill(PASSWORD);
+  await shot(page, "login-again");
+  await again.getByRole("button", { name: "Log in" }).click();
+  await expect(again).toHaveCount(0);
+  complaints.splice(0);
+  await page.getByRole("button", { name: "Create cluster" }).click();
+  await expect(page).toHaveURL(/clusters\/outlasting$/);
+  await page.getByRole("link", { name: "Add a counter" }).click();
+  await expect(page.locator(".mantine-Pill-root")).toHaveText("outlasting");
+  await ask("DELETE", "clusters/outlasting", undefined, 0);
+});
+
+test("the menu fits 900 pixels, and on a phone a row takes two lines until it is opened", async ({ page }) => {
+  await logIn(page, "ada", 0, "/outputs");
+  const menu = page.getByRole("navigation", { name: "Main" });
+  expect(await menu.evaluate((one) => one.scrollHeight)).toBeLessThanOrEqual(900);
+  await page.setViewportSize({ width: 390, height: 800 });
+  const rows = page.getByRole("table", { name: "Last readings" }).locator("tbody tr");
+  const opener = rows.first().getByRole("button", { name: "Whole row" });
+  await expect(opener).toBeVisible();
+  const highest = () => rows.evaluateAll((all) => Math.max(...all.map((row) => row.clientHeight)));
+  expect(await highest()).toBeLessThan(60);
+  await opener.click();
+  expect(await highest()).toBeGreaterThan(100);
+});
+
+test("the first load is below 300 kB", async ({ page }) => {
+  await logIn(page, "ada");
+  await expect(page.getByRole("heading", { name: "Home" })).toBeVisible();
+  await expect(page.locator(".wait")).toHaveCount(0);
+  const sizes = await page.evaluate(async () => {
+    await document.fonts.ready;
+    const files = performance.getEntries().filter((one) => one instanceof PerformanceResourceTiming);
+    return files.filter(({ name }) => !name.includes("/api/")).map((one) => one.encodedBodySize);
+  });
+  const bytes = sizes.reduce((sum, size) => sum + size, 0);
+  process.stdout.write(`first load: ${bytes} bytes in ${sizes.length} files\n`);
+  expect(bytes, "the scripts are counted").toBeGreaterThan(50_000);
+  expect(bytes).toBeLessThan(300_000);
+});

@@ -1,0 +1,35 @@
+import { TextInput, type TextInputProps } from "@mantine/core";
+import { useEffect, useRef, useState } from "react";
+import { type Bounds, numberError, typedNumber } from "../../lib/typed/number";
+
+interface Props extends Bounds, Omit<TextInputProps, "value" | "onChange" | "min" | "max"> {
+  value: number | string | null | undefined;
+  /** Gets the number, `undefined` for an empty field, or the typed text while that is wrong. */
+  onChange: (value: number | string | undefined) => void;
+}
+
+/** An input for a number. It never changes what was typed; it says what is wrong, and keeps its form from being sent. */
+export function NumberField({ value, onChange, integer, min, max, error, ...rest }: Props) {
+  const bounds = { integer, min, max };
+  const [typed, setTyped] = useState("");
+  const text = typedNumber(typed, bounds) === value ? typed : String(value ?? "");
+  const wrong = numberError(text, bounds);
+  const input = useRef<HTMLInputElement>(null);
+  useEffect(() => input.current?.setCustomValidity(wrong ?? ""), [wrong]);
+  const isBegun = /^[+-]?\.?$/.test(text);
+  return (
+    <TextInput
+      // A phone's keys for numbers may have neither a minus nor a point.
+      inputMode={integer && min !== undefined && min >= 0 ? "numeric" : "text"}
+      autoComplete="off"
+      {...rest}
+      ref={input}
+      error={(!isBegun && wrong) || error}
+      value={text}
+      onChange={(event) => {
+        setTyped(event.currentTarget.value);
+        onChange(typedNumber(event.currentTarget.value, bounds));
+      }}
+    />
+  );
+}

@@ -1,0 +1,63 @@
+import { type Document, KINDS, type Kind } from "../../api/kinds";
+import { LABELLED } from "../fleet/fleet";
+import { projectPath, scalingPath } from "./paths";
+
+export interface NextStep {
+  text: string;
+  to: string;
+  /** The kind that this step creates. Only people who may do that are offered it. */
+  creates?: Kind;
+  /** The fields that the next form begins with. */
+  start?: Record<string, unknown>;
+}
+
+function create(kind: Kind, text: string, start: Record<string, unknown> = {}): NextStep {
+  return { text, to: `/admin/${KINDS[kind].path}/+new`, creates: kind, start };
+}
+
+/** What people usually do after they have created this object, the most likely step first. */
+export function nextSteps(kind: Kind, object: Document): NextStep[] {
+  return [...ownSteps(kind, object), create(kind, "Add another")];
+}
+
+function ownSteps(kind: Kind, object: Document): NextStep[] {
+  const { name } = object;
+  const inPath = encodeURIComponent(name);
+  switch (kind) {
+    case "cluster":
+      return [
+        { text: "Add hosts", to: `/hosts/+add?cluster=${inPath}`, creates: "node" },
+        create("counter", "Add a counter", { clusters: [name] }),
+      ];
+    case "ssh-profile":
+      return [create("node", "Add a host with it", { ssh_profile: name })];
+    case "jvm-profile":
+      return [{ text: "Choose a host for it", to: "/hosts" }];
+    case "ec2-profile":
+      return [create("action", "Add an action that launches hosts", { type: "deploy-node", ec2_profile: name })];
+    case "node":
+      return [{ text: "See its graphs", to: `/hosts/${inPath}` }];
+    case "counter":
+      return counterSteps(object);
+    case "scaling-policy":
+      return [{ text: "See what it decides", to: scalingPath(String(object["cluster"])) }];
+    case "project":
+      return [{ text: "See its scripts", to: projectPath(name) }];
+    case "group":
+      return [create("user", "Add a user to it", { groups: [name], role: undefined })];
+    default:
+      return [];
+  }
+}
+
+function counterSteps({ name, type, clusters }: Document): NextStep[] {
+  if (LABELLED.includes(String(type))) {
+    return [{ text: "Explore its metrics", to: "/monitor" }];
+  }
+  const cluster = (clusters as string[]).find((one) => one !== "*");
+  const search = new URLSearchParams({ ...(cluster && { cluster }), counter: name });
+  return [
+    { text: "See its graph", to: `/monitor?${search}&from=-5m` },
+    { text: "Alert on it", to: `/admin/triggers/+new?${search}`, creates: "trigger" },
+  ];
+}
