@@ -26,7 +26,7 @@ export function deliveryOf(run: Run, task?: Schemas["Task"]): { state: string; t
   }
   const last = task?.history.at(-1);
   if (run.state !== "running") {
-    return { state: run.state, text: "not delivered", error: run.reason ?? null };
+    return { state: run.state, text: "not delivered", error: task?.reason ?? run.reason ?? null };
   }
   return last?.reason
     ? { state: "failing", text: "retrying", error: `Attempt ${last.attempt}: ${last.reason}` }

@@ -1,35 +1,20 @@
 import { Button } from "@mantine/core";
-import { useMutation } from "@tanstack/react-query";
-import { useState } from "react";
-import { useNavigate } from "react-router";
-import { api, Once } from "../../../api/client";
-import { sayProblem } from "../../../app/toast";
+import { Tested } from "../../../components/receivers/Delivery";
+import { useTestMessage } from "../../../components/receivers/useTestMessage";
 
-/** Sends a message with an action as it is saved, and leads to the run. */
+/** Sends a message with an action as it is saved, and shows whether it has arrived. */
 export function TestMessage({ name, isDirty }: { name: string; isDirty: boolean }) {
-  const navigate = useNavigate();
-  const [once] = useState(() => new Once());
-  const test = useMutation({
-    mutationFn: () =>
-      once.ask(name, (header) =>
-        api.POST("/api/v1/actions/{name}/test", { params: { path: { name }, header }, body: {} }),
-      ),
-    onSuccess: ({ run }) => {
-      once.done();
-      void navigate(`/runs/${run}`);
-    },
-    onError: sayProblem,
-  });
+  const test = useTestMessage();
   return (
-    <>
-      {isDirty && (
-        <span className="quiet small" style={{ alignSelf: "center" }}>
-          Save first: a test uses the saved action.
-        </span>
+    <div className="row">
+      {isDirty ? (
+        <span className="quiet small">Save first: a test uses the saved action.</span>
+      ) : (
+        <Tested test={test} />
       )}
-      <Button disabled={isDirty} loading={test.isPending} onClick={() => test.mutate()}>
+      <Button disabled={isDirty} loading={test.isPending} onClick={() => test.mutate(name)}>
         Send a test message
       </Button>
-    </>
+    </div>
   );
 }

@@ -1,0 +1,46 @@
+import { useQuery } from "@tanstack/react-query";
+import { Link } from "react-router";
+import { deliveryTroubles } from "../../api/deliveries";
+import { settings } from "../../api/queries";
+import { Badge } from "../parts";
+
+/** Who gets the messages of a trigger or a schedule with this `notify`. It warns if they reach nobody. */
+export function Notified({ notify }: { notify: readonly string[] | null | undefined }) {
+  const usual = useQuery(settings).data;
+  const troubles = useQuery(deliveryTroubles).data ?? [];
+  if (!notify && !usual) {
+    return "…";
+  }
+  const names = notify ?? usual?.notify ?? [];
+  if (names.length === 0) {
+    return notify ? (
+      "nobody"
+    ) : (
+      <>
+        <Badge state="warning" text="nobody" />{" "}
+        <Link className="link" to="/notifications">
+          Choose a default receiver
+        </Link>
+      </>
+    );
+  }
+  return (
+    <>
+      {names.map((name, at) => (
+        <span key={name}>
+          {at > 0 && ", "}
+          <Link className="link" to="/notifications">
+            {name}
+          </Link>
+          {troubles.some(({ action }) => action === name) && (
+            <>
+              {" "}
+              <Badge state="failed" text="not delivered" />
+            </>
+          )}
+        </span>
+      ))}
+      {!notify && <span className="quiet"> by default</span>}
+    </>
+  );
+}

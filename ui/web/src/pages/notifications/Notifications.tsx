@@ -1,0 +1,85 @@
+import { Button } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { useState } from "react";
+import { Link } from "react-router";
+import { objects, settings } from "../../api/queries";
+import { useMay } from "../../api/rights";
+import { Icon } from "../../components/Icon";
+import { Empty, Head, Loaded } from "../../components/parts";
+import { Messages } from "../../components/receivers/Messages";
+import { NewReceiver } from "../../components/receivers/NewReceiver";
+import { plural } from "../../lib/graphs/value";
+import { MESSAGE_TYPES } from "../../lib/triggers/messages";
+import "./Notifications.css";
+import { Receiver } from "./Receiver";
+
+/** All receivers: whether their messages arrive, and who sends them. */
+export function Notifications() {
+  const query = useQuery({
+    ...objects("action"),
+    select: (all) => all.filter(({ type }) => MESSAGE_TYPES.includes(type)),
+  });
+  const mayChange = useMay("admin");
+  const [isAdding, setAdding] = useState(false);
+  const add = mayChange && (
+    <Button variant="filled" leftSection={<Icon name="plus" size={14} />} onClick={() => setAdding(true)}>
+      New receiver
+    </Button>
+  );
+  return (
+    <>
+      <Head title="Notifications" actions={add} />
+      <Loaded query={query}>
+        {(all) =>
+          all.length === 0 ? (
+            <Empty title="There are no receivers yet, so nobody hears of a trigger that fires.">
+              A receiver is a channel in Slack, Teams, Mattermost or Telegram, a mailbox, a pager, or any webhook.{" "}
+              {mayChange ? (
+                <button type="button" className="linkish" onClick={() => setAdding(true)}>
+                  Add the first one
+                </button>
+              ) : (
+                "An admin of all clusters can add one."
+              )}
+            </Empty>
+          ) : (
+            <>
+              <Defaults mayChange={mayChange} />
+              <ul className="card receivers" aria-label="Receivers">
+                {all.map((action) => (
+                  <Receiver key={action.name} action={action} />
+                ))}
+              </ul>
+            </>
+          )
+        }
+      </Loaded>
+      <Messages filter={{ cause: "notification" }} count={15} />
+      <NewReceiver opened={isAdding} onClose={() => setAdding(false)} />
+    </>
+  );
+}
+
+/** Says what default receivers are, and warns if triggers rely on them although there is none. */
+function Defaults({ mayChange }: { mayChange: boolean }) {
+  const usual = useQuery(settings).data;
+  const relying = useQuery(objects("trigger")).data?.filter((one) => !one.notify && one.enabled !== false) ?? [];
+  return (
+    <div className="prose">
+      <p className="quiet">
+        Default receivers get the messages of triggers and schedules that name no receiver, and those about failed
+        scaling.{" "}
+        {mayChange && usual && !usual.public_url && (
+          <>
+            For links in messages, <Link to="/admin/settings">set the address of this page</Link>.
+          </>
+        )}
+      </p>
+      {usual?.notify?.length === 0 && relying.length > 0 && (
+        <p className="no-default">
+          There is no default receiver, so {plural(relying.length, "trigger notifies", "triggers notify")} nobody.
+        </p>
+      )}
+    </div>
+  );
+}

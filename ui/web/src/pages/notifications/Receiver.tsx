@@ -1,0 +1,143 @@
+import { Button, Switch } from "@mantine/core";
+import { useMutation, useQuery } from "@tanstack/react-query";
+import { useState } from "react";
+import { Link } from "react-router";
+import { actionStates } from "../../api/actions";
+import { send } from "../../api/client";
+import { deliveryTroubles } from "../../api/deliveries";
+import type { Document } from "../../api/kinds";
+import { client, objects, settings } from "../../api/queries";
+import { useMay } from "../../api/rights";
+import { sayProblem } from "../../app/toast";
+import { Badge, When, Words } from "../../components/parts";
+import { Tested } from "../../components/receivers/Delivery";
+import { useTestMessage } from "../../components/receivers/useTestMessage";
+import { countText, plural } from "../../lib/graphs/value";
+import { SERVICES, serviceOf } from "../../lib/receivers/services";
+import { usersOf } from "../../lib/receivers/users";
+import { Change } from "./Change";
+
+const USERS_SHOWN = 4;
+
+/** A row of the list of receivers. */
+export function Receiver({ action }: { action: Document }) {
+  const { name } = action;
+  const test = useTestMessage();
+  const mayTest = useMay("operator");
+  const mayChange = useMay("admin");
+  return (
+    <li>
+      <div>
+        <strong>{name}</strong> <span className="tag">{SERVICES[serviceOf(action)].title}</span>
+        <Users name={name} />
+      </div>
+      <div>
+        <Health name={name} />
+      </div>
+      <div className="row">
+        <Default name={name} mayChange={mayChange} />
+        {mayTest && (
+          <Button aria-label={`Test ${name}`} loading={test.isPending} onClick={() => test.mutate(name)}>
+            Test
+          </Button>
+        )}
+        {mayChange && <Change action={action} onEdit={test.reset} />}
+      </div>
+      <Tested test={test} />
+    </li>
+  );
+}
+
+function Users({ name }: { name: string }) {
+  const usual = useQuery(settings).data?.notify;
+  const triggers = useQuery(objects("trigger")).data;
+  const schedules = useQuery(objects("schedule")).data;
+  const [showsAll, setShowsAll] = useState(false);
+  if (!usual || !triggers || !schedules) {
+    return null;
+  }
+  const links = [
+    ...usersOf(name, triggers, usual).map((one) => ({ text: one.name, to: `/triggers/${one.name}` })),
+    ...usersOf(name, schedules, usual).map((one) => ({ text: one.name, to: `/schedules/${one.name}` })),
+  ];
+  const shown = showsAll ? links : links.slice(0, USERS_SHOWN);
+  return (
+    <p className="quiet small prose">
+      {links.length > 0 ? "Used by " : "No trigger or schedule uses it."}
+      {shown.map(({ text, to }, at) => (
+        <span key={to}>
+          {at > 0 && ", "}
+          <Link to={to}>{text}</Link>
+        </span>
+      ))}{" "}
+      {shown.length < links.length && (
+        <button type="button" className="linkish" onClick={() => setShowsAll(true)}>
+          and {links.length - shown.length} more
+        </button>
+      )}
+    </p>
+  );
+}
+
+function Health({ name }: { name: string }) {
+  const troubles = useQuery(deliveryTroubles);
+  const states = useQuery(actionStates);
+  const trouble = troubles.data?.find(({ action }) => action === name);
+  const state = states.data?.find((one) => one.name === name);
+  if (trouble) {
+    return (
+      <>
+        <Badge state="failed" text="not delivered" />{" "}
+        <span className="quiet small">
+          since <When at={trouble.since} as="moment" />
+          {trouble.waiting > 0 && ` · ${plural(trouble.waiting, "message waits", "messages wait")}`}
+        </span>
+        <p className="small">
+          <Words text={trouble.reason} />
+        </p>
+      </>
+    );
+  }
+  if (!troubles.data || !states.data) {
+    return troubles.isError || states.isError ? <Badge state="unknown" text="health not known" /> : "…";
+  }
+  if (!state?.last_run) {
+    return <Badge state="waiting" text="no message yet" />;
+  }
+  const { id, state: last, created } = state.last_run;
+  return (
+    <Link to={`/runs/${id}`}>
+      <Badge
+        state={last}
+        text={last === "succeeded" ? "delivered" : last === "running" ? "sending" : "not delivered"}
+      />{" "}
+      <span className="quiet small">
+        <When at={created} /> · {countText(state.succeeded)} of {countText(state.runs)} arrived
+      </span>
+    </Link>
+  );
+}
+
+function Default({ name, mayChange }: { name: string; mayChange: boolean }) {
+  const isDefault = useQuery(settings).data?.notify?.includes(name) ?? false;
+  const change = useMutation({
+    // All switches change the same list, so they take turns.
+    scope: { id: "default-receivers" },
+    mutationFn: async (isOn: boolean) => {
+      const { notify = [], version } = await client.fetchQuery({ ...settings, staleTime: 0 });
+      const next = [...notify.filter((one) => one !== name), ...(isOn ? [name] : [])];
+      await send("PATCH", "/api/v1/settings", { notify: next }, { "if-match": `"${version}"` });
+    },
+    onSettled: () => client.invalidateQueries(settings),
+    onError: sayProblem,
+  });
+  return (
+    <Switch
+      mr={8}
+      label="Default"
+      disabled={!mayChange}
+      checked={change.isPending ? change.variables : isDefault}
+      onChange={(event) => change.mutate(event.currentTarget.checked)}
+    />
+  );
+}
