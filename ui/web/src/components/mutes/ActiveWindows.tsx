@@ -1,35 +1,68 @@
+import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
+import { objects } from "../../api/queries";
 import { useRights } from "../../api/rights";
 import { needToChange } from "../../lib/plane/rights";
 import { heldText, scopeText, type Window } from "../../lib/triggers/maintenance";
-import { isPlainMute, type Scope } from "../../lib/triggers/mute";
+import type { Scope } from "../../lib/triggers/mute";
 import { Section, When } from "../parts";
 import { Table } from "../Table";
 import { EndWindow } from "./EndWindow";
 
-/** The windows that mute a trigger or a host of this cluster now, each with a button that ends it. */
-export function ActiveWindows({ windows, scope, cluster }: { windows: Window[]; scope: Scope; cluster: string }) {
+interface Props {
+  windows: Window[];
+  /** What the Mute button of this page mutes. */
+  scope?: Scope;
+  /** The cluster of all these windows, if they have the same. */
+  cluster?: string;
+}
+
+const SHOWN_MAX = 10;
+
+/** Mutes that last now or are planned. Those that have begun have a button that ends them. */
+export function ActiveWindows({ windows, scope, cluster }: Props) {
   const may = useRights();
+  const triggers = useQuery(objects("trigger")).data;
+  const isPlanned = (one: Window) => Date.parse(one.from) > Date.now();
   const mayEnd = (one: Window) =>
-    one.trigger ? may("operator", { cluster }) : may(...needToChange("maintenance-window", one));
-  const end = (one: Window) => (
-    <EndWindow window={one} scope={scope} text={isPlainMute(one, scope) ? "End" : "End…"} label={`End ${one.name}`} />
+    !isPlanned(one) &&
+    (one.trigger
+      ? may("operator", { cluster: cluster ?? triggers?.find(({ name }) => name === one.trigger)?.cluster })
+      : may(...needToChange("maintenance-window", one)));
+  const end = (one: Window) =>
+    mayEnd(one) && <EndWindow window={one} scope={scope} text="End…" label={`End ${one.name}`} />;
+  const more = windows.length > SHOWN_MAX && (
+    <Link className="more" to="/admin/maintenance-windows">
+      {windows.length - SHOWN_MAX} more
+    </Link>
   );
   return windows.length === 0 ? null : (
-    <Section title="Mutes">
+    <Section title="Mutes" more={more}>
       <Table
         label="Mutes"
-        items={windows}
+        items={windows.slice(0, SHOWN_MAX)}
         id={(one) => one.name}
         columns={[
-          { title: "Window", cell: (one) => <Link to={`/admin/maintenance-windows/${one.name}`}>{one.name}</Link> },
-          { title: "Silences", cell: (one) => scopeText(one) },
+          {
+            title: "Muted",
+            cell: (one) => (
+              <Link to={`/admin/maintenance-windows/${one.name}`}>
+                {one.cluster && "cluster "}
+                {scopeText(one)}
+              </Link>
+            ),
+          },
           { title: "Holds back", cell: (one) => heldText(one) },
-          { title: "Until", cell: (one) => <When at={one.to} as="moment" /> },
-          { title: "Why", cell: (one) => one.reason },
-          ...(windows.some(mayEnd)
-            ? [{ title: "End", tight: true, cell: (one: Window) => mayEnd(one) && end(one) }]
-            : []),
+          {
+            title: "When",
+            cell: (one) => (
+              <>
+                {isPlanned(one) && <When at={one.from} as="moment" />} until <When at={one.to} as="moment" />
+              </>
+            ),
+          },
+          { title: "Reason", cell: (one) => one.reason },
+          ...(windows.some(mayEnd) ? [{ title: "End", tight: true, cell: end }] : []),
         ]}
       />
     </Section>

@@ -2,51 +2,73 @@ import { Button } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { send } from "../../api/client";
-import { client, objects } from "../../api/queries";
+import { client, objects, triggerStates } from "../../api/queries";
 import { usePrefs } from "../../app/prefs";
 import { sayProblem } from "../../app/toast";
+import { listText, plural } from "../../lib/graphs/value";
 import { momentText } from "../../lib/time";
+import { heldActions, releasedBy } from "../../lib/triggers/heldSteps";
 import { scopeText, type Window } from "../../lib/triggers/maintenance";
-import { isPlainMute, type Scope } from "../../lib/triggers/mute";
+import { muteName, type Scope } from "../../lib/triggers/mute";
 import { Confirm } from "../Confirm";
 
 interface Props {
   window: Window;
   /** What the Mute button of this page mutes. */
-  scope: Scope;
+  scope?: Scope | undefined;
   text: string;
   label?: string;
 }
 
-/** Deletes a maintenance window. It asks first, unless the Mute button of this page has made the window. */
+const NAMED_MAX = 5;
+
+/** What happens if a window ends now, by the newest states. */
+async function consequences(window: Window): Promise<string[]> {
+  const [triggers, states, windows, hosts] = await Promise.all([
+    client.fetchQuery(objects("trigger")),
+    client.fetchQuery({ ...triggerStates, staleTime: 0 }),
+    client.fetchQuery(objects("maintenance-window")),
+    client.fetchQuery(objects("node")),
+  ]);
+  const released = releasedBy(window, { triggers, states, windows, hosts }, Date.now());
+  if (released.length > NAMED_MAX) {
+    return [
+      ...released.slice(0, NAMED_MAX),
+      `So will the steps of ${plural(released.length - NAMED_MAX, "more trigger")}.`,
+    ];
+  }
+  const actions = listText(heldActions([window], triggers, hosts));
+  const usual = actions
+    ? `${actions} can run again, at once if a condition holds.`
+    : "What it holds back fires at once.";
+  return released.length > 0 ? released : [usual];
+}
+
+/** Ends a mute. That may start commands, so it first says which. */
 export function EndWindow({ window, scope, text, label }: Props) {
   const { name, to, reason } = window;
   const { zone } = usePrefs();
   const [asks, setAsks] = useState(false);
-  const end = useMutation({
-    mutationFn: () => send("DELETE", `/api/v1/maintenance-windows/${name}`),
-    onSuccess: () => client.refetchQueries(objects("maintenance-window")),
-    onError: sayProblem,
-  });
+  const look = useMutation({ mutationFn: consequences, onSuccess: () => setAsks(true), onError: sayProblem });
+  const end = async () => {
+    await send("DELETE", `/api/v1/maintenance-windows/${name}`);
+    await client.refetchQueries(objects("maintenance-window"));
+  };
   return (
     <>
-      <Button
-        aria-label={label}
-        loading={end.isPending}
-        onClick={() => (isPlainMute(window, scope) ? end.mutate() : setAsks(true))}
-      >
+      <Button aria-label={label} loading={look.isPending} onClick={() => look.mutate(window)}>
         {text}
       </Button>
       <Confirm
         open={asks}
-        title={`End ${name}?`}
+        title={`Unmute ${window.cluster ? "cluster " : ""}${scopeText(window)}?`}
         text={[
-          `It mutes ${window.cluster ? "cluster " : ""}${scopeText(window)} until ${momentText(Date.parse(to), zone)}.`,
-          ...(reason ? [`Its reason: ${reason}`] : []),
-          "Somebody else may rely on it. If you end it, it is deleted, and what it holds back fires at once.",
+          ...(look.data ?? []),
+          `The mute would last until ${momentText(Date.parse(to), zone)}.${reason ? ` Its reason: ${reason}` : ""}`,
+          ...(scope && name === muteName(scope) ? [] : ["Somebody else may rely on it."]),
         ]}
-        verb="End it"
-        onYes={() => end.mutateAsync().catch(() => {})}
+        verb="Unmute"
+        onYes={() => end().catch(sayProblem)}
         onClose={() => setAsks(false)}
       />
     </>

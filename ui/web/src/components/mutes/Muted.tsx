@@ -8,7 +8,7 @@ export function Muted({ by }: { by: Window }) {
     <Link
       style={{ display: "inline-flex" }}
       to={`/admin/maintenance-windows/${encodeURIComponent(by.name)}`}
-      title={`Maintenance ${by.name} holds back ${heldText(by)}${by.reason ? `: ${by.reason}` : ""}`}
+      title={`The mute holds back ${heldText(by)}${by.reason ? `: ${by.reason}` : ""}`}
     >
       <Badge
         state="muted"

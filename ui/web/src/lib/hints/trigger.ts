@@ -17,8 +17,8 @@ export const trigger: Hints = {
     hint: "If empty, one is enough.",
     options: { any: "one is enough", all: "all must hold at once" },
   },
-  for: { label: "Must hold for", hint: "Enter a time such as 5m to ignore short peaks. If empty, it fires at once." },
-  steps: "What runs when it fires, one after the other. Remove all steps if it should only send messages.",
+  for: { label: "Pending for", hint: "Enter a time such as 5m to ignore short peaks. If empty, it fires at once." },
+  steps: "What runs when it fires, one after the other.",
   ...STEPS,
   per: {
     label: "Fires",
@@ -46,16 +46,16 @@ export const trigger: Hints = {
   "no_data.fire_after": "",
   notify: {
     label: "Notify",
-    hint: "Mail or webhook actions that send a message when it fires or recovers, and if a run fails.",
+    hint: "Receivers that get a message when it fires or recovers, and if a run fails.",
   },
   group_wait: {
-    label: "Gather news for",
+    label: "Group for",
     hint: "Hosts that fire within this time share one message. At most 1h. If empty, 1m if it fires for each host or depends on others.",
   },
   repeat: { label: "Remind every", hint: "While it fires and nobody has acknowledged it. If empty, never." },
-  escalate: "Tells more people if nobody acknowledges in time.",
+  escalate: "Optional. Notifies more people if nobody acknowledges in time.",
   "escalate.after": "Counted from the first message, such as 30m.",
-  "escalate.to": "Mail or webhook actions.",
+  "escalate.to": "Receivers.",
   depends_on:
     "While one of these triggers fires for a host, this one sends no message about that host. Its steps still run.",
   flapping: {

@@ -19,7 +19,7 @@ it("knows which changes make a trigger that fires run its steps again", () => {
     { for: "30s" },
     { match: "all" },
     { aggregate: "avg" },
-    { per: undefined },
+    { per: "trigger" },
     { no_data: { fire_after: "3m" } },
   ];
   expect(watched.map(changed)).toEqual(watched.map(() => true));
@@ -35,6 +35,7 @@ it("knows which changes make a trigger that fires run its steps again", () => {
 it("takes the same said differently for the same", () => {
   const same: object[] = [
     { for: "1m" },
+    { per: undefined },
     { match: undefined, no_data: undefined },
     { when: [{ threshold: 2, op: ">", counter: "load", recover: null, instance: "" }] },
   ];

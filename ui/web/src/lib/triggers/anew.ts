@@ -15,9 +15,10 @@ const WATCHED: Value = {
 };
 
 /** Whether a trigger fires for each node or for the whole cluster. The default is the same as in the API. */
-function perOf({ per, aggregate, steps }: Value): unknown {
-  const actsWhereItFired = ((steps ?? []) as Value[]).some((step) => step?.["target"] === "firing-node");
-  return per ?? ((aggregate ?? "each") === "each" && actsWhereItFired ? "node" : "trigger");
+export function perOf({ per, aggregate, steps }: Value): unknown {
+  const all = Array.isArray(steps) ? steps : [];
+  const isByNode = all.length === 0 || all.some((step) => ["firing-node", "other-nodes"].includes(step?.target));
+  return per ?? ((aggregate ?? "each") === "each" && isByNode ? "node" : "trigger");
 }
 
 /** A text that is the same for all values with the same meaning: `60s` and `1m`, or fields in another order. */

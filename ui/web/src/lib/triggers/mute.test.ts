@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { Labelled, Window } from "./maintenance";
-import { isPlainMute, muteName, muteWindow, type Scope, selectorIn } from "./mute";
+import type { Labelled } from "./maintenance";
+import { muteName, type Scope, selectorIn } from "./mute";
 
 const BUSY: Scope = { field: "trigger", value: "busy" };
 
@@ -10,12 +10,6 @@ it("names windows as the command line does", () => {
   expect(muteName({ field: "node_labels", value: "zone=b" })).toBe("mute-848463b4a9a3");
   expect(muteName({ field: "node", value: "x".repeat(53) })).toHaveLength(63);
   expect(muteName({ field: "node", value: "x".repeat(54) })).toMatch(/^mute-[0-9a-f]{12}$/);
-});
-
-it("does not take a window with another name or with a reason for that of the button", () => {
-  const own = muteWindow(BUSY, 0, 1000) as Window;
-  const all = [own, { ...own, name: "migration" }, { ...own, reason: "fixed tonight" }];
-  expect(all.map((one) => isPlainMute(one, BUSY))).toEqual([true, false, false]);
 });
 
 it("takes a filter for a selector only if it consists of whole labels", () => {

@@ -6,7 +6,7 @@ import type { Labelled, Window } from "./maintenance";
 
 /** What is muted: the field of a window that names it, and its value. */
 export interface Scope {
-  field: "trigger" | "node" | "node_labels";
+  field: "trigger" | "cluster" | "node" | "node_labels";
   value: string;
 }
 
@@ -20,15 +20,9 @@ export function muteName({ field, value }: Scope): string {
   return NAME.test(plain) ? plain : `mute-${bytesToHex(sha256(plain)).slice(0, 12)}`;
 }
 
-export function muteWindow(scope: Scope, now: number, to: number, only?: Window["only"]) {
+export function muteWindow(scope: Scope, now: number, to: number): Window {
   const from = new Date(now - EARLY_MS).toISOString();
-  const window = { name: muteName(scope), [scope.field]: scope.value, from, to: new Date(to).toISOString() };
-  return only ? { ...window, only } : window;
-}
-
-/** Whether the Mute button could have made this window. It gives no reason, so a window with one is somebody's plan. */
-export function isPlainMute(window: Window, scope: Scope): boolean {
-  return window.name === muteName(scope) && !window.reason;
+  return { name: muteName(scope), [scope.field]: scope.value, from, to: new Date(to).toISOString() };
 }
 
 /** The filter of the list of hosts as a selector; `null` unless each of its words is a whole label, and some host has them all. */

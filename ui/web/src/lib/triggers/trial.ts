@@ -5,7 +5,7 @@ import { triedAs } from "./triggers";
 
 type Trigger = Schemas["Trigger"];
 
-const HOLDS: Record<Schemas["Operator"], (value: number, threshold: number) => boolean> = {
+export const HOLDS: Record<Schemas["Operator"], (value: number, threshold: number) => boolean> = {
   ">": (value, threshold) => value > threshold,
   ">=": (value, threshold) => value >= threshold,
   "<": (value, threshold) => value < threshold,

@@ -1,6 +1,7 @@
 import type { Schemas } from "../../api/client";
 import { exactText, numberIn } from "../graphs/value";
 import { parseSpan, spanText } from "../time";
+import { typedSpan } from "../typed/span";
 import { nodeOf } from "./evidence";
 
 export type Trigger = Schemas["Trigger"];
@@ -24,6 +25,15 @@ export function conditionText(trigger: Trigger, units: Record<string, string> = 
 /** The counters that a trigger watches. */
 export function countersOf(trigger: Trigger): string[] {
   return [...new Set(trigger.when.map(({ counter }) => counter))];
+}
+
+/** Whether each typed word is in the name, state, cluster, counters, description or labels of a trigger. */
+export function fitsWords(trigger: Trigger, state: string | undefined, typed: string): boolean {
+  const { name, cluster, description, enabled, labels = {} } = trigger;
+  const pairs = Object.entries(labels).map((pair) => pair.join("="));
+  const parts = [name, enabled === false ? "disabled" : state, cluster, description, ...countersOf(trigger), ...pairs];
+  const text = parts.join(" ").toLowerCase();
+  return typed.split(/\s+/).every((word) => text.includes(word.toLowerCase()));
 }
 
 /** How a trigger combines the series of a cluster into one value, such as `avg`; `null` if it compares each series by itself. */
@@ -56,7 +66,7 @@ export function triedAs(trigger: Trigger, thresholds: readonly string[], held: s
   const values = thresholds.map(numberIn);
   const wrong = [...values, parseSpan(held)].flatMap((value, at) => (value === null ? [at] : []));
   const when = trigger.when.map((one, at) => ({ ...one, threshold: values[at] ?? one.threshold }));
-  return wrong.length > 0 ? { wrong } : { ...trigger, for: held.trim(), when };
+  return wrong.length > 0 ? { wrong } : { ...trigger, for: typedSpan(held.trim()), when };
 }
 
 /** The states of triggers and of their series, the most urgent first. */
@@ -110,7 +120,7 @@ export interface Past {
 }
 
 /** The state of a trigger lists only this many firings, the newest. */
-const FIRINGS_TOLD = 50;
+export const FIRINGS_TOLD = 50;
 
 /** A firing whose end is not known yet. */
 interface Open {
@@ -250,14 +260,14 @@ export function isOfHost(code: string | undefined): boolean {
 export function failureText(code: string): string {
   const words: Record<string, string> = {
     unreachable: "the host cannot be reached",
-    "host-key": "the host shows another key than the one recorded",
+    "host-key": "its host key is not trusted",
     authentication: "the host refuses the log-in",
     "timed-out": "the reading took longer than its timeout",
     exit: "the script failed",
     parse: "the output is not what the counter expects",
     "too-much-output": "the output is too long",
     http: "the URL gives no answer, or an error",
-    configuration: "the counter, or how its node is reached, is not configured right",
+    configuration: "the counter, or how its host is reached, is not configured right",
     "jvm-unreachable": "the JVM cannot be reached",
     "jvm-authentication": "the JVM refuses the log-in",
     "no-java": "no peer that could read it has Java",

@@ -34,11 +34,12 @@ export function Subjects({ trigger, state }: { trigger: Trigger; state: Schemas[
           { title: "State", tight: true, cell: (one) => <Badge bare state={one.state} /> },
           { title: "Value", number: true, cell: (one) => valueText(one.value, units[one.counter ?? ""]) },
           {
-            title: held > 0 ? `Held of ${spanText(held)}` : "Held",
+            title: held > 0 ? `Pending for ${spanText(held)}` : "Pending",
+            minor: true,
             cell: (one) => <Held trigger={trigger} subject={one} />,
           },
           { title: "Since", tight: true, cell: (one) => (one.since ? <When at={one.since} /> : null) },
-          { title: "Sample", tight: true, cell: (one) => <When at={one.at} /> },
+          { title: "Sample", minor: true, tight: true, cell: (one) => <When at={one.at} /> },
         ]}
       />
       {more > 0 && <p className="quiet small">and {countText(more)} more, none of them worse</p>}

@@ -40,7 +40,7 @@ export function TestResult({ trigger, result }: { trigger: Trigger; result: Sche
           id={(one) => `${one.at}/${one.node}`}
           columns={[
             { title: "At", tight: true, cell: (one) => <When at={one.at} as="moment" /> },
-            { title: "Node", cell: (one) => one.node ?? trigger.cluster },
+            { title: "Host", cell: (one) => one.node ?? trigger.cluster },
             { title: "Value", cell: (one) => evidenceText(one.evidence, 3) },
             {
               title: "Recovered",

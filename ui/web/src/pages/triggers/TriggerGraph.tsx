@@ -1,17 +1,22 @@
 import { useQuery } from "@tanstack/react-query";
 import { useEffect, useMemo, useRef } from "react";
 import type { Schemas } from "../../api/client";
-import { firings as firingsOf, objects, overCluster, samples, triggerState } from "../../api/queries";
+import { firings as firingsOf, objects, overCluster, runsSince, samples, triggerState } from "../../api/queries";
 import { Graph } from "../../components/graph/Graph";
 import { NO_SAMPLES, WhyNot } from "../../components/graph/WhyNot";
 import { Trouble, Wait } from "../../components/parts";
+import { strokesOf } from "../../lib/graphs/colours";
+import { marksOf } from "../../lib/graphs/marks";
 import { type Range, resolve } from "../../lib/graphs/range";
 import { align, linesOf } from "../../lib/graphs/series";
 import { parseSpan } from "../../lib/time";
+import { nearestToFiring } from "../../lib/triggers/nearest";
 import { acrossOf, bandsOf, countersOf, type Trigger, testedBands, thresholdsOf } from "../../lib/triggers/triggers";
 
 /** What a trigger's graph shows at first. */
 export const START: Range = { from: "-15m", to: "now" };
+
+const LINES_MAX = 200;
 
 interface Props {
   trigger: Trigger;
@@ -42,12 +47,17 @@ export function TriggerGraph(props: Props) {
   );
 }
 
-function CounterGraph({ name, trigger, range, refresh = false, firings, ...moves }: Props & { name: string }) {
+/** The graph of one counter of a trigger. */
+export function CounterGraph({ name, trigger, range, refresh = false, firings, ...moves }: Props & { name: string }) {
   const counters = useQuery(objects("counter"));
   const counter = counters.data?.find((one) => one.name === name);
-  const past = useQuery(firingsOf(trigger.name, resolve(range, Date.now()).from)).data ?? [];
-  const state = useQuery(triggerState(trigger.name)).data;
-  const { query, labels, aligned } = useLines(trigger, counter, { name, range, refresh });
+  // A trigger that is tested may not be saved yet.
+  const enabled = !firings;
+  const since = resolve(range, Date.now()).from;
+  const past = useQuery({ ...firingsOf(trigger.name, since), enabled }).data ?? [];
+  const state = useQuery({ ...triggerState(trigger.name), enabled }).data;
+  const started = useQuery({ ...runsSince({ trigger: trigger.name }, since), enabled }).data ?? [];
+  const { query, labels, aligned, strokes, count } = useLines(trigger, counter, { name, range, refresh });
   useReadAgain(state?.state, () => range.to === "now" && void query.refetch());
   if (query.isError && !query.data) {
     return <Trouble error={query.error} again={() => void query.refetch()} />;
@@ -64,16 +74,24 @@ function CounterGraph({ name, trigger, range, refresh = false, firings, ...moves
         title={name}
         data={aligned}
         labels={labels}
+        strokes={strokes}
         unit={unit}
         from={from}
         to={to}
         height={220}
         group={firings ? "test" : "trigger"}
         thresholds={thresholdsOf(trigger, name, unit)}
+        showsThresholds
+        marks={firings ? [] : marksOf(started, null, undefined)}
         bands={firings ? testedBands(trigger, firings, to) : bandsOf(trigger, past, state, now)}
         {...moves}
         {...(labels.length === 0 ? { nothing: NO_SAMPLES } : {})}
       />
+      {count > LINES_MAX && (
+        <p className="quiet small">
+          The {LINES_MAX} of {count} series that came nearest to firing.
+        </p>
+      )}
       {labels.length === 0 && counter && (
         <WhyNot counter={counter} context={{ cluster: trigger.cluster, node: null }} />
       )}
@@ -90,8 +108,10 @@ function useLines(
   const { cluster } = trigger;
   const interval = parseSpan(counter?.interval ?? "10s") ?? 10_000;
   const across = acrossOf(trigger);
+  const conditions = trigger.when.filter((one) => one.counter === name);
+  const instance = conditions.length === 1 && !across ? conditions[0]?.instance : null;
   // If one point stands for many samples, it shows the one that was nearest to firing.
-  const isBelow = trigger.when.every((one) => one.counter !== name || one.op.startsWith("<"));
+  const isBelow = conditions.length > 0 && conditions.every((one) => one.op.startsWith("<"));
   const how = across ? overCluster(across, interval) : { interval, agg: isBelow ? "min" : "max" };
   const query = useQuery({
     ...samples({ counter: name, cluster, range, ...how }, refresh),
@@ -99,12 +119,19 @@ function useLines(
   });
   const { data } = query;
   const shown = useMemo(() => {
-    const lines = linesOf(data?.series ?? [], cluster).map((line) =>
+    const watched = data?.series.filter((one) => !instance || one.instance === instance);
+    const all = linesOf(watched ?? [], cluster);
+    const lines = nearestToFiring(all, isBelow, LINES_MAX).map((line) =>
       across ? { ...line, label: `${across} of ${cluster}` } : line,
     );
     const { step = null, rolledUp = [] } = data ?? {};
-    return { labels: lines.map((line) => line.label), aligned: align(lines, { interval, step, rolledUp }) };
-  }, [data, interval, across, cluster]);
+    return {
+      count: all.length,
+      strokes: strokesOf(lines),
+      labels: lines.map((line) => line.label),
+      aligned: align(lines, { interval, step, rolledUp }),
+    };
+  }, [data, interval, across, cluster, instance, isBelow]);
   return { query, ...shown };
 }
 

@@ -2,10 +2,9 @@ import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
 import type { Schemas } from "../../api/client";
-import { events, objects, triggerState } from "../../api/queries";
+import { objects, triggerState } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { useNow } from "../../app/prefs";
-import { Feed } from "../../components/Feed";
 import { RangeBar } from "../../components/graph/RangeBar";
 import { useView } from "../../components/graph/view";
 import { useUnseenTriggers } from "../../components/hooks/useUnseenTriggers";
@@ -15,13 +14,13 @@ import { Mute } from "../../components/mutes/Mute";
 import { Muted } from "../../components/mutes/Muted";
 import { useWindows } from "../../components/mutes/useWindows";
 import { Badge, Empty, Head, Loaded, Section, When } from "../../components/parts";
+import { Messages } from "../../components/receivers/Messages";
 import { absolute, refreshOf } from "../../lib/graphs/range";
-import { historyPath } from "../../lib/navigation/paths";
 import { covering, heldUntil, mutesAll } from "../../lib/triggers/maintenance";
 import { mishapsOf, type Trigger } from "../../lib/triggers/triggers";
 import { Acknowledge, Acknowledged } from "./Acknowledge";
-import { Execute, Silence } from "./Act";
-import { Messages } from "./Messages";
+import { Execute } from "./Execute";
+import { History } from "./History";
 import { Mishaps } from "./Mishaps";
 import { Rule } from "./Rule";
 import { Subjects } from "./Subjects";
@@ -66,19 +65,20 @@ function Content({ trigger }: { trigger: Trigger }) {
         {shown && <Badge state={shown} />}
         {muted && <Muted by={muted} />}
       </Head>
-      <Rule trigger={trigger} />
+      <Rule trigger={trigger} windows={active} />
       {state?.acknowledged && <Acknowledged by={state.acknowledged} />}
       {mishaps.length > 0 && <Mishaps mishaps={mishaps} />}
       {heldBack.map((firing) => (
         <p key={firing.node ?? ""} className="small">
           <Badge state="pending" bare text={firing.node ?? trigger.cluster} />{" "}
-          {firing.active ? "fires, and its steps are" : "would fire and is"} held back by {firing.held_back}, until{" "}
+          {firing.active ? "fires, and its steps are" : "would fire and is"} held back by{" "}
+          {firing.held_back === "cooldown" ? "its cooldown" : "a mute"}, until{" "}
           <When at={heldUntil(firing, windows)} as="moment" />
         </p>
       ))}
       <ActiveWindows windows={active} scope={{ field: "trigger", value: trigger.name }} cluster={trigger.cluster} />
       <HostCauses cluster={trigger.cluster} />
-      <Messages name={trigger.name} />
+      <Messages filter={{ messages_of: trigger.name }} count={6} />
       <Graph trigger={trigger} />
       <div className="columns">
         <Section title="Now">
@@ -98,9 +98,8 @@ function Actions({ trigger, state }: { trigger: Trigger; state: Schemas["Trigger
   return (
     <>
       {mayRun && state?.notified && !state.acknowledged && <Acknowledge name={trigger.name} />}
-      {mayRun && <Mute scope={{ field: "trigger", value: trigger.name }} />}
+      {mayRun && <Mute scope={{ field: "trigger", value: trigger.name }} cluster={trigger.cluster} />}
       {mayRun && Boolean(trigger.steps?.length) && <Execute trigger={trigger} nodes={nodes.map((node) => node.name)} />}
-      {mayRun && <Silence trigger={trigger} />}
       {mayConfigure && (
         <Button component={Link} to={`/admin/triggers/${trigger.name}`}>
           Edit
@@ -125,21 +124,5 @@ function Graph({ trigger }: { trigger: Trigger }) {
         />
       </div>
     </>
-  );
-}
-
-function History({ name }: { name: string }) {
-  const query = useQuery(events({ object: "trigger", name }, 30));
-  return (
-    <Section
-      title="History"
-      more={
-        <Link className="more" to={historyPath("trigger", name)}>
-          All
-        </Link>
-      }
-    >
-      <Loaded query={query}>{({ items }) => <Feed items={items} />}</Loaded>
-    </Section>
   );
 }

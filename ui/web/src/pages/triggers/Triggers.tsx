@@ -1,20 +1,23 @@
-import { Button } from "@mantine/core";
+import { Button, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { objects, triggerStates } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { useNow } from "../../app/prefs";
+import { useTypedSearch } from "../../components/hooks/useQueryString";
 import { useUnseenTriggers } from "../../components/hooks/useUnseenTriggers";
 import { Icon } from "../../components/Icon";
-import { Empty, Head, Loaded, Section, When } from "../../components/parts";
+import { ActiveWindows } from "../../components/mutes/ActiveWindows";
+import { Empty, Head, Loaded } from "../../components/parts";
 import { Table } from "../../components/Table";
 import { unitsOf } from "../../lib/fleet/fleet";
 import { needToChange } from "../../lib/plane/rights";
-import { mutesAll, scopeText, type Window } from "../../lib/triggers/maintenance";
-import { WORST_FIRST } from "../../lib/triggers/triggers";
+import { alertPath } from "../../lib/triggers/alertPath";
+import { mutesAll } from "../../lib/triggers/maintenance";
+import { fitsWords, WORST_FIRST } from "../../lib/triggers/triggers";
 import { triggerColumns } from "./columns";
 
-/** All triggers, those that fire first, and the maintenance that keeps some of them silent. */
+/** All triggers, those that fire first, and their mutes. */
 export function Triggers() {
   const query = useQuery(objects("trigger"));
   const units = unitsOf(useQuery(objects("counter")).data ?? []);
@@ -24,11 +27,13 @@ export function Triggers() {
   const mayConfigure = useMay(...needToChange("trigger"));
   const unseen = useUnseenTriggers();
   const now = useNow(30_000);
+  const { typed, setTyped } = useTypedSearch();
   const rows = (query.data ?? [])
     .map((trigger) => {
       const state = states?.find((one) => one.trigger === trigger.name);
       return { trigger, state, muted: mutesAll(windows, trigger, state, now, nodes) };
     })
+    .filter(({ trigger, state }) => fitsWords(trigger, state?.state, typed))
     .sort((a, b) => WORST_FIRST.indexOf(a.state?.state ?? "ok") - WORST_FIRST.indexOf(b.state?.state ?? "ok"));
   const open = windows.filter((one) => Date.parse(one.to) > now);
   return (
@@ -37,7 +42,7 @@ export function Triggers() {
         title="Triggers"
         actions={
           mayConfigure && (
-            <Button component={Link} to="/admin/triggers/+new" leftSection={<Icon name="plus" size={14} />}>
+            <Button variant="filled" component={Link} to={alertPath()} leftSection={<Icon name="plus" size={14} />}>
               New trigger
             </Button>
           )
@@ -49,35 +54,35 @@ export function Triggers() {
             <Empty title={unseen}>That takes a role for the whole cluster, not only for some of its hosts.</Empty>
           ) : all.length === 0 ? (
             <Empty title="There are no triggers yet.">
-              A trigger waits until a counter has been beyond a threshold for a time, and then runs its steps or sends a
-              message. {mayConfigure && <Link to="/admin/triggers/+new">Create the first one</Link>}
+              A trigger waits until a value has been beyond a threshold for a time, and then runs its steps or sends a
+              message. {mayConfigure && <Link to={alertPath()}>Create the first one</Link>}
             </Empty>
           ) : (
-            <Table label="Triggers" items={rows} id={({ trigger }) => trigger.name} columns={triggerColumns(units)} />
+            <>
+              <TextInput
+                size="xs"
+                maw={320}
+                aria-label="Filter"
+                placeholder="Filter by name, state, cluster or label"
+                value={typed}
+                onChange={(event) => setTyped(event.currentTarget.value)}
+              />
+              {rows.length === 0 ? (
+                <Empty title="No trigger fits this filter." />
+              ) : (
+                <Table
+                  label="Triggers"
+                  items={rows}
+                  id={({ trigger }) => trigger.name}
+                  columns={triggerColumns(units)}
+                />
+              )}
+            </>
           )
         }
       </Loaded>
       {unseen && rows.length > 0 && <p className="quiet">{unseen}</p>}
-      {open.length > 0 && <Maintenance windows={open} />}
+      <ActiveWindows windows={open} />
     </>
-  );
-}
-
-function Maintenance({ windows }: { windows: Window[] }) {
-  return (
-    <Section title="Maintenance">
-      <Table
-        label="Maintenance windows"
-        items={windows}
-        id={(one) => one.name}
-        columns={[
-          { title: "Window", cell: (one) => <Link to={`/admin/maintenance-windows/${one.name}`}>{one.name}</Link> },
-          { title: "Silences", cell: (one) => scopeText(one) },
-          { title: "From", cell: (one) => <When at={one.from} as="moment" /> },
-          { title: "To", cell: (one) => <When at={one.to} as="moment" /> },
-          { title: "Why", cell: (one) => one.reason },
-        ]}
-      />
-    </Section>
   );
 }

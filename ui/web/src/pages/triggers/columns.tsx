@@ -23,6 +23,7 @@ export function triggerColumns(units: Units): Column<Row>[] {
   return [
     {
       title: "Trigger",
+      sort: ({ trigger }) => trigger.name,
       cell: ({ trigger: { name, description } }) => (
         <>
           <Link to={`/triggers/${name}`}>{name}</Link>
@@ -31,14 +32,20 @@ export function triggerColumns(units: Units): Column<Row>[] {
       ),
     },
     { title: "State", cell: (row) => <State row={row} /> },
-    { title: "Cluster", cell: ({ trigger }) => trigger.cluster },
+    { title: "Cluster", minor: true, sort: ({ trigger }) => trigger.cluster, cell: ({ trigger }) => trigger.cluster },
     {
       title: "Fires when",
+      minor: true,
       cell: ({ trigger }) => <span className="mono">{conditionText(trigger, units)}</span>,
     },
     { title: "Latest value", cell: (row) => <Latest row={row} units={units} /> },
-    { title: "Since", tight: true, cell: ({ state }) => (state?.since ? <When at={state.since} /> : null) },
-    { title: "Last fired", tight: true, cell: ({ state }) => (state ? <LastFired state={state} /> : "…") },
+    {
+      title: "Since",
+      minor: true,
+      tight: true,
+      cell: ({ state }) => (state?.since ? <When at={state.since} /> : null),
+    },
+    { title: "Last fired", minor: true, tight: true, cell: ({ state }) => (state ? <LastFired state={state} /> : "…") },
   ];
 }
 

@@ -1,6 +1,6 @@
 import type { Schemas } from "../../api/client";
 import { objects } from "../../api/queries";
-import { later, type Page, things } from "../../app/page";
+import { later, moved, type Page, things } from "../../app/page";
 
 const all = () => import(".");
 
@@ -8,11 +8,26 @@ export const page: Page = {
   routes: [
     { path: "/triggers", Content: later(all, (m) => m.Triggers) },
     { path: "/triggers/:name", Content: later(all, (m) => m.TriggerPage) },
+    { path: "/admin/triggers", Content: moved("/triggers") },
+    {
+      path: "/admin/triggers/:name",
+      Content: later(
+        () => import("./form/TriggerEditor"),
+        (m) => m.TriggerEditor,
+      ),
+    },
   ],
   menu: [
-    { to: "/triggers", text: "Firing", icon: "trigger", group: "Triggers", key: "t", more: "alerts state" },
-    { to: "/admin/triggers", text: "Rules", icon: "rule", group: "Triggers", more: "triggers conditions" },
-    { to: "/admin/maintenance-windows", text: "Mutes", icon: "mute", group: "Triggers", more: "maintenance silence" },
+    {
+      to: "/triggers",
+      text: "Triggers",
+      icon: "trigger",
+      group: "Alerting",
+      key: "t",
+      under: ["/admin/triggers"],
+      more: "alerts firing rules conditions",
+    },
+    { to: "/admin/maintenance-windows", text: "Mutes", icon: "mute", group: "Alerting", more: "maintenance silence" },
   ],
   things: [
     things(objects("trigger"), (one: Schemas["Trigger"]) => [

@@ -1,0 +1,108 @@
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { accessible, ask, expect, logIn, peer, shot, test } from "./fixture";
+
+/** A chat service that knows one webhook. */
+const messages: string[] = [];
+const chat = createServer(async (request, response) => {
+  const body = Buffer.concat(await request.toArray()).toString();
+  if (request.url === "/right-key") {
+    messages.push(body);
+    response.end("ok");
+  } else {
+    response.writeHead(404).end("no_service");
+  }
+});
+const hook = (key: string) => `http://127.0.0.1:${(chat.address() as AddressInfo).port}/${key}`;
+const read = async (path: string) => (await ask("GET", path, undefined, 0)).json();
+
+test.beforeAll(() => new Promise<void>((done) => chat.listen(0, "127.0.0.1", done)));
+
+test.afterAll(async () => {
+  // Other tests expect that nothing fires.
+  const made =
+    "triggers/al-up triggers/al-held counters/alert_al_up actions/al-chat actions/al-wait secrets/al-chat-url";
+  for (const path of made.split(" ")) {
+    await ask("DELETE", path, undefined, 0);
+  }
+  chat.close();
+});
+
+test("a trigger in PromQL and its receiver are made and tested on one screen", async ({ page }) => {
+  const query = encodeURIComponent("max by (node) (node_memory_MemTotal_bytes)");
+  await logIn(page, "ada", 0, `/admin/triggers/+new?cluster=web&query=${query}`);
+  await page.getByLabel("Threshold").fill("1,000");
+  await page.getByLabel("Pending for").fill("soon");
+  await page.getByRole("button", { name: "Create trigger" }).click();
+  for (const error of ["Give it a name.", "Write it without a comma", "Write a time such as"]) {
+    await expect(page.getByText(error)).toBeVisible();
+  }
+  await page.getByLabel("Name", { exact: true }).fill("al-up");
+  await page.getByLabel("Threshold").fill("1000");
+  await page.getByLabel("Pending for").fill("");
+  await expect(page.getByRole("region", { name: "Preview" })).toContainText(/fires now on \d+ hosts?/);
+
+  await page.getByRole("button", { name: "New receiver" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByLabel("Name").fill("al-chat");
+  await dialog.getByLabel("Address").fill(hook("wrong-key"));
+  await dialog.getByRole("button", { name: "Save and test" }).click();
+  await expect(dialog.getByRole("status")).toContainText(/not delivered.*404/);
+  await dialog.getByLabel("Address").fill(hook("right-key"));
+  await dialog.getByRole("button", { name: "Save and test" }).click();
+  await expect(dialog.getByRole("status")).toHaveText("Test message: delivered");
+  expect(messages).toHaveLength(1);
+  await accessible(page);
+  await dialog.getByRole("button", { name: "Done" }).click();
+  await accessible(page);
+  await shot(page, "trigger-new");
+  await page.getByRole("button", { name: "Create trigger" }).click();
+  await expect(page).toHaveURL(`${peer(0)}/triggers/al-up`);
+  expect(await read("triggers/al-up")).toMatchObject({
+    when: [{ counter: "alert_al_up", threshold: 1000 }],
+    notify: ["al-chat"],
+  });
+  expect((await read("actions/al-chat")).url).toEqual({ secret: "al-chat-url" });
+
+  await page.getByRole("link", { name: "Edit" }).click();
+  await page.getByLabel("Unit").fill("bytes");
+  await page.getByRole("button", { name: "Save" }).click();
+  await expect(page).toHaveURL(`${peer(0)}/triggers/al-up`);
+  expect(await read("counters/alert_al_up")).toMatchObject({ unit: "bytes", version: 2 });
+
+  await page.keyboard.press("/");
+  await page.getByRole("dialog").locator("input").fill("slack");
+  await page.getByRole("dialog").getByText("Notifications").click();
+  const row = page.getByRole("list", { name: "Receivers" }).getByRole("listitem").filter({ hasText: "al-chat" });
+  await expect(row).toContainText(/Used by al-up.*\d of \d arrived/);
+  await accessible(page);
+  await shot(page, "notifications");
+});
+
+test("a mute says which steps will not run, and its end which run at once", async ({ page }) => {
+  const when = [{ counter: "load", op: "<", threshold: -1 }];
+  const trigger = {
+    kind: "trigger",
+    name: "al-held",
+    cluster: "web",
+    when,
+    notify: [],
+    steps: [{ action: "al-wait" }],
+  };
+  expect((await ask("POST", "apply", [{ kind: "action", name: "al-wait", type: "pause" }, trigger], 0)).ok).toBe(true);
+  await logIn(page, "otto", 0, "/triggers/al-held");
+  await page.getByRole("button", { name: "Mute…" }).click();
+  const dialog = page.getByRole("dialog");
+  await expect(dialog).toContainText("al-wait will not run");
+  await dialog.getByLabel("Reason").fill("load test");
+  await dialog.getByRole("button", { name: "Mute for 2 h" }).click();
+  await expect(page.getByRole("table", { name: "Mutes" })).toContainText("load test");
+  await expect(page.getByText("does not run while muted")).toBeVisible();
+
+  await ask("POST", "apply", [{ ...trigger, when: [{ ...when[0], op: ">" }] }], 0);
+  await expect(page.getByText("held back by a mute")).toBeVisible();
+  await page.getByRole("button", { name: "Unmute" }).click();
+  await expect(dialog).toContainText("al-wait will run now");
+  await dialog.getByRole("button", { name: "Unmute" }).click();
+  await expect(page.locator(".feed")).toContainText("al-wait succeeded");
+});

@@ -1,0 +1,16 @@
+/** Expressions to begin with, on the metrics of a counter of type `linux`. */
+export const EXAMPLES = [
+  { title: "CPU", unit: "%", expr: '100 * (1 - avg by (node) (rate(node_cpu_seconds_total{mode="idle"}[5m])))' },
+  {
+    title: "Memory",
+    unit: "%",
+    expr: "100 * max by (node) (1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes)",
+  },
+  {
+    title: "Disk",
+    unit: "%",
+    expr: "100 * max by (node, mountpoint) (1 - node_filesystem_avail_bytes / node_filesystem_size_bytes)",
+  },
+  { title: "Load", unit: "load", expr: "max by (node) (node_load1)" },
+  { title: "Host down", unit: "", expr: "max by (node) (up) == 0" },
+];

@@ -1,0 +1,33 @@
+import type { Schemas } from "../../../api/client";
+import { plural } from "../../graphs/value";
+
+/** The times that a trigger is tested against, with their names. A shorter one is taken if there are too many samples. */
+export const PASTS = { "7d": "week", "24h": "day", "1h": "hour" };
+
+export interface Verdict {
+  state: "firing" | "ok" | "unknown";
+  text: string;
+  /** The hosts on which it fires now. */
+  hosts: string[];
+}
+
+type Result = Pick<Schemas["TriggerTest"], "firings" | "truncated" | "samples">;
+
+/** The result of a test in one sentence. `past` names the time that was tested. */
+export function verdictOf({ firings, truncated, samples }: Result, past: string): Verdict {
+  if (samples === 0 && firings.length === 0) {
+    return { state: "unknown", text: `There are no values from the last ${past} to test it with.`, hosts: [] };
+  }
+  const times = `${plural(firings.length, "time")} in the last ${past}`;
+  // The newest firings are missing then, so nothing is known about now.
+  if (truncated) {
+    return { state: "unknown", text: `Would have fired at least ${times}, and may fire now.`, hosts: [] };
+  }
+  const open = firings.filter(({ recovered }) => !recovered);
+  const hosts = [...new Set(open.flatMap(({ node }) => node ?? []))].sort();
+  const then = firings.length === 0 ? `Would not have fired in the last ${past}` : `Would have fired ${times}`;
+  const where = hosts.length > 0 ? `on ${plural(hosts.length, "host")}` : "for the cluster";
+  return open.length > 0
+    ? { state: "firing", text: `${then}, and fires now ${where}.`, hosts }
+    : { state: "ok", text: `${then}, and does not fire now.`, hosts };
+}

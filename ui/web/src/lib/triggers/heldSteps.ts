@@ -1,0 +1,58 @@
+/** What a mute, and its end, mean for the steps of triggers. */
+
+import type { Schemas } from "../../api/client";
+import { listText } from "../graphs/value";
+import { covering, type Labelled, mutes, type Window } from "./maintenance";
+import { FIRINGS_TOLD, type Trigger } from "./triggers";
+
+type Host = Labelled & { cluster: string };
+
+function actionsOf(triggers: readonly Trigger[]): string[] {
+  return [...new Set(triggers.flatMap(({ steps = [] }) => steps.map(({ action }) => action)))];
+}
+
+/** The actions that triggers don't run while these windows last. */
+export function heldActions(
+  windows: readonly Window[],
+  triggers: readonly Trigger[],
+  hosts: readonly Host[],
+): string[] {
+  const holding = windows.filter(({ only }) => only !== "messages");
+  const acting = triggers.filter(({ enabled, steps }) => enabled !== false && steps?.length);
+  const hostsOf = (cluster: string) => hosts.filter((host) => host.cluster === cluster);
+  const clusters = [...new Set(acting.map(({ cluster }) => cluster))].filter(
+    (cluster) => covering(holding, cluster, hostsOf(cluster)).length > 0,
+  );
+  return actionsOf(
+    acting.filter(({ name, cluster }) => clusters.includes(cluster) || holding.some((one) => one.trigger === name)),
+  );
+}
+
+interface Fleet {
+  triggers: readonly Trigger[];
+  states: readonly Schemas["TriggerState"][];
+  windows: readonly Window[];
+  hosts: readonly Host[];
+}
+
+/** A sentence for each trigger whose steps run as soon as a window ends, because no other window holds them back. */
+export function releasedBy(window: Window, { triggers, states, windows, hosts }: Fleet, now: number): string[] {
+  const others = windows.filter(({ name, only }) => name !== window.name && only !== "messages");
+  return (window.only === "messages" ? [] : triggers).flatMap((trigger) => {
+    const { name, cluster } = trigger;
+    const isMutedBy = (some: readonly Window[], node: string | null | undefined) =>
+      mutes(some, cluster, node, now, { trigger: name, nodes: hosts }) !== undefined;
+    const state = states.find((one) => one.trigger === name);
+    const places = (state?.firings ?? [])
+      .filter(({ held_back }) => held_back?.startsWith("maintenance "))
+      .filter(({ held_back, node }) => held_back === `maintenance ${window.name}` || isMutedBy([window], node))
+      .filter(({ node }) => !isMutedBy(others, node))
+      .map(({ node }) => node ?? `cluster ${cluster}`);
+    const actions = actionsOf([trigger]);
+    // The state lists only the newest firings.
+    const more = (state?.firings.length ?? 0) >= FIRINGS_TOLD ? " at least" : "";
+    return places.length > 0 && actions.length > 0
+      ? [`${listText(actions)} will run now: ${name} fires on${more} ${listText(places)}.`]
+      : [];
+  });
+}

@@ -1,0 +1,72 @@
+import { Button, Modal, Select } from "@mantine/core";
+import { useMutation } from "@tanstack/react-query";
+import { useState } from "react";
+import { useNavigate } from "react-router";
+import { api, Once } from "../../api/client";
+import { sayProblem } from "../../app/toast";
+import { useStandstill } from "../../components/hooks/useStandstill";
+import { Icon } from "../../components/Icon";
+import type { Trigger } from "../../lib/triggers/triggers";
+
+export function Execute({ trigger, nodes }: { trigger: Trigger; nodes: string[] }) {
+  const [open, setOpen] = useState(false);
+  const still = useStandstill();
+  const { steps = [] } = trigger;
+  const needsNode = steps.some((step) => step.target === "firing-node" || step.target === "node");
+  const [chosen, setChosen] = useState<string | null>(null);
+  // The host may have left the cluster since it was chosen.
+  const node = nodes.find((name) => name === chosen) ?? null;
+  const navigate = useNavigate();
+  const [once] = useState(() => new Once());
+  const execute = useMutation({
+    mutationFn: () => {
+      const body = { node: needsNode ? node : null };
+      return once.ask(body, (header) =>
+        api.POST("/api/v1/triggers/{name}/execute", { params: { path: { name: trigger.name }, header }, body }),
+      );
+    },
+    onSuccess: ({ run }) => void navigate(`/runs/${run}`),
+    onError: sayProblem,
+  });
+  return (
+    <>
+      <Button
+        leftSection={<Icon name="run" size={14} />}
+        onClick={() => {
+          once.done();
+          setOpen(true);
+        }}
+      >
+        Run steps
+      </Button>
+      <Modal opened={open} onClose={() => setOpen(false)} title={`Run the steps of ${trigger.name}`} size="sm">
+        <div className="stack">
+          <p>
+            Its steps run now, whatever its condition, its cooldown and mutes say:{" "}
+            {steps.map((step) => step.action).join(", ")}.
+          </p>
+          {needsNode && (
+            <Select
+              label="On the host"
+              placeholder="Choose a host"
+              limit={100}
+              searchable
+              data={nodes}
+              value={node}
+              onChange={setChosen}
+            />
+          )}
+          {still && <p>Nothing can be started without a leader: {still.answering}.</p>}
+          <Button
+            variant="filled"
+            disabled={still !== null || (needsNode && node === null)}
+            loading={execute.isPending}
+            onClick={() => execute.mutate()}
+          >
+            Run steps
+          </Button>
+        </div>
+      </Modal>
+    </>
+  );
+}

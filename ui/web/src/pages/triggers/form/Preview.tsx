@@ -1,0 +1,148 @@
+import { SegmentedControl } from "@mantine/core";
+import { useState } from "react";
+import type { Schemas } from "../../../api/client";
+import { QueryGraph } from "../../../components/graph/QueryGraph";
+import { useSettled } from "../../../components/hooks/useSettled";
+import { Empty, Trouble } from "../../../components/parts";
+import { absolute, type Range } from "../../../lib/graphs/range";
+import { listText } from "../../../lib/graphs/value";
+import { parseSpan, spanText } from "../../../lib/time";
+import { toneOf } from "../../../lib/tone";
+import { isComplete, withinCluster } from "../../../lib/triggers/form/expression";
+import { counterOf, type Query, usedQueries } from "../../../lib/triggers/form/queries";
+import { verdictOf } from "../../../lib/triggers/form/verdict";
+import { acrossOf, type Trigger, testedBands, thresholdsOf } from "../../../lib/triggers/triggers";
+import { CounterGraph } from "../TriggerGraph";
+import { useTrial } from "./useTrial";
+import type { TriggerFormState } from "./useTriggerForm";
+
+const RANGES = ["15m", "1h", "6h", "1d", "7d"].map((span) => ({
+  value: `-${span}`,
+  label: spanText(parseSpan(span) ?? 0),
+}));
+const REFRESH_MS = 30_000;
+
+/** What the trigger would do, as it is typed: in one sentence, and on the graph of each condition. */
+export function Preview({ form }: { form: TriggerFormState }) {
+  const { value, cluster, conditions, queries, counters } = form;
+  const trial = useTrial(form);
+  const [from, setFrom] = useState("-1h");
+  const [zoomed, setZoomed] = useState<Range | null>(null);
+  // The graph is shown before there is a threshold, because it helps to choose one.
+  const when = conditions
+    .filter(({ op, threshold }) => typeof op === "string" && typeof threshold === "number")
+    .map((one) => ({ ...one, recover: typeof one.recover === "number" ? one.recover : null }));
+  const graph = {
+    trigger: { name: "", cluster, when, aggregate: value["aggregate"], for: String(value["for"] ?? "0s") } as Trigger,
+    firings: trial.data?.firings ?? [],
+    range: zoomed ?? { from, to: "now" },
+    refresh: REFRESH_MS,
+    onZoom: (begin: number, end: number) => setZoomed(absolute(begin, end)),
+    onReset: () => setZoomed(null),
+  };
+  const names = [...new Set(conditions.map(({ counter }) => counter ?? ""))].filter(
+    (name) => cluster && (queries.has(name) || counters.some((one) => one.name === name)),
+  );
+  return (
+    <section className="trigger-preview stack" aria-label="Preview">
+      <div className="row">
+        <h2>Preview</h2>
+        <SegmentedControl
+          className="push"
+          size="xs"
+          aria-label="Time range"
+          data={RANGES}
+          value={zoomed ? "" : from}
+          onChange={(next) => {
+            setFrom(next);
+            setZoomed(null);
+          }}
+        />
+      </div>
+      {trial.error ? (
+        <Trouble error={trial.error} again={() => void trial.refetch()} />
+      ) : (
+        <Verdict form={form} result={trial.data} />
+      )}
+      {names.length === 0 && <Empty title={`Choose a ${cluster ? "counter" : "cluster"} to see the graph.`} />}
+      {names.map((name) => {
+        const query = queries.get(name);
+        return query ? (
+          <ExpressionGraph key={name} {...graph} name={name} query={query} />
+        ) : (
+          <div key={name} className="card graph">
+            <p className="quiet small">{name}</p>
+            <CounterGraph {...graph} name={name} />
+          </div>
+        );
+      })}
+    </section>
+  );
+}
+
+function Verdict({ form, result }: { form: TriggerFormState; result: ReturnType<typeof useTrial>["data"] }) {
+  const { value, queries, isTestable } = form;
+  const verdict = result && verdictOf(result, result.past);
+  const steps = (Array.isArray(value["steps"]) ? value["steps"] : []).flatMap((step) => step?.action || []);
+  const isOff = value["enabled"] === false;
+  const fires = verdict?.state === "firing" && !isOff;
+  const held = parseSpan(String(value["for"] ?? "")) ?? 0;
+  const notes = [
+    verdict?.hosts.length && `On ${listText(verdict.hosts, 6)}.`,
+    fires && steps.length > 0 && `Once it is saved, it runs ${listText(steps)}.`,
+    fires &&
+      held > 0 &&
+      usedQueries(value, queries).some(([, { stored }]) => !stored) &&
+      `It first waits for ${spanText(held)} of new values.`,
+    isOff && "It is disabled, so it will do nothing.",
+    result?.rolled_up_before && "Older values are kept only as summaries, so some firings may be missing.",
+  ];
+  return (
+    <div className={`trigger-verdict tone-${toneOf(verdict?.state ?? "")}`} role="status">
+      {verdict ? (
+        <strong>{verdict.text}</strong>
+      ) : isTestable ? (
+        "Testing it against the past…"
+      ) : (
+        "Complete the condition to see when it would have fired."
+      )}
+      <p className="small">{notes.filter(Boolean).join(" ")}</p>
+    </div>
+  );
+}
+
+interface GraphProps {
+  name: string;
+  query: Query;
+  trigger: Trigger;
+  firings: Schemas["TestFiring"][];
+  range: Range;
+}
+
+function ExpressionGraph({ name, query, trigger, firings, ...rest }: GraphProps) {
+  const counter = counterOf(name, query, trigger.cluster);
+  const expr = useSettled(isComplete(query.expr) ? String(counter["query"]) : "");
+  if (!expr) {
+    return <Empty title="Enter a complete expression to see the graph." />;
+  }
+  const scoped = counter["scope"] === "all" ? expr : withinCluster(expr, trigger.cluster);
+  const across = acrossOf(trigger);
+  const unit = String(counter["unit"]);
+  return (
+    <div className="card graph">
+      <p className="quiet small cut">{query.expr}</p>
+      <QueryGraph
+        {...rest}
+        title="The expression"
+        queries={[
+          across ? { expr: `${across}(${scoped}\n)`, legend: `${across} of ${trigger.cluster}` } : { expr: scoped },
+        ]}
+        unit={unit}
+        height={220}
+        showsThresholds
+        thresholds={thresholdsOf(trigger, name, unit)}
+        bands={testedBands(trigger, firings, Date.now())}
+      />
+    </div>
+  );
+}
