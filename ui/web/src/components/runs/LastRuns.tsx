@@ -6,25 +6,37 @@ import { RunTable } from "./RunTable";
 
 const RUNS = 50;
 
-/** The last runs on a host or a cluster, or those of a schedule. */
-export function LastRuns({ of, name }: { of: "node" | "cluster" | "schedule"; name: string }) {
-  const query = useQuery(runs({ [of]: name }, RUNS));
+type Owner = "node" | "cluster" | "schedule" | "action";
+
+export function lastRuns(of: Owner, name: string) {
+  return runs({ [of]: name }, RUNS);
+}
+
+/** The last runs on a host or a cluster, or those of a schedule or an action. */
+export function LastRuns({ of, name }: { of: Owner; name: string }) {
+  const query = useQuery(lastRuns(of, name));
+  const isPlace = of === "node" || of === "cluster";
+  const all = `/runs?${of}=${encodeURIComponent(name)}`;
   return (
     <Loaded query={query}>
       {({ items, next }) =>
-        items.length === 0 ? (
-          <Empty title={of === "schedule" ? "It has not run yet." : "Nothing has been run on it yet."} />
-        ) : (
+        items.length > 0 ? (
           <>
-            <RunTable label={`Runs ${of === "schedule" ? "of" : "on"} ${name}`} items={items} />
+            <RunTable label={`Runs ${isPlace ? "on" : "of"} ${name}`} items={items} />
             {next && (
               <p>
-                <Link className="link" to={`/runs?${of}=${encodeURIComponent(name)}`}>
+                <Link className="link" to={all}>
                   All runs
                 </Link>
               </p>
             )}
           </>
+        ) : next ? (
+          <Empty title="It has no recent runs.">
+            <Link to={all}>Search older runs</Link>
+          </Empty>
+        ) : (
+          <Empty title={isPlace ? "Nothing has been run on it yet." : "It has not run yet."} />
         )
       }
     </Loaded>

@@ -25,6 +25,7 @@ const RUN_COLUMNS: Column<Run>[] = [
   { title: "Where", cell: placeText },
   {
     title: "Tasks",
+    minor: true,
     cell: (run) => {
       const { total, ended, failed } = tasksOf(run);
       return (
@@ -35,7 +36,7 @@ const RUN_COLUMNS: Column<Run>[] = [
       );
     },
   },
-  { title: "Started by", cell: (run) => <span className="quiet">{causeText(run.cause)}</span> },
-  { title: "Took", number: true, cell: (run) => <Took begin={run.created} end={run.finished} /> },
+  { title: "Started by", minor: true, cell: (run) => <span className="quiet">{causeText(run.cause)}</span> },
+  { title: "Took", minor: true, number: true, cell: (run) => <Took begin={run.created} end={run.finished} /> },
   { title: "Started", tight: true, cell: (run) => <When at={run.created} /> },
 ];

@@ -1,5 +1,6 @@
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
+import { actionPath } from "../../lib/runs/actions";
 import { optionsOf, targetText } from "../../lib/runs/steps";
 
 /** The steps of a trigger or a schedule, one on each line. */
@@ -8,7 +9,7 @@ export function StepList({ steps, cluster }: { steps: Schemas["Step"][]; cluster
     // biome-ignore lint/suspicious/noArrayIndexKey: steps are known by their place
     <div key={index}>
       {steps.length > 1 && <span className="quiet num">{index + 1}. </span>}
-      <Link className="link" to={`/admin/actions/${step.action}`}>
+      <Link className="link" to={actionPath(step.action)}>
         {step.action}
       </Link>
       <span className="quiet">

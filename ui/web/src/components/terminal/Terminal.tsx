@@ -59,6 +59,7 @@ export function Terminal({
         onScroll={onScroll}
       >
         <Lines lines={lines} search={wanted} />
+        {count === 0 && query.isPending && <span className="note">Loading the output…</span>}
         {count === 0 && query.data && (
           <span className="note">{query.data.complete ? "It printed nothing." : "Nothing yet."}</span>
         )}

@@ -1,6 +1,20 @@
-import { type Hints, SECRET_ONLY } from "./hint";
+import { type Hints, SECRET_ONLY, withRare } from "./hint";
 
-export const action: Hints = {
+/** The fields that most actions leave empty. */
+const RARE = [
+  ..."batch batch_pause canary order health parallelism max_failures on_executor_loss peer_labels result retry labels ca".split(
+    " ",
+  ),
+  ..."command:args command:env command:stdin webhook:signing_key webhook:headers webhook:body email:subject email:body".split(
+    " ",
+  ),
+];
+
+function unlessService(...services: string[]) {
+  return ({ preset }: Record<string, unknown>) => !services.includes(String(preset));
+}
+
+export const action: Hints = withRare(RARE, {
   type: {
     about: {
       command: "Runs a shell script on each host.",
@@ -8,18 +22,18 @@ export const action: Hints = {
       "jmx-invoke": "Calls an operation in a JVM, such as a garbage collection.",
       copy: "Puts a stored file on each host.",
       fabric: "Runs tasks of a Fabric script for each host.",
-      puppet: "Applies a Puppet manifest to each host.",
-      ansible: "Runs an Ansible playbook for all hosts together.",
-      "add-node": "Adds a machine that your own script has created to the cluster.",
-      "deploy-node": "Launches a machine, sets it up and puts it into service. A scaling policy needs this to grow.",
-      "remove-node": "Takes a host out of service and deletes its machine.",
+      puppet: "Applies a Puppet manifest to each host. Its default timeout is 5m.",
+      ansible: "Runs an Ansible playbook for all hosts together. Its default timeout is 5m.",
+      "add-node": "Adds a machine that your own script has created to the cluster. Its default timeout is 5m.",
+      "deploy-node":
+        "Launches a machine, sets it up and puts it into service. A scaling policy needs this to grow. Its default timeout is 15m.",
+      "remove-node": "Takes a host out of service and deletes its machine. Its default timeout is 15m.",
       webhook: "Sends a message to a chat, a pager or a program of your own.",
       email: "Sends a message by mail.",
-      "sync-project": "Fetches the git repository of a project, for example on a schedule.",
+      "sync-project": "Fetches the git repository of a project, for example on a schedule. Its default timeout is 5m.",
     },
   },
-  timeout:
-    "Each attempt is stopped after this time, at most 24h. If empty, 60s; 5m for Ansible, Puppet, projects and adding a host; 15m for launching or removing one.",
+  timeout: "Each attempt is stopped after this time, at most 24h. If empty, 60s, unless its type says otherwise.",
   batch: {
     label: "Batch size",
     hint: "For a rolling change: each group of this many hosts waits for the one before. If empty, there are no groups.",
@@ -189,13 +203,16 @@ export const action: Hints = {
   },
   "webhook:token": {
     hint: "The key for PagerDuty or Opsgenie, or the token of a Telegram bot. Others get it as a bearer token.",
+    isFor: unlessService("slack", "mattermost", "teams"),
     ...SECRET_ONLY,
   },
-  "webhook:chat": "Only for Telegram: the ID of the chat.",
+  "webhook:chat": { hint: "The ID of the chat in Telegram.", isFor: ({ preset }) => preset === "telegram" },
   "webhook:signing_key": { hint: "Signs each request, as Standard Webhooks describes.", ...SECRET_ONLY },
   "webhook:headers": "Take passwords from a secret.",
-  "webhook:body":
-    "A Jinja template for the JSON. Values such as {{ title }} bring their own quotes. If empty, the usual message.",
+  "webhook:body": {
+    isFor: unlessService("telegram", "pagerduty"),
+    hint: "A Jinja template for the JSON. Values such as {{ title }} bring their own quotes. If empty, the usual message.",
+  },
 
   "email:host": { label: "SMTP server" },
   "email:port": "If empty, 587 for STARTTLS, 465 for TLS, and 25 without encryption.",
@@ -207,4 +224,4 @@ export const action: Hints = {
   "email:subject": "A Jinja template, such as [prod] {{ title }}. If empty, the title of the message.",
   "email:body": "A Jinja template. If empty, the usual text.",
   ca: { label: "Trusted certificates", hint: "In PEM. Needed only if the server has a private certificate." },
-};
+});

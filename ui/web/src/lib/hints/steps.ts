@@ -2,7 +2,7 @@ import type { Hints } from "./hint";
 
 export const TARGET = {
   label: "Runs on",
-  hint: "A pause needs no host.",
+  hint: "Which hosts run this step.",
   options: {
     cluster: "all hosts of the cluster",
     "firing-node": "the host that fired",

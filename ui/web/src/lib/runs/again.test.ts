@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { canRepeatFailed, changedActions, failedPartTexts } from "./again";
+import { canRepeatFailed, changedActions, failedPartTexts, lostText } from "./again";
 
 const STEP = { action: "release", type: "command", when: "succeeded", tasks: [1, 2, 3, 4], failed: 0, not_begun: 0 };
 const run = (...steps: object[]) =>
@@ -27,4 +27,11 @@ it("finds the actions of a run that were changed after it", () => {
   const actions = ["release", "other"].map((name) => ({ name, updated: "2026-01-02T13:00:00Z" }));
   expect(changedActions(run({}), actions)).toEqual(["release"]);
   expect(changedActions(run({}), [{ name: "release", updated: "2026-01-02T11:00:00Z" }])).toEqual([]);
+});
+
+it("warns of hosts whose result was lost, and of no others", () => {
+  const failed = { state: "failed", node: "web01" } as const;
+  expect(lostText([failed])).toBeNull();
+  expect(lostText([failed, { state: "lost", node: "web02" }])).toContain("1 host may have run it already: web02.");
+  expect(lostText([{ state: "lost" }])).toContain("It may have run already.");
 });

@@ -1,7 +1,7 @@
 /** What it means to repeat a run. */
 
 import type { Schemas } from "../../api/client";
-import { plural } from "../graphs/value";
+import { listText, plural } from "../graphs/value";
 import { doneText } from "./runs";
 
 type Run = Schemas["Run"];
@@ -41,6 +41,20 @@ export function failedPartTexts({ steps }: Run): string[] {
   });
   const others = "Steps that were not reached, that clean up or that pass on a result run on all their hosts.";
   return steps.length > 1 ? [...texts, others] : texts;
+}
+
+/** Warns that a repetition may do the work of lost tasks twice; `null` if none was lost. */
+export function lostText(tasks: readonly Pick<Schemas["Task"], "state" | "node">[]): string | null {
+  const lost = tasks.filter(({ state }) => state === "lost");
+  const hosts = [...new Set(lost.flatMap(({ node }) => node ?? []))];
+  if (lost.length === 0) {
+    return null;
+  }
+  const who =
+    hosts.length > 0
+      ? `${plural(hosts.length, "host")} may have run it already: ${listText(hosts)}`
+      : "It may have run already";
+  return `${who}. The result was lost, so check first if running it twice could do harm.`;
 }
 
 /** The names of a run's actions that have been changed since it was created. */

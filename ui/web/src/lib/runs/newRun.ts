@@ -10,10 +10,11 @@ export interface Wanted extends Chosen {
   action: string;
   sudo: boolean;
   timeout: string;
-  parallelism: number | "";
-  batch: number | "";
+  /** Counts are texts while they are empty or mistyped. Their inputs keep a mistyped one from being sent. */
+  parallelism: number | string;
+  batch: number | string;
   failures: string;
-  canary: number | "";
+  canary: number | string;
   pause: string;
   order: string;
   health: string;
@@ -60,14 +61,17 @@ export function isSpread({ kind, target, nodes }: Wanted): boolean {
 /** The request. Empty fields are left out, so that the defaults of the API apply. */
 export function requestOf(wanted: Wanted): Partial<Schemas["RunRequest"]> {
   if (wanted.kind === "command") {
-    return { command: wanted.command, ...optionsOf(wanted) };
+    return { command: wanted.command, ...optionsOf(wanted) } as Schemas["RunRequest"];
   }
   const given = Object.entries(wanted.values).filter(([, value]) => value !== "");
   return { action: wanted.action, ...(given.length > 0 ? { with: Object.fromEntries(given) } : {}) };
 }
 
 /** The labels and the patterns of names that choose the hosts. */
-export function selectorOf({ labels, patterns }: Wanted): { labels?: string; nodes?: string[] } {
+export function selectorOf({ target, labels, patterns }: Wanted): { labels?: string; nodes?: string[] } {
+  if (target === "all") {
+    return { nodes: ["*"] };
+  }
   const nodes = patterns.split(/[\s,]+/).filter(Boolean);
   return { ...(labels.trim() ? { labels: labels.trim() } : {}), ...(nodes.length > 0 ? { nodes } : {}) };
 }

@@ -1,10 +1,11 @@
 import { expect, it } from "vitest";
 import type { Schemas } from "../../api/client";
+import { definitionOf, detailsOf } from "./details";
 import {
   attemptsOf,
   causeText,
-  detailsOf,
   evidenceText,
+  failedFirst,
   firingRange,
   hostText,
   isAbout,
@@ -189,4 +190,23 @@ it("says why the tasks of a group failed without an exit code", () => {
   expect(reasonsOf({ ...group, exit_code: 3 } as never, tasks)).toEqual([]);
   const warned = { ...group, nodes: ["web0"], state: "succeeded", exit_code: 0 };
   expect(reasonsOf(warned as never, tasks)).toEqual(["refused"]);
+});
+
+it("puts failures first, and keeps the order otherwise", () => {
+  const tasks = ["succeeded", "lost", "cancelled", "failed"].map((state) => ({ state }));
+  expect(failedFirst(tasks).map(({ state }) => state)).toEqual(["lost", "failed", "succeeded", "cancelled"]);
+});
+
+it("names a run of scaling by what it is for", () => {
+  const steps = [
+    { action: "grow", type: "deploy-node" },
+    { action: "set-up", type: "command" },
+  ];
+  expect(stepText({ cause: { type: "scaling" }, node: "shop-2", steps } as never)).toBe("Add host shop-2");
+});
+
+it("says what a stored action does, without the fields that all objects have", () => {
+  const copy = { kind: "action", name: "put", type: "copy", file: "a.conf", to: "/etc/a.conf" } as const;
+  expect(definitionOf(copy).options).toEqual(["file: a.conf", "to: /etc/a.conf"]);
+  expect(definitionOf({ name: "wait", type: "pause", for: "90s" }).options).toEqual(["waits for 1 min 30 s"]);
 });

@@ -1,10 +1,10 @@
 import type { Schemas } from "../../api/client";
 import { around, type Range } from "../graphs/range";
 import { listText, plural, valueText } from "../graphs/value";
-import { parseSpan, spanText } from "../time";
+import { spanText } from "../time";
 import { nodeOf } from "../triggers/evidence";
 import { isMessage, receiverOf, titleOf } from "../triggers/messages";
-import { approvalText, targetText, valuesOf, whenText } from "./steps";
+import { targetText } from "./steps";
 
 type Run = Schemas["Run"];
 
@@ -13,10 +13,16 @@ export function doneText({ action, summary }: { action?: string | null; summary:
   return action ?? summary;
 }
 
-/** What a run does: its first steps. */
+const SCALING_VERBS: Record<string, string> = { "deploy-node": "Add", "remove-node": "Remove" };
+
+/** What a run does: its first steps, or what they are for if it scales a cluster. */
 export function stepText(run: Run): string {
   if (isMessage(run)) {
     return `Message: ${titleOf(run)}`;
+  }
+  const verb = run.cause?.type === "scaling" && run.steps.map(({ type }) => SCALING_VERBS[type]).find(Boolean);
+  if (verb) {
+    return `${verb} ${run.node ? `host ${run.node}` : "a host"}`;
   }
   const text = listText(run.steps.map(doneText));
   return isTerminal(run) && text !== "terminal" ? `terminal: ${text}` : text;
@@ -83,147 +89,6 @@ export function isAbout(run: Run, node: string): boolean {
   return run.node ? run.node === node : named.length === 0 || named.includes(node);
 }
 
-/** A text of an action, or the file or secret that holds it. */
-function textOf(text: Schemas["Text"]): string {
-  return typeof text === "string" ? text : "file" in text ? `{file: ${text.file}}` : `{secret: ${text.secret}}`;
-}
-
-/** The fields that actions of all types have. */
-const COMMON = new Set([
-  "type",
-  "timeout",
-  "retry",
-  "on_executor_loss",
-  "parallelism",
-  "batch",
-  "batch_pause",
-  "canary",
-  "order",
-  "health",
-  "max_failures",
-  "result",
-  "peer_labels",
-]);
-
-type Action = NonNullable<Schemas["RunStep"]["details"]>;
-type Option = string | false | 0 | null | undefined;
-
-/** All that a step does: its options, and its script unless the name of the step says it already. */
-export function detailsOf(step: Schemas["RunStep"]): { script: string | null; options: string[] } {
-  const { details } = step;
-  if (!details) {
-    return { script: step.action ? step.summary : null, options: [] };
-  }
-  const { script, options } = ownDetailsOf(details, step.stdin_bytes);
-  const attempts = details.retry?.attempts ?? 1;
-  const common: Option[] = [
-    details.timeout && `at most ${spanText(parseSpan(details.timeout) ?? 0)} each`,
-    details.parallelism && `${details.parallelism} at once`,
-    details.order && `in the order of ${details.order}`,
-    details.canary && `${plural(details.canary, "canary", "canaries")} first`,
-    details.batch && `in groups of ${details.batch}`,
-    details.batch_pause && `${spanText(parseSpan(details.batch_pause) ?? 0)} between groups`,
-    details.health && `health check: ${textOf(details.health)}`,
-    details.max_failures && details.max_failures !== "100%" && `no more once over ${details.max_failures} failed`,
-    attempts > 1 && `up to ${attempts} attempts`,
-  ];
-  // The name of an action does not say what its script does.
-  const isTold = !step.action && !step.summary.endsWith("…") && !script?.trim().includes("\n");
-  const all = [
-    ...valuesOf(step.with, details.parameters),
-    whenText(step.when),
-    approvalText(step),
-    ...options,
-    ...common,
-  ].filter((option) => typeof option === "string" && option !== "");
-  return { script: isTold ? null : (script ?? (step.action ? step.summary : null)), options: all as string[] };
-}
-
-/** Which host a `remove-node` action removes first. */
-const FIRST_GONE = {
-  oldest: "the oldest host first",
-  newest: "the newest host first",
-  "billing-hour": "the host first whose hour is nearly over",
-};
-
-/** The script and the options that only actions of this type have. */
-function ownDetailsOf(action: Action, stdinBytes?: number | null): { script: string | null; options: Option[] } {
-  switch (action.type) {
-    case "command": {
-      const args = (action.args ?? []).map(textOf);
-      const script = textOf(action.script);
-      // The run was started with a program and its arguments, which are shown as the command.
-      const isProgram = script.trim() === 'exec "$@"' && args.length > 0;
-      const program = args.map((arg) => (/[^\w@%+=:,./-]/.test(arg) ? JSON.stringify(arg) : arg)).join(" ");
-      const options = [
-        action.sudo && "as root, through sudo",
-        !isProgram && args.length > 0 && `arguments: ${args.join(" ")}`,
-        ...Object.entries(action.env ?? {}).map(([name, value]) => `${name}=${textOf(value)}`),
-        action.stdin && `standard input: ${textOf(action.stdin)}`,
-        stdinBytes && `${plural(stdinBytes, "byte")} on standard input`,
-      ];
-      return { script: isProgram ? program : script, options };
-    }
-    case "fabric": {
-      const { fabfile, tasks, files = [], network } = action;
-      const isHere = typeof fabfile === "string";
-      const options = [
-        isHere ? `tasks: ${tasks.join(" ")}` : `fabfile: ${fabfile ? textOf(fabfile) : action.path}`,
-        files.length > 0 && `files: ${files.join(", ")}`,
-        network && "may open TCP connections",
-      ];
-      return { script: isHere ? fabfile : `fab ${tasks.join(" ")}`, options };
-    }
-    case "ansible": {
-      const { playbook, files = [], variables = {}, tags = [], skip_tags = [], check } = action;
-      const options = [
-        files.length > 0 && `files: ${files.join(", ")}`,
-        ...Object.entries(variables).map(([name, value]) => `${name}=${textOf(value)}`),
-        tags.length > 0 && `tags: ${tags.join(", ")}`,
-        skip_tags.length > 0 && `without the tags ${skip_tags.join(", ")}`,
-        check && "only shows what would change",
-      ];
-      return { script: typeof playbook === "string" ? playbook : null, options };
-    }
-    case "puppet": {
-      const { manifest, modules = [], facts = {}, hiera, noop } = action;
-      const options = [
-        modules.length > 0 && `modules: ${modules.join(", ")}`,
-        hiera && `Hiera: ${hiera}`,
-        ...Object.entries(facts).map(([name, value]) => `${name}=${value}`),
-        noop && "only shows what would change",
-      ];
-      return { script: typeof manifest === "string" ? manifest : null, options };
-    }
-    case "deploy-node": {
-      const { ec2_profile: ec2, ssh_profile: ssh, jvms = [], steps = [] } = action;
-      const options = [
-        ec2 ? `EC2 profile ${ec2}` : "a simulated host",
-        `SSH profile ${ssh}`,
-        jvms.length > 0 && `JVMs: ${jvms.join(", ")}`,
-        steps.length > 0 && `set up by ${steps.map((step) => step.action).join(", ")}`,
-      ];
-      return { script: null, options };
-    }
-    case "remove-node": {
-      const { choose = "oldest", steps = [] } = action;
-      const first = typeof choose === "object" ? `the host with the lowest ${choose.lowest} first` : FIRST_GONE[choose];
-      return {
-        script: null,
-        options: [first, steps.length > 0 && `before: ${steps.map((step) => step.action).join(", ")}`],
-      };
-    }
-    case "jmx-invoke":
-      return { script: null, options: [action.jvm && `JVM ${action.jvm}`] };
-    case "pause":
-      return { script: null, options: [] };
-    default: {
-      const own = Object.entries(action).filter(([name]) => !COMMON.has(name));
-      return { script: null, options: own.map(([name, value]) => typeof value === "string" && `${name}: ${value}`) };
-    }
-  }
-}
-
 /** Why a run was started, in words. */
 export function causeText(cause: Schemas["Cause"]): string {
   const name = cause.actor?.split("/").pop();
@@ -232,7 +97,7 @@ export function causeText(cause: Schemas["Cause"]): string {
     case "trigger":
       return `${cause.trigger} fired`;
     case "execute":
-      return `${actor ?? "somebody"} executed ${cause.trigger}`;
+      return `${actor ?? "somebody"} ${cause.schedule ? `ran schedule ${cause.schedule}` : `executed ${cause.trigger}`}`;
     case "schedule":
       return `schedule ${cause.schedule}`;
     case "notification":
@@ -333,10 +198,18 @@ export function attemptsOf(task: Schemas["Task"]): Attempt[] {
     : [...history, { attempt, peer: peer ?? 0, state, started, finished, exit_code, reason }];
 }
 
+export const FAILURES = ["failed", "timed-out", "lost"];
+
 const FINAL = new Set(["succeeded", "failed", "cancelled", "timed-out", "lost"]);
 
 export function hasEnded(state: string): boolean {
   return FINAL.has(state);
+}
+
+/** The tasks with those first that began and went wrong. The order is kept otherwise. */
+export function failedFirst<T extends { state: string }>(tasks: readonly T[]): T[] {
+  const rank = ({ state }: T) => (FAILURES.includes(state) ? 0 : 1);
+  return [...tasks].sort((a, b) => rank(a) - rank(b));
 }
 
 export function duration(begin: string | null | undefined, end: string | null | undefined, now: number): number | null {

@@ -18,7 +18,8 @@ export function targetText(target: Schemas["Target"], cluster: string | null | u
   if ("node" in target) {
     return target.node;
   }
-  const { labels, nodes = [] } = target;
+  const { labels } = target;
+  const nodes = target.nodes?.includes("*") ? [] : (target.nodes ?? []);
   const parts = [
     labels || nodes.length > 0 ? "hosts" : "all hosts",
     target.cluster && `of ${target.cluster}`,
@@ -74,4 +75,16 @@ export function approvalText({ approval, state }: Schemas["RunStep"]): string | 
 export function typedSecrets({ steps }: Schemas["Run"]): string[] {
   const given = steps.flatMap((step) => Object.entries(step.with ?? {}));
   return [...new Set(given.filter(([, value]) => typeof value === "object" && "set" in value).map(([name]) => name))];
+}
+
+/** What a parameter is for, and which values it takes. */
+export function parameterText(parameter: Schemas["Parameter"]): string {
+  const { description, required, secret, choices = [], default: fallback } = parameter;
+  const parts = [
+    description,
+    choices.length > 0 && `one of ${choices.join(", ")}`,
+    fallback ? `default: ${secret ? "(secret)" : fallback}` : required ? "required" : "optional",
+    secret && "secret",
+  ];
+  return parts.filter(Boolean).join(" · ");
 }

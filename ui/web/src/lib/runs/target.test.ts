@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { runFrom, targetOf } from "./target";
+import { runFrom, runOnHostsPath, targetOf } from "./target";
 
 const HOSTS = [
   { name: "db01", cluster: "db" },
@@ -37,4 +37,13 @@ it("names where a run will act, and not only on how many hosts", () => {
 it("does not say that a cluster has no hosts before they are read", () => {
   const web = { target: "cluster", cluster: "web", nodes: [] } as const;
   expect(targetOf(web, undefined)).toEqual({ missing: "The hosts of cluster web are not known yet." });
+});
+
+it("keeps a long list of hosts out of the request for the page", () => {
+  expect(runOnHostsPath(["a", "b"])).toBe("/run?node=a&node=b");
+  const nodes = Array.from({ length: 1001 }, (_, at) => `web${at}`);
+  expect(runOnHostsPath(nodes)).toMatch(/^\/run#node=web0&.*web1000$/);
+  expect(targetOf({ target: "nodes", cluster: "", nodes }, [])).toEqual({
+    missing: expect.stringContaining("at most 1000"),
+  });
 });

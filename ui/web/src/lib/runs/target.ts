@@ -2,6 +2,10 @@
 
 import { plural } from "../graphs/value";
 
+/** The limit of the API. */
+const NAMED_MAX = 1000;
+const QUERY_LENGTH_MAX = 2000;
+
 /** The path of the form for a new run, with the host or cluster of the present page chosen. */
 export function runFrom(pathname: string, search: string): string {
   const query = new URLSearchParams(search);
@@ -18,7 +22,7 @@ export function runFrom(pathname: string, search: string): string {
 
 /** The cluster or the hosts that were chosen. */
 export interface Chosen {
-  target: "cluster" | "nodes" | "selector";
+  target: "cluster" | "nodes" | "selector" | "all";
   cluster: string;
   nodes: readonly string[];
 }
@@ -31,10 +35,16 @@ export function targetOf(
   { target, cluster, nodes }: Chosen,
   all: readonly { name: string; cluster: string }[] | undefined,
 ): Target {
+  if (target === "nodes" && nodes.length > NAMED_MAX) {
+    return { missing: `A run takes at most ${NAMED_MAX} hosts by name. Choose a cluster, labels or all hosts.` };
+  }
   if (target === "nodes") {
     return nodes.length === 0
       ? { missing: "Choose the hosts that it runs on." }
       : { on: nodes.length > 3 ? plural(nodes.length, "host") : nodes.join(", ") };
+  }
+  if (target === "all") {
+    return allTarget(all?.length);
   }
   if (!cluster) {
     return { missing: "Choose the cluster that it runs on." };
@@ -57,4 +67,18 @@ export function selectedTarget(isGiven: boolean, count: number | undefined): Tar
     return { missing: "The hosts that fit are not known yet." };
   }
   return count === 0 ? { missing: "No host fits." } : { on: plural(count, "host") };
+}
+
+/** Where a run on all hosts acts. `count` is `undefined` while it is not known. */
+function allTarget(count: number | undefined): Target {
+  if (!count) {
+    return { missing: count === 0 ? "There are no hosts." : "The hosts are not known yet." };
+  }
+  return { on: count === 1 ? "the only host" : `all ${plural(count, "host")}` };
+}
+
+/** The path of the form for a new run on these hosts. They are in the fragment if a peer might refuse so long a request. */
+export function runOnHostsPath(hosts: readonly string[]): string {
+  const query = new URLSearchParams(hosts.map((host) => ["node", host])).toString();
+  return `/run${query.length > QUERY_LENGTH_MAX ? "#" : "?"}${query}`;
 }

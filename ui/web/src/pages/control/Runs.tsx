@@ -1,28 +1,47 @@
 import { Button } from "@mantine/core";
 import { useInfiniteQuery } from "@tanstack/react-query";
+import { useEffect } from "react";
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { pages } from "../../api/queries";
 import { useMay } from "../../api/rights";
-import { useNames } from "../../components/hooks/useNames";
+import { usePrefs } from "../../app/prefs";
 import { useFilter } from "../../components/hooks/useQueryString";
 import { Icon } from "../../components/Icon";
-import { Empty, Head, Loaded } from "../../components/parts";
+import { Empty, Head, Loaded, Wait } from "../../components/parts";
 import { RunTable } from "../../components/runs/RunTable";
 import { ShowMore } from "../../components/ShowMore";
-import { Filters } from "./filters";
+import { personOf } from "../../lib/plane/rights";
+import { filterOf, isPlain, PARTS, type Search } from "../../lib/runs/search";
+import { RunSearch } from "./RunSearch";
 
 export type Run = Schemas["Run"];
 
-const RUN_STATES = ["running", "succeeded", "failed", "cancelled"];
+/** The API searches only a part of the runs for each page. Pages are read until there are this many runs, or this many pages. */
+const ENOUGH = 20;
+
+/** The runs that fit a search. */
+function useRuns(search: Search) {
+  const query = useInfiniteQuery({
+    ...pages<Run>("run", filterOf(search, usePrefs().zone)),
+    select: (data) => ({ items: data.pages.flatMap(({ items }) => items), read: data.pages.length }),
+  });
+  const { items = [], read = 0 } = query.data ?? {};
+  const { hasNextPage, isError, isFetching, fetchNextPage } = query;
+  const isSearching = hasNextPage && !isError && items.length < ENOUGH && read < ENOUGH;
+  useEffect(() => {
+    if (isSearching && !isFetching && read > 0) {
+      void fetchNextPage();
+    }
+  }, [isSearching, isFetching, read, fetchNextPage]);
+  return { query, items, isSearching };
+}
 
 export function Runs() {
-  const { filter, set } = useFilter(["state", "cluster", "node", "trigger", "schedule"]);
-  const query = useInfiniteQuery(pages<Run>("run", filter));
-  const clusters = useNames("cluster");
-  const nodes = useNames("node");
-  const triggers = useNames("trigger");
-  const schedules = useNames("schedule");
+  const { filter } = useFilter(PARTS);
+  const { query, items, isSearching } = useRuns(filter);
+  const people = new Set(items.flatMap(({ cause }) => (cause.actor ? personOf(cause.actor) : [])));
+  const nothing = isPlain(filter) ? "No person, trigger or schedule has run anything yet." : "No run matches.";
   const mayRun = useMay("operator", "somewhere");
   return (
     <>
@@ -41,24 +60,27 @@ export function Runs() {
           </>
         }
       />
-      <Filters
-        filter={filter}
-        set={set}
-        choices={{ state: RUN_STATES, cluster: clusters, node: nodes, trigger: triggers, schedule: schedules }}
-      />
+      <div className="stack">
+        <RunSearch people={[...people].sort()} />
+        {isPlain(filter) && (
+          <p className="quiet small prose">
+            Without <Link to="?cause=scaling">scaling</Link> and <Link to="?cause=notification">messages</Link>.{" "}
+            <Link to="?cause=all">Show all runs</Link>
+          </p>
+        )}
+      </div>
       <Loaded query={query} lines={8}>
-        {(items) =>
-          items.length === 0 ? (
-            <Empty title={Object.values(filter).some(Boolean) ? "No run matches." : "Nothing has been run yet."}>
-              {mayRun && <Link to="/run">Run a command</Link>}
-            </Empty>
-          ) : (
-            <>
-              <RunTable label="Runs" items={items} />
-              <ShowMore list={query} />
-            </>
-          )
-        }
+        {() => (
+          <>
+            {items.length > 0 && <RunTable label="Runs" items={items} />}
+            {items.length === 0 && !isSearching && (
+              <Empty title={query.hasNextPage ? "None of the newest runs matches." : nothing}>
+                {filter["search"] && "The output of runs is not searched here, but on the page of each run."}
+              </Empty>
+            )}
+            {isSearching ? <Wait /> : <ShowMore list={query} />}
+          </>
+        )}
       </Loaded>
     </>
   );

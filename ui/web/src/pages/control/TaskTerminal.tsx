@@ -1,9 +1,8 @@
-import { ActionIcon, Tooltip } from "@mantine/core";
+import { Button } from "@mantine/core";
 import { Link } from "react-router";
 import { api, must, type Schemas } from "../../api/client";
 import { useMay } from "../../api/rights";
 import { sayProblem } from "../../app/toast";
-import { Icon } from "../../components/Icon";
 import { Badge } from "../../components/parts";
 import { Took } from "../../components/runs/Took";
 import { Terminal } from "../../components/terminal/Terminal";
@@ -16,7 +15,7 @@ import { TaskQuestion } from "./TaskQuestion";
 
 export type Task = Schemas["Task"];
 
-export function TaskTerminal({ task, search }: { task: Task; search: string }) {
+export function TaskTerminal({ task, search, showsStep }: { task: Task; search: string; showsStep?: boolean }) {
   const mayRun = useMay("operator", placesOfRun({ node: task.node }));
   const output = useOutput(task);
   return (
@@ -31,23 +30,23 @@ export function TaskTerminal({ task, search }: { task: Task; search: string }) {
           </Link>
           <Badge bare state={taskState(task)} text={task.exit_code ? `exit ${task.exit_code}` : undefined} />
           <span className="quiet small">
+            {showsStep && `step ${task.step + 1} · `}
             <Took begin={task.started} end={task.finished} />
           </span>
           {mayRun && !hasEnded(task.state) && (
-            <Tooltip label="Cancel this task">
-              <ActionIcon
-                size={24}
-                aria-label={`Cancel the task on ${hostText(task)}`}
-                disabled={task.cancel_requested}
-                onClick={() =>
-                  void must(api.POST("/api/v1/tasks/{id}/cancel", { params: { path: { id: task.id } } })).catch(
-                    sayProblem,
-                  )
-                }
-              >
-                <Icon name="stop" size={13} />
-              </ActionIcon>
-            </Tooltip>
+            <Button
+              size="compact-xs"
+              h={24}
+              aria-label={`Cancel the task on ${hostText(task)}`}
+              disabled={task.cancel_requested}
+              onClick={() =>
+                void must(api.POST("/api/v1/tasks/{id}/cancel", { params: { path: { id: task.id } } })).catch(
+                  sayProblem,
+                )
+              }
+            >
+              {task.cancel_requested ? "Being cancelled" : "Cancel"}
+            </Button>
           )}
         </>
       }

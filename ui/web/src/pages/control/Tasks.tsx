@@ -54,7 +54,7 @@ export function Tasks() {
                     ),
                   },
                   { title: "State", tight: true, cell: (task) => <Badge state={taskState(task)} /> },
-                  { title: "Node", cell: (task) => hostText(task) },
+                  { title: "Host", cell: (task) => hostText(task) },
                   { title: "Run", cell: (task) => <Link to={`/runs/${task.run}`}>#{task.run}</Link> },
                   { title: "Peer", cell: (task) => peerName(all, task.peer) },
                   { title: "Attempt", number: true, cell: (task) => task.attempt },

@@ -14,7 +14,13 @@ export function Filters({
   return (
     <div className="bar">
       {Object.entries(choices).map(([name, data]) => (
-        <Pick key={name} label={title(name)} data={data} value={filter[name]} onPick={(value) => set(name, value)} />
+        <Pick
+          key={name}
+          label={name === "node" ? "Host" : title(name)}
+          data={data}
+          value={filter[name]}
+          onPick={(value) => set(name, value)}
+        />
       ))}
     </div>
   );

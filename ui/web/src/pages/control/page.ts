@@ -1,6 +1,4 @@
-import type { Schemas } from "../../api/client";
-import { objects } from "../../api/queries";
-import { later, type Page, things } from "../../app/page";
+import { later, type Page } from "../../app/page";
 
 const all = () => import(".");
 
@@ -15,22 +13,16 @@ export const page: Page = {
   menu: [
     {
       to: "/runs",
-      text: "Activity",
+      text: "Runs",
       icon: "runs",
       group: "Runs",
       key: "r",
-      more: "commands executions",
+      more: "activity commands executions",
       under: ["/run", "/tasks"],
     },
-    { to: "/admin/actions", text: "Actions", icon: "run", group: "Runs", key: "a" },
   ],
   found: [
     { to: "/tasks", text: "Tasks", what: "page" },
     { to: "/run", text: "Run a command", what: "page", needs: ["operator", "somewhere"] },
-  ],
-  things: [
-    things(objects("action"), (one: Schemas["Action"]) => [
-      { to: `/admin/actions/${encodeURIComponent(one.name)}`, text: one.name, what: "action", more: one.description },
-    ]),
   ],
 };

@@ -10,6 +10,7 @@ import { say, sayProblem } from "../../app/toast";
 import { Empty, Loaded, Section } from "../../components/parts";
 import { Table } from "../../components/Table";
 import { needToChange } from "../../lib/plane/rights";
+import { actionPath } from "../../lib/runs/actions";
 import { actionFor, type Script, scriptsOf, type Task } from "../../lib/runs/projects";
 import { TASK_COLUMNS } from "../admin/kinds/FabricTasks";
 
@@ -125,7 +126,7 @@ function Actions({ project, script, task }: { project: string; script: Script; t
   return (
     <span className="row tight nowrap">
       {existing.map(({ name }) => (
-        <Link key={name} className="link" to={`/admin/actions/${encodeURIComponent(name)}`}>
+        <Link key={name} className="link" to={actionPath(name)}>
           {name}
         </Link>
       ))}

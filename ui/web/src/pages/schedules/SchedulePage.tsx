@@ -5,15 +5,17 @@ import { send } from "../../api/client";
 import { objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { scheduleStates } from "../../api/schedules";
-import { usePrefs } from "../../app/prefs";
 import { sayProblem } from "../../app/toast";
 import { HistoryButton } from "../../components/HistoryButton";
 import { Badge, Empty, Head, Loaded, Section, When } from "../../components/parts";
+import { Notified } from "../../components/receivers/Notified";
 import { LastRuns } from "../../components/runs/LastRuns";
 import { StepList } from "../../components/runs/StepList";
 import { plural } from "../../lib/graphs/value";
 import { needToChange } from "../../lib/plane/rights";
 import { blockingRun, MISSED, OVERLAP, type Schedule, timesText } from "../../lib/runs/schedules";
+import { RunNow } from "./RunNow";
+import { TimeList } from "./TimeList";
 
 const CRUMBS = [{ to: "/schedules", text: "Schedules" }];
 
@@ -33,6 +35,7 @@ export function SchedulePage() {
             <>
               <HistoryButton kind="schedule" name={name} />
               {mayConfigure && <Actions schedule={schedule} />}
+              <RunNow schedule={schedule} variant="filled" />
             </>
           )
         }
@@ -44,8 +47,12 @@ export function SchedulePage() {
           schedule ? (
             <>
               <Skipping schedule={schedule} />
-              <Facts schedule={schedule} />
-              <NextTimes schedule={schedule} />
+              <div className="columns">
+                <Section title="What it does">
+                  <Facts schedule={schedule} />
+                </Section>
+                <NextTimes schedule={schedule} />
+              </div>
               <Section title="Last runs">
                 <LastRuns of="schedule" name={name} />
               </Section>
@@ -96,7 +103,7 @@ function Skipping({ schedule }: { schedule: Schedule }) {
 
 function Facts({ schedule }: { schedule: Schedule }) {
   return (
-    <dl className="facts">
+    <dl className="facts card pad">
       <dt>Times</dt>
       <dd>{timesText(schedule)}</dd>
       <dt>Steps</dt>
@@ -105,7 +112,7 @@ function Facts({ schedule }: { schedule: Schedule }) {
       </dd>
       <dt>If a run fails</dt>
       <dd>
-        {schedule.notify ? `tells ${schedule.notify.join(", ") || "nobody"}` : "tells those named in the settings"}
+        notifies <Notified notify={schedule.notify} />
       </dd>
       <dt>Missed times</dt>
       <dd>{MISSED[schedule.missed ?? "once"]}</dd>
@@ -121,28 +128,18 @@ function Facts({ schedule }: { schedule: Schedule }) {
   );
 }
 
-function NextTimes({ schedule: { name, enabled } }: { schedule: Schedule }) {
+function NextTimes({ schedule: { name, enabled, time_zone } }: { schedule: Schedule }) {
   const query = useQuery(scheduleStates);
-  const { zone } = usePrefs();
+  const zone = time_zone ?? "UTC";
   const { times = [], waiting = 0 } = query.data?.find((one) => one.name === name) ?? {};
   return (
-    <Section title={`Next times (${zone === "utc" ? "UTC" : "your local time"})`}>
+    <Section title={`Next times (${zone})`}>
       <Loaded query={query} lines={5}>
         {() => (
           <div className="card pad stack">
             {enabled === false && <p>It is disabled, so nothing runs at these times.</p>}
             {waiting > 0 && <p>{plural(waiting, "earlier time waits", "earlier times wait")} for a run.</p>}
-            {times.length === 0 && <p className="quiet">It has no further time.</p>}
-            <ul aria-label="Next times" style={{ listStyle: "none", margin: 0, padding: 0 }}>
-              {times.map((time) => (
-                <li key={time}>
-                  <When at={time} as="moment" />{" "}
-                  <span className="quiet">
-                    · <When at={time} />
-                  </span>
-                </li>
-              ))}
-            </ul>
+            <TimeList times={times} zone={zone} />
           </div>
         )}
       </Loaded>

@@ -2,17 +2,18 @@ import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
-import { heldRuns, objects } from "../../api/queries";
+import { objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { scheduleStates } from "../../api/schedules";
 import { Icon } from "../../components/Icon";
 import { Badge, Empty, Head, Loaded, Trouble, When } from "../../components/parts";
+import { LastRun } from "../../components/runs/LastRun";
 import { type Column, Table } from "../../components/Table";
 import { listText } from "../../lib/graphs/value";
 import { schedulePath } from "../../lib/navigation/paths";
 import { needToChange } from "../../lib/plane/rights";
-import { runState } from "../../lib/runs/questions";
 import { type Schedule, timesText } from "../../lib/runs/schedules";
+import { RunNow } from "./RunNow";
 
 const NEW = "/admin/schedules/+new";
 
@@ -74,24 +75,16 @@ const COLUMNS: Column<Row>[] = [
     tight: true,
     cell: ({ schedule }) => <Badge state={schedule.enabled === false ? "disabled" : "enabled"} />,
   },
-  { title: "Times", cell: ({ schedule }) => timesText(schedule) },
-  { title: "Steps", cell: ({ schedule }) => listText(schedule.steps.map(({ action }) => action)) },
+  { title: "Times", minor: true, cell: ({ schedule }) => timesText(schedule) },
+  { title: "Steps", minor: true, cell: ({ schedule }) => listText(schedule.steps.map(({ action }) => action)) },
   {
     title: "Next",
+    minor: true,
+    sort: ({ schedule, state }) => (schedule.enabled === false ? null : state?.times[0]),
     tight: true,
     cell: ({ schedule, state }) =>
       state ? <When at={schedule.enabled === false ? null : state.times[0]} as="moment" /> : "…",
   },
   { title: "Last run", tight: true, cell: ({ state }) => (state ? <LastRun run={state.last_run} /> : "…") },
+  { title: "", tight: true, cell: ({ schedule }) => <RunNow schedule={schedule} size="compact-sm" fz="xs" /> },
 ];
-
-function LastRun({ run }: { run: Schemas["ScheduleState"]["last_run"] }) {
-  const held = useQuery(heldRuns).data?.items.find(({ id }) => id === run?.id);
-  return run ? (
-    <Link to={`/runs/${run.id}`}>
-      <Badge state={held ? runState(held) : run.state} /> <When at={run.created} />
-    </Link>
-  ) : (
-    <span className="quiet">none</span>
-  );
-}

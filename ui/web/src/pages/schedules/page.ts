@@ -9,6 +9,13 @@ export const page: Page = {
   routes: [
     { path: "/schedules", Content: later(all, (m) => m.Schedules) },
     { path: "/schedules/:name", Content: later(all, (m) => m.SchedulePage) },
+    {
+      path: "/admin/schedules/:name",
+      Content: later(
+        () => import("./form/ScheduleForm"),
+        (m) => m.ScheduleEditor,
+      ),
+    },
   ],
   menu: [
     {

@@ -22,6 +22,11 @@ export function TerminalPage() {
           { to: "/hosts", text: "Hosts" },
           { to: `/hosts/${encodeURIComponent(name)}`, text: name },
         ]}
+        actions={
+          mayOpen && (
+            <span className="quiet small">This terminal is recorded. Operators can replay all that it shows.</span>
+          )
+        }
       />
       {mayOpen ? (
         <Shell key={name} node={name} />

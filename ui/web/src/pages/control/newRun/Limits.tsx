@@ -1,6 +1,8 @@
-import { NumberInput, TextInput } from "@mantine/core";
+import { TextInput } from "@mantine/core";
 import { useState } from "react";
 import { MONO } from "../../../components/form/field";
+import { NumberField } from "../../../components/form/NumberField";
+import { SpanField } from "../../../components/form/SpanField";
 import { isSpread } from "../../../lib/runs/newRun";
 import type { Part } from "./part";
 
@@ -28,24 +30,30 @@ export function Limits({ wanted, set, wrong }: Part) {
   const count = (key: "parallelism" | "batch" | "canary") => ({
     size: "xs",
     min: 0,
+    integer: true,
     value: wanted[key],
     error: wrong(key),
-    onChange: (value: number | string) => set({ [key]: typeof value === "number" ? value : "" }),
+    onChange: (value: number | string = "") => set({ [key]: value }),
   });
   return (
     <div className="two">
-      <TextInput label="Timeout" placeholder="60s" {...text("timeout")} />
+      <SpanField label="Timeout" placeholder="60s" {...text("timeout")} onChange={(timeout) => set({ timeout })} />
       {isSpread(wanted) && (
         <>
-          <NumberInput label="At most this many at once" {...count("parallelism")} />
+          <NumberField label="At most this many at once" {...count("parallelism")} />
           <TextInput
             label="Stop if more than this share fails"
             placeholder="100%"
             {...text("failures", "max_failures")}
           />
-          <NumberInput label="Canaries that go first" {...count("canary")} />
-          <NumberInput label="In groups of" {...count("batch")} />
-          <TextInput label="Pause between groups" placeholder="such as 1m" {...text("pause", "batch_pause")} />
+          <NumberField label="Canaries that go first" {...count("canary")} />
+          <NumberField label="In groups of" {...count("batch")} />
+          <SpanField
+            label="Pause between groups"
+            placeholder="such as 1m"
+            {...text("pause", "batch_pause")}
+            onChange={(pause) => set({ pause })}
+          />
           <TextInput label="Order of hosts" placeholder="name, or a label" {...text("order")} />
         </>
       )}

@@ -36,9 +36,10 @@ export function NewRun() {
 /** What is entered in the form. */
 function useWanted() {
   const [params] = useSearchParams();
-  const [wanted, setWanted] = useState(() => wantedFrom(params));
+  const { key, hash } = useLocation();
+  // A long list of hosts is in the fragment.
+  const [wanted, setWanted] = useState(() => wantedFrom(new URLSearchParams(`${params}&${hash.slice(1)}`)));
   const set = (change: Partial<Wanted>) => setWanted((now) => ({ ...now, ...change }));
-  const { key } = useLocation();
   // The key `c` opens this page even if it is open already, for a command.
   // biome-ignore lint/correctness/useExhaustiveDependencies: once each time the page is opened
   useEffect(() => {
@@ -71,7 +72,10 @@ function NewRunForm() {
   };
   return (
     <>
-      <Head title="Run a command" crumbs={[{ to: "/runs", text: "Runs" }]} />
+      <Head
+        title={wanted.kind === "action" ? "Run an action" : "Run a command"}
+        crumbs={[{ to: "/runs", text: "Runs" }]}
+      />
       <form
         className="form"
         onSubmit={(event) => {

@@ -1,8 +1,7 @@
-import { PasswordInput, Select, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import type { Schemas } from "../../../api/client";
 import { objects } from "../../../api/queries";
-import { Words } from "../../../components/parts";
+import { ParameterInput } from "../../../components/runs/ParameterInput";
 import type { Wanted } from "../../../lib/runs/newRun";
 import type { Part } from "./part";
 
@@ -15,56 +14,23 @@ export function useParameters({ kind, action }: Wanted): Parameter[] {
 }
 
 /** An input for each parameter of the action. */
-export function Parameters({ parameters, ...part }: Part & { parameters: Parameter[] }) {
+export function Parameters({ parameters, wanted: { values }, set, wrong }: Part & { parameters: Parameter[] }) {
   return (
     parameters.length > 0 && (
       <fieldset className="field-group">
         <legend>Parameters</legend>
         <div className="two">
           {parameters.map((one) => (
-            <Value key={one.name} parameter={one} {...part} />
+            <ParameterInput
+              key={one.name}
+              parameter={one}
+              value={values[one.name] ?? ""}
+              error={wrong(`with/${one.name}`)}
+              onChange={(text) => set({ values: { ...values, [one.name]: text } })}
+            />
           ))}
         </div>
       </fieldset>
     )
   );
-}
-
-function Value({ parameter, wanted: { values }, set, wrong }: Part & { parameter: Parameter }) {
-  const { name, description, choices = [], required = false, secret } = parameter;
-  const fallback = parameter.default ?? "";
-  const value = values[name] ?? "";
-  const error = wrong(`with/${name}`);
-  const enter = (text: string | null) => set({ values: { ...values, [name]: text ?? "" } });
-  const common = {
-    label: name,
-    description,
-    required: required && fallback === "",
-    placeholder: fallback,
-    // The inputs of a row are aligned, with or without a description or an error.
-    styles: { wrapper: { margin: "5px 0" } },
-    error: error && <Words text={error} />,
-  };
-  if (secret) {
-    return (
-      <PasswordInput
-        {...common}
-        autoComplete="new-password"
-        value={value}
-        onChange={(event) => enter(event.currentTarget.value)}
-      />
-    );
-  }
-  if (choices.length > 0) {
-    return (
-      <Select
-        {...common}
-        data={[...new Set(choices)]}
-        clearable={!required && fallback === ""}
-        value={value || fallback || null}
-        onChange={enter}
-      />
-    );
-  }
-  return <TextInput {...common} value={value} onChange={(event) => enter(event.currentTarget.value)} />;
 }

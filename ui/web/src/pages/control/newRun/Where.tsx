@@ -1,10 +1,15 @@
 import { MultiSelect, SegmentedControl, Select } from "@mantine/core";
 import { useRights } from "../../../api/rights";
 import { useNames } from "../../../components/hooks/useNames";
+import { listText } from "../../../lib/graphs/value";
 import type { Wanted } from "../../../lib/runs/newRun";
 import type { Part } from "./part";
 
-/** Chooses a cluster, hosts, or that a selector chooses them. */
+const OPTIONS_MAX = 200;
+/** More hosts than this come from the list of hosts, and would fill the screen. */
+const PILLS_MAX = 100;
+
+/** Chooses a cluster, some or all hosts, or that a selector chooses them. */
 export function Where({ wanted: { target, cluster, nodes, search }, set }: Part) {
   const may = useRights();
   const clusters = useNames("cluster").filter((name) => may("operator", { cluster: name }));
@@ -18,6 +23,7 @@ export function Where({ wanted: { target, cluster, nodes, search }, set }: Part)
           { value: "cluster", label: "On a cluster" },
           { value: "nodes", label: "On hosts" },
           { value: "selector", label: "By labels or names" },
+          ...(may("operator") ? [{ value: "all", label: "All hosts" }] : []),
         ]}
         value={target}
         onChange={(value) => set({ target: value as Wanted["target"] })}
@@ -34,13 +40,22 @@ export function Where({ wanted: { target, cluster, nodes, search }, set }: Part)
           onChange={(value) => set({ cluster: value ?? "" })}
         />
       )}
-      {target === "nodes" && (
+      {target === "nodes" && nodes.length > PILLS_MAX && (
+        <p>
+          {listText(nodes, 5)}{" "}
+          <button type="button" className="linkish" onClick={() => set({ nodes: [] })}>
+            Choose others
+          </button>
+        </p>
+      )}
+      {target === "nodes" && nodes.length <= PILLS_MAX && (
         <MultiSelect
           size="xs"
           style={{ flex: 1, minWidth: 220 }}
           aria-label="Hosts"
           placeholder={nodes.length === 0 ? "One or more hosts" : ""}
           searchable
+          limit={OPTIONS_MAX}
           hidePickedOptions
           selectFirstOptionOnChange
           searchValue={search}

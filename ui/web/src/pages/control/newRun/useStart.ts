@@ -25,7 +25,7 @@ export function useStart(wanted: Wanted) {
           api.POST("/api/v1/nodes/{name}/run", { params: { path: { name: node }, header }, body }),
         );
       }
-      const whole = { ...body, ...(wanted.target === "selector" ? selectorOf(wanted) : { nodes }) };
+      const whole = { ...body, ...(wanted.target === "nodes" ? { nodes } : selectorOf(wanted)) };
       return once.ask(whole, (header) => api.POST("/api/v1/nodes/run", { params: { header }, body: whole }));
     },
     // The request may contain secrets.

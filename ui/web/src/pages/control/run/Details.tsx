@@ -1,5 +1,5 @@
 import type { Schemas } from "../../../api/client";
-import { detailsOf } from "../../../lib/runs/runs";
+import { detailsOf } from "../../../lib/runs/details";
 
 /** What a step of a run does: its script, where a line does not say all of it, and its options. */
 export function Details({ step }: { step: Schemas["RunStep"] }) {

@@ -7,7 +7,7 @@ import { useSettled } from "../../../components/hooks/useSettled";
 import { Badge, Empty, Loaded, Words } from "../../../components/parts";
 import { listText, plural } from "../../../lib/graphs/value";
 import { plainText } from "../../../lib/output/ansi";
-import { reasonsOf } from "../../../lib/runs/runs";
+import { failedFirst, reasonsOf } from "../../../lib/runs/runs";
 import type { Run } from "../Runs";
 
 const NAMED_MAX = 30;
@@ -34,10 +34,14 @@ export function GroupedOutput({
         <>
           {!groups.some(isChosen) && <Empty title={search ? "No output contains this." : "No task matches."} />}
           <div className="terms one">
-            {groups.filter(isChosen).map((group) => (
+            {failedFirst(groups.filter(isChosen)).map((group) => (
               <Output key={group.task} run={run} group={group} tasks={tasks} search={search} />
             ))}
           </div>
+          <p className="quiet small">
+            Standard error follows standard output here, so that equal outputs are found. Side by side shows both in the
+            order in which they arrived.
+          </p>
           {more > 0 && (
             <p className="quiet">Not shown: {plural(more, "other output")}. Search to find what you need.</p>
           )}
@@ -60,7 +64,7 @@ function Output({ run, group, tasks, search }: { run: Run; group: Group; tasks: 
         {nodes.length > 1 && <span className="quiet small">{plural(nodes.length, "host")}</span>}
         {run.steps.length > 1 && <span className="quiet small push">step {step + 1}</span>}
       </header>
-      <div className="out" role="log" aria-label={`Output of ${names}`} tabIndex={0} style={{ minHeight: 0 }}>
+      <div className="out" role="log" aria-label={`Output of ${names}`} tabIndex={0}>
         {text ? <Highlighted text={plainText(text)} search={search} /> : <span className="note">— no output</span>}
         {reasonsOf(group, tasks).map((reason) => (
           <div key={reason} className="note">

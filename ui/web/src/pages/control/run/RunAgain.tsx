@@ -8,8 +8,9 @@ import { sayProblem } from "../../../app/toast";
 import { useStandstill } from "../../../components/hooks/useStandstill";
 import { Icon } from "../../../components/Icon";
 import { Trouble, Words } from "../../../components/parts";
+import { Caution } from "../../../components/runs/Caution";
 import { listText } from "../../../lib/graphs/value";
-import { canRepeatFailed, changedActions, failedPartTexts } from "../../../lib/runs/again";
+import { canRepeatFailed, changedActions, failedPartTexts, lostText } from "../../../lib/runs/again";
 import { typedSecrets } from "../../../lib/runs/steps";
 import type { Run } from "../Runs";
 
@@ -18,7 +19,7 @@ const FAILED = "Again on the failed hosts";
 const AS_IT_WAS = "It repeats each action as it was when this run was created. To use later changes, start a new run.";
 
 /** Does the same as a run that has ended in a new run: everywhere, or only where it has not succeeded. */
-export function RunAgain({ run }: { run: Run }) {
+export function RunAgain({ run, tasks }: { run: Run; tasks: Schemas["Task"][] | undefined }) {
   const navigate = useNavigate();
   const still = useStandstill();
   const [once] = useState(() => new Once());
@@ -44,7 +45,8 @@ export function RunAgain({ run }: { run: Run }) {
     again.reset();
   };
   const verbs = canRepeatFailed(run) ? [FAILED, ALL] : [ALL];
-  const mustAsk = (verb: string) => verb === FAILED || secrets.length > 0 || changed.length > 0;
+  const lost = lostText(tasks ?? []);
+  const mustAsk = (verb: string) => verb === FAILED || lost !== null || secrets.length > 0 || changed.length > 0;
   const notes = [
     ...(asked === FAILED ? failedPartTexts(run) : []),
     ...(changed.length > 0 ? [`Changed since this run: ${listText(changed)}.`] : []),
@@ -56,7 +58,7 @@ export function RunAgain({ run }: { run: Run }) {
         <Button
           key={verb}
           leftSection={<Icon name="retry" size={14} />}
-          disabled={still !== null}
+          disabled={still !== null || !tasks}
           title={still ? `Nothing can be started without a leader: ${still.answering}.` : AS_IT_WAS}
           loading={again.isPending}
           onClick={() => (mustAsk(verb) ? setAsked(verb) : start(verb))}
@@ -68,6 +70,7 @@ export function RunAgain({ run }: { run: Run }) {
         {asked && (
           <Question
             notes={notes}
+            warning={lost}
             names={secrets}
             error={again.error}
             isBusy={again.isPending}
@@ -81,6 +84,7 @@ export function RunAgain({ run }: { run: Run }) {
 
 interface QuestionProps {
   notes: string[];
+  warning: string | null;
   /** The secrets to enter. */
   names: string[];
   error: Error | null;
@@ -88,7 +92,7 @@ interface QuestionProps {
   onGive: (values: Record<string, string>) => void;
 }
 
-function Question({ notes, names, error, isBusy, onGive }: QuestionProps) {
+function Question({ notes, warning, names, error, isBusy, onGive }: QuestionProps) {
   const [values, setValues] = useState<Record<string, string>>({});
   const errors = fieldErrors(error);
   const wrong = (name: string) => errors.get(`/with/${name}`);
@@ -103,6 +107,7 @@ function Question({ notes, names, error, isBusy, onGive }: QuestionProps) {
       {[...new Set(notes)].map((note) => (
         <p key={note}>{note}</p>
       ))}
+      {warning && <Caution>{warning}</Caution>}
       {names.length > 0 && <p>Secret values are erased when a run ends. Enter them again.</p>}
       {names.map((name) => (
         <PasswordInput

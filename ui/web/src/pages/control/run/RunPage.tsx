@@ -3,10 +3,10 @@ import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link, useParams } from "react-router";
 import { ApiError } from "../../../api/client";
-import { run as runQuery, tasks } from "../../../api/queries";
+import { run as runQuery } from "../../../api/queries";
 import { useMay } from "../../../api/rights";
 import { Icon } from "../../../components/Icon";
-import { Badge, Empty, Head, Trouble, Wait } from "../../../components/parts";
+import { Badge, Empty, Head, Loaded, Trouble, Wait } from "../../../components/parts";
 import { placesOfRun } from "../../../lib/plane/rights";
 import { isAsking, NEEDS_ANSWER, runState } from "../../../lib/runs/questions";
 import { awaited, isTerminal } from "../../../lib/runs/runs";
@@ -17,6 +17,7 @@ import { RunAgain } from "./RunAgain";
 import { RunTasks } from "./RunTasks";
 import { Steps } from "./Steps";
 import { Summary } from "./Summary";
+import { useTasks } from "./useTasks";
 
 const CRUMBS = [{ to: "/runs", text: "Runs" }];
 
@@ -24,7 +25,7 @@ const CRUMBS = [{ to: "/runs", text: "Runs" }];
 export function RunPage() {
   const id = Number(useParams().id);
   const query = useQuery(runQuery(id));
-  const list = useQuery(tasks({ run: String(id) }, 1000)).data?.items ?? [];
+  const { list, first, isRead } = useTasks(id);
   const mayRun = useMay("operator", placesOfRun(query.data ?? {}, list));
   const [search, setSearch] = useState("");
   const run = query.data;
@@ -55,7 +56,9 @@ export function RunPage() {
             )}
             {mayRun && run.state === "running" && !isTerminal(run) && <PauseRun run={run} />}
             {mayRun && run.state === "running" && <CancelRun run={run} />}
-            {mayRun && run.state !== "running" && !isTerminal(run) && <RunAgain key={run.id} run={run} />}
+            {mayRun && run.state !== "running" && !isTerminal(run) && (
+              <RunAgain key={run.id} run={run} tasks={isRead ? list : undefined} />
+            )}
           </>
         }
       >
@@ -71,7 +74,11 @@ export function RunPage() {
         !awaited(run) &&
         run.steps.map((step) => <Details key={run.id} step={step} />)}
       {run.steps.length > 1 && <Steps run={run} />}
-      {!isTerminal(run) && <RunTasks run={run} tasks={ordered} search={search} onSearch={setSearch} />}
+      {!isTerminal(run) && (
+        <Loaded query={first}>
+          {() => <RunTasks run={run} tasks={ordered} search={search} onSearch={setSearch} />}
+        </Loaded>
+      )}
     </>
   );
 }

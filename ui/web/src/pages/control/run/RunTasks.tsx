@@ -3,7 +3,7 @@ import { Link } from "react-router";
 import { useQueryString } from "../../../components/hooks/useQueryString";
 import { Badge, Empty, Meter, Section } from "../../../components/parts";
 import { taskState } from "../../../lib/runs/questions";
-import { hasEnded, hostText, tasksOf } from "../../../lib/runs/runs";
+import { failedFirst, hasEnded, hostText, tasksOf } from "../../../lib/runs/runs";
 import type { Run } from "../Runs";
 import { type Task, TaskTerminal } from "../TaskTerminal";
 import { GroupedOutput } from "./GroupedOutput";
@@ -49,7 +49,7 @@ export function RunTasks({
       <div className="row">
         {tasksOf(run).total > 1 && (
           <>
-            <Progress run={run} />
+            <Progress run={run} lost={tasks.filter(({ state }) => state === "lost").length} />
             <SegmentedControl
               size="xs"
               aria-label="Which tasks"
@@ -87,7 +87,8 @@ export function RunTasks({
 }
 
 function SideBySide({ tasks, only, search }: { tasks: Task[]; only: string; search: string }) {
-  const chosen = tasks.filter((task) => isChosen(task, only));
+  const chosen = failedFirst(tasks.filter((task) => isChosen(task, only)));
+  const hasSteps = tasks.some(({ step }) => step > 0);
   return (
     <>
       {chosen.length === 0 ? (
@@ -95,7 +96,7 @@ function SideBySide({ tasks, only, search }: { tasks: Task[]; only: string; sear
       ) : (
         <div className={chosen.length === 1 ? "terms one" : "terms"}>
           {chosen.slice(0, OPEN_MAX).map((task) => (
-            <TaskTerminal key={task.id} task={task} search={search} />
+            <TaskTerminal key={task.id} task={task} search={search} showsStep={hasSteps} />
           ))}
         </div>
       )}
@@ -104,7 +105,7 @@ function SideBySide({ tasks, only, search }: { tasks: Task[]; only: string; sear
   );
 }
 
-function Progress({ run }: { run: Run }) {
+function Progress({ run, lost }: { run: Run; lost: number }) {
   const { total, ended, failed, notBegun } = tasksOf(run);
   return (
     <>
@@ -117,7 +118,8 @@ function Progress({ run }: { run: Run }) {
         />
       </span>
       <span className="num small quiet">
-        {ended} of {total} ended{failed > 0 && `, ${failed} failed`}
+        {ended} of {total} ended{failed > lost && `, ${failed - lost} failed`}
+        {lost > 0 && `, ${lost} lost (result unknown)`}
         {notBegun > 0 && `, ${notBegun} not begun`}
       </span>
     </>

@@ -2,6 +2,7 @@ import { Fragment } from "react";
 import { Link } from "react-router";
 import { Badge } from "../../../components/parts";
 import { Table } from "../../../components/Table";
+import { actionPath } from "../../../lib/runs/actions";
 import { stepPlace } from "../../../lib/runs/runs";
 import type { Run } from "../Runs";
 import { Details } from "./Details";
@@ -17,7 +18,7 @@ export function StepNames({ steps }: { steps: Run["steps"] }) {
         <Fragment key={at}>
           {at > 0 && ", "}
           {step.action ? (
-            <Link className="link" to={`/admin/actions/${encodeURIComponent(step.action)}`}>
+            <Link className="link" to={actionPath(step.action)}>
               {step.action}
             </Link>
           ) : (

@@ -3,7 +3,8 @@ import { When, Words } from "../../../components/parts";
 import { Took } from "../../../components/runs/Took";
 import { searchOf } from "../../../lib/graphs/range";
 import { projectPath, scalingPath, schedulePath } from "../../../lib/navigation/paths";
-import { causeText, detailsOf, evidenceText, firingRange, placeText, reasonText } from "../../../lib/runs/runs";
+import { detailsOf } from "../../../lib/runs/details";
+import { causeText, evidenceText, firingRange, placeText, reasonText } from "../../../lib/runs/runs";
 import { isMessage, titleOf } from "../../../lib/triggers/messages";
 import type { Run } from "../Runs";
 import type { Task } from "../TaskTerminal";
@@ -29,7 +30,7 @@ export function Summary({ run, tasks }: { run: Run; tasks: Task[] }) {
           {run.retry_of && (
             <>
               {" "}
-              · again of <Link to={`/runs/${run.retry_of}`}>#{run.retry_of}</Link>
+              · retry of <Link to={`/runs/${run.retry_of}`}>#{run.retry_of}</Link>
             </>
           )}
         </span>

@@ -1,0 +1,78 @@
+import { accessible, ask, expect, logIn, shot, test } from "./fixture";
+
+test("a schedule is written with a preview, shows all mistakes at once, and is run by hand", async ({
+  page,
+  complaints,
+}) => {
+  const parameters = [{ name: "days", required: true }];
+  expect(
+    (await ask("POST", "actions", { name: "sweep", type: "command", script: 'echo "swept $days"', parameters }, 0)).ok,
+  ).toBe(true);
+  await logIn(page, "ada", 0, "/actions/sweep");
+  await page.getByRole("link", { name: "Schedule", exact: true }).click();
+  const cron = page.getByLabel("Times (cron)");
+  const zone = page.getByPlaceholder("UTC");
+  const days = page.getByRole("textbox", { name: "days" });
+  const preview = page.getByRole("region", { name: "Preview" });
+  await cron.fill("0 25 * * *");
+  await zone.fill("Atlantis");
+  await expect(zone).toHaveAttribute("aria-invalid", "true");
+  await page.getByRole("button", { name: "Create schedule" }).click();
+  await expect(cron).toHaveAttribute("aria-invalid", "true");
+  await expect(days).toHaveAttribute("aria-invalid", "true");
+
+  await zone.fill("berlin");
+  await cron.fill("* 3 1 1 *");
+  await expect(zone).toHaveValue("Europe/Berlin");
+  await expect(preview).toContainText("up to 60 times a day");
+  await preview.getByRole("button", { name: "Use 0 3 1 1 *" }).click();
+  await expect(preview).toContainText("At 03:00, on day 1 of the month, only in January");
+  await expect(preview.getByRole("listitem")).toHaveText(Array(5).fill(/1 Jan \d+, 03:00/));
+  await page.getByText("At an interval").click();
+  await page.getByText("At certain times").click();
+  await expect(cron).toHaveValue("0 3 1 1 *");
+  await days.fill("7");
+  await page.getByRole("combobox", { name: "Runs on" }).click();
+  await page.getByRole("option", { name: "One host" }).click();
+  await page.getByRole("combobox", { name: "Host", exact: true }).fill("web00");
+  await page.getByRole("option", { name: "web00" }).click();
+  await accessible(page);
+  await shot(page, "schedule-form");
+  await page.getByRole("button", { name: "Create schedule" }).click();
+
+  await page.getByRole("button", { name: "Run now" }).click();
+  await expect(page.getByRole("dialog")).toContainText("sweep on web00 · days=7");
+  await page.getByRole("dialog").getByRole("button", { name: "Run", exact: true }).click();
+  await expect(page.getByRole("log")).toHaveText("swept 7");
+  await expect(page.getByRole("link", { name: /ada .*ran schedule sweep/ })).toBeVisible();
+  await page.getByRole("link", { name: "sweep", exact: true }).click();
+  await expect(page.getByRole("list", { name: "Used by" })).toContainText("Schedule sweep");
+  await expect(page.getByRole("region", { name: "Statistics" })).toContainText("Success rate100 %");
+  await accessible(page);
+  // The browser reports each refusal of the mistyped times.
+  expect(complaints.splice(0).filter((text) => !/422.*schedules\/preview/.test(text))).toEqual([]);
+});
+
+test("an action is run from the list, its failed host comes first, and a search finds the run", async ({ page }) => {
+  const script = 'echo "pelican $RSCALER_NODE"; test "$RSCALER_NODE" != web01';
+  expect((await ask("POST", "actions", { name: "picky", type: "command", script }, 0)).ok).toBe(true);
+  await logIn(page, "ada", 0, "/actions");
+  await page.getByRole("link", { name: "Run picky" }).click();
+  await page.getByText("All hosts", { exact: true }).click();
+  await page.getByRole("button", { name: /Run on all \d+ hosts/ }).click();
+  await expect(page.locator("h1").getByText("failed")).toBeVisible();
+  await expect(page.getByRole("log").filter({ hasText: /pelican web0[01]/ })).toHaveText([
+    "pelican web01",
+    "pelican web00",
+  ]);
+
+  await page.locator("h1").getByRole("link", { name: "Runs" }).click();
+  await page.getByLabel("Search runs").fill("PELICAN");
+  await page.getByPlaceholder("Person").fill("ada");
+  await expect(page).toHaveURL(/search=PELICAN&by=ada/);
+  await page.reload();
+  await expect(page.getByRole("table", { name: "Runs" }).getByRole("link")).toHaveText([/picky/]);
+  await accessible(page);
+  await page.getByLabel("To day").fill("2020-01-01");
+  await expect(page.getByText("No run matches.")).toBeVisible();
+});

@@ -1,0 +1,85 @@
+/** An action as its page shows it: how its runs went, and what uses it. */
+
+import type { Schemas } from "../../api/client";
+import { scalingPath, schedulePath } from "../navigation/paths";
+
+export type Action = Schemas["Action"];
+
+export function actionPath(name: string): string {
+  return `/actions/${encodeURIComponent(name)}`;
+}
+
+/** The share of the ended runs that succeeded, in percent. It is 100 only if none failed, and 0 only if all did. */
+export function successRate({ succeeded, failed }: { succeeded: number; failed: number }): number | null {
+  if (succeeded + failed === 0) {
+    return null;
+  }
+  const percent = Math.round((100 * succeeded) / (succeeded + failed));
+  return Math.max(succeeded > 0 ? 1 : 0, Math.min(failed > 0 ? 99 : 100, percent));
+}
+
+/** Whether each typed word is in the name, type, description or labels of an action. */
+export function isFound({ name, type, description = "", labels = {} }: Action, search: string): boolean {
+  const text = [name, type, description, ...Object.entries(labels).map((pair) => pair.join("="))].join(" ");
+  return search
+    .toLowerCase()
+    .split(/\s+/)
+    .every((word) => text.toLowerCase().includes(word));
+}
+
+/** The objects that can name an action. */
+export interface Referrers {
+  triggers: readonly Schemas["Trigger"][];
+  schedules: readonly Schemas["Schedule"][];
+  policies: readonly Schemas["ScalingPolicy"][];
+  actions: readonly Action[];
+  /** The receivers of the settings. */
+  defaults: readonly string[];
+}
+
+export interface Use {
+  kind: string;
+  name: string;
+  to: string;
+  how: string;
+}
+
+/** The objects that name an action, and for what. */
+export function usesOf(action: string, { triggers, schedules, policies, actions, defaults }: Referrers): Use[] {
+  const inSteps = (steps: readonly { action: string }[] = []) =>
+    steps.map((step, at) => step.action === action && (steps.length > 1 ? `step ${at + 1}` : "its only step"));
+  const inList = (names: readonly string[] | null | undefined, how: string) => names?.includes(action) && how;
+  const used = (kind: string, name: string, to: string, ways: (string | false | undefined)[]): Use => ({
+    kind,
+    name,
+    to,
+    how: ways.filter(Boolean).join(", "),
+  });
+  return [
+    ...schedules.map(({ name, steps, notify }) =>
+      used("Schedule", name, schedulePath(name), [...inSteps(steps), inList(notify, "receiver")]),
+    ),
+    ...triggers.map(({ name, steps, notify, escalate }) =>
+      used("Trigger", name, `/triggers/${encodeURIComponent(name)}`, [
+        ...inSteps(steps),
+        inList(notify, "receiver"),
+        inList(escalate?.to, "escalation"),
+      ]),
+    ),
+    ...policies.map(({ cluster, deploy, remove }) =>
+      used("Scaling of", cluster, scalingPath(cluster), [
+        deploy === action && "adds hosts",
+        remove === action && "removes hosts",
+      ]),
+    ),
+    ...actions.map((one) => used("Action", one.name, actionPath(one.name), inSteps("steps" in one ? one.steps : []))),
+    used("", "Notifications", "/notifications", [inList(defaults, "default receiver")]),
+  ].filter(({ how }) => how !== "");
+}
+
+/** How long the ended runs took that have no other step. Lists don't have the times of single steps. */
+export function durationsOf(runs: readonly Schemas["Run"][]) {
+  return runs.flatMap(({ id, state, created, finished, steps }) =>
+    finished && steps.length === 1 ? [{ id, state, created, ms: Date.parse(finished) - Date.parse(created) }] : [],
+  );
+}

@@ -1,0 +1,184 @@
+/** What an action does, in words: its script and its options. */
+
+import type { Schemas } from "../../api/client";
+import { plural } from "../graphs/value";
+import { parseSpan, spanText } from "../time";
+import { approvalText, valuesOf, whenText } from "./steps";
+
+/** A text of an action, or the file or secret that holds it. */
+function textOf(text: Schemas["Text"]): string {
+  return typeof text === "string" ? text : "file" in text ? `{file: ${text.file}}` : `{secret: ${text.secret}}`;
+}
+
+/** The fields that actions of all types have. */
+const COMMON = new Set([
+  "type",
+  "timeout",
+  "retry",
+  "on_executor_loss",
+  "parallelism",
+  "batch",
+  "batch_pause",
+  "canary",
+  "order",
+  "health",
+  "max_failures",
+  "result",
+  "peer_labels",
+]);
+
+/** The fields that objects of all kinds have. */
+const OF_OBJECTS = new Set(["kind", "name", "description", "labels", "version", "created", "updated"]);
+
+type Action = NonNullable<Schemas["RunStep"]["details"]>;
+type Option = string | false | 0 | null | undefined;
+
+/** All that a step does: its options, and its script unless the name of the step says it already. */
+export function detailsOf(step: Schemas["RunStep"]): { script: string | null; options: string[] } {
+  const { details } = step;
+  if (!details) {
+    return { script: step.action ? step.summary : null, options: [] };
+  }
+  const { script, options } = ownDetailsOf(details, step.stdin_bytes);
+  // The name of an action does not say what its script does.
+  const isTold = !step.action && !step.summary.endsWith("…") && !script?.trim().includes("\n");
+  const all = [
+    ...valuesOf(step.with, details.parameters),
+    whenText(step.when),
+    approvalText(step),
+    ...options,
+    ...commonOptionsOf(details),
+  ].filter((option) => typeof option === "string" && option !== "");
+  return { script: isTold ? null : (script ?? (step.action ? step.summary : null)), options: all as string[] };
+}
+
+/** All that a stored action does. */
+export function definitionOf(stored: Schemas["Action"]): { script: string | null; options: string[] } {
+  const action = Object.fromEntries(Object.entries(stored).filter(([name]) => !OF_OBJECTS.has(name))) as Action;
+  const { script, options } = ownDetailsOf(action);
+  const all = [...subjectOf(action), ...options, ...commonOptionsOf(action)];
+  return { script, options: all.filter((option): option is string => Boolean(option)) };
+}
+
+/** What `ownDetailsOf` leaves out because the summary of a step says it. */
+function subjectOf(action: Action): Option[] {
+  switch (action.type) {
+    case "pause":
+      return [`waits for ${spanText(parseSpan(action.for ?? "") ?? 0)}`];
+    case "jmx-invoke":
+      return [`calls ${action.operation} of ${action.mbean}`];
+    case "fabric":
+      return [action.project && `project ${action.project}`];
+    case "ansible":
+    case "puppet": {
+      const source = action.type === "ansible" ? action.playbook : action.manifest;
+      return [
+        action.project && `project ${action.project}`,
+        action.path,
+        source && typeof source === "object" && textOf(source),
+      ];
+    }
+    default:
+      return [];
+  }
+}
+
+function commonOptionsOf(details: Action): Option[] {
+  const attempts = details.retry?.attempts ?? 1;
+  return [
+    details.timeout && `at most ${spanText(parseSpan(details.timeout) ?? 0)} each`,
+    details.parallelism && `${details.parallelism} at once`,
+    details.order && `in the order of ${details.order}`,
+    details.canary && `${plural(details.canary, "canary", "canaries")} first`,
+    details.batch && `in groups of ${details.batch}`,
+    details.batch_pause && `${spanText(parseSpan(details.batch_pause) ?? 0)} between groups`,
+    details.health && `health check: ${textOf(details.health)}`,
+    details.max_failures && details.max_failures !== "100%" && `no more once over ${details.max_failures} failed`,
+    attempts > 1 && `up to ${attempts} attempts`,
+  ];
+}
+
+/** Which host a `remove-node` action removes first. */
+const FIRST_GONE = {
+  oldest: "the oldest host first",
+  newest: "the newest host first",
+  "billing-hour": "the host first whose hour is nearly over",
+};
+
+/** The script and the options that only actions of this type have. */
+function ownDetailsOf(action: Action, stdinBytes?: number | null): { script: string | null; options: Option[] } {
+  switch (action.type) {
+    case "command": {
+      const args = (action.args ?? []).map(textOf);
+      const script = textOf(action.script);
+      // The run was started with a program and its arguments, which are shown as the command.
+      const isProgram = script.trim() === 'exec "$@"' && args.length > 0;
+      const program = args.map((arg) => (/[^\w@%+=:,./-]/.test(arg) ? JSON.stringify(arg) : arg)).join(" ");
+      const options = [
+        action.sudo && "as root, through sudo",
+        !isProgram && args.length > 0 && `arguments: ${args.join(" ")}`,
+        ...Object.entries(action.env ?? {}).map(([name, value]) => `${name}=${textOf(value)}`),
+        action.stdin && `standard input: ${textOf(action.stdin)}`,
+        stdinBytes && `${plural(stdinBytes, "byte")} on standard input`,
+      ];
+      return { script: isProgram ? program : script, options };
+    }
+    case "fabric": {
+      const { fabfile, tasks, files = [], network } = action;
+      const isHere = typeof fabfile === "string";
+      const options = [
+        isHere ? `tasks: ${tasks.join(" ")}` : `fabfile: ${fabfile ? textOf(fabfile) : action.path}`,
+        files.length > 0 && `files: ${files.join(", ")}`,
+        network && "may open TCP connections",
+      ];
+      return { script: isHere ? fabfile : `fab ${tasks.join(" ")}`, options };
+    }
+    case "ansible": {
+      const { playbook, files = [], variables = {}, tags = [], skip_tags = [], check } = action;
+      const options = [
+        files.length > 0 && `files: ${files.join(", ")}`,
+        ...Object.entries(variables).map(([name, value]) => `${name}=${textOf(value)}`),
+        tags.length > 0 && `tags: ${tags.join(", ")}`,
+        skip_tags.length > 0 && `without the tags ${skip_tags.join(", ")}`,
+        check && "only shows what would change",
+      ];
+      return { script: typeof playbook === "string" ? playbook : null, options };
+    }
+    case "puppet": {
+      const { manifest, modules = [], facts = {}, hiera, noop } = action;
+      const options = [
+        modules.length > 0 && `modules: ${modules.join(", ")}`,
+        hiera && `Hiera: ${hiera}`,
+        ...Object.entries(facts).map(([name, value]) => `${name}=${value}`),
+        noop && "only shows what would change",
+      ];
+      return { script: typeof manifest === "string" ? manifest : null, options };
+    }
+    case "deploy-node": {
+      const { ec2_profile: ec2, ssh_profile: ssh, jvms = [], steps = [] } = action;
+      const options = [
+        ec2 ? `EC2 profile ${ec2}` : "a simulated host",
+        `SSH profile ${ssh}`,
+        jvms.length > 0 && `JVMs: ${jvms.join(", ")}`,
+        steps.length > 0 && `set up by ${steps.map((step) => step.action).join(", ")}`,
+      ];
+      return { script: null, options };
+    }
+    case "remove-node": {
+      const { choose = "oldest", steps = [] } = action;
+      const first = typeof choose === "object" ? `the host with the lowest ${choose.lowest} first` : FIRST_GONE[choose];
+      return {
+        script: null,
+        options: [first, steps.length > 0 && `before: ${steps.map((step) => step.action).join(", ")}`],
+      };
+    }
+    case "jmx-invoke":
+      return { script: null, options: [action.jvm && `JVM ${action.jvm}`] };
+    case "pause":
+      return { script: null, options: [] };
+    default: {
+      const own = Object.entries(action).filter(([name]) => !COMMON.has(name));
+      return { script: null, options: own.map(([name, value]) => typeof value === "string" && `${name}: ${value}`) };
+    }
+  }
+}

@@ -1,0 +1,85 @@
+/** The form of a schedule: its defaults, and the mistakes that can be found without the API. */
+
+import type { Schemas } from "../../api/client";
+import { toPointer } from "../forms/pointer";
+
+type Action = Schemas["Action"];
+export type Step = Partial<Schemas["Step"]>;
+export type Draft = Partial<Omit<Schemas["Schedule"], "steps">> & { steps?: Step[] };
+
+const WITHOUT_HOST = new Set(["pause", "webhook", "email", "sync-project", "add-node"]);
+
+export function needsHost(action: Action | undefined): boolean {
+  return action !== undefined && !WITHOUT_HOST.has(action.type);
+}
+
+export function needsCluster({ target }: Step): boolean {
+  return target === "cluster" || target === "last-node";
+}
+
+/** The steps of a draft. One that was typed as YAML may have anything in their place. */
+export function stepsOf({ steps }: Draft): Step[] {
+  return Array.isArray(steps) ? steps.map((step) => (step && typeof step === "object" ? step : {})) : [];
+}
+
+/** The parameters of an action, with those of the actions in its own steps. */
+export function parametersOf(name: string | undefined, actions: readonly Action[]): Schemas["Parameter"][] {
+  const action = actions.find((one) => one.name === name);
+  const inner = action && "steps" in action ? (action.steps ?? []) : [];
+  const all = [action, ...inner.map((step) => actions.find((one) => one.name === step.action))].flatMap(
+    (one) => one?.parameters ?? [],
+  );
+  return all.filter((one, at) => all.findIndex((other) => other.name === one.name) === at);
+}
+
+/**
+ * Gives the first step that lacks hosts those of the step before it, or the cluster. The cluster is filled in only if there is
+ * no other. `null` if no step lacks hosts.
+ */
+export function withTarget(draft: Draft, actions: readonly Action[], clusters: readonly string[]): Draft | null {
+  const steps = stepsOf(draft);
+  const at = steps.findIndex((step) => !step.target && needsHost(actions.find(({ name }) => name === step.action)));
+  if (at < 0) {
+    return null;
+  }
+  const target = steps.slice(0, at).findLast((step) => step.target)?.target ?? "cluster";
+  const cluster = !draft.cluster && needsCluster({ target }) && clusters.length === 1 && clusters[0];
+  return { ...draft, ...(cluster && { cluster }), steps: steps.with(at, { ...steps[at], target }) };
+}
+
+/** Which of the choices for “Runs on” a target is. */
+export function choiceOf(target: Step["target"]): string {
+  if (!target || typeof target !== "object") {
+    return target ?? "none";
+  }
+  return "node" in target ? "host" : JSON.stringify(target) === '{"nodes":["*"]}' ? "all" : "selector";
+}
+
+/** What is wrong, by JSON pointer, besides empty fields that the schema requires. `actions` is `undefined` until they are read. */
+export function mistakesIn(draft: Draft, actions: readonly Action[] | undefined): Map<string, string> {
+  const found = new Map<string, string>();
+  const steps = stepsOf(draft);
+  if (draft.name && !/^[a-z0-9][a-z0-9._-]{0,62}$/.test(draft.name)) {
+    found.set("/name", "Use up to 63 lower-case letters, digits, `-`, `_` and `.`, such as `nightly-backup`.");
+  }
+  if (!draft.cron && !draft.every) {
+    found.set(draft.every === "" ? "/every" : "/cron", "Say when it runs.");
+  }
+  if (!draft.cluster && steps.some(needsCluster)) {
+    found.set("/cluster", "Choose the cluster.");
+  }
+  for (const [at, { action, target, with: given = {} }] of steps.entries()) {
+    if (action && actions && !actions.some(({ name }) => name === action)) {
+      found.set(`/steps/${at}/action`, `There is no action \`${action}\`.`);
+    }
+    if (JSON.stringify(target) === "{}") {
+      found.set(`/steps/${at}/target`, "Enter a cluster, labels or names.");
+    }
+    for (const { name, required, default: fallback } of parametersOf(action, actions ?? [])) {
+      if (required && typeof fallback !== "string" && !Object.hasOwn(given ?? {}, name)) {
+        found.set(toPointer(["steps", at, "with", name]), "This is needed.");
+      }
+    }
+  }
+  return found;
+}

@@ -1,0 +1,110 @@
+import { Button } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { Fragment } from "react";
+import { Link, useParams } from "react-router";
+import { objects } from "../../api/queries";
+import { useRights } from "../../api/rights";
+import { HistoryButton } from "../../components/HistoryButton";
+import { Icon } from "../../components/Icon";
+import { Empty, Head, Loaded, Section } from "../../components/parts";
+import { LastRuns } from "../../components/runs/LastRuns";
+import { needToChange } from "../../lib/plane/rights";
+import type { Action } from "../../lib/runs/actions";
+import { definitionOf } from "../../lib/runs/details";
+import { parameterText } from "../../lib/runs/steps";
+import { Figures } from "./Figures";
+import { UsedBy } from "./UsedBy";
+
+const CRUMBS = [{ to: "/actions", text: "Actions" }];
+
+/** One action: how its runs went, what it does, and what uses it. */
+export function ActionPage() {
+  const { name = "" } = useParams();
+  const query = useQuery(objects("action"));
+  const action = query.data?.find((one) => one.name === name);
+  return (
+    <>
+      <Head title={name} crumbs={CRUMBS} actions={action && <Buttons name={name} />} />
+      <Loaded query={query}>
+        {() =>
+          action ? (
+            <>
+              {action.description && <p>{action.description}</p>}
+              <Figures name={name} />
+              <div className="columns">
+                <Section title="What it does" more={<span className="tag">{action.type}</span>}>
+                  <Definition action={action} />
+                </Section>
+                <Section title="Used by">
+                  <UsedBy name={name} />
+                </Section>
+              </div>
+              <Section title="Last runs">
+                <LastRuns of="action" name={name} />
+              </Section>
+            </>
+          ) : (
+            <Empty title="There is no such action. It may have been deleted.">
+              <Link to={`/runs?action=${encodeURIComponent(name)}`}>Search for its runs</Link>
+            </Empty>
+          )
+        }
+      </Loaded>
+    </>
+  );
+}
+
+function Buttons({ name }: { name: string }) {
+  const may = useRights();
+  const encoded = encodeURIComponent(name);
+  return (
+    <>
+      <HistoryButton kind="action" name={name} />
+      {may(...needToChange("schedule")) && (
+        <Button component={Link} to="/admin/schedules/+new" state={{ start: { name, steps: [{ action: name }] } }}>
+          Schedule
+        </Button>
+      )}
+      <Button component={Link} to={`/admin/actions/${encoded}`}>
+        {may(...needToChange("action")) ? "Edit" : "YAML"}
+      </Button>
+      {may("operator", "somewhere") && (
+        <Button
+          component={Link}
+          to={`/run?action=${encoded}`}
+          variant="filled"
+          leftSection={<Icon name="run" size={14} />}
+        >
+          Run
+        </Button>
+      )}
+    </>
+  );
+}
+
+function Definition({ action }: { action: Action }) {
+  const { script, options } = definitionOf(action);
+  const { parameters = [] } = action;
+  return (
+    <div className="card pad stack" style={{ overflowWrap: "anywhere" }}>
+      {script !== null && (
+        <pre className="block" tabIndex={0}>
+          {script}
+        </pre>
+      )}
+      {options.length > 0 && <p className={script === null ? undefined : "quiet small"}>{options.join(" · ")}</p>}
+      {parameters.length > 0 && (
+        <dl className="facts">
+          {parameters.map((one) => (
+            <Fragment key={one.name}>
+              <dt>
+                <code>{one.name}</code>
+              </dt>
+              <dd>{parameterText(one)}</dd>
+            </Fragment>
+          ))}
+        </dl>
+      )}
+    </div>
+  );
+}

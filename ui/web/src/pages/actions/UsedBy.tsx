@@ -1,0 +1,50 @@
+import { useQuery } from "@tanstack/react-query";
+import { Link } from "react-router";
+import { objects, settings } from "../../api/queries";
+import { useMay } from "../../api/rights";
+import { Trouble, Wait } from "../../components/parts";
+import { usesOf } from "../../lib/runs/actions";
+
+const SHOWN_MAX = 100;
+
+/** The schedules, triggers and other objects that name an action. */
+export function UsedBy({ name }: { name: string }) {
+  const seesAll = useMay("viewer");
+  const triggers = useQuery(objects("trigger"));
+  const schedules = useQuery(objects("schedule"));
+  const policies = useQuery(objects("scaling-policy"));
+  const actions = useQuery(objects("action"));
+  const defaults = useQuery(settings);
+  if (!(triggers.data && schedules.data && policies.data && actions.data && defaults.data)) {
+    const failed = [triggers, schedules, policies, actions, defaults].find(({ isError }) => isError);
+    return failed ? <Trouble error={failed.error} again={() => void failed.refetch()} /> : <Wait lines={2} />;
+  }
+  const uses = usesOf(name, {
+    triggers: triggers.data,
+    schedules: schedules.data,
+    policies: policies.data,
+    actions: actions.data,
+    defaults: defaults.data.notify ?? [],
+  });
+  if (uses.length === 0) {
+    return (
+      <p className="card pad quiet">
+        No schedule, trigger or scaling policy{seesAll ? "" : " that you can see"} uses it.
+      </p>
+    );
+  }
+  return (
+    <ul className="card pad stack" aria-label="Used by" style={{ maxHeight: 320, overflow: "auto" }}>
+      {uses.slice(0, SHOWN_MAX).map((use) => (
+        <li key={use.to}>
+          {use.kind}{" "}
+          <Link className="link" to={use.to}>
+            {use.name}
+          </Link>
+          <span className="quiet"> · {use.how}</span>
+        </li>
+      ))}
+      {uses.length > SHOWN_MAX && <li className="quiet">and {uses.length - SHOWN_MAX} more</li>}
+    </ul>
+  );
+}

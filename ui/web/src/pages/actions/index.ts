@@ -1,0 +1,2 @@
+export { ActionPage } from "./ActionPage";
+export { Actions } from "./Actions";

@@ -1,0 +1,147 @@
+import { ActionIcon, Button } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { useEffect, useRef, useState } from "react";
+import type { Schemas } from "../../../api/client";
+import { objects } from "../../../api/queries";
+import { NameField } from "../../../components/form/NameField";
+import { Icon } from "../../../components/Icon";
+import { ParameterInput } from "../../../components/runs/ParameterInput";
+import { toPointer, valueAt } from "../../../lib/forms/pointer";
+import { needsHost, parametersOf, type Step, stepsOf, withTarget } from "../../../lib/schedules/form";
+import { errorAt, MoreOptions, type Parts, setAt } from "./inputs";
+import { Reach, Target } from "./Target";
+
+const STEPS_MAX = 64;
+const OWN = ["action", "target", "with"];
+
+/** The steps of a schedule, in order. `fields` are those of one step. */
+export function Steps({ fields, state }: Omit<Parts, "path">) {
+  const actions = useQuery(objects("action")).data;
+  const clusters = useQuery(objects("cluster")).data?.map(({ name }) => name);
+  const steps = stepsOf(state.value);
+  // An action may also come from another page or from a dialog, and be read only later.
+  useEffect(() => {
+    const next = actions && clusters && withTarget(state.value, actions, clusters);
+    if (next) {
+      state.onChange(next);
+    }
+  });
+  // Each step keeps its key when it moves, and so what its inputs have set aside.
+  const [moved, setMoved] = useState<number[]>([]);
+  const keys = steps.map((_, at) => moved[at] ?? Math.max(0, ...moved) + at + 1);
+  const arrange = (change: <T>(list: T[]) => T[]) => {
+    setMoved(change(keys));
+    setAt(state, ["steps"], change(steps));
+  };
+  const swap = (at: number) => arrange((list) => list.toSpliced(at, 2, ...list.slice(at, at + 2).reverse()));
+  return (
+    <div className="stack">
+      {steps.map((step, at) => (
+        <section key={keys[at]} className="card pad stack" aria-label={`Step ${at + 1}`}>
+          {steps.length > 1 && (
+            <div className="row tight">
+              <span className="quiet" style={{ flex: 1 }}>
+                Step {at + 1}
+              </span>
+              {at > 0 && (
+                <ActionIcon aria-label="Move up" onClick={() => swap(at - 1)}>
+                  <Icon name="up" size={14} />
+                </ActionIcon>
+              )}
+              {at < steps.length - 1 && (
+                <ActionIcon aria-label="Move down" onClick={() => swap(at)}>
+                  <Icon name="down" size={14} />
+                </ActionIcon>
+              )}
+              <ActionIcon aria-label="Remove this step" onClick={() => arrange((list) => list.toSpliced(at, 1))}>
+                <Icon name="trash" size={14} />
+              </ActionIcon>
+            </div>
+          )}
+          <StepInputs step={step} actions={actions ?? []} fields={fields} path={["steps", at]} state={state} />
+        </section>
+      ))}
+      <div className="row">
+        <Button
+          disabled={steps.length >= STEPS_MAX}
+          leftSection={<Icon name="plus" size={14} />}
+          onClick={() => setAt(state, ["steps"], [...steps, {}])}
+        >
+          Add a step
+        </Button>
+        {state.errors.has("/steps") && <span className="field-error">{errorAt(state, ["steps"])}</span>}
+      </div>
+    </div>
+  );
+}
+
+function StepInputs({ step, actions, ...parts }: Parts & { step: Step; actions: Schemas["Action"][] }) {
+  const { fields, path, state } = parts;
+  const action = actions.find(({ name }) => name === step.action);
+  const parameters = parametersOf(step.action, actions);
+  // The values that the chosen action does not ask for. They come back with one that does.
+  const aside = useRef<Step["with"]>({});
+  const choose = (name: string) => {
+    const asked = new Set(parametersOf(name, actions).map((one) => one.name));
+    const { with: given, ...rest } = step;
+    const all = Object.entries({ ...aside.current, ...given });
+    const kept = all.filter(([key]) => asked.has(key));
+    aside.current = Object.fromEntries(all.filter(([key]) => !asked.has(key)));
+    setAt(state, path, { ...rest, action: name, ...(kept.length > 0 && { with: Object.fromEntries(kept) }) });
+  };
+  return (
+    <>
+      <div className="two">
+        <NameField
+          kind="action"
+          label="Action"
+          required
+          placeholder="Choose an action"
+          value={String(step.action ?? "")}
+          error={errorAt(state, [...path, "action"])}
+          onChange={choose}
+        />
+        {(needsHost(action) || step.target) && <Target {...parts} step={step} isNeeded={needsHost(action)} />}
+      </div>
+      {needsHost(action) && <Reach target={step.target} cluster={state.value["cluster"]} type={action?.type} />}
+      {parameters.length > 0 && (
+        <fieldset className="field-group">
+          <legend>Parameters</legend>
+          <div className="two">
+            {parameters.map((one) => (
+              <Value key={one.name} parameter={one} path={[...path, "with", one.name]} state={state} />
+            ))}
+          </div>
+        </fieldset>
+      )}
+      <MoreOptions
+        {...parts}
+        title="Failure, approval, timeout and retries"
+        fields={fields.filter(({ name }) => !OWN.includes(name))}
+      />
+    </>
+  );
+}
+
+/** Every viewer can read a schedule, so a secret parameter takes the name of a secret. */
+function Value({ parameter, path, state }: Omit<Parts, "fields"> & { parameter: Schemas["Parameter"] }) {
+  return parameter.secret ? (
+    <NameField
+      kind="secret"
+      label={parameter.name}
+      description={parameter.description}
+      required={Boolean(parameter.required)}
+      placeholder="Choose a secret"
+      value={String(valueAt(state.value, [...path, "secret"]) ?? "")}
+      error={errorAt(state, path) || errorAt(state, [...path, "secret"])}
+      onChange={(secret) => setAt(state, path, secret ? { secret } : undefined)}
+    />
+  ) : (
+    <ParameterInput
+      parameter={parameter}
+      value={String(valueAt(state.value, path) ?? "")}
+      error={state.errors.get(toPointer(path))}
+      onChange={(text) => setAt(state, path, text || undefined)}
+    />
+  );
+}

@@ -1,0 +1,115 @@
+import { Select } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { useRef } from "react";
+import { selectedNodes } from "../../../api/queries";
+import { NameField } from "../../../components/form/NameField";
+import { useNames } from "../../../components/hooks/useNames";
+import { useSettled } from "../../../components/hooks/useSettled";
+import { Words } from "../../../components/parts";
+import { valueAt } from "../../../lib/forms/pointer";
+import { isFlat } from "../../../lib/forms/variants";
+import { plural } from "../../../lib/graphs/value";
+import { choiceOf, needsCluster, type Step, stepsOf } from "../../../lib/schedules/form";
+import { errorAt, Inputs, type Parts, setAt } from "./inputs";
+
+const NAMED_MAX = 8;
+
+const CHOICES = [
+  { value: "cluster", label: "All hosts of a cluster", target: "cluster" },
+  { value: "last-node", label: "The newest host of a cluster", target: "last-node" },
+  { value: "host", label: "One host", target: { node: "" } },
+  { value: "selector", label: "Hosts by labels or names", target: {} },
+  { value: "all", label: "All hosts", target: { nodes: ["*"] } },
+  { value: "none", label: "No host", target: undefined },
+];
+
+/** Chooses the hosts of the step at `path`. */
+export function Target({ step, isNeeded, fields, path, state }: Parts & { step: Step; isNeeded: boolean }) {
+  const clusters = useNames("cluster");
+  const place = [...path, "target"];
+  const choice = choiceOf(step.target);
+  const aside = useRef(new Map<string | null, unknown>());
+  const choose = (next: string | null) => {
+    aside.current.set(choice, step.target);
+    setAt(state, place, aside.current.get(next) ?? CHOICES.find(({ value }) => value === next)?.target);
+  };
+  const field = fields.find(({ name }) => name === "target");
+  const selector = field?.type === "variants" ? field.shapes.find(isFlat) : undefined;
+  return (
+    <>
+      <Select
+        label="Runs on"
+        allowDeselect={false}
+        data={CHOICES.filter(({ target }) => target || !isNeeded).map(({ value, label }) => ({ value, label }))}
+        value={choice}
+        error={errorAt(state, place)}
+        onChange={choose}
+      />
+      {needsCluster(step) && (
+        <Select
+          label={stepsOf(state.value).filter(needsCluster).length > 1 ? "Cluster (the same for all steps)" : "Cluster"}
+          required
+          searchable
+          allowDeselect={false}
+          placeholder="Choose a cluster"
+          nothingFoundMessage="No such cluster"
+          data={clusters}
+          value={String(state.value["cluster"] ?? "") || null}
+          error={errorAt(state, ["cluster"])}
+          onChange={(name) => setAt(state, ["cluster"], name ?? undefined)}
+        />
+      )}
+      {choice === "host" && (
+        <NameField
+          kind="node"
+          label="Host"
+          required
+          value={String(valueAt(step.target, ["node"]) ?? "")}
+          error={errorAt(state, [...place, "node"])}
+          onChange={(node) => setAt(state, place, { node })}
+        />
+      )}
+      {choice === "selector" && selector && (
+        <div className="whole">
+          <Inputs fields={selector.fields} path={place} state={state} />
+        </div>
+      )}
+    </>
+  );
+}
+
+/** Which hosts a target has at present, if it may have several and an action of this `type` runs on each. */
+export function Reach({
+  target,
+  cluster,
+  type,
+}: {
+  target: Step["target"];
+  cluster: unknown;
+  type: string | undefined;
+}) {
+  const isSelector = typeof target === "object" && choiceOf(target) !== "host";
+  const parts = Object.entries((target === "cluster" ? { cluster } : isSelector && target) || {}).filter(
+    ([, value]) => value,
+  );
+  const selector = Object.fromEntries(parts.map(([name, value]) => [name, String(value)]));
+  const text = JSON.stringify(selector);
+  const isSettled = useSettled(text) === text;
+  const isShown = parts.length > 0 && type !== "deploy-node" && type !== "remove-node";
+  const { data, error } = useQuery({ ...selectedNodes(selector), enabled: isShown && isSettled });
+  return (
+    isShown && (
+      <p className="small quiet" role="status" style={{ minHeight: "1.5em" }}>
+        {error && (
+          <span className="field-error">
+            <Words text={error.message} />
+          </span>
+        )}
+        {data?.count === 0 && <span style={{ color: "var(--pending)" }}>At present no host fits.</span>}
+        {data &&
+          data.count > 0 &&
+          `At present ${plural(data.count, "host")}: ${data.nodes.slice(0, NAMED_MAX).join(", ")}${data.count > NAMED_MAX ? ", …" : ""}`}
+      </p>
+    )
+  );
+}
