@@ -130,10 +130,10 @@ test("groups that only userinfo tells become roles, and a token gives them to th
   await register("terse", 1, "userinfo");
   await page.goto(`${peer(1)}/triggers/busy`);
   await signIn(page, "terse", "olga");
-  await expect(page.getByRole("button", { name: "Execute" })).toBeVisible();
+  await expect(page.getByRole("button", { name: "Run steps" })).toBeVisible();
   await page.goto(`${peer(1)}/triggers/slow`);
   await expect(page.getByRole("heading", { name: "slow" })).toBeVisible();
-  await expect(page.getByRole("button", { name: "Mute for 2h" })).toHaveCount(0);
+  await expect(page.getByRole("button", { name: "Mute…" })).toHaveCount(0);
   await page.getByRole("button", { name: "olga@example.org" }).click();
   await page.getByRole("menuitem", { name: "Token for the command line" }).click();
   const lines = await page.getByRole("dialog").locator("pre").textContent();
@@ -251,9 +251,11 @@ test("an operator of one cluster sees and does only that, and nothing is refused
   await page.getByRole("button", { name: "Cancel", exact: true }).click();
   await expect(page.getByRole("heading", { level: 1 })).toContainText("cancelled");
   await page.goto(`${peer(0)}/triggers/busy`);
-  await page.getByRole("button", { name: "Mute for 2h" }).click();
+  await page.getByRole("button", { name: "Mute…" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Mute for 2 h" }).click();
   await page.getByRole("button", { name: "Unmute" }).click();
-  await expect(page.getByRole("button", { name: "Mute for 2h" })).toBeVisible();
+  await page.getByRole("dialog").getByRole("button", { name: "Unmute" }).click();
+  await expect(page.getByRole("button", { name: "Mute…" })).toBeVisible();
   await expect(page.getByRole("link", { name: "Edit" })).toHaveCount(0);
   await expect(page.getByRole("link", { name: "Access" })).toHaveCount(0);
   await page.goto(`${peer(0)}/hosts`);
@@ -283,7 +285,8 @@ test("an admin of one cluster changes its objects, but not the shared ones", asy
   await page.getByRole("link", { name: "Edit" }).click();
   await page.getByLabel("Description").fill("Too many queries");
   await page.getByRole("button", { name: "Save" }).click();
-  await expect(page.getByText(/version 2, changed/)).toBeVisible();
+  await expect(page).toHaveURL(`${peer(0)}/triggers/slow`);
+  await expect(page.getByText("Too many queries")).toBeVisible();
   await page.goto(`${peer(0)}/admin/actions/relieve`);
   await expect(page.getByRole("link", { name: "History" })).toBeVisible();
   await expect(page.getByRole("tab", { name: "Form" })).toHaveCount(0);

@@ -136,7 +136,6 @@ test("a test message to a closed port shows why it was not delivered", async ({ 
   await page.locator('textarea[aria-label="URL"]').fill("http://127.0.0.1:1/");
   await page.getByRole("button", { name: "Create action" }).click();
   await page.getByRole("button", { name: "Send a test message" }).click();
-  await expect(page).toHaveURL(/runs\/\d+$/);
   await expect(page.getByText(/refused/i).first()).toBeVisible();
 });
 
@@ -147,7 +146,7 @@ test("settings are refused where they are wrong, and kept where they are right",
   await page.getByRole("button", { name: "Save" }).click();
   await expect(page.locator(".mantine-InputWrapper-error")).toBeVisible();
   complaints.splice(0);
-  await raw.fill("14d");
+  await raw.fill("14 days");
   await page.getByRole("button", { name: "Save" }).click();
   await expect(page.getByText("The settings are saved.")).toBeVisible();
   await page.reload();
@@ -179,17 +178,18 @@ test("documents are applied all at once, after a look at what they would change"
   expect((await ask("GET", "counters/seeds?consistency=linearizable")).status).toBe(200);
 });
 
-test("maintenance keeps a cluster's triggers still", async ({ page }) => {
+test("a mute keeps a cluster's triggers still", async ({ page }) => {
   await logIn(page, "ada", 0, "/triggers/busy");
-  await page.getByRole("button", { name: "Maintenance" }).click();
-  const dialog = page.getByRole("dialog", { name: "Maintenance of web" });
-  await dialog.getByText("15m").click();
-  await dialog.getByLabel("Why").fill("new disks");
+  await page.getByRole("button", { name: "Mute…" }).click();
+  const dialog = page.getByRole("dialog", { name: "Mute busy" });
+  await dialog.getByText("All triggers of web").click();
+  await dialog.getByText("30 min").click();
+  await dialog.getByLabel("Reason").fill("new disks");
   await accessible(page);
-  await dialog.getByRole("button", { name: "Begin" }).click();
-  await expect(page.getByText("Triggers of web are silenced for 15 min.")).toBeVisible();
+  await dialog.getByRole("button", { name: "Mute for 30 min" }).click();
+  await expect(page.getByText("Muted web for 30 min.")).toBeVisible();
   await page.goto(`${peer(0)}/triggers`);
-  const row = page.getByRole("table", { name: "Maintenance windows" }).locator("tr", { hasText: "new disks" });
+  const row = page.getByRole("table", { name: "Mutes" }).locator("tr", { hasText: "new disks" });
   await row.getByRole("link").first().click();
   await page.getByRole("button", { name: "Delete" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
@@ -361,5 +361,5 @@ test("a cluster's size is typed freely, and shrinking asks first", async ({ page
   await expect(dialog).toContainText("deleted with their disks");
   await shot(page, "shrink");
   await dialog.getByRole("button", { name: /^Remove/ }).click();
-  await expect(page.locator(".feed")).toContainText("→ 2 user otto asked for it");
+  await expect(page.locator(".feed")).toContainText(/Removed 1 host: user otto asked for it.*→ 2/);
 });

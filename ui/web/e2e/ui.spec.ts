@@ -9,7 +9,7 @@ const PAGES: [string, string, string | RegExp][] = [
   ["host", "/hosts/web00", "web00"],
   ["cluster", "/clusters/web", "web"],
   ["scaling", "/clusters/web?view=scaling", "web"],
-  ["checks", "/outputs", "Checks"],
+  ["checks", "/outputs", "Last readings"],
   ["triggers", "/triggers", "Triggers"],
   ["trigger", "/triggers/busy", "busy"],
   ["runs", "/runs", "Runs"],
@@ -62,7 +62,7 @@ test("the page of a host asks only about that host", async ({ page }) => {
   );
   await logIn(page, "otto", 0, "/hosts/web00");
   await expect(page.getByText(/counters? (is|are) read|cannot be read/).first()).toBeVisible();
-  await page.getByRole("tab", { name: "Last outputs" }).click();
+  await page.getByRole("tab", { name: "Last readings" }).click();
   await expect(page.getByRole("status", { name: "Loading" })).toHaveCount(0);
   expect(lists.length).toBeGreaterThan(2);
   expect(lists.filter((url) => !url.includes("=web00"))).toEqual([]);
@@ -96,7 +96,7 @@ test("something is run on all hosts: live output side by side, colours, nothing 
   await page.getByRole("button", { name: "Save as a file" }).first().click();
   expect(readFileSync(await (await saved).path(), "utf8")).toContain("line 5");
   await page.getByRole("button", { name: "Run it again" }).click();
-  await expect(page.getByText(/again of/)).toBeVisible();
+  await expect(page.getByText(/retry of/)).toBeVisible();
 });
 
 test("a run is cancelled, and its task says which peer held it", async ({ page }) => {
@@ -172,7 +172,7 @@ test("a graph is zoomed, panned, reset and isolated, and all of that is in the a
 test("why there is no data stands in words, and what a host printed is only text", async ({ page }) => {
   await logIn(page, "vera", 0, "/monitor?cluster=web&counter=broken");
   await expect(page.getByText("the script failed").first()).toBeVisible();
-  await page.getByRole("link", { name: "Checks" }).click();
+  await page.getByRole("link", { name: "Last readings" }).click();
   await page.getByLabel("Search in outputs").fill("onerror");
   await expect(page.locator("pre mark").first()).toHaveText("onerror");
   await expect(page.locator("pre img")).toHaveCount(0);
@@ -231,8 +231,8 @@ test("a host is found by its words, and shows its health, graphs, runs, outputs 
   await hosts.getByRole("link", { name: "web01" }).click();
   await expect(page.getByRole("heading", { name: "web01" })).toBeVisible();
   await expect(page.getByRole("link", { name: "load", exact: true })).toBeVisible();
-  await page.getByRole("tab", { name: "Last outputs" }).click();
-  await expect(page.getByRole("table", { name: "Last outputs" })).toContainText("is no number");
+  await page.getByRole("tab", { name: "Last readings" }).click();
+  await expect(page.getByRole("table", { name: "Last readings" })).toContainText("is no number");
   await page.getByRole("tab", { name: "Configuration" }).click();
   await expect(page.getByRole("tabpanel")).toContainText(/Address127\.0\.0\.\d+:/);
   await page.getByRole("tab", { name: "Runs" }).click();
@@ -373,7 +373,7 @@ test("what one may not do is not offered, and is refused all the same", async ({
   await expect(page.getByRole("link", { name: "Run a command" })).toHaveCount(0);
   await page.goto(`${peer(0)}/triggers/busy`);
   await expect(page.getByRole("heading", { name: "busy" })).toBeVisible();
-  await expect(page.getByRole("button", { name: "Execute" })).toHaveCount(0);
+  await expect(page.getByRole("button", { name: "Run steps" })).toHaveCount(0);
   await page.goto(`${peer(0)}/run`);
   await expect(page.getByText("You can see runs, but not start them.")).toBeVisible();
   expect(await refused("nodes/web00/run", { command: "true" })).toBe(403);

@@ -45,7 +45,6 @@ const PATHS = {
   edit: "M3 13l.6-3L11 2.6 13.4 5 6 12.4zM9.5 4.1l2.4 2.4",
   copy: "M5.5 5.5h8v8h-8zM2.5 10.5v-8h8",
   grip: "M6 3.5v1M10 3.5v1M6 7.5v1M10 7.5v1M6 11.5v1M10 11.5v1",
-  info: "M8 2.5a5.5 5.5 0 1 0 .01 0M8 7.5v3.2M8 5.3h.01",
 } as const;
 
 export type IconName = keyof typeof PATHS;

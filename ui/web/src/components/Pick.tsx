@@ -24,6 +24,7 @@ export function Pick({
       placeholder={label}
       clearable
       searchable
+      limit={200}
       data={data}
       value={value ?? null}
       onChange={onPick}

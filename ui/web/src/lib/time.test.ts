@@ -6,7 +6,7 @@ describe("time", () => {
     expect(parseSpan("90s")).toBe(90_000);
     expect(parseSpan("1h30m")).toBe(5_400_000);
     expect(parseSpan("250ms")).toBe(250);
-    for (const bad of ["", "5", "5 m", "m", "1x"]) {
+    for (const bad of ["", "5", "5 months", "m", "1x"]) {
       expect(parseSpan(bad)).toBeNull();
     }
   });

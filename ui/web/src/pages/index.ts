@@ -2,6 +2,7 @@ import { page as actions } from "./actions/page";
 import { page as admin } from "./admin/page";
 import { page as clusters } from "./clusters/page";
 import { page as control } from "./control/page";
+import { page as dashboards } from "./dashboards/page";
 import { page as events } from "./events/page";
 import { page as home } from "./home/page";
 import { page as hosts } from "./hosts/page";
@@ -13,6 +14,7 @@ import { page as peers } from "./peers/page";
 import { page as projects } from "./projects/page";
 import { page as schedules } from "./schedules/page";
 import { page as settings } from "./settings/page";
+import { page as setup } from "./setup/page";
 import { page as terminals } from "./terminals/page";
 import { page as triggers } from "./triggers/page";
 
@@ -21,7 +23,9 @@ export const PAGES = [
   home,
   clusters,
   hosts,
+  setup,
   outputs,
+  dashboards,
   monitor,
   triggers,
   notifications,

@@ -6,20 +6,16 @@ export function useQueryString() {
   const [params, setParams] = useSearchParams();
   const change = useCallback(
     (changes: Record<string, string | null>, replace = false) => {
-      setParams(
-        (before) => {
-          const next = new URLSearchParams(before);
-          for (const [key, value] of Object.entries(changes)) {
-            if (value) {
-              next.set(key, value);
-            } else {
-              next.delete(key);
-            }
-          }
-          return next;
-        },
-        { replace },
-      );
+      // `params` is that of the last render, so the second of two quick changes would undo the first.
+      const next = new URLSearchParams(location.search);
+      for (const [key, value] of Object.entries(changes)) {
+        if (value) {
+          next.set(key, value);
+        } else {
+          next.delete(key);
+        }
+      }
+      setParams(next, { replace });
     },
     [setParams],
   );

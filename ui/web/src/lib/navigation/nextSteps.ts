@@ -1,5 +1,6 @@
 import { type Document, KINDS, type Kind } from "../../api/kinds";
 import { LABELLED } from "../fleet/fleet";
+import { ADD_HOSTS } from "../setup/paths";
 import { projectPath, scalingPath } from "./paths";
 
 export interface NextStep {
@@ -26,7 +27,7 @@ function ownSteps(kind: Kind, object: Document): NextStep[] {
   switch (kind) {
     case "cluster":
       return [
-        { text: "Add hosts", to: `/hosts/+add?cluster=${inPath}`, creates: "node" },
+        { text: "Add hosts", to: `${ADD_HOSTS}?cluster=${inPath}`, creates: "ssh-profile" },
         create("counter", "Add a counter", { clusters: [name] }),
       ];
     case "ssh-profile":

@@ -49,7 +49,7 @@ async function textOf(data: Data): Promise<string> {
 it("says what a cluster does, how far its new machines are, and until when it waits", async () => {
   const machine = { node: "web-3", stage: "started" as const, since: TIME, created: TIME, details: "t3.small", run: 7 };
   const growing = await textOf({ ...SIZE, machines: [machine] });
-  expect(growing).toContain("It should have 3 nodes: 1 being added.");
+  expect(growing).toContain("It should have 3 hosts: 1 being added.");
   expect(growing).toMatch(/Desired 3 In service 2 Being added 1 Limits 1 to 4/);
   expect(growing).toMatch(/web-3 requested \(done\) booted \(done\) SSH configured in service t3.small/);
   expect(growing).not.toContain("That is at");
