@@ -4,7 +4,10 @@ import { Link, useParams } from "react-router";
 import type { Schemas } from "../../api/client";
 import { nodeStates, objects, triggerStates } from "../../api/queries";
 import { useMay } from "../../api/rights";
+import { BuiltIn } from "../../components/dashboard/BuiltIn";
 import { PlaceGraphs } from "../../components/graph/PlaceGraphs";
+import { RangeBar } from "../../components/graph/RangeBar";
+import { useView } from "../../components/graph/view";
 import { HistoryButton } from "../../components/HistoryButton";
 import { useFilter } from "../../components/hooks/useQueryString";
 import { HostCauses } from "../../components/hosts/HostCauses";
@@ -42,7 +45,7 @@ export function ClusterPage() {
 }
 
 const VIEWS = {
-  graphs: { title: "Graphs", Content: ({ name }: { name: string }) => <PlaceGraphs cluster={name} /> },
+  graphs: { title: "Graphs", Content: Graphs },
   scaling: { title: "Scaling", Content: Scaling },
   runs: { title: "Runs", Content: ({ name }: { name: string }) => <LastRuns of="cluster" name={name} /> },
 };
@@ -70,6 +73,17 @@ function One({ cluster: { name, description } }: { cluster: Schemas["Cluster"] }
       <div className="stack" role="tabpanel" aria-label={title}>
         <Content name={name} />
       </div>
+    </>
+  );
+}
+
+function Graphs({ name }: { name: string }) {
+  const { range, refresh, change } = useView();
+  return (
+    <>
+      <RangeBar range={range} refresh={refresh} change={change} />
+      <BuiltIn name="cluster" values={{ cluster: name }} />
+      <PlaceGraphs cluster={name} bare />
     </>
   );
 }

@@ -3,17 +3,28 @@ import { useQuery } from "@tanstack/react-query";
 import { Link, useNavigate, useParams } from "react-router";
 import { objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
+import { BuiltIn } from "../../components/dashboard/BuiltIn";
+import { RangeBar } from "../../components/graph/RangeBar";
+import { useView } from "../../components/graph/view";
 import { Icon } from "../../components/Icon";
 import { Empty, Head } from "../../components/parts";
+import { Tabs } from "../../components/Tabs";
 import { jvmGraphsPath, mbeansPath } from "../../lib/navigation/paths";
 import { Browser } from "./Browser";
 import "./JvmPage.css";
 
-/** The MBeans of a JVM, with their values and operations. */
+const TABS = [
+  { key: "", text: "MBeans" },
+  { key: "graphs", text: "Graphs" },
+];
+
+/** The MBeans of a JVM, with their values and operations, and its graphs. */
 export function JvmPage() {
   const { node = "", jvm = "" } = useParams();
   const may = useMay("operator", { node });
   const nodes = useQuery(objects("node"));
+  const { params, range, refresh, change } = useView();
+  const isGraphs = params.get("view") === "graphs";
   const navigate = useNavigate();
   const here = nodes.data?.find((one) => one.name === node);
   const others = (nodes.data ?? [])
@@ -22,7 +33,7 @@ export function JvmPage() {
   const head = (
     <Head
       title={jvm}
-      crumbs={[{ to: `/monitor?node=${encodeURIComponent(node)}`, text: node }]}
+      crumbs={[{ to: `/hosts/${encodeURIComponent(node)}`, text: node }]}
       actions={
         <>
           {others.length > 1 && (
@@ -31,20 +42,27 @@ export function JvmPage() {
               w={190}
               aria-label="JVM"
               searchable
+              limit={100}
               data={others}
               value={`${node} / ${jvm}`}
               onChange={(value) => {
                 const [other = "", its = ""] = (value ?? "").split(" / ");
-                void navigate(mbeansPath({ node: other, jvm: its }));
+                void navigate(mbeansPath({ node: other, jvm: its }) + (isGraphs ? `?${params}` : ""));
               }}
             />
           )}
           <Button component={Link} to={jvmGraphsPath({ node, jvm })} leftSection={<Icon name="monitor" size={14} />}>
-            Graphs
+            Explore
           </Button>
         </>
       }
     />
+  );
+  const graphs = (
+    <div className="stack">
+      <RangeBar range={range} refresh={refresh} change={change} />
+      <BuiltIn name="jvm" values={{ node, jvm }} />
+    </div>
   );
   if (!may) {
     return (
@@ -53,6 +71,7 @@ export function JvmPage() {
         <Empty title="You can see the graphs of this JVM, but not its MBeans.">
           MBeans may contain passwords, so this takes the role of an operator.
         </Empty>
+        {graphs}
       </>
     );
   }
@@ -60,8 +79,8 @@ export function JvmPage() {
     return (
       <>
         {head}
-        <Empty title={here ? `There is no JVM ${jvm} on ${node}.` : `There is no node ${node}.`}>
-          The JVMs of a node are named in its field “JVMs”, each by its profile.
+        <Empty title={here ? `There is no JVM ${jvm} on ${node}.` : `There is no host ${node}.`}>
+          The JVMs of a host are named in its field “JVMs”, each by its profile.
         </Empty>
       </>
     );
@@ -69,7 +88,13 @@ export function JvmPage() {
   return (
     <>
       {head}
-      <Browser key={`${node}/${jvm}`} place={{ node, jvm }} />
+      <Tabs
+        label="What is shown of it"
+        tabs={TABS}
+        shown={isGraphs ? "graphs" : ""}
+        onShow={(view) => change({ view }, true)}
+      />
+      {isGraphs ? graphs : <Browser key={`${node}/${jvm}`} place={{ node, jvm }} />}
     </>
   );
 }

@@ -3,8 +3,11 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { peers } from "../../api/queries";
 import { useMay } from "../../api/rights";
+import { BuiltIn } from "../../components/dashboard/BuiltIn";
+import { RangeBar } from "../../components/graph/RangeBar";
+import { useView } from "../../components/graph/view";
 import { Icon } from "../../components/Icon";
-import { Head, Loaded } from "../../components/parts";
+import { Head, Loaded, Section } from "../../components/parts";
 import { Table } from "../../components/Table";
 import { ACTIONS, COLUMNS } from "./columns";
 import { Disturbances } from "./Disturbances";
@@ -14,6 +17,8 @@ import { JoinButton } from "./JoinButton";
 export function Peers() {
   const query = useQuery(peers);
   const mayChange = useMay("admin");
+  const seesAll = useMay("viewer");
+  const { range, refresh, change } = useView();
   const leader = query.data?.find((peer) => peer.role === "leader");
   return (
     <>
@@ -51,6 +56,14 @@ export function Peers() {
         )}
       </Loaded>
       <Disturbances />
+      {seesAll && (
+        <Section title="Metrics">
+          <div className="stack">
+            <RangeBar range={range} refresh={refresh} change={change} />
+            <BuiltIn name="control-plane" />
+          </div>
+        </Section>
+      )}
     </>
   );
 }

@@ -22,7 +22,7 @@ export const COLUMNS: Column<Peer>[] = [
   { title: "Term", number: true, cell: ({ term }) => term },
   { title: "Applied", number: true, cell: ({ applied }) => (applied ? countText(applied) : "–") },
   { title: "Behind by", number: true, cell: ({ lag = null }) => (lag === null ? "–" : countText(lag)) },
-  { title: "Nodes", number: true, cell: ({ nodes }) => nodes },
+  { title: "Hosts", number: true, cell: ({ nodes }) => nodes },
   { title: "Tasks", number: true, cell: ({ id, tasks }) => <Link to={`/tasks?peer=${id}`}>{tasks}</Link> },
   { title: "Version", cell: ({ version }) => version },
   { title: "Joined", tight: true, cell: ({ joined }) => <When at={joined} /> },

@@ -1,0 +1,149 @@
+import { Button } from "@mantine/core";
+import { keepPreviousData, useMutation, useQuery } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+import { Link } from "react-router";
+import type { Schemas } from "../../api/client";
+import { labelValues } from "../../api/promql";
+import { objects, oneNode } from "../../api/queries";
+import { useMay } from "../../api/rights";
+import { acceptSuggestions, suggestions } from "../../api/suggestions";
+import type { BuiltInName } from "../../lib/dashboards/paths";
+import { isReadOn } from "../../lib/fleet/fleet";
+import { isRelative, type Range } from "../../lib/graphs/range";
+import { quoted } from "../../lib/promql/quote";
+import { ADD_HOSTS } from "../../lib/setup/paths";
+import { Empty, Loaded, Trouble } from "../parts";
+
+/** What a built-in dashboard is about. */
+export type Subject = Partial<Record<"node" | "cluster" | "jvm", string | undefined>>;
+
+/** Where the metrics of a built-in dashboard come from. */
+interface Source {
+  suggestion: string;
+  what: string;
+  how: ReactNode;
+  /** One metric that stands for all. An exporter may bring it, too. */
+  metric: string;
+  collects: (counter: Schemas["Counter"]) => boolean;
+}
+
+const LINUX: Source = {
+  suggestion: "linux",
+  what: "CPU, memory, disk and network",
+  how: "A counter of type linux reads them over SSH. Nothing is installed on the hosts.",
+  metric: "node_memory_MemTotal_bytes",
+  collects: ({ type }) => type === "linux",
+};
+
+const SOURCES: Record<BuiltInName, Source> = {
+  host: LINUX,
+  cluster: LINUX,
+  jvm: {
+    suggestion: "jvm",
+    what: "Heap, garbage collection and threads",
+    how: (
+      <>
+        They come from the counters that <code>rscaler jmx starter-counters</code> prints.
+      </>
+    ),
+    metric: "jvm-heap-used",
+    collects: ({ name }) => name === "jvm-heap-used",
+  },
+  "control-plane": {
+    suggestion: "peers",
+    what: "The metrics of the peers",
+    how: "With a counter of type peers, each peer stores its own.",
+    metric: "rscaler_peers_alive",
+    collects: ({ type }) => type === "peers",
+  },
+};
+
+export function useClusterOf({ cluster, node }: Subject): string | undefined {
+  const found = useQuery({ ...oneNode(node ?? ""), enabled: Boolean(node) && !cluster }).data;
+  return cluster ?? found?.cluster;
+}
+
+interface Props {
+  name: BuiltInName;
+  subject: Subject;
+  range: Range;
+  children: ReactNode;
+}
+
+/** Shows a built-in dashboard as soon as there are readings for it. Until then it says what is missing. */
+export function Collected({ name, subject, range, children }: Props) {
+  const source = SOURCES[name];
+  const counters = useQuery(objects("counter"));
+  const cluster = useClusterOf(subject);
+  const counter = counters.data?.find((one) => source.collects(one) && (!cluster || isReadOn(one, cluster)));
+  const matchers = Object.entries(subject).flatMap(([label, value]) => (value ? `${label}=${quoted(value)}` : []));
+  const probe = useQuery({
+    ...labelValues("__name__", { match: `{${[quoted(source.metric), ...matchers].join(", ")}}`, range }),
+    placeholderData: keepPreviousData,
+    refetchInterval: ({ state }) => (state.data?.length || !isRelative(range) ? false : counter ? 2000 : 30_000),
+  });
+  const seesPeers = useMay("viewer");
+  if (name === "control-plane" && !seesPeers) {
+    return <Empty title="The metrics of the peers take a role for the whole control plane." />;
+  }
+  if (!probe.data?.length) {
+    const why = counter ? (
+      <Awaited source={source} counter={counter.name} range={range} />
+    ) : (
+      <Offer source={source} cluster={cluster} />
+    );
+    return (
+      <Loaded query={probe} lines={2}>
+        {() => (
+          <Loaded query={counters} lines={2}>
+            {() => why}
+          </Loaded>
+        )}
+      </Loaded>
+    );
+  }
+  return children;
+}
+
+function Awaited({ source, counter, range }: { source: Source; counter: string; range: Range }) {
+  return (
+    <Empty title={`${source.what} have no readings in this time range.`}>
+      {isRelative(range) && `The graphs appear with the next reading of the counter ${counter}. `}
+      {source.suggestion !== "peers" && (
+        <>
+          <Link to={`/outputs?counter=${encodeURIComponent(counter)}`}>Last readings</Link> tells why one fails.
+        </>
+      )}
+    </Empty>
+  );
+}
+
+function Offer({ source, cluster: given }: { source: Source; cluster: string | undefined }) {
+  const isOfPeers = source.suggestion === "peers";
+  const clusters = useQuery(objects("cluster")).data;
+  const cluster = isOfPeers ? "" : (given ?? clusters?.[0]?.name);
+  const mayCollect = useMay("admin", cluster ? { cluster } : "everywhere");
+  const offered = useQuery({ ...suggestions(cluster ?? ""), enabled: mayCollect && cluster !== undefined }).data;
+  const collect = useMutation({ mutationFn: () => acceptSuggestions(cluster ?? "", [source.suggestion]) });
+  return (
+    <div className="card pad row">
+      <p>
+        {source.what} are not collected yet.{" "}
+        <span className="quiet">
+          {source.how} {!mayCollect && "An admin can add that."}
+        </span>
+      </p>
+      {offered?.some(({ id, present }) => id === source.suggestion && !present) && (
+        <Button ml="auto" variant="filled" loading={collect.isPending} onClick={() => collect.mutate()}>
+          Collect them{cluster && !given && ` on ${cluster}`}
+        </Button>
+      )}
+      {!isOfPeers && clusters?.length === 0 && mayCollect && (
+        <Button ml="auto" component={Link} to={ADD_HOSTS}>
+          Add hosts first
+        </Button>
+      )}
+      {collect.error && <Trouble error={collect.error} />}
+    </div>
+  );
+}

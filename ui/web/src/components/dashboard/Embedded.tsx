@@ -1,0 +1,50 @@
+import { useMemo } from "react";
+import { Link } from "react-router";
+import { BUILT_IN } from "../../lib/dashboards/builtIn";
+import { type BuiltInName, builtInPath, parameterOf } from "../../lib/dashboards/paths";
+import { resolveVariables } from "../../lib/dashboards/variables";
+import { searchOf } from "../../lib/graphs/range";
+import { useView } from "../graph/view";
+import { Collected, type Subject, useClusterOf } from "./Collected";
+import { Rows } from "./Rows";
+import type { View } from "./useBoard";
+
+interface Props {
+  name: BuiltInName;
+  values?: Subject;
+  /** For a page whose time range begins as another than the last hour. */
+  view?: View;
+}
+
+export default function Embedded({ name, values = {}, view: given }: Props) {
+  const usual = useView();
+  const view = given ?? usual;
+  const dashboard = BUILT_IN[name];
+  const cluster = useClusterOf(values);
+  const known = Object.entries({ ...values, cluster }).flatMap(([key, value]) =>
+    value ? [[parameterOf(key), value]] : [],
+  );
+  const search = String(new URLSearchParams(known));
+  const variables = useMemo(() => {
+    const params = new URLSearchParams(search);
+    // Nothing can be chosen here, so the options are not read.
+    return resolveVariables(
+      dashboard.variables ?? [],
+      (key) => params.getAll(parameterOf(key)),
+      () => [],
+    );
+  }, [dashboard, search]);
+  return (
+    <Collected key={search} name={name} subject={values} range={view.range}>
+      <div className="board">
+        <Rows dashboard={dashboard} board={{ view, variables, cluster }} />
+        <Link
+          className="link small push"
+          to={`${builtInPath(name)}?${[search, searchOf(view.range)].filter(Boolean).join("&")}`}
+        >
+          Open as a dashboard
+        </Link>
+      </div>
+    </Collected>
+  );
+}

@@ -1,0 +1,24 @@
+import Markdown, { type Components } from "react-markdown";
+
+const COMPONENTS: Components = {
+  // The page loads nothing from other hosts, so a picture becomes a link.
+  img: ({ src, alt }) => (
+    <a href={src} target="_blank" rel="noreferrer">
+      {alt || "Picture"}
+    </a>
+  ),
+  a: ({ href, children }) => (
+    <a href={href} rel="noreferrer" target={href?.startsWith("/") ? undefined : "_blank"}>
+      {children}
+    </a>
+  ),
+};
+
+/** Markdown. HTML in it is shown as text. */
+export default function TextPanel({ text }: { text: string }) {
+  return (
+    <div className="board-scroll board-markdown prose" tabIndex={0}>
+      <Markdown components={COMPONENTS}>{text}</Markdown>
+    </div>
+  );
+}

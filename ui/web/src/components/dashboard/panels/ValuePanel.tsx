@@ -1,0 +1,76 @@
+import { useQueries } from "@tanstack/react-query";
+import { instantQuery, rangeQuery } from "../../../api/promql";
+import { reduced, styled } from "../../../lib/dashboards/readings";
+import { refreshOf } from "../../../lib/graphs/range";
+import { countText } from "../../../lib/graphs/value";
+import { seriesNames } from "../../../lib/promql/names";
+import { Trouble, Wait } from "../../parts";
+import { Bars, Gauges, Numbers } from "./figures";
+import type { PanelProps } from "./props";
+import { ValueTable } from "./ValueTable";
+
+const FIGURES_MAX = 100;
+const TABLE_SERIES_MAX = 20_000;
+/** A value over the whole range takes all points of its series. */
+const REDUCED_SERIES_MAX = 500;
+
+/** A panel that shows one value for each series. */
+export function ValuePanel({ panel, view, enabled }: PanelProps) {
+  const queries = panel.queries ?? [];
+  // The last point of a range may be old: a host that died an hour ago would still show its load.
+  const isPresent = (panel.reduce ?? "last") === "last";
+  const limit = panel.type !== "table" ? FIGURES_MAX : isPresent ? TABLE_SERIES_MAX : REDUCED_SERIES_MAX;
+  const results = useQueries({
+    queries: queries.map(({ expr, instant }) => ({
+      ...(isPresent || instant ? instantQuery : rangeQuery)(expr, {
+        range: view.range,
+        refresh: refreshOf(view),
+        limit,
+      }),
+      enabled,
+    })),
+  });
+  const failed = results.find((one) => one.error);
+  if (failed) {
+    return <Trouble error={failed.error} again={() => void failed.refetch()} />;
+  }
+  if (results.some((one) => !one.data)) {
+    return <Wait lines={1} />;
+  }
+  const series = queries.flatMap((one, query) =>
+    (results[query]?.data?.series ?? []).map((found) => ({ ...one, ...found, query })),
+  );
+  const names = seriesNames(series);
+  const readings = styled(
+    series.map(({ query, labels, points }, index) => ({
+      query,
+      labels,
+      name: names[index] ?? "",
+      value: reduced(
+        points.map(([, value]) => value),
+        panel.reduce,
+      ),
+    })),
+    panel,
+  );
+  if (readings.length === 0) {
+    return <p className="board-nothing">No data</p>;
+  }
+  const Figures =
+    panel.type === "table" ? ValueTable : panel.type === "bars" ? Bars : panel.type === "gauge" ? Gauges : Numbers;
+  const note = results.some((one) => one.data?.isCut)
+    ? `Only the first ${countText(limit)} series of a query are read.`
+    : results.flatMap((one) => one.data?.warnings ?? [])[0];
+  return (
+    <>
+      <div className="board-scroll" tabIndex={readings.length > 1 ? 0 : undefined}>
+        <Figures panel={panel} readings={readings} />
+      </div>
+      {note && (
+        <p className="board-note cut" title={note}>
+          {note}
+        </p>
+      )}
+    </>
+  );
+}

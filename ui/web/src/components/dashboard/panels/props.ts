@@ -1,0 +1,16 @@
+import type { Reading } from "../../../lib/dashboards/readings";
+import type { Panel } from "../../../lib/dashboards/types";
+import type { View } from "../useBoard";
+
+export interface PanelProps {
+  /** With the values of the variables in it. */
+  panel: Panel;
+  view: View;
+  /** If not, it keeps what it shows and runs no queries. */
+  enabled: boolean;
+}
+
+export interface ReadingsProps {
+  panel: Panel;
+  readings: Reading[];
+}

@@ -1,0 +1,61 @@
+import type { Dashboard } from "../types";
+import { diskUsed, memoryUsed } from "./linux";
+import { bars, graph, HOW_FULL, NONE_IS_GOOD, number, PERCENT, rate, row } from "./panels";
+
+const CLUSTER = 'cluster="$cluster"';
+const IDLE = `node_cpu_seconds_total{${CLUSTER}, mode="idle"}`;
+
+/**
+ * Over a range, all modes of all processors would be too many series for a large cluster. With the idle time alone it takes
+ * `irate`, because `rate` is too low on a host that has just joined.
+ */
+const BUSY = `100 * clamp_min(1 - avg by (cluster, node) (irate(${IDLE}[$__rate_interval])), 0)`;
+
+const spread = (each: string) => ({
+  average: `avg by (cluster) (${each})`,
+  "highest host": `max by (cluster) (${each})`,
+});
+const top = (each: string) => ({ "{{node}}": `sort_desc(topk(10, ${each}))` });
+const total = (name: string, more = "") => `sum by (cluster) (${rate(`node_${name}_bytes_total{${CLUSTER}${more}}`)})`;
+const NETWORK = ', device!~"lo|veth.*"';
+
+/** No panel has a series for each host, so it stays readable with thousands of them. */
+export const cluster: Dashboard = {
+  name: "cluster",
+  title: "Cluster",
+  description: "Totals of a cluster's Linux hosts, and the ten busiest.",
+  variables: [{ name: "cluster", title: "Cluster", label: "cluster", of: "node_uname_info" }],
+  rows: [
+    row({}, [
+      number("Hosts read", "", `sum by (cluster) (max by (cluster, node) (up{${CLUSTER}, node!=""}))`),
+      number(
+        "Hosts not read",
+        "",
+        `sum by (cluster) (1 - max by (cluster, node) (up{${CLUSTER}, node!=""}))`,
+        NONE_IS_GOOD,
+      ),
+      number("CPU used", "%", `avg by (cluster) (${BUSY})`, HOW_FULL),
+      number("Memory used", "%", memoryUsed(CLUSTER, "cluster"), HOW_FULL),
+      number("Fullest disk", "%", diskUsed(CLUSTER, "cluster"), HOW_FULL),
+      number("Processors", "", `count by (cluster) (count by (cluster, node, cpu) (${IDLE}))`),
+      graph("CPU", "%", spread(BUSY), PERCENT),
+      graph("Memory", "%", spread(memoryUsed(CLUSTER, "cluster, node")), PERCENT),
+      graph("Disk space", "%", spread(diskUsed(CLUSTER, "cluster, node")), PERCENT),
+      graph(
+        "Network",
+        "bits/s",
+        { in: `8 * ${total("network_receive", NETWORK)}`, out: `8 * ${total("network_transmit", NETWORK)}` },
+        { min: 0 },
+      ),
+    ]),
+    row({ title: "Top ten hosts" }, [
+      bars("By CPU", "%", top(BUSY), HOW_FULL),
+      bars("By memory", "%", top(memoryUsed(CLUSTER)), HOW_FULL),
+      bars("By fullest disk", "%", top(diskUsed(CLUSTER)), HOW_FULL),
+    ]),
+    row({ title: "Disks and load", collapsed: true }, [
+      graph("Disk throughput", "bytes/s", { read: total("disk_read"), written: total("disk_written") }, { min: 0 }),
+      graph("Load", "", spread(`node_load1{${CLUSTER}}`), { min: 0 }),
+    ]),
+  ],
+};

@@ -1,0 +1,141 @@
+import type { Dashboard } from "../types";
+import { cpuUsed, diskUsed, memoryUsed, REAL_DISKS } from "./linux";
+import { graph, HOW_FULL, number, PERCENT, rate, row } from "./panels";
+
+const HOST = 'node="$node"';
+const DEVICES = 'device!~"veth.*"';
+
+const metric = (name: string, ...matchers: string[]) => `node_${name}{${[HOST, ...matchers].join(", ")}}`;
+const perSecond = (name: string, ...matchers: string[]) => rate(metric(`${name}_total`, ...matchers));
+const memory = (name: string) => metric(`memory_${name}_bytes`);
+const cpu = (modes: string) =>
+  `100 * sum by (node) (${perSecond("cpu_seconds", `mode=~"${modes}"`)}) / sum by (node) (${perSecond("cpu_seconds")})`;
+const below = (word: string) => ({ styles: [{ pattern: `.* ${word}$`, negative: true }] });
+const PROCESSORS = `count by (node) (count by (node, cpu) (${metric("cpu_seconds_total", 'mode="idle"')}))`;
+
+export const host: Dashboard = {
+  name: "host",
+  title: "Host",
+  description: "CPU, memory, disks and network of one Linux host.",
+  variables: [
+    { name: "cluster", title: "Cluster", label: "cluster", of: "node_uname_info" },
+    { name: "node", title: "Host", label: "node", of: 'node_uname_info{cluster="$cluster"}' },
+  ],
+  rows: [
+    row({}, [
+      number("CPU used", "%", cpuUsed(HOST), HOW_FULL),
+      number("Memory used", "%", memoryUsed(HOST), HOW_FULL),
+      number("Fullest disk", "%", diskUsed(HOST), HOW_FULL),
+      number("Processors", "", PROCESSORS),
+      number("Total memory", "bytes", `max by (node) (${memory("MemTotal")})`, { decimals: 1 }),
+      number("Uptime", "s", `max by (node) (${metric("time_seconds")} - ${metric("boot_time_seconds")})`, {
+        decimals: 1,
+      }),
+      graph(
+        "CPU",
+        "%",
+        { user: cpu("user|nice"), system: cpu("system|irq|softirq"), iowait: cpu("iowait"), steal: cpu("steal") },
+        { ...PERCENT, stack: "normal" },
+      ),
+      graph(
+        "Memory",
+        "bytes",
+        {
+          used: `${memory("MemTotal")} - ${memory("MemAvailable")}`,
+          cache: `clamp_min(${memory("MemAvailable")} - ${memory("MemFree")}, 0)`,
+          total: memory("MemTotal"),
+        },
+        { min: 0, stack: "normal", styles: [{ series: "total", color: "gray", dashed: true, unstacked: true }] },
+      ),
+      graph("Disk space", "%", { "{{mountpoint}}": diskUsed(HOST, "node, mountpoint") }, PERCENT),
+      graph(
+        "Network",
+        "bits/s",
+        {
+          "{{device}} in": `8 * ${perSecond("network_receive_bytes", DEVICES)}`,
+          "{{device}} out": `8 * ${perSecond("network_transmit_bytes", DEVICES)}`,
+        },
+        below("out"),
+      ),
+    ]),
+    row({ title: "Load and pressure", collapsed: true }, [
+      graph(
+        "Load",
+        "",
+        { "1 min": metric("load1"), "5 min": metric("load5"), "15 min": metric("load15"), processors: PROCESSORS },
+        { min: 0, styles: [{ series: "processors", color: "gray", dashed: true }] },
+      ),
+      graph(
+        "Pressure",
+        "%",
+        {
+          CPU: `100 * ${perSecond("pressure_cpu_waiting_seconds")}`,
+          memory: `100 * ${perSecond("pressure_memory_waiting_seconds")}`,
+          "I/O": `100 * ${perSecond("pressure_io_waiting_seconds")}`,
+        },
+        {
+          min: 0,
+          description: "The share of time in which some process waited for it. Not every kernel measures this.",
+        },
+      ),
+      graph("Processes", "", { running: metric("procs_running"), blocked: metric("procs_blocked") }, { min: 0 }),
+      graph(
+        "Swap",
+        "bytes",
+        { used: `${memory("SwapTotal")} - ${memory("SwapFree")}`, total: memory("SwapTotal") },
+        { min: 0 },
+      ),
+    ]),
+    row({ title: "Disks", collapsed: true }, [
+      graph(
+        "Throughput",
+        "bytes/s",
+        { "{{device}} read": perSecond("disk_read_bytes"), "{{device}} written": perSecond("disk_written_bytes") },
+        below("written"),
+      ),
+      graph(
+        "Operations",
+        "/s",
+        {
+          "{{device}} reads": perSecond("disk_reads_completed"),
+          "{{device}} writes": perSecond("disk_writes_completed"),
+        },
+        below("writes"),
+      ),
+      graph("Busy time", "%", { "{{device}}": `100 * ${perSecond("disk_io_time_seconds")}` }, PERCENT),
+      graph(
+        "Inodes used",
+        "%",
+        {
+          "{{mountpoint}}": `100 * (1 - ${metric("filesystem_files_free", REAL_DISKS)} / (${metric("filesystem_files")} > 0))`,
+        },
+        PERCENT,
+      ),
+    ]),
+    row({ title: "Packets and kernel", collapsed: true }, [
+      graph(
+        "Packets",
+        "/s",
+        {
+          "{{device}} in": perSecond("network_receive_packets", DEVICES),
+          "{{device}} out": perSecond("network_transmit_packets", DEVICES),
+        },
+        below("out"),
+      ),
+      graph(
+        "Errors and drops",
+        "/s",
+        {
+          "{{device}} errors": `${perSecond("network_receive_errs", DEVICES)} + ${perSecond("network_transmit_errs")}`,
+          "{{device}} drops": `${perSecond("network_receive_drop", DEVICES)} + ${perSecond("network_transmit_drop")}`,
+        },
+        { min: 0 },
+      ),
+      graph("Context switches and interrupts", "/s", {
+        switches: perSecond("context_switches"),
+        interrupts: perSecond("intr"),
+      }),
+      graph("Open files", "", { open: metric("filefd_allocated") }, { min: 0 }),
+    ]),
+  ],
+};

@@ -1,0 +1,20 @@
+/** No object's name has a `+`, so these never hide a stored dashboard. */
+export const NEW_DASHBOARD = "/dashboards/+new";
+export const IMPORT_DASHBOARD = "/dashboards/+import";
+
+export const BUILT_IN_TITLES = { host: "Host", cluster: "Cluster", jvm: "JVM", "control-plane": "Control plane" };
+
+export type BuiltInName = keyof typeof BUILT_IN_TITLES;
+
+export function dashboardPath(name: string): string {
+  return `/dashboards/${encodeURIComponent(name)}`;
+}
+
+export function builtInPath(name: string): string {
+  return `/dashboards/built-in/${name}`;
+}
+
+/** The name of a variable in the address. It is the same as in Grafana. */
+export function parameterOf(variable: string): string {
+  return `var-${variable}`;
+}

@@ -1,0 +1,100 @@
+import { Button, SegmentedControl, Textarea, TextInput } from "@mantine/core";
+import { useDebouncedValue } from "@mantine/hooks";
+import { useRef, useState } from "react";
+import { Controls } from "../../../components/dashboard/Controls";
+import { PanelCard } from "../../../components/dashboard/PanelCard";
+import type { BoardWithChoice } from "../../../components/dashboard/useBoard";
+import { PromqlInput } from "../../../components/promql/PromqlInput";
+import { patched } from "../../../lib/dashboards/edit";
+import { isDrawable, PANEL_TYPES } from "../../../lib/dashboards/shape";
+import type { Panel } from "../../../lib/dashboards/types";
+import { bind, ListOf } from "./inputs";
+import { PanelOptions } from "./PanelOptions";
+
+const TYPES = Object.entries(PANEL_TYPES).map(([value, label]) => ({ value, label }));
+
+interface Props {
+  panel: Panel;
+  board: BoardWithChoice;
+  onChange: (panel: Panel) => void;
+  onClose: (outcome: "keep" | "discard") => void;
+}
+
+/** The queries and options of one panel, with a preview. */
+export function PanelEditor({ panel, board, onChange, onClose }: Props) {
+  const field = bind(panel, onChange);
+  const [settled] = useDebouncedValue(panel, 600);
+  const [shown, setShown] = useState(panel);
+  if (settled !== shown && isDrawable(settled)) {
+    setShown(settled);
+  }
+  // A text has no queries, and the others have no text. Both come back if the type is changed back.
+  const earlier = useRef<Pick<Panel, "queries" | "text">>({});
+  const setType = (type: Panel["type"]) => {
+    Object.assign(earlier.current, panel.type === "text" ? { text: panel.text } : { queries: panel.queries });
+    const { text, queries = [{ expr: "" }] } = earlier.current;
+    onChange(patched(panel, type === "text" ? { type, text, queries: [] } : { type, text: "", queries }));
+  };
+  const names = [
+    ...board.variables.states.map(({ variable }) => variable.name),
+    "__rate_interval",
+    "__interval",
+    "__range",
+  ];
+  return (
+    <>
+      <Controls board={board} />
+      <div className="board-panel-editor">
+        <div className="stack">
+          <div className="board-preview">
+            <PanelCard panel={shown} board={board} tools={false} />
+          </div>
+          <SegmentedControl
+            size="xs"
+            aria-label="Type"
+            data={TYPES}
+            value={panel.type}
+            onChange={(type) => setType(type as Panel["type"])}
+          />
+          {panel.type === "text" ? (
+            <Textarea label="Markdown" rows={10} {...field.text("text")} />
+          ) : (
+            <ListOf noun="query" className="card pad" blank={{ expr: "" }} {...field.value("queries", [])}>
+              {(query, change, index) => (
+                <>
+                  <PromqlInput
+                    label={`Query ${index + 1}`}
+                    value={query.expr}
+                    onChange={(expr) => change({ ...query, expr })}
+                  />
+                  <TextInput
+                    size="xs"
+                    aria-label="Legend"
+                    placeholder={panel.type === "table" ? "Title of its column" : "Legend, such as {{node}}"}
+                    {...bind(query, change).text("legend")}
+                  />
+                </>
+              )}
+            </ListOf>
+          )}
+          {panel.type !== "text" && (
+            <p className="quiet small">
+              Queries can use <code>{names.map((name) => `$${name}`).join(" ")}</code>
+            </p>
+          )}
+        </div>
+        <div className="card pad stack">
+          <TextInput label="Title" autoFocus {...field.text("title")} />
+          <TextInput label="Description" {...field.text("description")} />
+          {panel.type !== "text" && <PanelOptions panel={panel} onChange={onChange} />}
+          <div className="row board-done">
+            <Button variant="filled" onClick={() => onClose("keep")}>
+              Done
+            </Button>
+            <Button onClick={() => onClose("discard")}>Discard these changes</Button>
+          </div>
+        </div>
+      </div>
+    </>
+  );
+}
