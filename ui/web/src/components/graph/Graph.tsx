@@ -1,41 +1,67 @@
-import { type KeyboardEvent, useState } from "react";
+import { type KeyboardEvent, useMemo, useState } from "react";
 import "uplot/dist/uPlot.min.css";
+import { strokesOf } from "../../lib/graphs/colours";
+import { fitting } from "../../lib/graphs/range";
+import { placed } from "../../lib/graphs/stack";
+import { CursorTip } from "./CursorTip";
 import "./Graph.css";
 import { Legend } from "./Legend";
 import { Marks } from "./Marks";
-import { type GraphProps, HEIGHT } from "./props";
+import { type Drawn, type GraphProps, HEIGHT } from "./props";
 import { usePlot } from "./usePlot";
 
-/** All series of a counter. Dragging zooms, dragging with Shift pans, a double click goes back. */
+/** Lines over time. Dragging zooms, dragging with Shift pans, a double click goes back. */
 export function Graph(props: GraphProps) {
-  const { data, from, to, height = HEIGHT, marks = [], title } = props;
-  const [hidden, setHidden] = useState<ReadonlySet<string>>(new Set());
-  const { place, box, cursor, focus } = usePlot(props, hidden);
+  const { data, from, to, height = HEIGHT, marks = [], title, fill } = props;
+  const graph = useDrawn(props);
+  const { place, box, cursor, focus } = usePlot(graph);
+  // All graphs of a group have a cursor, but only one has the pointer.
+  const [pointer, setPointer] = useState<{ x: number; y: number } | null>(null);
   const isEmpty = data.times.length === 0;
   return (
-    <div>
+    <div className={fill ? "plot-fill" : undefined}>
       <div
         className="plot"
         ref={place}
         role="group"
         tabIndex={0}
         aria-label={`Graph of ${title}. Arrow keys pan, plus and minus zoom, Escape goes back.`}
-        style={{ minHeight: height }}
+        style={fill ? undefined : { minHeight: height }}
         onKeyDown={(event) => moveByKey(event, props)}
+        onMouseMove={(event) => setPointer(event.buttons ? null : { x: event.clientX, y: event.clientY })}
+        onMouseLeave={() => setPointer(null)}
+        onTouchMove={() => setPointer(null)}
       >
-        {isEmpty && <div className="nodata">{props.nothing ?? "No samples in this range."}</div>}
+        {isEmpty ? <div className="nodata">{props.nothing ?? "No samples in this range."}</div> : <Fit {...props} />}
         {box && marks.length > 0 && <Marks marks={marks} from={from} to={to} box={box} />}
       </div>
-      {!isEmpty && (
-        <Legend
-          graph={props}
-          index={cursor ?? data.times.length - 1}
-          hidden={hidden}
-          onHide={setHidden}
-          onFocus={focus}
-        />
-      )}
+      {pointer && cursor && <CursorTip graph={graph} cursor={cursor} pointer={pointer} />}
+      {!isEmpty && <Legend graph={graph} index={cursor?.index ?? data.times.length - 1} onFocus={focus} />}
     </div>
+  );
+}
+
+function useDrawn(props: GraphProps): Drawn {
+  const [ownHidden, setHidden] = useState<ReadonlySet<string>>(new Set());
+  const { data, labels, stack, strokes: given, hidden = ownHidden, onHide = setHidden } = props;
+  const strokes = useMemo(() => given ?? strokesOf(labels.map(() => ({}))), [given, labels]);
+  const lines = useMemo(
+    () => placed(data, strokes, stack, (row) => hidden.has(labels[row] ?? "")),
+    [data, strokes, stack, hidden, labels],
+  );
+  return { ...props, strokes, hidden, onHide, placed: lines };
+}
+
+/** Offers a shorter range if the samples have only just begun. */
+function Fit({ data, from, to, onFit }: GraphProps) {
+  const range = fitting((data.times[0] ?? 0) * 1000, from, to);
+  return (
+    onFit &&
+    range && (
+      <button type="button" className="tag plot-fit" onClick={() => onFit({ from: range.from, to: "now" })}>
+        Zoom to the last {range.label}
+      </button>
+    )
   );
 }
 

@@ -1,14 +1,20 @@
 import { Link } from "react-router";
-import type { Schemas } from "../../api/client";
+import { ApiError, type Schemas } from "../../api/client";
+import { SERIES_MAX } from "../../api/promql";
 import { marksOf } from "../../lib/graphs/marks";
-import { absolute, pan, resolve } from "../../lib/graphs/range";
+import { resolve } from "../../lib/graphs/range";
+import { countText } from "../../lib/graphs/value";
+import { counterQuery } from "../../lib/promql/ofCounter";
 import { spanText } from "../../lib/time";
 import { InSight } from "../InSight";
 import { Trouble, Wait } from "../parts";
 import { Graph } from "./Graph";
+import { GraphMenu } from "./GraphMenu";
+import { QueryGraph } from "./QueryGraph";
 import { useGraph } from "./useGraph";
+import { useHiddenInAddress } from "./useHiddenInAddress";
 import { useTriggersOn } from "./useTriggersOn";
-import type { Context } from "./view";
+import { type Context, movesOf } from "./view";
 import { NO_SAMPLES, WhyNot } from "./WhyNot";
 
 interface Props {
@@ -27,9 +33,11 @@ function Card({ counter, context, big = false, seen }: Props & { seen: boolean }
   const { query, data, shown, unit } = useGraph(counter, context, seen);
   const { from, to } = data ?? resolve(context.range, Date.now());
   const { isWatched, thresholds, bands } = useTriggersOn(counter, context, from, seen);
+  const hiding = useHiddenInAddress(shown.labels);
+  const isTooMany = query.error instanceof ApiError && query.error.status === 422 && !context.node;
   const isEmpty = shown.labels.length === 0;
   const details = [
-    shown.lines.length > 1 && `${shown.lines.length} series`,
+    shown.lines.length > 1 && `${countText(shown.lines.length)} series`,
     data?.step && `${context.agg} over ${spanText(data.step)}`,
   ];
   return (
@@ -38,8 +46,11 @@ function Card({ counter, context, big = false, seen }: Props & { seen: boolean }
         <h2 className="cut">{big ? counter.name : <CounterLink counter={counter} context={context} />}</h2>
         <span className="quiet small cut">{unit || counter.description}</span>
         <span className="quiet small push num">{details.filter(Boolean).join(" · ")}</span>
+        <GraphMenu {...actionsOf(counter, context, unit)} />
       </header>
-      {query.isError && !data ? (
+      {isTooMany && !data ? (
+        <Spread counter={counter} context={context} unit={unit} />
+      ) : query.isError && !data ? (
         <Trouble error={query.error} again={() => void query.refetch()} />
       ) : !seen ? null : !data ? (
         <Wait lines={1} chart />
@@ -48,26 +59,56 @@ function Card({ counter, context, big = false, seen }: Props & { seen: boolean }
           title={counter.name}
           data={shown.aligned}
           labels={shown.labels}
+          strokes={shown.strokes}
           unit={unit}
           from={from}
           to={to}
-          {...(big ? { height: 340, legend: "tall" } : {})}
+          {...(big ? { height: 340, legend: "tall", ...hiding } : {})}
           group="monitor"
           // Triggers compare the values themselves.
           thresholds={context.agg === "rate" ? [] : thresholds}
           bands={bands}
           marks={isWatched || big ? marksOf(context.runs, context.node, context.tasks) : []}
           {...(isEmpty ? { nothing: NO_SAMPLES } : {})}
-          onZoom={(begin, end) => context.zoom(absolute(begin, end))}
-          onReset={context.unzoom}
-          onPan={(part) => {
-            const next = pan(context.range, part, Date.now());
-            context.change({ from: next.from, to: next.to });
-          }}
+          {...movesOf(context)}
         />
+      )}
+      {shown.lines.length > SERIES_MAX && (
+        <p className="plot-note">Only the {SERIES_MAX} series with the highest peaks are drawn.</p>
       )}
       {data && isEmpty && !big && <WhyNot counter={counter} context={context} />}
     </div>
+  );
+}
+
+/** What the menu and the buttons of a counter's graph act on. */
+export function actionsOf(counter: Schemas["Counter"], context: Context, unit: string) {
+  const { cluster, node, range, agg } = context;
+  const queries = [{ expr: counterQuery(counter, context) }];
+  // A trigger on the counter itself would compare the totals, not their rate.
+  return {
+    title: `${counter.name} on ${node ?? cluster}`,
+    queries,
+    unit,
+    range,
+    cluster,
+    counter: agg === "rate" ? undefined : counter.name,
+  };
+}
+
+/** Takes the place of a graph whose series are too many for one answer of the API. */
+function Spread({ counter, context, unit }: Props & { unit: string }) {
+  const queries = ["max", "avg", "min"].map((how) => ({
+    expr: `${how}(${counterQuery(counter, context)})`,
+    legend: how,
+  }));
+  return (
+    <>
+      <QueryGraph title={counter.name} queries={queries} unit={unit} group="monitor" {...movesOf(context)} />
+      <p className="plot-note">
+        There are too many series to draw each. These are their highest, average and lowest values.
+      </p>
+    </>
   );
 }
 

@@ -1,62 +1,108 @@
-import { useMemo } from "react";
+import { useEffect, useMemo, useRef, useState } from "react";
 import { usePrefs } from "../../app/prefs";
+import type { Stroke } from "../../lib/graphs/colours";
 import { hiddenAfter } from "../../lib/graphs/legend";
-import { namedRows, seriesColour, valueBefore } from "../../lib/graphs/series";
+import { namedRows, valueBefore } from "../../lib/graphs/series";
 import { valueText } from "../../lib/graphs/value";
 import { momentText } from "../../lib/time";
-import type { GraphProps } from "./props";
+import type { Drawn } from "./props";
 
 /** The legend names at most this many series; the graph draws all. */
-const SERIES_MAX = 120;
+const SERIES_MAX = 210;
 
 /** The series of a graph with their values at one point of the time axis. A click shows a series alone. */
 export function Legend({
-  graph: { data, labels, unit, legend },
+  graph,
   index,
-  hidden,
-  onHide,
   onFocus,
 }: {
-  graph: GraphProps;
+  graph: Drawn;
   index: number;
-  hidden: ReadonlySet<string>;
-  onHide: (hidden: ReadonlySet<string>) => void;
   onFocus: (row: number | null) => void;
 }) {
+  const { data, labels, strokes, unit, decimals, legend, fill, hidden, onHide } = graph;
   const { zone } = usePrefs();
   const at = data.times[index];
-  const named = useMemo(
-    () =>
-      namedRows(data.values, labels.length, index, SERIES_MAX).map((row) => ({
-        row,
-        label: labels[row] ?? "",
-        value: valueBefore(data.values[row] ?? [], index),
-      })),
-    [labels, data, index],
-  );
+  // Neither the entries nor their widths depend on the cursor, so nothing moves under the mouse.
+  const rows = useMemo(() => namedRows(data.values, labels.length, data.times.length - 1, SERIES_MAX), [labels, data]);
+  const width = `${Math.max(...[0.012_34, 12_345.6].map((one) => valueText(one, unit, decimals).length)) - 0.5}ch`;
+  const { list, below, count, turn } = usePages(labels);
   return (
-    <div className={legend === "tall" ? "legend tall" : "legend"}>
-      {at !== undefined && (
-        <time className="num quiet" title="The values below are of this time">
-          {momentText(at * 1000, zone)}
-        </time>
-      )}
-      {named.map(({ row, label, value }) => (
+    <div className="legend-box">
+      <div className={legend === "tall" ? "legend tall" : "legend"} ref={list} onScroll={count}>
+        {at !== undefined && !fill && (
+          <time className="num quiet" title="The values are of this time">
+            {momentText(at * 1000, zone)}
+          </time>
+        )}
+        {rows.map((row) => {
+          const label = labels[row] ?? "";
+          return (
+            <button
+              key={label}
+              type="button"
+              aria-pressed={!hidden.has(label)}
+              title={`${label}: click shows it alone, Ctrl and click hides it`}
+              onClick={(event) => onHide(hiddenAfter(hidden, labels, label, event.ctrlKey || event.metaKey))}
+              onMouseEnter={() => onFocus(row)}
+              onMouseLeave={() => onFocus(null)}
+            >
+              <Swatch stroke={strokes[row]} />
+              <span className="cut">{label}</span>
+              <span className="v cut" style={{ width }}>
+                {valueText(valueBefore(data.values[row] ?? [], index), unit, decimals)}
+              </span>
+            </button>
+          );
+        })}
+        {labels.length > SERIES_MAX && <span className="quiet">and {labels.length - SERIES_MAX} more</span>}
+      </div>
+      {below !== null && (
         <button
-          key={label}
           type="button"
-          aria-pressed={!hidden.has(label)}
-          title={`${label}: click shows it alone, Ctrl and click hides it`}
-          onClick={(event) => onHide(hiddenAfter(hidden, labels, label, event.ctrlKey || event.metaKey))}
-          onMouseEnter={() => onFocus(row)}
-          onMouseLeave={() => onFocus(null)}
+          className="tag num"
+          title={below > 0 ? `${below} more series` : "Back to the first series"}
+          onClick={turn}
         >
-          <i style={{ background: seriesColour(row) }} />
-          <span className="cut">{label}</span>
-          <span className="v">{valueText(value, unit)}</span>
+          {below > 0 ? `+${below}` : "Top"}
         </button>
-      ))}
-      {labels.length > SERIES_MAX && <span className="quiet">and {labels.length - SERIES_MAX} more</span>}
+      )}
     </div>
   );
+}
+
+export function Swatch({ stroke }: { stroke: Stroke | undefined }) {
+  return (
+    <i
+      className="swatch"
+      style={{
+        borderTopColor: stroke?.colour,
+        borderTopStyle: stroke?.isPast ? "dotted" : stroke?.dash ? "dashed" : "solid",
+      }}
+    />
+  );
+}
+
+/** Counts the entries below the visible part of the list; `null` if all fit. Many browsers show no scroll bar. */
+function usePages(labels: readonly string[]) {
+  const list = useRef<HTMLDivElement>(null);
+  const [below, setBelow] = useState<number | null>(null);
+  const count = () => {
+    const box = list.current;
+    if (box) {
+      const end = box.scrollTop + box.clientHeight;
+      const later = [...box.querySelectorAll("button")].filter((one) => one.offsetTop + one.offsetHeight / 2 > end);
+      setBelow(box.scrollHeight > box.clientHeight + 2 ? later.length : null);
+    }
+  };
+  // biome-ignore lint/correctness/useExhaustiveDependencies: other labels take other room
+  useEffect(() => {
+    const resized = new ResizeObserver(count);
+    if (list.current) {
+      resized.observe(list.current);
+    }
+    return () => resized.disconnect();
+  }, [labels]);
+  const turn = () => list.current?.scrollTo({ top: below ? list.current.scrollTop + list.current.clientHeight : 0 });
+  return { list, below, count, turn };
 }

@@ -7,7 +7,7 @@ import { Words } from "../parts";
 import type { Context } from "./view";
 
 /** The text in an empty graph that has `WhyNot` below it. */
-export const NO_SAMPLES = "No samples in this range. Below it says why.";
+export const NO_SAMPLES = "No samples in this range.";
 
 /** Why a counter has no data, in words. */
 export function WhyNot({

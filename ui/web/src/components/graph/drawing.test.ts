@@ -1,6 +1,6 @@
 import type uPlot from "uplot";
 import { expect, it, vi } from "vitest";
-import { type Band, drawBands } from "./drawing";
+import { type Band, drawBands, drawThresholds } from "./drawing";
 
 vi.stubGlobal("devicePixelRatio", 1);
 vi.stubGlobal("document", {});
@@ -13,7 +13,7 @@ vi.stubGlobal(
 vi.stubGlobal("getComputedStyle", () => ({ getPropertyValue: () => "red" }));
 
 /** What is written into a graph 100 px wide, of 100 s, with its place. */
-function written(bands: Band[]): [text: string, x: number, y: number][] {
+function written(draw: (plot: uPlot) => void): [text: string, x: number, y: number][] {
   const texts: [string, number, number][] = [];
   const ctx = new Proxy(
     {
@@ -22,8 +22,12 @@ function written(bands: Band[]): [text: string, x: number, y: number][] {
     } as Record<string | symbol, unknown>,
     { get: (known, key) => known[key] ?? (() => {}) },
   );
-  const plot = { ctx, bbox: { left: 0, top: 0, width: 100, height: 100 }, valToPos: (at: number) => at };
-  drawBands(plot as unknown as uPlot, bands);
+  const plot = {
+    ctx,
+    bbox: { left: 0, top: 0, width: 100, height: 100 },
+    valToPos: (at: number, axis: string) => (axis === "y" ? 100 - at : at),
+  };
+  draw(plot as unknown as uPlot);
   return texts;
 }
 
@@ -34,9 +38,24 @@ it("names the firings of two triggers in lines of their own, if there is room", 
     state: "firing",
     label,
   });
-  const texts = written([firing("busy", -20, 50), firing("hot", 10, 60), firing("hot", 80, 90)]);
+  const texts = written((plot) =>
+    drawBands(plot, [firing("busy", -20, 50), firing("hot", 10, 60), firing("hot", 80, 90)]),
+  );
   expect(texts).toEqual([
     ["busy", 4, 94],
     ["hot", 14, 80],
+  ]);
+});
+
+it("names thresholds beyond the axis at its edge, side by side", () => {
+  const levels = [
+    { value: 50, label: "calm" },
+    { value: 200, label: "busy" },
+    { value: 300, label: "hot" },
+  ];
+  expect(written((plot) => drawThresholds(plot, levels))).toEqual([
+    ["↑ hot", 4, 3],
+    ["↑ busy", 41, 3],
+    ["calm", 4, 47],
   ]);
 });

@@ -11,6 +11,9 @@ export interface Band {
   label?: string;
 }
 
+/** A horizontal line. */
+export type Level = Threshold & { colour?: string | undefined };
+
 /** A colour of the present theme, by the name of its CSS variable. */
 export function css(name: string): string {
   return getComputedStyle(document.documentElement).getPropertyValue(name).trim();
@@ -77,28 +80,36 @@ function drawLabels(plot: uPlot, bands: Band[]): void {
   }
 }
 
-export function drawThresholds(plot: uPlot, thresholds: Threshold[]): void {
+/** A threshold beyond the axis is named at its edge. Otherwise the line that is left would be taken for the limit. */
+export function drawThresholds(plot: uPlot, thresholds: Level[]): void {
   const { ctx, bbox } = plot;
+  const px = devicePixelRatio;
+  const bottom = bbox.top + bbox.height;
   ctx.save();
-  ctx.lineWidth = devicePixelRatio;
-  ctx.font = `${11 * devicePixelRatio}px "Geist Variable", system-ui`;
-  for (const threshold of thresholds) {
-    const y = Math.round(plot.valToPos(threshold.value, "y", true)) + 0.5;
-    if (y < bbox.top || y > bbox.top + bbox.height) {
-      continue;
+  ctx.lineWidth = px;
+  ctx.font = `${11 * px}px "Geist Variable", system-ui`;
+  ctx.textAlign = "left";
+  ctx.textBaseline = "bottom";
+  ctx.setLineDash([5 * px, 4 * px]);
+  let before = { base: Number.NEGATIVE_INFINITY, right: 0 };
+  for (const { value, label, soft, colour } of [...thresholds].sort((a, b) => b.value - a.value)) {
+    const y = Math.round(plot.valToPos(value, "y", true));
+    const arrow = y < bbox.top - 1 ? "↑ " : y > bottom + 1 ? "↓ " : "";
+    ctx.fillStyle = colour ?? css(soft ? "--recovering" : "--firing");
+    ctx.strokeStyle = ctx.fillStyle;
+    if (!arrow) {
+      ctx.beginPath();
+      ctx.moveTo(bbox.left, y + 0.5);
+      ctx.lineTo(bbox.left + bbox.width, y + 0.5);
+      ctx.stroke();
     }
-    const colour = css(threshold.soft ? "--recovering" : "--firing");
-    ctx.strokeStyle = colour;
-    ctx.fillStyle = colour;
-    ctx.setLineDash([5 * devicePixelRatio, 4 * devicePixelRatio]);
-    ctx.beginPath();
-    ctx.moveTo(bbox.left, y);
-    ctx.lineTo(bbox.left + bbox.width, y);
-    ctx.stroke();
-    // On the left, where the label covers only the oldest samples.
-    ctx.textAlign = "left";
-    ctx.textBaseline = "bottom";
-    ctx.fillText(threshold.label, bbox.left + 4 * devicePixelRatio, y - 3 * devicePixelRatio);
+    if (label) {
+      // On the left, where it covers only the oldest samples, or else beside the label that it would cover.
+      const base = Math.max(bbox.top + 3 * px, Math.min(y, bottom) - 3 * px);
+      const left = base - before.base < 12 * px ? before.right + 12 * px : bbox.left + 4 * px;
+      ctx.fillText(arrow + label, left, base);
+      before = { base, right: left + ctx.measureText(arrow + label).width };
+    }
   }
   ctx.restore();
 }

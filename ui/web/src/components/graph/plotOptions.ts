@@ -1,10 +1,11 @@
 import uPlot from "uplot";
 import { valueRange } from "../../lib/graphs/axis";
-import { lonePoints, seriesColour } from "../../lib/graphs/series";
+import { lonePoints } from "../../lib/graphs/series";
+import type { Cursor } from "../../lib/graphs/tooltip";
 import { axisSteps, valueText } from "../../lib/graphs/value";
 import type { Zone } from "../../lib/time";
 import { axisTime, css, drawBands, drawThresholds } from "./drawing";
-import type { GraphProps } from "./props";
+import type { Drawn, GraphProps } from "./props";
 
 /** What a plot is made for: if any of this changes, a new plot is needed. */
 export interface PlotLook {
@@ -24,7 +25,7 @@ export interface PlotEvents {
   /** The mouse was pressed at `x` with Shift held: the graph is dragged. */
   onGrab: (x: number) => void;
   /** The cursor stands at another point of the time axis, or has left the plot. */
-  onCursor: (index: number | null) => void;
+  onCursor: (cursor: Cursor | null) => void;
   onResize: (plot: uPlot) => void;
   onDrawn: (plot: uPlot) => void;
 }
@@ -32,7 +33,9 @@ export interface PlotEvents {
 const FONT = `11px "Geist Variable", system-ui, sans-serif`;
 
 /** The options of uPlot. `latest` gives the present properties: what changes often is read when it is needed. */
-export function plotOptions(look: PlotLook, latest: () => GraphProps, events: PlotEvents): uPlot.Options {
+export function plotOptions(look: PlotLook, latest: () => Drawn, events: PlotEvents): uPlot.Options {
+  const { placed, strokes, stack } = latest();
+  const shares = { min: strokes.some((one) => one.isNegative) ? -100 : 0, max: 100 };
   return {
     width: look.width,
     height: look.height,
@@ -49,10 +52,15 @@ export function plotOptions(look: PlotLook, latest: () => GraphProps, events: Pl
             low,
             high,
             (latest().thresholds ?? []).map((one) => one.value),
+            stack === "percent" ? shares : latest(),
           ),
       },
     },
-    axes: [timeAxis(look), valueAxis(look)],
+    axes: [timeAxis(look), valueAxis(stack === "percent" ? { ...look, unit: "%" } : look)],
+    bands: placed.layers.map(([row, below]) => ({
+      series: [row + 1, below + 1],
+      dir: strokes[row]?.isNegative ? 1 : -1,
+    })),
     series: [{}, ...look.labels.map((label, index) => line(label, index, look, latest))],
     hooks: {
       drawClear: [(self) => drawBands(self, latest().bands ?? [])],
@@ -62,7 +70,7 @@ export function plotOptions(look: PlotLook, latest: () => GraphProps, events: Pl
           events.onDrawn(self);
         },
       ],
-      setCursor: [(self) => events.onCursor(self.cursor.idx ?? null)],
+      setCursor: [(self) => events.onCursor(cursorOf(self))],
       setSize: [events.onResize],
       ready: [events.onResize],
       setSelect: [(self) => zoomToSelection(self, latest())],
@@ -70,12 +78,25 @@ export function plotOptions(look: PlotLook, latest: () => GraphProps, events: Pl
   };
 }
 
+/** Further than this from the nearest sample, the cursor has no values. */
+const NEAR_PX = 60;
+
+function cursorOf(plot: uPlot): Cursor | null {
+  const { idx: index, left = 0, top = 0 } = plot.cursor;
+  if (typeof index !== "number") {
+    return null;
+  }
+  const away = Math.abs(plot.valToPos(plot.data[0][index] ?? 0, "x") - left);
+  return away > NEAR_PX ? null : { index, value: plot.posToVal(top, "y") };
+}
+
 function cursorOptions({ group, labels }: PlotLook, latest: () => GraphProps, { onGrab }: PlotEvents): uPlot.Cursor {
   return {
-    sync: { key: group },
+    // If clicks were shared too, each graph of the group would zoom the page once more.
+    sync: { key: group, filters: { pub: (type) => type === "mousemove", sub: () => true } },
     drag: { x: true, y: false, setScale: false },
-    focus: { prox: 24 },
-    points: { size: 6, show: labels.length <= 12 },
+    focus: { prox: latest().stack ? -1 : 24 },
+    points: labels.length <= 12 ? { size: 6 } : { show: false },
     bind: {
       mousedown: (_self, _target, handler) => (event) => {
         if (event.shiftKey) {
@@ -127,19 +148,24 @@ function valueAxis({ unit, isCount }: PlotLook): uPlot.Axis {
   };
 }
 
-function line(label: string, index: number, { labels, isCount }: PlotLook, latest: () => GraphProps): uPlot.Series {
+function line(label: string, index: number, { labels, isCount }: PlotLook, latest: () => Drawn): uPlot.Series {
+  const { strokes, stack } = latest();
+  const { colour, dash, isPast, isUnstacked } = strokes[index] ?? { colour: css("--quiet") };
+  const isLayer = stack && !isUnstacked && !isPast;
   return {
     label,
-    stroke: seriesColour(index),
-    width: labels.length > 40 ? 1 : 1.4,
+    stroke: colour,
+    ...(dash ? { dash: dash.map((length) => length * devicePixelRatio) } : {}),
+    ...(isLayer ? { fill: `${colour}59` } : {}),
+    width: isLayer || labels.length > 40 ? 1 : 1.4,
     spanGaps: false,
     ...(isCount ? { paths: uPlot.paths.stepped?.({ align: 1 }) } : {}),
-    ...(isCount && index === 0 ? { fill: `${seriesColour(index)}2a` } : {}),
+    ...(isCount && index === 0 ? { fill: `${colour}2a` } : {}),
     points: {
       show: false,
-      filter: () => lonePoints(latest().data.values[index] ?? []),
+      filter: () => lonePoints(latest().placed.values[index] ?? []),
       size: 4,
-      fill: seriesColour(index),
+      fill: colour,
     },
   };
 }

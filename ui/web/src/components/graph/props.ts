@@ -1,23 +1,32 @@
+import type { Bounds } from "../../lib/graphs/axis";
+import type { Stroke } from "../../lib/graphs/colours";
 import type { Mark } from "../../lib/graphs/marks";
+import type { Range } from "../../lib/graphs/range";
 import type { Aligned } from "../../lib/graphs/series";
-import type { Threshold } from "../../lib/triggers/triggers";
-import type { Band } from "./drawing";
+import type { Placed, Stack } from "../../lib/graphs/stack";
+import type { Band, Level } from "./drawing";
 
 /** The height of a graph in px, unless its page gives another. */
 export const HEIGHT = 190;
 
 /** What a graph shows, and what happens when somebody moves it. */
-export interface GraphProps {
+export interface GraphProps extends Bounds {
   title: string;
   data: Aligned;
   labels: string[];
+  /** One for each label. By default the colours follow their order. */
+  strokes?: Stroke[];
+  stack?: Stack | null | undefined;
   unit: string;
+  decimals?: number | null | undefined;
   from: number;
   to: number;
   height?: number;
+  /** Whether plot and legend together take the height of their parent instead. */
+  fill?: boolean;
   /** Whether the values are counts: each holds until the next one. The area below the first line is filled. */
   isCount?: boolean;
-  thresholds?: Threshold[];
+  thresholds?: Level[];
   bands?: Band[];
   marks?: Mark[];
   /** Graphs of one group show their cursors at the same time. */
@@ -26,7 +35,15 @@ export interface GraphProps {
   onReset?: () => void;
   /** Moves the range by a part of its length. */
   onPan?: (part: number) => void;
+  /** Shows a shorter range that ends now. */
+  onFit?: ((range: Range) => void) | undefined;
+  /** The labels of hidden series, if the page keeps them itself. */
+  hidden?: ReadonlySet<string>;
+  onHide?: (hidden: ReadonlySet<string>) => void;
   /** Why there is nothing to see. */
   nothing?: string;
   legend?: "short" | "tall";
 }
+
+/** A graph with all that its plot, legend and tooltip need. */
+export type Drawn = GraphProps & Required<Pick<GraphProps, "strokes" | "hidden" | "onHide">> & { placed: Placed };

@@ -1,8 +1,10 @@
 import { type UseQueryResult, useQueries, useQuery } from "@tanstack/react-query";
 import { useDeferredValue, useMemo } from "react";
 import type { Schemas } from "../../api/client";
+import { SERIES_MAX } from "../../api/promql";
 import { overCluster, type Samples, type SamplesWanted, samples } from "../../api/queries";
-import { align, type Line, linesOf } from "../../lib/graphs/series";
+import { strokesOf } from "../../lib/graphs/colours";
+import { align, highest, type Line, linesOf } from "../../lib/graphs/series";
 import { parseSpan } from "../../lib/time";
 import { acrossOf } from "../../lib/triggers/triggers";
 import { type Context, watchersOf } from "./view";
@@ -56,12 +58,12 @@ export function useGraph(counter: Schemas["Counter"], context: Context, enabled:
         ...(one?.step ? { step: one.step } : {}),
       })),
     );
-    const all = [...lines, ...over];
-    return {
-      lines,
+    const tableOf = (all: Line[]) => ({
       labels: all.map((one) => one.label),
       aligned: align(all, { interval, step: data?.step ?? null, rolledUp: data?.rolledUp ?? [] }),
-    };
+    });
+    const drawn = [...highest(lines, SERIES_MAX), ...over];
+    return { lines, ...tableOf(drawn), strokes: strokesOf(drawn), whole: () => tableOf([...lines, ...over]) };
   }, [data, totals, totalNames, interval, context.jvm, context.cluster]);
   const unit = `${counter.unit ?? ""}${context.agg === "rate" ? "/s" : ""}`;
   return { query, data, shown, wanted, unit };

@@ -1,9 +1,10 @@
 import { type RefObject, useEffect, useRef, useState } from "react";
 import uPlot from "uplot";
 import { usePrefs } from "../../app/prefs";
+import type { Cursor } from "../../lib/graphs/tooltip";
 import { useScheme } from "../hooks/useScheme";
 import { plotOptions } from "./plotOptions";
-import { type GraphProps, HEIGHT } from "./props";
+import { type Drawn, type GraphProps, HEIGHT } from "./props";
 
 /** Where the plot lies within its element, in px. */
 export interface Box {
@@ -15,7 +16,8 @@ export interface Box {
  * Draws a graph with uPlot into the element of `place`, without the series that are hidden. `cursor` is the point of the time
  * axis that the mouse is over.
  */
-export function usePlot(props: GraphProps, hidden: ReadonlySet<string>) {
+export function usePlot(props: Drawn) {
+  const { hidden, placed, strokes, stack, min, max, fill } = props;
   const { data, labels, unit, from, to, height = HEIGHT, group = "all", isCount = false } = props;
   const { zone } = usePrefs();
   const scheme = useScheme();
@@ -24,12 +26,27 @@ export function usePlot(props: GraphProps, hidden: ReadonlySet<string>) {
   const latest = useRef(props);
   latest.current = props;
   const drawing = useRef<number | null>(null);
-  const [cursor, setCursor] = useState<number | null>(null);
+  const [cursor, setCursor] = useState<Cursor | null>(null);
   const [box, setBox] = useState<Box | null>(null);
   const grabbed = useDrag(plot, latest);
   const hasMarks = (props.marks?.length ?? 0) > 0;
+  // The axis depends on them.
+  const levels = props.thresholds?.map((one) => one.value).join();
   // A plot is kept while only its values change. If any of this changes, a new one is made.
-  const look = JSON.stringify([labels, unit, height, zone, scheme, group, hasMarks, isCount]);
+  const look = JSON.stringify([
+    labels,
+    unit,
+    height,
+    zone,
+    scheme,
+    group,
+    hasMarks,
+    isCount,
+    strokes,
+    stack,
+    placed.layers,
+    fill,
+  ]);
 
   // biome-ignore lint/correctness/useExhaustiveDependencies: all that it depends on is in `look`
   useEffect(() => {
@@ -37,26 +54,23 @@ export function usePlot(props: GraphProps, hidden: ReadonlySet<string>) {
     if (!target) {
       return;
     }
-    const options = plotOptions(
-      { labels, unit, width: target.clientWidth, height, group, hasMarks, isCount, zone },
-      () => latest.current,
-      {
-        onGrab: (x) => {
-          grabbed.current = x;
-        },
-        onCursor: setCursor,
-        onResize: ({ over }) => setBox({ left: over.offsetLeft, width: over.clientWidth }),
-        onDrawn: (drawn) => {
-          measure(drawn, drawing.current);
-          drawing.current = null;
-        },
+    const size = () => ({ width: target.clientWidth, height: fill ? target.clientHeight : height });
+    const options = plotOptions({ labels, unit, ...size(), group, hasMarks, isCount, zone }, () => latest.current, {
+      onGrab: (x) => {
+        grabbed.current = x;
       },
-    );
+      onCursor: setCursor,
+      onResize: ({ over }) => setBox({ left: over.offsetLeft, width: over.clientWidth }),
+      onDrawn: (drawn) => {
+        measure(drawn, drawing.current);
+        drawing.current = null;
+      },
+    });
     const made = new uPlot(options, [[], ...labels.map(() => [])] as uPlot.AlignedData, target);
     plot.current = made;
     const resized = new ResizeObserver(() => {
-      if (target.clientWidth > 0 && target.clientWidth !== made.width) {
-        made.setSize({ width: target.clientWidth, height });
+      if (target.clientWidth > 0 && (size().width !== made.width || size().height !== made.height)) {
+        made.setSize(size());
       }
     });
     resized.observe(target);
@@ -70,8 +84,8 @@ export function usePlot(props: GraphProps, hidden: ReadonlySet<string>) {
   // biome-ignore lint/correctness/useExhaustiveDependencies: a new plot needs its data, too
   useEffect(() => {
     drawing.current = performance.now();
-    plot.current?.setData([data.times, ...data.values] as uPlot.AlignedData);
-  }, [data, from, to, look]);
+    plot.current?.setData([data.times, ...placed.values] as uPlot.AlignedData);
+  }, [placed, from, to, min, max, levels, look]);
 
   useRedraw(plot, props);
   useHidden(plot, labels, hidden, look);

@@ -3,7 +3,16 @@ import { useRef } from "react";
 import type { Schemas } from "../../api/client";
 import { objects, runsSince, tasksSince } from "../../api/queries";
 import { useNow } from "../../app/prefs";
-import { DEFAULT_RANGE, type Range, rangeIn, refreshOf, resolve } from "../../lib/graphs/range";
+import {
+  absolute,
+  DEFAULT_RANGE,
+  isRelative,
+  pan,
+  type Range,
+  rangeIn,
+  refreshOf,
+  resolve,
+} from "../../lib/graphs/range";
 import { isAbout } from "../../lib/runs/runs";
 import { countersOf } from "../../lib/triggers/triggers";
 import { useQueryString } from "../hooks/useQueryString";
@@ -26,6 +35,24 @@ export function useView(start: Range = DEFAULT_RANGE) {
     }
   };
   return { params, range, refresh, change, zoom, unzoom };
+}
+
+/** The properties with which a graph follows and moves the range of its page. */
+export function movesOf({
+  range,
+  refresh,
+  change,
+  zoom,
+  unzoom,
+}: Pick<Context, "range" | "change" | "zoom" | "unzoom"> & { refresh: string | number | false }) {
+  return {
+    range,
+    refresh: typeof refresh === "string" ? refreshOf({ range, refresh }) : refresh,
+    onZoom: (from: number, to: number) => zoom(absolute(from, to)),
+    onFit: isRelative(range) ? zoom : undefined,
+    onReset: unzoom,
+    onPan: (part: number) => change({ ...pan(range, part, Date.now()) }),
+  };
 }
 
 /** What graphs are about: a cluster, and perhaps one of its nodes or JVMs. */
@@ -58,6 +85,13 @@ export function watchersOf(counter: string, { triggers, cluster }: Context): Sch
   );
 }
 
+/** The counters that triggers watch first, then loads, then the others in their order. */
+export function byWeight(counters: readonly Schemas["Counter"][], context: Context): Schemas["Counter"][] {
+  const weight = ({ name, unit }: Schemas["Counter"]) =>
+    (watchersOf(name, context).length > 0 ? 2 : 0) + Number(unit === "load");
+  return [...counters].sort((a, b) => weight(b) - weight(a));
+}
+
 /** What all graphs of a page share: the place, the time, and the triggers and runs that are drawn on them. */
 export function useGraphContext(view: ReturnType<typeof useView>, place: Place): Context {
   const { params, range, change, zoom, unzoom } = view;
@@ -86,6 +120,8 @@ export function useGraphContext(view: ReturnType<typeof useView>, place: Place):
     toCounter: (name) => {
       const search = new URLSearchParams(params);
       search.delete("view");
+      search.delete("only");
+      search.delete("hide");
       search.delete("agg", "rate");
       for (const [key, value] of Object.entries({ ...place, counter: name })) {
         if (value) {

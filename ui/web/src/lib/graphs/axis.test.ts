@@ -11,3 +11,9 @@ it("has a height even without samples, or if all are 0", () => {
   expect(valueRange(null, null, [5])).toEqual([0, 1]);
   expect(valueRange(0, 0, [])).toEqual([0, 1]);
 });
+
+it("keeps fixed ends, and reaches to a far threshold if asked to", () => {
+  expect(valueRange(2, 4, [], { min: 1, max: 100 })).toEqual([1, 100]);
+  expect(valueRange(2, 4, [], { min: 10 })).toEqual([10, 11]);
+  expect(valueRange(2, 4, [1000], { showsThresholds: true })).toEqual([0, 1080]);
+});

@@ -1,17 +1,34 @@
 /** Thresholds further away than this many times the range of the samples are left out of the axis. */
 const REACH = 3;
 
+export interface Bounds {
+  /** Fixed ends of the axis. */
+  min?: number | null | undefined;
+  max?: number | null | undefined;
+  /** Whether the axis reaches to all thresholds, however flat that makes the lines. */
+  showsThresholds?: boolean | undefined;
+}
+
 /**
  * From which value to which a graph goes. It shows all samples, and those thresholds that are near enough to leave the
  * lines readable.
  */
-export function valueRange(low: number | null, high: number | null, thresholds: readonly number[]): [number, number] {
+export function valueRange(
+  low: number | null,
+  high: number | null,
+  thresholds: readonly number[],
+  { min, max, showsThresholds }: Bounds = {},
+): [number, number] {
   if (low === null || high === null || !Number.isFinite(low) || !Number.isFinite(high)) {
     return [0, 1];
   }
-  const reach = REACH * (high - low || Math.abs(high) || 1);
-  const near = thresholds.filter((one) => one <= high + reach && one >= low - reach);
-  const top = Math.max(high, ...near);
-  const bottom = low >= 0 ? 0 : Math.min(low, ...near);
-  return [bottom, top + (top - bottom) * 0.08 || 1];
+  const reach = REACH * (high - Math.min(low, 0) || Math.abs(high) || 1);
+  const near = thresholds.filter((one) => showsThresholds || (one <= high + reach && one >= low - reach));
+  const bottom = min ?? Math.min(0, low, ...near);
+  const highest = Math.max(high, ...near);
+  const top = max ?? highest + (highest - bottom) * 0.08;
+  if (top > bottom) {
+    return [bottom, top];
+  }
+  return top === max ? [top - 1, top] : [bottom, bottom + 1];
 }

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { hiddenAfter } from "./legend";
+import { hiddenAfter, hiddenIn, withHidden } from "./legend";
 
 const labels = ["a", "b", "c"];
 
@@ -14,4 +14,13 @@ it("hides and shows a single series", () => {
   const without = hiddenAfter(new Set(), labels, "b", true);
   expect([...without]).toEqual(["b"]);
   expect([...hiddenAfter(without, labels, "b", true)]).toEqual([]);
+});
+
+it("keeps the shorter list in the address, and shows all if the chosen series is gone", () => {
+  const all = ["a", "b,c", "d"];
+  const alone = withHidden(new URLSearchParams("from=-5m&hide=a"), all, new Set(["a", "d"]));
+  expect(String(alone)).toBe("from=-5m&only=b%2Cc");
+  expect([...hiddenIn(alone, all)]).toEqual(["a", "d"]);
+  expect([...hiddenIn(alone, ["x"])]).toEqual([]);
+  expect(String(withHidden(alone, all, new Set(["d"])))).toBe("from=-5m&hide=d");
 });

@@ -18,3 +18,20 @@ export function hiddenAfter(
   const isAlone = hidden.size === labels.length - 1 && !hidden.has(clicked);
   return new Set(isAlone ? [] : labels.filter((label) => label !== clicked));
 }
+
+/** The series that the address hides. If those that it shows alone are gone, all are shown. */
+export function hiddenIn(params: URLSearchParams, labels: readonly string[]): Set<string> {
+  const [only, hide] = [params.getAll("only"), params.getAll("hide")];
+  const isOnly = labels.some((label) => only.includes(label));
+  return new Set(labels.filter((label) => (isOnly ? !only.includes(label) : hide.includes(label))));
+}
+
+/** The address names the shown or the hidden series, whichever are fewer. */
+export function withHidden(params: URLSearchParams, labels: readonly string[], hidden: ReadonlySet<string>) {
+  const shown = labels.filter((label) => !hidden.has(label));
+  const named =
+    shown.length > 0 && shown.length <= hidden.size
+      ? shown.map((label) => ["only", label])
+      : [...hidden].map((label) => ["hide", label]);
+  return new URLSearchParams([...[...params].filter(([key]) => key !== "only" && key !== "hide"), ...named]);
+}

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { absolute, pan, rangeIn, rangeText, refreshOf, resolve, stepFor } from "./range";
+import { absolute, fitting, pan, rangeIn, rangeText, refreshOf, resolve, stepFor } from "./range";
 
 const now = 10_000_000;
 
@@ -41,4 +41,11 @@ it("reads a graph again only if its range moves with the time", () => {
   const range = { from: "-1h", to: "now" };
   expect(["30s", "off", "nonsense"].map((refresh) => refreshOf({ range, refresh }))).toEqual([30_000, false, 10_000]);
   expect(refreshOf({ range: absolute(0, 60_000), refresh: "30s" })).toBe(false);
+});
+
+it("offers a shorter range only for a sliver of samples", () => {
+  const hour = 3_600_000;
+  expect(fitting(hour - 60_000, 0, hour)?.from).toBe("-5m");
+  expect(fitting(hour / 2, 0, hour)).toBeUndefined();
+  expect(fitting(hour - 1000, hour - 300_000, hour)).toBeUndefined();
 });

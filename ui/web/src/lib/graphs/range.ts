@@ -103,3 +103,10 @@ export function stepFor(length: number, points: number, interval: number): numbe
 export function refreshOf({ range, refresh }: { range: Range; refresh: string }): number | false {
   return !isRelative(range) || refresh === "off" ? false : (parseSpan(refresh) ?? 10_000);
 }
+
+/** A shorter range for samples that begin at `first`, if they are only a sliver at the end of the graph. */
+export function fitting(first: number, from: number, to: number): (typeof RANGES)[number] | undefined {
+  const found = RANGES.find((one) => resolve({ from: one.from, to: "now" }, to).from <= first);
+  const isShorter = found && resolve({ from: found.from, to: "now" }, to).from > from;
+  return isShorter && to - first < (to - from) / 5 ? found : undefined;
+}

@@ -1,5 +1,16 @@
 import { expect, it } from "vitest";
-import { align, csv, linesOf, lonePoints, namedRows, type Point, seriesLabels, sparkline, valueBefore } from "./series";
+import {
+  align,
+  csv,
+  highest,
+  linesOf,
+  lonePoints,
+  namedRows,
+  type Point,
+  seriesLabels,
+  sparkline,
+  valueBefore,
+} from "./series";
 
 const line = (key: string, points: Point[]) => ({ key, label: key, points });
 /** Single samples at this interval, in ms. */
@@ -197,4 +208,17 @@ it("names the lines of the chosen time in a legend that has no room for all", ()
     [0, 2],
     [0, 1],
   ]);
+});
+
+it("keeps the lines with the highest peaks, in their order", () => {
+  const lines = linesOf(
+    [5, 1, 9].map((peak, at) => ({
+      node: `web${at}`,
+      points: [
+        [0, peak],
+        [1, 0],
+      ],
+    })),
+  );
+  expect(highest(lines, 2).map((one) => one.label)).toEqual(["web0", "web2"]);
 });

@@ -6,6 +6,10 @@ export interface Line {
   key: string;
   label: string;
   points: Point[];
+  /** The host whose colour it has. */
+  host?: string | undefined;
+  /** Whether that host has left. */
+  isFormer?: boolean;
   /** Length of its steps in ms, if that differs from the other lines. */
   step?: number;
 }
@@ -135,15 +139,15 @@ function formerMarks(series: readonly SeriesName[]): (one: SeriesName) => string
   };
 }
 
+const ORDER = new Intl.Collator("en", { numeric: true });
+
 /**
  * The series of an answer as lines, in the order that people expect: `web2` before `web10`, and former nodes last. A series without
  * a node is named after the `cluster`.
  */
 export function linesOf(series: readonly (SeriesName & { points: unknown })[], cluster?: string): Line[] {
   const ordered = [...series].sort(
-    (a, b) =>
-      Number(Boolean(a.former)) - Number(Boolean(b.former)) ||
-      seriesKey(a).localeCompare(seriesKey(b), "en", { numeric: true }),
+    (a, b) => Number(Boolean(a.former)) - Number(Boolean(b.former)) || ORDER.compare(seriesKey(a), seriesKey(b)),
   );
   const labels = seriesLabels(
     ordered.map((one) => (cluster && !one.node ? { ...one, node: `cluster ${cluster}` } : one)),
@@ -151,13 +155,30 @@ export function linesOf(series: readonly (SeriesName & { points: unknown })[], c
   return ordered.map((one, index) => ({
     key: seriesKey(one),
     label: labels[index] ?? "",
+    host: one.node ?? undefined,
+    ...(one.former ? { isFormer: true } : {}),
     // The schema knows only lists of numbers, not pairs.
     points: one.points as Point[],
   }));
 }
 
+/** The `max` lines with the highest peaks, in their order. */
+export function highest(lines: readonly Line[], max: number): readonly Line[] {
+  if (lines.length <= max) {
+    return lines;
+  }
+  const peaks = lines.map((line) => ({ line, peak: Math.max(...line.points.map(([, value]) => value)) }));
+  const kept = new Set(
+    peaks
+      .sort((a, b) => b.peak - a.peak)
+      .slice(0, max)
+      .map(({ line }) => line),
+  );
+  return lines.filter((line) => kept.has(line));
+}
+
 /** Colours that can be told apart on a dark and a light background, also by most people who are colour-blind. */
-const PALETTE = [
+export const PALETTE = [
   "#3f83f0",
   "#e08a1e",
   "#1fa97a",

@@ -63,3 +63,19 @@ it("names the first of many, and counts the others", () => {
   expect(listText(["a", "b", "c", "d", "e"])).toBe("a, b, c and 2 more");
   expect(listText(["a", "b", "c"], 1)).toBe("a and 2 more");
 });
+
+it("knows the units of dashboards", () => {
+  expect(valueText(0.256, "ratio", 0)).toBe("26 %");
+  expect(valueText(12, "percent")).toBe("12 %");
+  expect(valueText(1.5e9, "bits/s")).toBe("1.5 Gbit/s");
+  expect(valueText(2.4e9, "Hz")).toBe("2.4 GHz");
+  expect(valueText(1500, "ms")).toBe("1.5 s");
+  expect([0, 0.000_02, 90, 600, 864_000].map((one) => valueText(one, "s"))).toEqual([
+    "0 s",
+    "20 µs",
+    "90 s",
+    "10 min",
+    "10 d",
+  ]);
+  expect(valueText(Number.POSITIVE_INFINITY, "bytes")).toBe("∞");
+});

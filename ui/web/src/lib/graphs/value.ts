@@ -8,12 +8,38 @@ const DECIMAL: [number, string][] = [
   [1e3, " k"],
 ];
 
+/** Units of time: from how many seconds on each is used, and its length. */
+const TIMES: [number, number, string][] = [
+  [172_800, 86_400, " d"],
+  [7200, 3600, " h"],
+  [120, 60, " min"],
+  [1, 1, " s"],
+  [1e-3, 1e-3, " ms"],
+  [1e-6, 1e-6, " µs"],
+  [1e-9, 1e-9, " ns"],
+];
+
+/** The units that the page converts. Any other word is written behind the number. */
+export const UNITS = ["%", "ratio", "bytes", "bytes/s", "bits", "bits/s", "s", "ms", "/s", "Hz", "°C"];
+
+/** Round steps for an axis of seconds. */
+const TIME_STEPS = [
+  ...[1e-9, 1e-8, 1e-7, 1e-6, 1e-5, 1e-4, 1e-3, 0.01, 0.1, 1].flatMap((one) =>
+    [1, 2, 5].map((by) => Number((one * by).toPrecision(1))),
+  ),
+  ...[10, 20, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21_600, 43_200],
+  ...Array.from({ length: 12 }, (_, power) => [1, 2, 5].map((days) => days * 10 ** power * 86_400)).flat(),
+];
+
 export function isBytes(unit: string): boolean {
   return unit === "bytes" || unit === "B";
 }
 
 /** Steps between the labels of an axis that give round numbers: for bytes 256 MiB, not 250 MB. `null` if any step does. */
 export function axisSteps(unit: string): number[] | null {
+  if (unit === "s" || unit === "seconds") {
+    return TIME_STEPS;
+  }
   return isBytes(unit.replace(/\/s$/, "")) ? Array.from({ length: 64 }, (_, power) => 2 ** power) : null;
 }
 
@@ -29,10 +55,18 @@ function scaled(value: number, unit: string): [number, string] {
     return [value / 1024 ** power, ` ${BINARY[power]}B`];
   }
   if (unit === "s" || unit === "seconds") {
-    return size < 1 && size > 0 ? [value * 1000, " ms"] : [value, " s"];
+    const [, length, name] = TIMES.find(([least]) => size >= least) ?? [0, 1, " s"];
+    return [value / length, name];
   }
-  if (unit === "%" || unit === "ms") {
-    return [value, ` ${unit}`];
+  if (unit === "ms") {
+    return size < 1000 ? [value, " ms"] : scaled(value / 1000, "s");
+  }
+  if (unit === "%" || unit === "percent" || unit === "ratio") {
+    return [unit === "ratio" ? value * 100 : value, " %"];
+  }
+  if (unit === "bits" || unit === "Hz") {
+    const [by, prefix] = DECIMAL.find(([one]) => size >= one) ?? [1, " "];
+    return [value / by, prefix + (unit === "bits" ? "bit" : unit)];
   }
   const [by, prefix] = DECIMAL.find(([one]) => size >= one * 10) ?? [1, ""];
   return [value / by, unit === "" || unit === "load" ? prefix : `${prefix || " "}${unit}`];
@@ -52,12 +86,15 @@ function isRound(value: number): boolean {
 }
 
 /** A value with its unit: `0.61`, `512 MiB`, `12.3 k`. */
-export function valueText(value: number | null | undefined, unit = ""): string {
+export function valueText(value: number | null | undefined, unit = "", decimals?: number | null): string {
   if (value === null || value === undefined || Number.isNaN(value)) {
     return "–";
   }
+  if (!Number.isFinite(value)) {
+    return value > 0 ? "∞" : "-∞";
+  }
   const [number, rest] = scaled(value, unit);
-  return digits(number) + rest;
+  return (typeof decimals === "number" ? number.toFixed(Math.max(0, Math.min(20, decimals))) : digits(number)) + rest;
 }
 
 /** A value that a person has entered, with all of its digits. */

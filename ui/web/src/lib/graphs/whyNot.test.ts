@@ -12,11 +12,13 @@ it("says what a node lacks to be read, not that it has yet to be", () => {
   const [bare, full] = [node("a"), node("b", { ssh_profile: "ops", jvms: ["shop"] })];
   expect(why("ssh", [bare])).toEqual({ text: "a has no SSH profile, so no script is run there." });
   expect(why("jmx", [bare, bare])).toEqual({
-    text: "Each of its nodes has no JVM profile, so there is nothing to read.",
+    text: "Each of its hosts has no JVM profile, so there is nothing to read.",
   });
   expect(why("push", [bare])).toEqual({ text: "Its samples are pushed, and none came for this time." });
   expect(why("query", [])).toEqual({ text: "Its query had no result for this time. If it fails, an event says why." });
   expect(why("ssh", [bare, full])).toEqual({ text: "It has not been read yet." });
   expect(why("ssh", [full], [check("exit")])).toEqual({ failed: [check("exit")] });
-  expect(why("ssh", [full], [check("unreachable")])).toEqual({ text: "Its hosts cannot be read: above it says why." });
+  expect(why("ssh", [full], [check("unreachable")])).toEqual({
+    text: "Its hosts cannot be read: the host cannot be reached.",
+  });
 });

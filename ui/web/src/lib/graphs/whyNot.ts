@@ -1,5 +1,5 @@
 import type { Schemas } from "../../api/client";
-import { isOfHost } from "../triggers/triggers";
+import { failureText, isOfHost } from "../triggers/triggers";
 
 type Check = Schemas["Check"];
 type Node = Schemas["Node"];
@@ -28,22 +28,25 @@ export function whyNot(
     return { text: `Its query had no result for this time. ${elsewhere}If it fails, an event says why.` };
   }
   if (nodes.length === 0) {
-    return { text: "There is no node yet on which it could be read." };
+    return { text: "There is no host on which it could be read." };
   }
   const reasons = nodes.map((node) => unread(counter.type, node));
   const [first] = nodes;
   const [reason] = reasons;
   if (first && reason && reasons.every((one) => one !== null)) {
-    return { text: nodes.length === 1 ? `${first.name} ${reason}.` : `Each of its nodes ${reason}.` };
+    return { text: nodes.length === 1 ? `${first.name} ${reason}.` : `Each of its hosts ${reason}.` };
   }
   if (checks.length === 0) {
     return { text: "It has not been read yet." };
   }
   const bad = checks.filter((check) => !check.ok);
   if (bad.length === 0) {
-    return { text: "Its last readings went well; there is just nothing from this time." };
+    return {
+      text: "It is read without errors now. For this time it was not read, or its samples have expired or were deleted.",
+    };
   }
   // Failures of whole hosts are shown once, above all graphs.
   const failed = bad.filter((check) => !isOfHost(check.failure?.code));
-  return failed.length > 0 ? { failed } : { text: "Its hosts cannot be read: above it says why." };
+  const causes = [...new Set(bad.map((check) => failureText(check.failure?.code ?? "")))];
+  return failed.length > 0 ? { failed } : { text: `Its hosts cannot be read: ${causes.join("; ")}.` };
 }

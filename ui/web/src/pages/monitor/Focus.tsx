@@ -1,59 +1,50 @@
-import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import type { Schemas } from "../../api/client";
 import { checks } from "../../api/queries";
-import { GraphCard } from "../../components/graph/GraphCard";
+import { actionsOf, GraphCard } from "../../components/graph/GraphCard";
+import { GraphButtons } from "../../components/graph/GraphMenu";
 import { NoGraph } from "../../components/graph/NoGraph";
 import { useGraph } from "../../components/graph/useGraph";
 import type { Context } from "../../components/graph/view";
 import { useQueryString } from "../../components/hooks/useQueryString";
 import { CheckList } from "../../components/hosts/CheckList";
-import { Icon } from "../../components/Icon";
-import { download, Loaded } from "../../components/parts";
+import { Loaded } from "../../components/parts";
 import { Tabs } from "../../components/Tabs";
-import { csv } from "../../lib/graphs/series";
+import { CsvButton } from "./CsvButton";
 import { SampleTable } from "./SampleTable";
 import { Summary } from "./Summary";
 
 const TABS = [
   { key: "summary", text: "Summary" },
   { key: "samples", text: "Samples" },
-  { key: "outputs", text: "Last outputs" },
+  { key: "outputs", text: "Last readings" },
 ];
 
 /** One counter: its graph, its numbers, and what its script printed last. */
 export function Focus({ counter, context }: { counter: Schemas["Counter"]; context: Context }) {
   const { params, change } = useQueryString();
   const graph = useGraph(counter, context, true);
-  const { lines, labels, aligned } = graph.shown;
+  const { lines, labels, aligned, whole } = graph.shown;
   const tab = params.get("show") ?? "summary";
-  const save = () => {
-    const rows = aligned.times.map((time, index) => [
-      new Date(time * 1000).toISOString(),
-      ...aligned.values.map((row) => row[index] ?? null),
-    ]);
-    download(
-      `${counter.name}${context.agg === "rate" ? "-per-second" : ""}.csv`,
-      csv(["time", ...labels], rows),
-      "text/csv",
-    );
-  };
   return (
     <>
       <GraphCard counter={counter} context={context} big />
-      <div className="row nowrap">
+      <div className="row">
         <Tabs
           label="What is shown of it"
           tabs={TABS.filter(({ key }) => key !== "outputs" || counter.type !== "query")}
           shown={tab}
           onShow={(key) => change({ show: key === "summary" ? null : key }, true)}
         />
-        <Button leftSection={<Icon name="download" size={14} />} disabled={lines.length === 0} onClick={save}>
-          CSV
-        </Button>
+        <CsvButton
+          name={`${counter.name}${context.agg === "rate" ? "-per-second" : ""}`}
+          table={whole}
+          disabled={lines.length === 0}
+        />
+        <GraphButtons {...actionsOf(counter, context, graph.unit)} />{" "}
       </div>
       {tab === "summary" && <Summary counter={counter} context={context} graph={graph} />}
-      {tab === "samples" && <SampleTable counter={counter} unit={graph.unit} labels={labels} aligned={aligned} />}
+      {tab === "samples" && <SampleTable name={counter.name} unit={graph.unit} labels={labels} aligned={aligned} />}
       {tab === "outputs" && <CounterOutputs counter={counter.name} context={context} />}
     </>
   );
@@ -64,7 +55,7 @@ export function LabelledFocus({ counter, context }: { counter: Schemas["Counter"
   const items = useChecks(counter.name, context).data ?? [];
   return (
     <>
-      <NoGraph counters={[counter]} cluster={context.cluster} />
+      <NoGraph counters={[counter]} range={context.range} />
       {items.length > 0 && <CheckList items={items} />}
     </>
   );

@@ -1,111 +1,24 @@
 import { useQuery } from "@tanstack/react-query";
-import { Link } from "react-router";
-import type { Schemas } from "../../api/client";
+import { useSearchParams } from "react-router";
 import { objects } from "../../api/queries";
-import { useMay } from "../../api/rights";
-import { GraphCard } from "../../components/graph/GraphCard";
-import { NoGraph } from "../../components/graph/NoGraph";
-import { RangeBar } from "../../components/graph/RangeBar";
-import { type Context, useGraphContext, useView } from "../../components/graph/view";
-import { HostCauses } from "../../components/hosts/HostCauses";
-import { Empty, Head, Wait } from "../../components/parts";
-import { isPlain, isReadOn } from "../../lib/fleet/fleet";
-import { Focus, LabelledFocus } from "./Focus";
-import { Pickers } from "./Pickers";
+import { Head, Trouble, Wait } from "../../components/parts";
+import { isPlain } from "../../lib/fleet/fleet";
+import { Counters } from "./Counters";
+import { Queries } from "./Queries";
 
-/** The counters of a cluster, a node or a JVM as graphs, or one of them with its numbers. */
+/** Explore, by query or by counter. If the address asks for neither, it begins with a query if there are metrics with labels. */
 export function Monitor() {
-  const view = useView();
-  const { params, range, refresh, change } = view;
-  const clusters = useQuery(objects("cluster")).data;
-  const nodes = useQuery(objects("node")).data;
-  const counters = useQuery(objects("counter")).data;
-  const node = params.get("node");
-  const jvm = params.get("jvm");
-  const asked = params.get("cluster") ?? nodes?.find((one) => one.name === node)?.cluster;
-  const cluster = asked ?? clusters?.[0]?.name ?? "";
-  const context = useGraphContext(view, { cluster, node, jvm });
-  if (!clusters || !nodes || !counters) {
+  const [params] = useSearchParams();
+  const { data: counters, error, refetch } = useQuery(objects("counter"));
+  if (!counters) {
     return (
       <>
         <Head title="Explore" />
-        <Wait lines={1} chart />
+        {error ? <Trouble error={error} again={() => void refetch()} /> : <Wait lines={1} chart />}
       </>
     );
   }
-  const here = counters.filter((one) => isReadOn(one, cluster) && (!jvm || (isPlain(one) && one.type !== "ssh")));
-  const focus = params.get("counter");
-  const counter = here.find((one) => one.name === focus);
-  return (
-    <>
-      <Head
-        title={counter?.name ?? node ?? (cluster || "Explore")}
-        crumbs={crumbsOf(context, counter !== undefined)}
-        actions={<RangeBar range={range} refresh={refresh} change={change} />}
-      />
-      <Pickers context={context} isFocused={counter !== undefined} />
-      <HostCauses cluster={cluster} node={node} />
-      {clusters.length === 0 ? (
-        <NoClusters />
-      ) : focus && !counter ? (
-        <Empty title={`There is no counter ${focus} on ${cluster}.`}>
-          <button type="button" className="linkish" onClick={() => change({ counter: null })}>
-            All counters
-          </button>
-        </Empty>
-      ) : counter && !isPlain(counter) ? (
-        <LabelledFocus counter={counter} context={context} />
-      ) : counter ? (
-        <Focus counter={counter} context={context} />
-      ) : (
-        <Graphs counters={here} filter={params.get("filter") ?? ""} context={context} />
-      )}
-    </>
-  );
-}
-
-/** The way back to the cluster, and from a counter of a node to that node. */
-function crumbsOf({ cluster, node }: Context, isFocused: boolean) {
-  const place = `/monitor?cluster=${encodeURIComponent(cluster)}`;
-  return isFocused || node
-    ? [
-        { to: place, text: cluster || "Explore" },
-        ...(node && isFocused ? [{ to: `${place}&node=${encodeURIComponent(node)}`, text: node }] : []),
-      ]
-    : [];
-}
-
-function NoClusters() {
-  const mayConfigure = useMay("admin", "somewhere");
-  return (
-    <Empty title="There is nothing to see yet.">
-      Samples come from counters, which are read on the hosts of clusters.{" "}
-      {mayConfigure && <Link to="/admin">Set them up</Link>}
-    </Empty>
-  );
-}
-
-function Graphs({ counters, filter, context }: { counters: Schemas["Counter"][]; filter: string; context: Context }) {
-  const mayConfigure = useMay("admin", { cluster: context.cluster });
-  const named = counters.filter((one) => one.name.toLowerCase().includes(filter.toLowerCase()));
-  const shown = named.filter(isPlain);
-  if (named.length === 0) {
-    return (
-      <Empty
-        title={filter ? `No counter is named like “${filter}”.` : `Nothing is measured on ${context.cluster} yet.`}
-      >
-        {!filter && mayConfigure && <Link to="/admin/counters/+new">Define a counter</Link>}
-      </Empty>
-    );
-  }
-  if (shown.length === 0) {
-    return <NoGraph counters={named} cluster={context.cluster} />;
-  }
-  return (
-    <div className="graphs">
-      {shown.map((one) => (
-        <GraphCard key={one.name} counter={one} context={context} />
-      ))}
-    </div>
-  );
+  const isOfPlace = ["cluster", "node", "jvm", "counter", "filter"].some((key) => params.has(key));
+  const usual = params.has("q") || (!isOfPlace && !counters.every(isPlain)) ? "query" : "counters";
+  return (params.get("tab") ?? usual) === "query" ? <Queries /> : <Counters counters={counters} />;
 }

@@ -25,15 +25,16 @@ export function Pickers({ context, isFocused }: { context: Context; isFocused: b
         searchable
         data={clusters}
         value={cluster}
-        onChange={(value) => change({ cluster: value, node: null, jvm: null, counter: null })}
+        onChange={(value) => change({ cluster: value, node: null, jvm: null })}
       />
       <Select
         size="xs"
         w={150}
-        aria-label="Node"
+        aria-label="Host"
+        limit={100}
         searchable
         clearable
-        placeholder="All nodes"
+        placeholder="All hosts"
         data={nodes.map((one) => one.name)}
         value={node}
         // The address may name only the node: its cluster stays when the node is cleared.
@@ -83,7 +84,7 @@ function CounterFilter() {
       size="xs"
       w={170}
       aria-label="Counters"
-      placeholder="Counters named…"
+      placeholder="Filter"
       value={params.get("filter") ?? ""}
       onChange={(event) => change({ filter: event.currentTarget.value }, true)}
     />

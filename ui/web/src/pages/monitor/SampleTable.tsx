@@ -1,4 +1,3 @@
-import type { Schemas } from "../../api/client";
 import { usePrefs } from "../../app/prefs";
 import "../../components/Table.css";
 import type { Aligned } from "../../lib/graphs/series";
@@ -6,26 +5,28 @@ import { valueText } from "../../lib/graphs/value";
 import { momentText } from "../../lib/time";
 
 const ROWS_MAX = 200;
+const COLUMNS_MAX = 50;
 
 /** The points of a graph as a table, the newest first. */
 export function SampleTable({
-  counter,
+  name,
   unit,
-  labels,
+  labels: all,
   aligned: { times, values },
 }: {
-  counter: Schemas["Counter"];
+  name: string;
   unit: string;
   labels: string[];
   aligned: Aligned;
 }) {
   const { zone } = usePrefs();
+  const labels = all.slice(0, COLUMNS_MAX);
   const first = Math.max(0, times.length - ROWS_MAX);
   const rows = times.slice(first).map((time, at) => ({ time, index: first + at }));
   return (
     <>
       <div className="card scroll" style={{ maxHeight: 520 }}>
-        <table className="t" aria-label={`Samples of ${counter.name}`}>
+        <table className="t" aria-label={`Samples of ${name}`}>
           <thead>
             <tr>
               <th scope="col">Time</th>
@@ -53,9 +54,10 @@ export function SampleTable({
           </tbody>
         </table>
       </div>
-      {first > 0 && (
+      {(first > 0 || all.length > COLUMNS_MAX) && (
         <p className="quiet small">
-          The newest {ROWS_MAX} of {times.length}; the CSV has all.
+          The newest {rows.length} of {times.length}
+          {all.length > COLUMNS_MAX && `, of the first ${COLUMNS_MAX} series`}; the CSV has all.
         </p>
       )}
     </>

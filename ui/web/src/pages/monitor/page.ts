@@ -21,7 +21,7 @@ export const page: Page = {
       icon: "monitor",
       group: "Metrics",
       key: "m",
-      more: "monitoring graphs counters samples",
+      more: "monitoring graphs counters samples metrics promql query compare",
     },
   ],
   things: [

@@ -1,0 +1,95 @@
+import type { Page } from "@playwright/test";
+import { accessible, ask, expect, logIn, peer, test } from "./fixture";
+
+/** Its name needs quotes in PromQL. */
+const METRIC = "explore.queue-length";
+const SERIES = `{"${METRIC}"}`;
+
+test.beforeAll(async () => {
+  expect(
+    (await ask("PUT", `counters/${METRIC}`, { name: METRIC, type: "push", interval: "1m", clusters: ["web"] }, 0)).ok,
+  ).toBe(true);
+  const now = Date.now();
+  const samples = [1442, 1441, 2, 1].flatMap((minutes) =>
+    Array.from({ length: 210 }, (_, at) => ({
+      counter: METRIC,
+      node: `web0${at % 2}`,
+      instance: `q${at}`,
+      t: now - minutes * 60_000,
+      v: minutes > 2 ? 1 : at,
+    })),
+  );
+  expect((await ask("POST", "samples", { samples }, 0)).ok).toBe(true);
+});
+
+test.afterAll(async () => {
+  await ask("DELETE", `counters/${METRIC}`, undefined, 0);
+});
+
+async function choose(page: Page, field: string, option: string): Promise<void> {
+  await page.getByRole("combobox", { name: field, exact: true }).click();
+  await page.getByRole("option", { name: option, exact: true }).click();
+}
+
+test("a query is built from choices and compared with yesterday, and the address keeps all of it", async ({ page }) => {
+  await logIn(page, "vera", 0, "/monitor?q=&from=-15m");
+  const legend = page.locator(".legend button");
+  await page.getByRole("combobox", { name: "Metric" }).fill("length explore");
+  await page.getByRole("option", { name: METRIC }).click();
+  await expect(page.getByText("Only the first 200 series are drawn.")).toBeVisible();
+  await choose(page, "Keep", "Top five");
+  await expect(legend).toHaveText([/q206/, /q208/, /q205/, /q207/, /q209/]);
+  await choose(page, "Combine", "Max");
+  await choose(page, "By", "host");
+  await page.keyboard.press("Escape");
+  await choose(page, "Compare", "Beside a day ago");
+  await expect(legend).toHaveText(["web00208", "web00, 1 d ago1", "web01209", "web01, 1 d ago1"]);
+
+  const plot = page.locator(".u-over");
+  await plot.hover({ position: { x: ((await plot.boundingBox())?.width ?? 0) - 5, y: 2 } });
+  await expect(page.getByRole("tooltip").locator(".nearest")).toHaveText("web01209");
+  await legend.first().click();
+  await expect(page).toHaveURL(/only=web00/);
+  await page.reload();
+  await expect(page.getByRole("combobox", { name: "Keep" })).toHaveValue("Top five");
+  await expect(page.locator('.legend [aria-pressed="false"]')).toHaveCount(3);
+  await expect(page.getByText("Alert on this")).toHaveCount(0);
+  await accessible(page);
+});
+
+test("PromQL is completed, a wrong query leaves the others drawn, and a graph leads on", async ({
+  page,
+  complaints,
+}) => {
+  await logIn(page, "ada", 0, "/monitor?q=vector(7)&legend=<b>seven");
+  const legend = page.locator(".legend button");
+  await page.getByRole("button", { name: "Add query" }).click();
+  const second = page.getByRole("group", { name: "Query B" });
+  await second.getByText("PromQL").click();
+  const input = second.getByRole("textbox", { name: "Expression" });
+  await input.pressSequentially("count(explore");
+  await page.getByRole("option", { name: METRIC }).click();
+  await input.press("Enter");
+  await expect(legend).toHaveText(["<b>seven7", `B: count(${SERIES})210`]);
+
+  await input.fill("rate(1)");
+  await second.getByRole("button", { name: "Run query" }).click();
+  await expect(page.getByRole("alert")).toContainText("B: ");
+  await expect(legend).toHaveCount(1);
+  await accessible(page);
+  await page.goBack();
+  await expect(input).toHaveText(`count(${SERIES})`);
+  expect(complaints.splice(0).filter((text) => !text.includes("status of 400"))).toEqual([]);
+  await page.getByRole("button", { name: "Alert on this" }).click();
+  await expect(page.getByRole("menuitem").first()).toHaveAttribute("href", /triggers\/\+new\?query=vector/);
+
+  await page.goto(`${peer(0)}/monitor?cluster=web&filter=${METRIC}`);
+  await expect(page.getByText("Only the 200 series with the highest peaks")).toBeVisible();
+  await page.getByRole("button", { name: `Menu of ${METRIC}` }).click();
+  await expect(page.getByRole("menuitem", { name: "Alert on this" })).toHaveAttribute(
+    "href",
+    /counter=explore.*cluster=web/,
+  );
+  await page.getByRole("menuitem", { name: "Add to dashboard" }).click();
+  await expect(page.getByRole("dialog", { name: "Add to a dashboard" })).toBeVisible();
+});

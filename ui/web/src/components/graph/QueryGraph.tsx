@@ -1,0 +1,84 @@
+import { useQuery } from "@tanstack/react-query";
+import { useMemo } from "react";
+import { graphQuery } from "../../api/promql";
+import type { Range } from "../../lib/graphs/range";
+import type { Query } from "../../lib/promql/address";
+import { queryLines, remarksOf, type SeriesStyle } from "../../lib/promql/lines";
+import { Trouble, Wait, Words } from "../parts";
+import { Graph } from "./Graph";
+import { type GraphProps, HEIGHT } from "./props";
+
+interface Source {
+  queries: readonly Query[];
+  range: Range;
+  refresh?: number | false | undefined;
+  /** Also draws the time so many ms earlier. */
+  ago?: number;
+  styles?: readonly SeriesStyle[] | undefined;
+  /** If not, it keeps what it has and reads nothing. */
+  enabled?: boolean;
+}
+
+type Look = Omit<GraphProps, "data" | "labels" | "strokes" | "from" | "to" | "unit"> & {
+  unit?: string | null | undefined;
+};
+
+/** The graph of PromQL queries, without a card or a heading. */
+export function QueryGraph(props: Source & Look) {
+  return <QueryPlot {...props} read={useQueryLines(props)} />;
+}
+
+/** Reads queries and makes them ready to draw. */
+export function useQueryLines({ queries, range, refresh, ago, styles, enabled = true }: Source) {
+  const exprs = queries.map((one) => one.expr);
+  const query = useQuery({ ...graphQuery(exprs, { range, refresh }, ago), enabled, structuralSharing: false });
+  const { data } = query;
+  // biome-ignore lint/correctness/useExhaustiveDependencies: callers make equal lists anew at each render
+  const lines = useMemo(
+    () => queryLines(queries, data ?? { present: [], past: [], ago: 0, step: 0 }, styles),
+    [data, JSON.stringify([queries, styles])],
+  );
+  return { query, lines, ...(data ? remarksOf(data, styles) : { errors: [], notes: [] }) };
+}
+
+/** For a page that needs the lines for more than the graph. */
+export function QueryPlot({
+  read: { query, lines, errors, notes },
+  unit,
+  ...look
+}: Look & { read: ReturnType<typeof useQueryLines> }) {
+  const { data, error } = query;
+  if (!data) {
+    return (
+      <div className="plot-wait" style={{ height: look.fill ? "100%" : (look.height ?? HEIGHT) + 28 }}>
+        {error ? <Trouble error={error} again={() => void query.refetch()} /> : <Wait lines={1} chart />}
+      </div>
+    );
+  }
+  return (
+    <div className={look.fill ? "plot-fill" : undefined}>
+      {errors.length > 0 && (
+        <div className="problem small plot-errors" role="alert">
+          {errors.map((text) => (
+            <p key={text}>
+              <Words text={text} />
+            </p>
+          ))}
+        </div>
+      )}
+      <Graph
+        {...look}
+        {...lines}
+        {...(errors.length > 0 ? { nothing: "" } : {})}
+        unit={unit ?? ""}
+        from={data.from}
+        to={data.to}
+      />
+      {[...(error ? [`Not up to date: ${error.message}`] : []), ...notes].map((text) => (
+        <p key={text} className={look.fill ? "plot-note cut" : "plot-note"} title={text}>
+          {text}
+        </p>
+      ))}
+    </div>
+  );
+}

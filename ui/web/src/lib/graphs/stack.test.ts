@@ -1,0 +1,27 @@
+import { expect, it } from "vitest";
+import { placed } from "./stack";
+
+const data = {
+  times: [1, 2, 3],
+  values: [
+    [1, null, null],
+    [3, 2, null],
+    [4, 2, null],
+  ],
+};
+const plain = { colour: "" };
+
+it("stacks over the gap of one line, and keeps a gap of all", () => {
+  const { values, layers } = placed(data, [plain, plain, plain], "normal", () => false);
+  expect(values[2]).toEqual([8, 4, null]);
+  expect(layers.join(" ")).toBe("1,0 2,1");
+});
+
+it("leaves hidden lines out of the shares", () => {
+  expect(placed(data, [plain, plain, plain], "percent", (row) => row === 1).values[0]).toEqual([20, 0, null]);
+});
+
+it("keeps mirrored, unstacked and past lines out of the stack", () => {
+  const second = (more: object) => placed(data, [plain, { ...plain, ...more }], "normal", () => false).values[1]?.[0];
+  expect([{}, { isNegative: true }, { isUnstacked: true }, { isPast: true }].map(second)).toEqual([4, -3, 3, 3]);
+});

@@ -1,0 +1,47 @@
+import type { Stroke } from "./colours";
+import type { Aligned } from "./series";
+
+export type Stack = "normal" | "percent";
+
+/** Where lines are drawn. That differs from their values if they are stacked or mirrored. */
+export interface Placed {
+  values: Aligned["values"];
+  /** Pairs of rows: a stacked line, and the one that it lies on. */
+  layers: [number, number][];
+}
+
+/** Mirrored lines and those of the past have stacks of their own. Hidden lines take no room. */
+export function placed(
+  { times, values: given }: Aligned,
+  strokes: readonly Stroke[],
+  stack: Stack | null | undefined,
+  isHidden: (row: number) => boolean,
+): Placed {
+  const values = given.map((line, row) => (strokes[row]?.isNegative ? line.map((value) => value && -value) : line));
+  const piles = new Map<string, number[]>();
+  for (const [row, { isUnstacked, isNegative, isPast }] of strokes.entries()) {
+    if (stack && !isUnstacked && !isHidden(row)) {
+      const key = `${!isNegative} ${!isPast}`;
+      piles.set(key, [...(piles.get(key) ?? []), row]);
+    }
+  }
+  const layers: Placed["layers"] = [];
+  for (const rows of piles.values()) {
+    const totals = times.map((_, at) => {
+      const known = rows.flatMap((row) => given[row]?.[at] ?? []);
+      return known.length > 0 ? known.reduce((sum, value) => sum + Math.abs(value), 0) : null;
+    });
+    for (const [level, row] of rows.entries()) {
+      const below = rows[level - 1];
+      // A gap in one line is a layer without height. Otherwise it would tear a hole into the layer above.
+      values[row] = totals.map((total, at) => {
+        const own = (values[row]?.[at] ?? 0) * (stack === "percent" ? 100 / (total || 1) : 1);
+        return total === null ? null : own + (values[below ?? -1]?.[at] ?? 0);
+      });
+      if (below !== undefined && !strokes[row]?.isPast) {
+        layers.push([row, below]);
+      }
+    }
+  }
+  return { values, layers };
+}

@@ -1,0 +1,123 @@
+/** Queries that are put together from choices. The address keeps only their PromQL, so the choices are read back from it. */
+
+import { labelName, matcher, selector } from "./quote";
+
+export interface Filter {
+  label: string;
+  op: "=" | "!=";
+  values: string[];
+}
+
+export interface Built {
+  metric: string;
+  hosts: string[];
+  filters: Filter[];
+  /** The window of a rate; empty for the values themselves. */
+  rate: string;
+  /** An aggregation such as `sum`; empty for each series by itself. */
+  combine: string;
+  by: string[];
+  /** `topk` or `bottomk`, for five series; empty for all. */
+  keep: string;
+}
+
+export const BLANK: Built = { metric: "", hosts: [], filters: [], rate: "", combine: "", by: [], keep: "" };
+export const RATE_WINDOW = "$__rate_interval";
+
+/** Filters without values are not finished, and left out. */
+export function selectorOf({ metric, hosts, filters }: Built): string {
+  const all: Filter[] = [{ label: "node", op: "=", values: hosts }, ...filters];
+  return selector(
+    metric,
+    all.filter((one) => one.values.length > 0).map(({ label, values, op }) => matcher(label, values, op)),
+  );
+}
+
+export function queryOf(built: Built): string {
+  const { metric, rate, combine, by, keep } = built;
+  if (!metric) {
+    return "";
+  }
+  const valuesAt = (time: string) => {
+    const each = rate ? `rate(${selectorOf(built)}[${rate}]${time})` : selectorOf(built) + time;
+    const groups = by.length > 0 ? ` by (${by.map(labelName).join(", ")}) ` : "";
+    return combine ? `${combine}${groups}(${each})` : each;
+  };
+  // A plain `topk` chooses anew at each step, which draws pieces of many more than five lines.
+  return keep ? `${valuesAt("")} and ${keep}(5, ${valuesAt(" @ end()")})` : valuesAt("");
+}
+
+const TOKEN = /"(?:[^"\\]|\\.)*"|[\w:$]+|[=!]~|!=|\S/g;
+
+/** The choices that give this expression, or `null` if none do. */
+export function builtFrom(expr: string): Built | null {
+  const tokens = expr.match(TOKEN) ?? [];
+  try {
+    const built = guess([...tokens]);
+    // Only an exact match counts, so the builder never changes the meaning of what somebody wrote.
+    return (queryOf(built).match(TOKEN) ?? []).join(" ") === tokens.join(" ") ? built : null;
+  } catch {
+    // A string has an escape that JSON lacks.
+    return null;
+  }
+}
+
+/** Reads tokens as if `queryOf` had written them. */
+function guess(tokens: string[]): Built {
+  const take = (...wanted: string[]) => (wanted.includes(tokens[0] ?? "") && tokens.shift()) || "";
+  const word = (): string => (tokens[0]?.startsWith('"') ? JSON.parse(tokens.shift() ?? "") : (tokens.shift() ?? ""));
+  const listUntil = <T>(end: string, item: () => T) => {
+    const items: T[] = [];
+    while (tokens.length > 0 && !take(end)) {
+      take(",");
+      items.push(item());
+    }
+    return items;
+  };
+  const filter = (): Filter => {
+    const [label, op, text] = [word(), word(), word()];
+    const choices = (text.match(/(?:[^|\\]|\\.)+/g) ?? []).map((one) => one.replace(/\\(.)/g, "$1"));
+    return { label, op: op.startsWith("!") ? "!=" : "=", values: op.endsWith("~") ? [...new Set(choices)] : [text] };
+  };
+  const combine = take("sum", "avg", "min", "max", "count");
+  const by = take("by") && take("(") ? listUntil(")", word) : [];
+  take("(");
+  const isRate = tokens[1] === "(" && take("rate") && take("(");
+  const isQuoted = take("{");
+  const metric = word();
+  const filters = isQuoted || take("{") ? listUntil("}", filter) : [];
+  const hosts = filters[0]?.label === "node" && filters[0].op === "=" ? (filters.shift()?.values ?? []) : [];
+  const rate = isRate && take("[") ? word() : "";
+  return {
+    metric,
+    hosts,
+    filters,
+    rate,
+    combine,
+    by,
+    keep: tokens.find((one) => one === "topk" || one === "bottomk") ?? "",
+  };
+}
+
+/** The unit that all these expressions have, if the builder can read them: by their counter, or by the name of their metric. */
+export function likelyUnit(exprs: readonly string[], counterUnits: Record<string, string>): string {
+  const units = exprs
+    .filter((expr) => expr.trim())
+    .map((expr) => {
+      const { metric, rate, combine } = builtFrom(expr) ?? BLANK;
+      const named = ENDINGS.find(([ending]) => ending.test(metric))?.[1] ?? "";
+      const unit = (Object.hasOwn(counterUnits, metric) && counterUnits[metric]) || named;
+      // Seconds per second are a share of the time.
+      return combine === "count" ? "" : !rate ? unit : unit === "s" ? "ratio" : `${unit}/s`;
+    });
+  return new Set(units).size === 1 ? (units[0] ?? "") : "";
+}
+
+const ENDINGS: [RegExp, string][] = [
+  [/_bytes(_total)?$/, "bytes"],
+  [/_time(stamp)?_seconds$/, ""],
+  [/_seconds(_total)?$/, "s"],
+  [/_ratio$/, "ratio"],
+  [/_celsius$/, "°C"],
+  [/_hertz$/, "Hz"],
+];

@@ -1,0 +1,61 @@
+import { expect, it } from "vitest";
+import { continued, resultOf } from "./answer";
+import { queryLines, remarksOf } from "./lines";
+import type { Labels } from "./quote";
+
+function result(series: Labels[], texts = ["1"], first = 100, warnings: string[] = []) {
+  const values = texts.map<[number, string]>((text, at) => [first + at, text]);
+  return resultOf({ data: { resultType: "matrix", result: series.map((metric) => ({ metric, values })) }, warnings });
+}
+const host = (node: string) => ({ __name__: "up", node, instance: node, job: "linux" });
+const now = { past: [], ago: 0, step: 1000 };
+
+it("names lines by what tells them apart, or by their legend", () => {
+  const both = result([host("web10"), host("web2")]);
+  const { labels } = queryLines([{ expr: "a" }, { expr: "b", legend: "{{ job }}{{constructor}}" }], {
+    ...now,
+    present: [both, both],
+  });
+  expect(labels).toEqual(["A: web2", "A: web10", "linux", "linux (2)"]);
+});
+
+it("draws the past at today's times and in today's colour", () => {
+  const outcomes = {
+    ...now,
+    ago: 60_000,
+    present: [result([host("a")])],
+    past: [result([host("a"), host("gone")], ["7"], 40)],
+  };
+  const { labels, strokes, data } = queryLines([{ expr: "up" }], outcomes);
+  expect(labels).toEqual(["a", "a, 1 min ago", "gone, 1 min ago"]);
+  expect(data).toEqual({ times: [100], values: [[1], [7], [7]] });
+  expect(strokes[1]).toMatchObject({ colour: strokes[0]?.colour, isPast: true });
+});
+
+it("leaves a gap for what is no finite number", () => {
+  const { data } = queryLines([{ expr: "a" }], { ...now, present: [result([{}], ["1", "NaN", "+Inf", "2"])] });
+  expect(data.values).toEqual([[1, null, 2]]);
+});
+
+it("applies all styles that match", () => {
+  const styles = [
+    { pattern: "(?i)^A", negative: true },
+    { series: "a", name: "sent", color: "#112233" },
+    { series: "b", hidden: true },
+  ];
+  const lines = queryLines([{ expr: "up" }], { ...now, present: [result([host("a"), host("b")])] }, styles);
+  expect(lines).toMatchObject({ labels: ["sent"], strokes: [{ colour: "#112233", isNegative: true }] });
+});
+
+it("says which query was cut or refused", () => {
+  const cut = result([host("a")], ["1"], 0, ["results truncated due to limit"]);
+  expect(remarksOf({ ...now, present: [cut, { ...result([]), error: "wrong" }] })).toEqual({
+    errors: ["B: wrong"],
+    notes: [expect.stringContaining("A: Only the first 1 series")],
+  });
+});
+
+it("adds the newest point, and new series up to the limit", () => {
+  const { series, isCut } = continued(result([host("a")]), result(["a", "b", "c"].map(host), ["2"], 101), 2);
+  expect([series.map((one) => one.points.length), isCut]).toEqual([[2, 1], true]);
+});

@@ -1,0 +1,128 @@
+/** Turns the results of queries into the lines of a graph. */
+
+import { namedColour, type Stroke, strokesOf } from "../graphs/colours";
+import { align, type Point } from "../graphs/series";
+import { spanText } from "../time";
+import type { Query } from "./address";
+import type { Result } from "./answer";
+import { distinct, fullName, letterOf, plainNames } from "./names";
+
+/** The result of a query, or why it was refused. */
+export type Outcome = Result & { error?: string };
+
+/** An outcome for each query. Those in `past` are from `ago` ms earlier. */
+export interface Outcomes {
+  present: Outcome[];
+  past: Outcome[];
+  ago: number;
+  step: number;
+}
+
+/** How to draw the series with this name, or those that match the pattern. */
+export interface SeriesStyle {
+  series?: string | null;
+  pattern?: string | null;
+  name?: string | null;
+  color?: string | null;
+  negative?: boolean;
+  dashed?: boolean;
+  unstacked?: boolean;
+  hidden?: boolean;
+}
+
+function regexOf(pattern: string): RegExp | null {
+  try {
+    return pattern.startsWith("(?i)") ? new RegExp(pattern.slice(4), "i") : new RegExp(pattern);
+  } catch {
+    return null;
+  }
+}
+
+/** All styles that apply to a series, as one. Later ones win. */
+export function styleOf(name: string, styles: readonly SeriesStyle[]): SeriesStyle {
+  const own = styles.filter(({ series, pattern }) =>
+    pattern ? regexOf(pattern)?.test(name) : !series || series === name,
+  );
+  return Object.fromEntries(own.flatMap(Object.entries).filter(([, value]) => value));
+}
+
+const ORDER = new Intl.Collator("en", { numeric: true });
+
+/** Each series once, with its present and its past points: both have the same name and colour. */
+function paired(queries: readonly Query[], { present, past, ago }: Outcomes) {
+  const pointsOf = (outcome: Outcome | undefined, shift: number) =>
+    new Map(
+      outcome?.series.map(({ labels, points }) => [
+        fullName(labels),
+        points.filter(([, value]) => Number.isFinite(value)).map<Point>(([at, value]) => [at + shift, value]),
+      ]),
+    );
+  const isAlone = queries.filter((one) => one.expr.trim()).length < 2;
+  return queries.flatMap((query, index) => {
+    const [now, before] = [pointsOf(present[index], 0), pointsOf(past[index], ago)];
+    const both = [present[index], past[index]].flatMap((one) => one?.series ?? []);
+    const all = [...new Map(both.map(({ labels }) => [fullName(labels), labels]))];
+    const names = plainNames(all.map(([, labels]) => ({ ...query, labels })));
+    const prefix = isAlone || query.legend ? "" : `${letterOf(index)}: `;
+    return all
+      .map(([key, labels], at) => ({
+        name: prefix + names[at],
+        host: labels["node"] ?? labels["instance"],
+        node: labels["node"],
+        now: now.get(key),
+        before: before.get(key),
+      }))
+      .sort((a, b) => ORDER.compare(a.name, b.name));
+  });
+}
+
+export function queryLines(queries: readonly Query[], outcomes: Outcomes, styles: readonly SeriesStyle[] = []) {
+  const series = paired(queries, outcomes)
+    .map((one) => ({ ...one, style: styleOf(one.name, styles) }))
+    .filter(({ style }) => !style.hidden);
+  const names = distinct(series.map(({ name, style }) => style.name ?? name));
+  const usual = strokesOf(series.map(({ host, style }) => ({ host, colour: style.color && namedColour(style.color) })));
+  const lines = series.flatMap(({ now, before, style, node }, at) => {
+    const stroke: Stroke = {
+      ...(usual[at] as Stroke),
+      ...(style.dashed ? { dash: [6, 4] } : {}),
+      isNegative: style.negative,
+      isUnstacked: style.unstacked,
+    };
+    const line = (label: string, points: Point[] | undefined, more?: Partial<Stroke>) =>
+      points ? [{ key: label, label, points, node, stroke: { ...stroke, ...more } }] : [];
+    return [
+      ...line(names[at] ?? "", now),
+      ...line(`${names[at]}, ${spanText(outcomes.ago)} ago`, before, { dash: [2, 3], isPast: true }),
+    ];
+  });
+  return {
+    labels: lines.map((one) => one.label),
+    hosts: lines.map((one) => one.node),
+    strokes: lines.map((one) => one.stroke),
+    // PromQL has bridged late samples already, so every missing step is a gap.
+    data: align(lines, { interval: 0, step: outcomes.step, rolledUp: [] }),
+  };
+}
+
+/** What is missing from a graph, and why. */
+export function remarksOf({ present, past, ago }: Outcomes, styles: readonly SeriesStyle[] = []) {
+  const each = (texts: (one: Outcome) => (string | false | undefined)[]) =>
+    [present, past].flatMap((all) =>
+      all.flatMap((one, at) =>
+        texts(one).flatMap((text) => (text ? [all.length > 1 ? `${letterOf(at)}: ${text}` : text] : [])),
+      ),
+    );
+  const hasSeries = (all: Outcome[]) => all.some((one) => one.series.length > 0);
+  const notes = [
+    ...each(({ isCut, series, warnings }) => [
+      isCut && `Only the first ${series.length} series are drawn. Choose fewer hosts, a sum, or the top five.`,
+      ...warnings,
+    ]),
+    ...(ago && hasSeries(present) && !hasSeries(past) ? [`There are no samples from ${spanText(ago)} ago.`] : []),
+    ...styles.flatMap(({ pattern }) =>
+      pattern && !regexOf(pattern) ? [`The browser can't read the pattern ${pattern}.`] : [],
+    ),
+  ];
+  return { errors: [...new Set(each((one) => [one.error]))], notes: [...new Set(notes)] };
+}

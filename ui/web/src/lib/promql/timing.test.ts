@@ -1,0 +1,18 @@
+import { expect, it } from "vitest";
+import type { Schemas } from "../../api/client";
+import { intervalOf, timingOf, withTimes } from "./timing";
+
+it("fills in times, but not within strings", () => {
+  const expr = `$__rate_interval \${__interval} $__interval_ms $__range_s "$__range" $__other`;
+  expect(withTimes(expr, timingOf(3_600_000, 15_000))).toBe('60s 15s 15000 3600 "$__range" $__other');
+  expect(withTimes("$__rate_interval", timingOf(86_400_000, 15_000))).toBe("315s");
+});
+
+it("takes the interval of the counter that a query names, or else of those with labels", () => {
+  const counters = [
+    { name: "cpu", type: "ssh", interval: "1s" },
+    { name: "linux", type: "linux", interval: "30s" },
+  ] as Schemas["Counter"][];
+  expect(intervalOf(["rate(cpu[1m])"], counters)).toBe(1000);
+  expect(intervalOf(['sum by (cpu) (node_cpu_seconds_total{cpu="0"})'], counters)).toBe(30_000);
+});

@@ -1,0 +1,43 @@
+import { useEffect, useRef, useState } from "react";
+import { useSearchParams } from "react-router";
+import { QUERIES_MAX, type Query, queriesIn, withQueries } from "../../lib/promql/address";
+
+export type Draft = Query & { id: number };
+
+function numbered(queries: readonly Query[]): Draft[] {
+  return (queries.length > 0 ? queries : [{ expr: "" }]).map((one, id) => ({ ...one, id }));
+}
+
+function keyOf(queries: readonly Query[]): string {
+  return String(withQueries(new URLSearchParams(), numbered(queries)));
+}
+
+/** The `queries` of the address, which are drawn, and the `drafts` in the inputs. `run` puts drafts into the address. */
+export function useDrafts() {
+  const [params, setParams] = useSearchParams();
+  const queries = queriesIn(params).slice(0, QUERIES_MAX);
+  const [drafts, setDrafts] = useState(() => numbered(queries));
+  const key = keyOf(queries);
+  // The address follows a moment later. It must not undo what was typed since.
+  const written = useRef(key);
+  useEffect(() => {
+    if (key !== written.current) {
+      written.current = key;
+      setDrafts(numbered(queriesIn(new URLSearchParams(key))));
+    }
+  }, [key]);
+  /** Returns whether the queries have changed. */
+  const run = (next: Draft[]): boolean => {
+    setDrafts(next);
+    const isNew = keyOf(next) !== written.current;
+    if (isNew) {
+      written.current = keyOf(next);
+      // A series that was shown alone would hide those of a new query.
+      const address = withQueries(params, next);
+      address.delete("only");
+      setParams(address);
+    }
+    return isNew;
+  };
+  return { queries, drafts, setDrafts, run, isCut: params.getAll("q").length > QUERIES_MAX };
+}
