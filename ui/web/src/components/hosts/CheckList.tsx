@@ -9,9 +9,6 @@ import { type Column, Table } from "../Table";
 
 type Check = Schemas["Check"];
 
-/** The list shows at most this many checks. */
-const SHOWN_MAX = 300;
-
 /** The last reading of each counter on each node: how it went, and what its script printed. */
 export function CheckList({ items, search = "" }: { items: Check[]; search?: string }) {
   if (items.length === 0) {
@@ -19,13 +16,13 @@ export function CheckList({ items, search = "" }: { items: Check[]; search?: str
   }
   return (
     <Table
-      label="Last outputs"
-      items={items.slice(0, SHOWN_MAX)}
+      label="Last readings"
+      items={items}
       id={(check) => `${check.node}/${check.counter}`}
       columns={[
-        { title: "Node and counter", tight: true, cell: (check) => <Place check={check} /> },
+        { title: "Host and counter", tight: true, cell: (check) => <Place check={check} /> },
         { title: "Result", cell: (check) => <Result check={check} /> },
-        { title: "Output", cell: (check) => <Output check={check} search={search} /> },
+        { title: "Output", minor: true, cell: (check) => <Output check={check} search={search} /> },
         ...COLUMNS,
       ]}
     />
@@ -33,8 +30,13 @@ export function CheckList({ items, search = "" }: { items: Check[]; search?: str
 }
 
 const COLUMNS: Column<Check>[] = [
-  { title: "Exit", number: true, cell: (check) => check.output?.exit_code ?? "–" },
-  { title: "Took", number: true, cell: (check) => (check.output ? `${check.output.duration_ms} ms` : "–") },
+  { title: "Exit", number: true, minor: true, cell: (check) => check.output?.exit_code ?? "–" },
+  {
+    title: "Took",
+    number: true,
+    minor: true,
+    cell: (check) => (check.output ? `${check.output.duration_ms} ms` : "–"),
+  },
   { title: "When", tight: true, cell: (check) => <When at={check.last} /> },
 ];
 
@@ -52,8 +54,8 @@ function Result({ check }: { check: Check }) {
     <>
       <Badge
         bare
-        state={!ok ? "failed" : (plugin?.state ?? (warning ? "pending" : "succeeded"))}
-        text={!ok ? failureText(failure?.code ?? "") : (plugin?.state ?? (warning ? "in part" : "fine"))}
+        state={!ok ? "failed" : (plugin?.state ?? (warning ? "pending" : "read"))}
+        text={!ok ? failureText(failure?.code ?? "") : (plugin?.state ?? (warning ? "in part" : "read"))}
       />
       {plugin && <div className="desc">{plugin.text}</div>}
       {!ok && failure && (

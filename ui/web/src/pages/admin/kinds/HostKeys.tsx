@@ -5,11 +5,13 @@ import { api, must, send } from "../../../api/client";
 import { useMay } from "../../../api/rights";
 import { sayProblem } from "../../../app/toast";
 import { Confirm } from "../../../components/Confirm";
+import { Tested } from "../../../components/hosts/Tested";
 import { Empty, Loaded } from "../../../components/parts";
 
 export function HostKeys({ name }: { name: string }) {
   const may = useMay("admin");
   const [asking, setAsking] = useState(false);
+  const [tests, setTests] = useState(0);
   const query = useQuery({
     queryKey: ["host-keys", name],
     queryFn: () => must(api.GET("/api/v1/nodes/{name}/host-keys", { params: { path: { name } } })),
@@ -28,9 +30,11 @@ export function HostKeys({ name }: { name: string }) {
               </pre>
             ))
           )}
-          {may && keys.length > 0 && (
-            <div>
-              <Button onClick={() => setAsking(true)}>Forget these keys</Button>
+          {tests > 0 && <Tested key={tests} node={name} />}
+          {may && (
+            <div className="row">
+              <Button onClick={() => setTests(tests + 1)}>Ask the host for its key</Button>
+              {keys.length > 0 && <Button onClick={() => setAsking(true)}>Forget these keys</Button>}
             </div>
           )}
           <Confirm
@@ -41,6 +45,7 @@ export function HostKeys({ name }: { name: string }) {
             onClose={() => setAsking(false)}
             onYes={async () => {
               await send("DELETE", `/api/v1/nodes/${encodeURIComponent(name)}/host-keys`).catch(sayProblem);
+              setTests(0);
               await query.refetch();
             }}
           />
