@@ -12,7 +12,9 @@ import "./Login.css";
  * asked for is shown. `error` says why a log-in at a provider has failed.
  */
 export function Login({ why, error }: { why?: string | undefined; error?: unknown }) {
-  const [byToken, setByToken] = useState(false);
+  const ways = useQuery({ ...loginProviders, staleTime: 0 }).data;
+  const [chosen, setByToken] = useState<boolean>();
+  const byToken = chosen ?? Boolean(ways?.no_users);
   const [user, setUser] = useState("");
   const [secret, setSecret] = useState("");
   const begin = useMutation({
@@ -26,6 +28,7 @@ export function Login({ why, error }: { why?: string | undefined; error?: unknow
       <form
         onSubmit={(event) => {
           event.preventDefault();
+          setByToken(byToken);
           // Nothing that another user has read must be shown.
           client.clear();
           begin.mutate();
@@ -37,6 +40,9 @@ export function Login({ why, error }: { why?: string | undefined; error?: unknow
           <span className="sr">Log in</span>
         </h1>
         {why && <p className="quiet">{why} Log in to go on where you were.</p>}
+        {ways?.no_users && ways.providers.length === 0 && (
+          <p>There are no users yet. Log in with a token to create the first one.</p>
+        )}
         <Providers error={error} isOutdated={!begin.isIdle} />
         {!byToken && (
           <TextInput
@@ -62,7 +68,7 @@ export function Login({ why, error }: { why?: string | undefined; error?: unknow
         <Button type="submit" variant="filled" size="sm" loading={begin.isPending}>
           Log in
         </Button>
-        <p>
+        <p hidden={byToken && Boolean(ways?.no_users)}>
           <button
             type="button"
             className="linkish"

@@ -1,0 +1,111 @@
+/** One peer that has only its token, and a real sshd. The tests build on each other. */
+
+import { generateKeyPairSync } from "node:crypto";
+import { accessible, ask, expect, logIn, PASSWORD, peer, plan, shot, test } from "./fixture";
+
+const host: { hostname: string; port: number; user: string; key: string; fingerprint: string } = JSON.parse(
+  process.env["RSCALER_UI_HOST"] ?? "{}",
+);
+
+async function names(kinds: string): Promise<string[]> {
+  const { items } = await (await ask("GET", kinds, undefined, 0)).json();
+  return items.map(({ name }: { name: string }) => name);
+}
+
+test.describe.configure({ mode: "serial" });
+
+test("from the log-in to graphs it takes at most 8 clicks and 4 fields", async ({ page }) => {
+  test.slow();
+  // The browser counts, so that no step of this test can be left out of the sum.
+  const effort = { click: 0, input: 0 };
+  await page.exposeFunction("count", (type: keyof typeof effort) => effort[type]++);
+  await page.addInitScript(() => {
+    const filled = new Set();
+    const count = (type: string) => Reflect.get(window, "count")(type);
+    addEventListener("click", () => count("click"), true);
+    addEventListener("input", ({ target }) => !filled.has(target) && filled.add(target) && count("input"), true);
+  });
+  await page.goto(peer(0));
+  await page.getByRole("textbox", { name: "Token" }).fill(plan.token);
+  await page.getByRole("button", { name: "Log in" }).click();
+  await page.getByRole("textbox", { name: "Password" }).fill(PASSWORD);
+  await shot(page, "first-user");
+  await page.getByRole("button", { name: "Create user" }).click();
+  await page.getByRole("textbox", { name: "Hosts" }).fill(`${host.user}@${host.hostname}:${host.port}`);
+  await page.getByRole("textbox", { name: "Private key" }).fill(host.key);
+  await accessible(page);
+  await page.getByRole("button", { name: "Connect to 1 host" }).click();
+  await expect(page.getByText(host.fingerprint)).toBeVisible();
+  expect(await names("nodes")).toEqual([]);
+  await accessible(page);
+  await page.getByRole("button", { name: "Trust this key" }).click();
+  for (const name of ["CPU", "Memory", "Disk space", "Network"]) {
+    const panel = page.getByRole("region", { name, exact: true });
+    await panel.scrollIntoViewIfNeeded();
+    await expect(panel.locator("canvas")).toBeVisible({ timeout: 60_000 });
+    await expect(panel.locator(".legend")).toContainText(/\d/, { timeout: 60_000 });
+  }
+  expect(effort).toEqual({ click: 4, input: 4 });
+  await shot(page, "first-graphs");
+
+  await page.getByRole("button", { name: "Create 3 triggers" }).click();
+  await expect(page.getByText("created for cluster default")).toContainText("nobody");
+  expect(await names("triggers")).toHaveLength(3);
+
+  await page.goto(`${peer(0)}/hosts`);
+  await expect(page.getByRole("table", { name: "Hosts" }).getByRole("meter")).toHaveCount(3);
+  await page.getByRole("button", { name: "CPU" }).click();
+  await expect(page).toHaveURL(/sort=-CPU/);
+  await page.getByRole("checkbox", { name: "Select all" }).check();
+  await page.getByRole("link", { name: "Run…" }).click();
+  await expect(page).toHaveURL(`${peer(0)}/run?node=${host.hostname}`);
+});
+
+test("a key that the host refuses leaves nothing behind, and can be corrected", async ({ page }) => {
+  const { privateKey } = generateKeyPairSync("ed25519");
+  const wrong = privateKey.export({ type: "pkcs8", format: "pem", cipher: "aes-256-cbc", passphrase: PASSWORD });
+  await ask("DELETE", `nodes/${host.hostname}`, undefined, 0);
+  await logIn(page, "admin", 0, "/hosts/+add");
+  const inventory = `[web]\nbox ansible_host=${host.hostname} ansible_port=${host.port}\nlocalhost ansible_connection=local`;
+  await page.getByRole("textbox", { name: "Hosts" }).fill(inventory);
+  await expect(page.getByRole("list", { name: "Left out" })).toContainText("localhost");
+  await page.getByText("With a new key").click();
+  await page.getByRole("textbox", { name: "User" }).fill(host.user);
+  await page
+    .locator("input[type=file]")
+    .setInputFiles({ name: "key", mimeType: "text/plain", buffer: Buffer.from(wrong) });
+  await page.getByRole("textbox", { name: "Passphrase" }).fill(PASSWORD);
+  await page.getByRole("button", { name: "Connect to 1 host" }).click();
+  await page.getByRole("button", { name: "Trust this key" }).click();
+  await expect(page.getByRole("list", { name: "Hosts" })).toContainText("The host refuses the log-in");
+  await page.getByRole("button", { name: "Back to the form" }).click();
+  await expect(page.getByRole("textbox", { name: "Hosts" })).toHaveValue(inventory);
+  expect([await names("nodes"), await names("ssh-profiles")]).toEqual([[], [host.user]]);
+
+  await page.getByText("With an SSH profile").click();
+  await page.getByRole("button", { name: "Connect to 1 host" }).click();
+  await expect(page.getByRole("heading", { name: "Watch box" })).toBeVisible();
+});
+
+test("a host without a recorded key is new, and its failed run can be dismissed", async ({ page }) => {
+  const { hostname, port, user } = host;
+  await ask("POST", "nodes", { name: "other", cluster: "default", hostname, port, ssh_profile: user }, 0);
+  await logIn(page, "admin", 0, "/hosts/other");
+  await page.getByRole("button", { name: "Test connection" }).click();
+  const result = page.getByRole("status", { name: "Result of the connection test" });
+  await expect(result).toContainText("This host is new.");
+  await expect(result).toContainText(host.fingerprint);
+  await result.getByRole("button", { name: "Trust this key" }).click();
+  await expect(result).toContainText("It runs scripts");
+
+  const fail = () => ask("POST", "nodes/box/run", { command: { script: "exit 3" } }, 0);
+  expect((await fail()).status).toBe(202);
+  await page.goto(peer(0));
+  const dismiss = page.getByRole("button", { name: /^Dismiss/ });
+  await dismiss.click();
+  await page.reload();
+  await expect(page.getByText("1 dismissed in this browser")).toBeVisible();
+  await expect(dismiss).toBeHidden();
+  await fail();
+  await expect(dismiss).toBeVisible();
+});

@@ -1,0 +1,42 @@
+import { expect, it } from "vitest";
+import { readInventory } from "./inventory";
+import { errorsOf, type HostsForm, planOf } from "./plan";
+
+const keyWith = (cipher: string) => {
+  const head = btoa(`openssh-key-v1\0\0\0\0${String.fromCharCode(cipher.length)}${cipher}\0\0\0`);
+  return `-----BEGIN OPENSSH PRIVATE KEY-----\n${head}\n-----END OPENSSH PRIVATE KEY-----`;
+};
+const FORM: HostsForm = {
+  text: "",
+  cluster: "web",
+  profile: null,
+  user: "ops",
+  key: keyWith("none"),
+  passphrase: "",
+  collects: true,
+};
+const profiles = [{ name: "ops", user: "ops" }];
+const nodes = [{ name: "web01", cluster: "old", hostname: "10.0.0.1", ssh_profile: "ops" }];
+
+it("uses no name that exists, and adds no address twice", () => {
+  const { hosts } = readInventory("10.0.0.1:22\n10.0.0.2 Web01\n10.0.0.2\nroot@::1\nroot@[::1]:23");
+  const plan = planOf(FORM, hosts, { nodes, profiles });
+  expect(plan.hosts.map(({ node, exists }) => [node.name, node.ssh_profile, exists])).toEqual([
+    ["web01", "ops", true],
+    ["web01-2", "ops-2", false],
+    ["host-1", "root", false],
+    ["host-1-23", "root", false],
+  ]);
+  expect(plan.profiles.map(({ user }) => user)).toEqual(["ops", "root"]);
+  expect(plan.repeated).toEqual(["10.0.0.2: its address is in the list twice"]);
+});
+
+it("names all errors of the form at once", () => {
+  const errors = (text: string, more: Partial<HostsForm>) =>
+    errorsOf({ ...FORM, ...more }, readInventory(text).hosts, profiles);
+  expect(errors("me@web", { user: "" })).toEqual({});
+  expect(Object.keys(errors("web", { user: "", cluster: "My web", key: "" }))).toEqual(["cluster", "user", "key"]);
+  expect(errors("web", { key: "ssh-ed25519 AAAA" }).key).toContain("public key");
+  expect(errors("web", { key: keyWith("aes256-ctr") }).passphrase).toContain("encrypted");
+  expect(errors("root@web", { profile: "ops" })).toEqual({ profile: "It logs in as ops, but the list has root@web." });
+});

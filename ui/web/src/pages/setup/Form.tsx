@@ -1,0 +1,103 @@
+import { Autocomplete, Button, Checkbox, Textarea } from "@mantine/core";
+import { type UseMutationResult, useQuery } from "@tanstack/react-query";
+import { useMemo, useState } from "react";
+import { Link } from "react-router";
+import { objects } from "../../api/queries";
+import { MONO } from "../../components/form/field";
+import { useNames } from "../../components/hooks/useNames";
+import { Trouble } from "../../components/parts";
+import { isReadOn } from "../../lib/fleet/fleet";
+import { plural } from "../../lib/graphs/value";
+import type { Listed } from "../../lib/setup/address";
+import { readInventory } from "../../lib/setup/inventory";
+import { type Existing, errorsOf, type HostsForm, planOf } from "../../lib/setup/plan";
+import { LoginFields } from "./LoginFields";
+import { Preview } from "./Preview";
+
+interface Props {
+  form: HostsForm;
+  onChange: (change: Partial<HostsForm>) => void;
+  profiles: Existing["profiles"];
+  begin: UseMutationResult<void, Error, Listed[]>;
+}
+
+/** Which hosts to add and how to log in, beside what was understood. */
+export function Form({ form, onChange, profiles, begin }: Props) {
+  const nodes = useQuery(objects("node")).data ?? [];
+  const clusters = useNames("cluster");
+  const collector = useQuery(objects("counter")).data?.find(
+    (one) => one.type === "linux" && isReadOn(one, form.cluster),
+  );
+  const [wasSent, setSent] = useState(false);
+  const { hosts, leftOut } = useMemo(() => readInventory(form.text), [form.text]);
+  const plan = planOf(form, hosts, { nodes, profiles });
+  const count = plan.hosts.filter(({ exists }) => !exists).length;
+  const found = errorsOf(form, hosts, profiles);
+  if (hosts.length > 0 && count === 0) {
+    found.text = "These hosts exist already.";
+  }
+  const errors = wasSent ? found : {};
+  return (
+    <form
+      className="add-hosts"
+      aria-label="Add hosts"
+      onSubmit={(event) => {
+        event.preventDefault();
+        setSent(true);
+        if (Object.keys(found).length === 0) {
+          begin.mutate(hosts);
+        }
+      }}
+    >
+      <Textarea
+        label="Hosts"
+        description="One address on each line. Or paste an Ansible inventory or /etc/hosts."
+        placeholder={"ops@10.0.0.11\nweb[01:20].example.org\nops@[2001:db8::1]:2222"}
+        value={form.text}
+        onChange={(event) => onChange({ text: event.currentTarget.value })}
+        error={errors.text}
+        styles={MONO}
+        autosize
+        minRows={4}
+        maxRows={12}
+        spellCheck={false}
+        autoCapitalize="none"
+        autoFocus
+      />
+      <Preview hosts={plan.hosts} leftOut={[...leftOut, ...plan.repeated]} />
+      <div className="stack">
+        <LoginFields form={form} onChange={onChange} errors={errors} profiles={profiles} />
+        <Autocomplete
+          label="Cluster"
+          description="Hosts of a cluster share counters and triggers. A new name makes a new cluster."
+          data={clusters}
+          filter={form.cluster === "default" || clusters.includes(form.cluster) ? ({ options }) => options : undefined}
+          value={form.cluster}
+          onChange={(cluster) => onChange({ cluster })}
+          error={errors.cluster}
+          autoCapitalize="none"
+        />
+        <Checkbox
+          label="Collect CPU, memory, disk and network"
+          description={
+            collector
+              ? `The counter ${collector.name} does this on all hosts of the cluster.`
+              : "For Linux, on all hosts of the cluster. It needs no root, and installs nothing."
+          }
+          disabled={Boolean(collector)}
+          checked={form.collects || Boolean(collector)}
+          onChange={(event) => onChange({ collects: event.currentTarget.checked })}
+        />
+        {begin.error && <Trouble error={begin.error} />}
+        <div className="row wide">
+          <Button type="submit" variant="filled" size="sm" loading={begin.isPending}>
+            {count > 0 ? `Connect to ${plural(count, "host")}` : "Connect"}
+          </Button>
+          <Link className="link small" to="/admin/nodes/+new">
+            Add a host without connecting
+          </Link>
+        </div>
+      </div>
+    </form>
+  );
+}

@@ -1,0 +1,108 @@
+import { Button, FileButton, PasswordInput, SegmentedControl, Select, TextInput } from "@mantine/core";
+import { useRef, useState } from "react";
+import { say, sayProblem } from "../../app/toast";
+import { Masked } from "../../components/form/Masked";
+import { KEY_BYTES_MAX, needsPassphrase } from "../../lib/setup/key";
+import type { Existing, FormErrors, HostsForm } from "../../lib/setup/plan";
+
+interface Props {
+  form: HostsForm;
+  onChange: (change: Partial<HostsForm>) => void;
+  errors: FormErrors;
+}
+
+const WAYS = [
+  { value: "profile", label: "With an SSH profile" },
+  { value: "key", label: "With a new key" },
+];
+
+/** How peers log in to the new hosts. */
+export function LoginFields({ profiles, ...props }: Props & Pick<Existing, "profiles">) {
+  const { form, onChange, errors } = props;
+  const [lastProfile, setLastProfile] = useState("");
+  return (
+    <>
+      {(profiles.length > 0 || form.profile !== null) && (
+        <SegmentedControl
+          size="xs"
+          aria-label="How to log in"
+          data={WAYS}
+          value={form.profile === null ? "key" : "profile"}
+          onChange={(way) => {
+            setLastProfile(form.profile ?? lastProfile);
+            onChange({ profile: way === "key" ? null : lastProfile });
+          }}
+        />
+      )}
+      {form.profile === null ? (
+        <KeyFields {...props} />
+      ) : (
+        <Select
+          label="SSH profile"
+          searchable
+          data={profiles.map(({ name, user }) => ({
+            value: name,
+            label: name === user ? name : `${name} (as ${user})`,
+          }))}
+          value={form.profile || null}
+          onChange={(profile) => onChange({ profile: profile ?? "" })}
+          error={errors.profile}
+        />
+      )}
+    </>
+  );
+}
+
+function KeyFields({ form, onChange, errors }: Props) {
+  const reset = useRef<() => void>(null);
+  const read = (file: File | null) => {
+    if (file && file.size > KEY_BYTES_MAX) {
+      say(`${file.name} is too large for a private key.`, true);
+    } else {
+      file?.text().then((key) => onChange({ key }), sayProblem);
+    }
+    // Otherwise the same file could not be chosen again.
+    reset.current?.();
+  };
+  return (
+    <>
+      <TextInput
+        label="User"
+        description="Only needed for addresses that name none."
+        value={form.user}
+        onChange={(event) => onChange({ user: event.currentTarget.value.trim() })}
+        error={errors.user}
+        autoComplete="off"
+        autoCapitalize="none"
+      />
+      <Masked
+        label="Private key"
+        description="One that the hosts accept, such as ~/.ssh/id_ed25519. It is stored encrypted, and never shown again."
+        value={form.key}
+        onChange={(event) => onChange({ key: event.currentTarget.value })}
+        error={errors.key}
+        inputContainer={(input) => (
+          <div className="key-input">
+            {input}
+            <FileButton onChange={read} resetRef={reset}>
+              {(button) => (
+                <Button {...button} size="sm">
+                  From a file
+                </Button>
+              )}
+            </FileButton>
+          </div>
+        )}
+      />
+      {needsPassphrase(form.key) && (
+        <PasswordInput
+          label="Passphrase"
+          value={form.passphrase}
+          onChange={(event) => onChange({ passphrase: event.currentTarget.value })}
+          error={errors.passphrase}
+          autoComplete="new-password"
+        />
+      )}
+    </>
+  );
+}

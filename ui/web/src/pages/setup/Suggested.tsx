@@ -1,0 +1,70 @@
+import { Button, Checkbox } from "@mantine/core";
+import { useMutation, useQuery } from "@tanstack/react-query";
+import { useState } from "react";
+import { Link } from "react-router";
+import { acceptSuggestions, suggestions } from "../../api/suggestions";
+import { Loaded, Trouble, Words } from "../../components/parts";
+import { Notified } from "../../components/receivers/Notified";
+import { NotifyInput } from "../../components/receivers/NotifyInput";
+import { plural } from "../../lib/graphs/value";
+
+/** Offers the suggested triggers that a cluster lacks, and a receiver for them. */
+export function Suggested({ cluster }: { cluster: string }) {
+  const query = useQuery(suggestions(cluster));
+  const [unwanted, setUnwanted] = useState<string[]>([]);
+  const [notify, setNotify] = useState<string[]>();
+  // Without the counter, the triggers would have nothing to watch.
+  const create = useMutation({ mutationFn: (ids: string[]) => acceptSuggestions(cluster, ["linux", ...ids], notify) });
+  if (create.isSuccess) {
+    return (
+      <p className="card pad" role="status">
+        <span className="dot tone-ok" />{" "}
+        <Link className="link" to="/triggers">
+          {plural(create.variables.length, "trigger")}
+        </Link>{" "}
+        created for cluster {cluster}. Messages go to <Notified notify={notify} />
+      </p>
+    );
+  }
+  const lacking = query.data?.filter(({ present }) => !present) ?? [];
+  const offered = lacking.filter(({ documents }) =>
+    (documents as { kind?: string }[]).some(({ kind }) => kind === "trigger"),
+  );
+  const wanted = offered.map(({ id }) => id).filter((id) => !unwanted.includes(id));
+  if (offered.length === 0) {
+    return <Loaded query={query}>{() => null}</Loaded>;
+  }
+  return (
+    <section className="card pad columns" aria-label="Suggested triggers">
+      <div className="stack">
+        <strong>Get a message if a host of cluster {cluster} is in trouble</strong>
+        {offered.map(({ id, title, description }) => (
+          <Checkbox
+            key={id}
+            label={title}
+            description={<Words text={description} />}
+            checked={wanted.includes(id)}
+            onChange={() => setUnwanted(wanted.includes(id) ? [...unwanted, id] : unwanted.filter((one) => one !== id))}
+          />
+        ))}
+      </div>
+      <div className="stack">
+        <NotifyInput value={notify} onChange={setNotify} />
+        {create.error && <Trouble error={create.error} />}
+        <div className="row" style={{ marginTop: "auto" }}>
+          <Button
+            variant="filled"
+            disabled={wanted.length === 0}
+            loading={create.isPending}
+            onClick={() => create.mutate(wanted)}
+          >
+            Create {plural(wanted.length, "trigger")}
+          </Button>
+          {lacking.some(({ id }) => id === "linux") && (
+            <span className="quiet small">This also collects the metrics of Linux.</span>
+          )}
+        </div>
+      </div>
+    </section>
+  );
+}
