@@ -8,7 +8,7 @@ export function isReadOn({ clusters }: Counter, cluster: string): boolean {
 }
 
 /** The types of counter that bring many metrics with labels. Only PromQL reads those. */
-export const LABELLED: readonly string[] = ["linux", "scrape", "remote-write"];
+export const LABELLED: readonly string[] = ["linux", "scrape", "remote-write", "peers"];
 
 /** Whether a counter has plain series, which can be drawn, and which triggers and scaling rules can read. */
 export function isPlain({ type }: Counter): boolean {

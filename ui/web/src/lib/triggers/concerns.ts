@@ -31,6 +31,8 @@ export interface Concern {
   act: string;
   /** The maintenance window because of which it can wait. */
   muted?: Window;
+  /** Identifies each failure, if all are over. Only such a concern can be dismissed. */
+  past?: string[];
   /** Who takes care of it. */
   acknowledged?: Schemas["Acknowledgement"];
 }
@@ -211,7 +213,7 @@ function ofPlugins(checks: readonly Check[]): Concern[] {
         state,
         cause: `on ${listText(same.map(({ node }) => node))}${text} ${first?.plugin?.text}`,
         since: null,
-        act: "See checks",
+        act: "See readings",
       };
     });
   });
@@ -246,7 +248,7 @@ function ofChecks(failing: readonly Check[]): Concern[] {
     state: "failing",
     cause: `${counter ? `cannot be read on ${listText(nodes)}: ` : ""}${detail || failureText(code)}`,
     since: null,
-    act: "See checks",
+    act: "See readings",
   }));
 }
 
@@ -308,11 +310,12 @@ function ofTrouble({ action, since, reason, run, waiting }: Schemas["DeliveryTro
   return {
     id: JSON.stringify(["message", action]),
     what: action,
-    to: run ? `/runs/${run}` : `/admin/actions/${encodeURIComponent(action)}`,
+    to: run ? `/runs/${run}` : "/notifications",
     state: "failing",
     cause: `${what}: ${reason}`,
     since,
     act: run ? "See message" : "Open",
+    ...(waiting === 0 && run ? { past: [`${run} ${since}`] } : {}),
   };
 }
 
@@ -332,6 +335,7 @@ function ofRuns([run, ...others]: [Run, ...Run[]]): Concern {
   const { trigger } = run.cause;
   const by = trigger ? `, started by ${trigger}` : "";
   const since = run.finished ?? run.created;
+  const past = [run, ...others].map(({ id, created }) => `${id} ${created}`);
   if (others.length === 0) {
     // If there is a reason, it names the command.
     const place = placeText(run);
@@ -345,6 +349,7 @@ function ofRuns([run, ...others]: [Run, ...Run[]]): Concern {
       cause: cause + by,
       since,
       act: "See output",
+      past,
     };
   }
   const places = [...new Set([run, ...others].map(placeText))];
@@ -356,6 +361,7 @@ function ofRuns([run, ...others]: [Run, ...Run[]]): Concern {
     cause: `${plural(others.length + 1, "run")} on ${listText(places)}${by}`,
     since,
     act: "See runs",
+    past,
   };
 }
 

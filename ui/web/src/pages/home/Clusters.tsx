@@ -2,14 +2,13 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { nodeStates, objects, triggerStates } from "../../api/queries";
-import { useMay } from "../../api/rights";
 import { HostSquares } from "../../components/hosts/HostSquares";
 import { Empty, Section } from "../../components/parts";
-import { mainCounter } from "../../lib/fleet/fleet";
+import { isReadOn, mainCounter } from "../../lib/fleet/fleet";
 import { hostsOf } from "../../lib/fleet/nodes";
 import { plural } from "../../lib/graphs/value";
 import { clusterPath } from "../../lib/navigation/paths";
-import { Load } from "./Load";
+import { Cpu, Load } from "./Load";
 import "./Clusters.css";
 
 /** All clusters, with a square for each host. */
@@ -27,11 +26,15 @@ export function Clusters({ clusters, nodes }: { clusters: Schemas["Cluster"][]; 
       }
     >
       {clusters.length === 0 ? (
-        <NoClusters />
+        <Empty title="No hosts yet.">An admin can add some.</Empty>
       ) : (
         <div className="card">
           {clusters.map(({ name, labels }) => {
             const own = hosts.filter(({ node }) => node.cluster === name);
+            const chosen = labels?.["metric"];
+            const counter = mainCounter(name, counters, triggers, chosen);
+            const hasCpu = counters.some((one) => one.type === "linux" && isReadOn(one, name));
+            const isPreferred = counter && (!hasCpu || counter.name === chosen || counter.unit === "load");
             return (
               <div className="cluster" key={name}>
                 <div>
@@ -41,22 +44,18 @@ export function Clusters({ clusters, nodes }: { clusters: Schemas["Cluster"][]; 
                   <span className="quiet small">{plural(own.length, "host")}</span>
                 </div>
                 <HostSquares cluster={name} hosts={own} />
-                <Load cluster={name} counter={mainCounter(name, counters, triggers, labels?.["metric"])} />
+                {isPreferred ? (
+                  <Load cluster={name} counter={counter} />
+                ) : hasCpu ? (
+                  <Cpu cluster={name} />
+                ) : (
+                  <span className="quiet">No graph yet</span>
+                )}
               </div>
             );
           })}
         </div>
       )}
     </Section>
-  );
-}
-
-function NoClusters() {
-  const mayConfigure = useMay("admin");
-  return (
-    <Empty title="No clusters yet.">
-      A cluster is a named group of hosts that do the same work.{" "}
-      {mayConfigure ? <Link to="/admin/clusters/+new">Create the first one</Link> : "An admin can create one."}
-    </Empty>
   );
 }

@@ -1,5 +1,6 @@
 import { Button } from "@mantine/core";
 import { useInfiniteQuery, useQuery } from "@tanstack/react-query";
+import { lazy, Suspense } from "react";
 import { Link } from "react-router";
 import { events, objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
@@ -7,21 +8,26 @@ import { terminalSessions } from "../../api/terminalSessions";
 import { Feed } from "../../components/Feed";
 import { Icon } from "../../components/Icon";
 import { Head, Loaded, Section, Trouble, Wait } from "../../components/parts";
+import { notable } from "../../lib/home/feed";
 import { isNews, withoutRepeats } from "../../lib/plane/events";
 import { Clusters } from "./Clusters";
 import { Concerns } from "./Concerns";
 import { Plane } from "./Plane";
 import { Running } from "./Running";
 
+const Welcome = lazy(() => import("../setup/Welcome"));
+
 /** What needs attention, then the state of all clusters, and the last events. */
 export function Home() {
   const clusters = useQuery(objects("cluster"));
   const nodes = useQuery(objects("node"));
-  const feed = useQuery(events({}, 100));
+  const feed = useQuery(events({}, 200));
   const terminals = new Set(useInfiniteQuery(terminalSessions()).data?.map(({ id }) => id));
   const mayRun = useMay("operator", "somewhere");
-  if (clusters.isError) {
-    return <Trouble error={clusters.error} again={() => void clusters.refetch()} />;
+  const mayAdd = useMay("admin");
+  const failed = [clusters, nodes].find(({ isError }) => isError);
+  if (failed) {
+    return <Trouble error={failed.error} again={() => void failed.refetch()} />;
   }
   if (!clusters.data || !nodes.data) {
     return (
@@ -31,11 +37,17 @@ export function Home() {
       </>
     );
   }
+  const isEmpty = mayAdd && nodes.data.length === 0;
   return (
     <>
       <Head title="Home" actions={mayRun && nodes.data.length > 0 && <RunCommand />} />
       <Concerns clusters={clusters.data.length} nodes={nodes.data.length} />
-      <Clusters clusters={clusters.data} nodes={nodes.data} />
+      {isEmpty && (
+        <Suspense fallback={<Wait lines={4} />}>
+          <Welcome />
+        </Suspense>
+      )}
+      {(!isEmpty || clusters.data.length > 0) && <Clusters clusters={clusters.data} nodes={nodes.data} />}
       <Running />
       <Section
         title="Recent activity"
@@ -46,11 +58,13 @@ export function Home() {
         }
       >
         <Loaded query={feed} lines={8}>
-          {({ items }) => (
-            <Feed
-              items={withoutRepeats(items.filter((one) => isNews(one) && !terminals.has(one.run ?? 0))).slice(0, 14)}
-            />
-          )}
+          {({ items }) =>
+            items.some(isNews) && notable(items).length === 0 ? (
+              <p className="quiet">Only routine lately: runs that went well.</p>
+            ) : (
+              <Feed items={withoutRepeats(notable(items).filter((one) => !terminals.has(one.run ?? 0))).slice(0, 14)} />
+            )
+          }
         </Loaded>
       </Section>
       <Plane />

@@ -4,12 +4,13 @@ import { running } from "../../api/queries";
 import { Section } from "../../components/parts";
 import { RunTable } from "../../components/runs/RunTable";
 import { isTerminal } from "../../lib/runs/runs";
+import { isMessage } from "../../lib/triggers/messages";
 
 const SHOWN = 8;
 
-/** The runs in progress, if there are any, but not the terminals of people. */
+/** The runs in progress, if there are any, but no terminals or messages. A message that is stuck is listed as a concern. */
 export function Running() {
-  const going = useQuery(running).data?.items.filter((run) => !isTerminal(run)) ?? [];
+  const going = useQuery(running).data?.items.filter((run) => !isTerminal(run) && !isMessage(run)) ?? [];
   if (going.length === 0) {
     return null;
   }

@@ -2,10 +2,11 @@ import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { When } from "../../components/parts";
 import { labelsOf } from "../../lib/fleet/nodes";
+import { addressText } from "../../lib/setup/address";
 
 /** The configuration of a host, for reading. Admins change it on its page under “All configuration”. */
 export function Configuration({ node }: { node: Schemas["Node"] }) {
-  const { cluster, hostname, port, ssh_profile: profile, description, updated } = node;
+  const { cluster, ssh_profile: profile, description, updated } = node;
   return (
     <dl className="facts">
       <dt>Cluster</dt>
@@ -15,7 +16,7 @@ export function Configuration({ node }: { node: Schemas["Node"] }) {
         </Link>
       </dd>
       <dt>Address</dt>
-      <dd className="mono">{port ? `${hostname}:${port}` : hostname}</dd>
+      <dd className="mono">{addressText(node)}</dd>
       <dt>SSH profile</dt>
       <dd>
         {profile ? (

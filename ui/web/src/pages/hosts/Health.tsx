@@ -2,9 +2,12 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { checks, objects, triggerStates } from "../../api/queries";
+import { useMay } from "../../api/rights";
 import { Badge, When } from "../../components/parts";
 import { standText } from "../../lib/fleet/nodes";
 import { valueText } from "../../lib/graphs/value";
+import { gapOf } from "../../lib/home/gaps";
+import { watchPath } from "../../lib/setup/paths";
 import { troublesOn } from "../../lib/triggers/triggers";
 
 interface Props {
@@ -23,15 +26,24 @@ function readText(counters: number): string {
 /** Whether the counters of a host can be read, what its plugins report, and which triggers are not ok on it. */
 export function Health({ node, stand, seesTriggers }: Props) {
   const states = useQuery(triggerStates).data;
-  const counters = useQuery(objects("counter")).data ?? [];
-  const unit = (name?: string | null) => counters.find((one) => one.name === name)?.unit ?? "";
+  const counters = useQuery(objects("counter")).data;
+  const unit = (name?: string | null) => counters?.find((one) => one.name === name)?.unit ?? "";
   const troubles = troublesOn(states ?? [], node.name);
   const failing = useQuery(checks({ node: node.name, failing: "true" })).data ?? [];
   const alerts = failing.flatMap(({ counter, plugin }) => (plugin ? [{ counter, ...plugin }] : []));
+  const gap = stand && counters && gapOf({ nodes: [node], stands: [stand], counters });
+  const mayConfigure = useMay("admin", { node: node.name });
   return (
     <dl className="facts">
-      <dt>Checks</dt>
-      <dd>{!stand ? "…" : stand.state === "ok" ? readText(stand.counters) : standText(stand)}</dd>
+      <dt>Last readings</dt>
+      <dd>
+        {!stand ? "…" : stand.state === "ok" ? readText(stand.counters) : (gap?.text ?? standText(stand))}{" "}
+        {mayConfigure && gap?.act && (
+          <Link className="link" to={gap.act.to}>
+            {gap.act.text}
+          </Link>
+        )}
+      </dd>
       {alerts.length > 0 && (
         <>
           <dt>Plugins</dt>
@@ -58,8 +70,30 @@ export function Health({ node, stand, seesTriggers }: Props) {
         ))}
         {states &&
           troubles.length === 0 &&
-          (seesTriggers ? "quiet" : <span className="quiet">can't be seen with your role</span>)}
+          (seesTriggers ? <Quiet node={node} /> : <span className="quiet">can't be seen with your role</span>)}
       </dd>
     </dl>
+  );
+}
+
+/** No trigger objects. That is good news only if there is one. */
+function Quiet({ node: { name, cluster } }: Pick<Props, "node">) {
+  const triggers = useQuery(objects("trigger")).data?.filter((one) => one.cluster === cluster);
+  const mayAdd = useMay("admin", { cluster });
+  if (!triggers) {
+    return "…";
+  }
+  if (triggers.length > 0) {
+    return triggers.some(({ enabled }) => enabled !== false) ? "quiet" : "all are disabled";
+  }
+  return (
+    <>
+      none watches it yet{" "}
+      {mayAdd && (
+        <Link className="link" to={watchPath(cluster, name)}>
+          See suggested triggers
+        </Link>
+      )}
+    </>
   );
 }

@@ -1,5 +1,6 @@
 import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
+import { useState } from "react";
 import { Link, useParams } from "react-router";
 import type { Schemas } from "../../api/client";
 import { nodeState, oneNode, triggerStates } from "../../api/queries";
@@ -7,6 +8,7 @@ import { useMay } from "../../api/rights";
 import { HistoryButton } from "../../components/HistoryButton";
 import { useFilter } from "../../components/hooks/useQueryString";
 import { HostCauses } from "../../components/hosts/HostCauses";
+import { Tested } from "../../components/hosts/Tested";
 import { Icon } from "../../components/Icon";
 import { ActiveWindows } from "../../components/mutes/ActiveWindows";
 import { Mute } from "../../components/mutes/Mute";
@@ -20,7 +22,7 @@ import { covering } from "../../lib/triggers/maintenance";
 import { troublesOn } from "../../lib/triggers/triggers";
 import { Configuration } from "./Configuration";
 import { Health } from "./Health";
-import { Graphs, Jvms, LastOutputs, RunsHere, SessionsHere } from "./lists";
+import { Graphs, Jvms, LastReadings, RunsHere, SessionsHere } from "./lists";
 
 const CRUMBS = [{ to: "/hosts", text: "Hosts" }];
 
@@ -50,29 +52,33 @@ const VIEWS = {
   runs: { title: "Runs", Content: RunsHere },
   sessions: { title: "Sessions", Content: SessionsHere },
   jvms: { title: "JVMs", Content: Jvms },
-  outputs: { title: "Last outputs", Content: LastOutputs },
+  outputs: { title: "Last readings", Content: LastReadings },
   configuration: { title: "Configuration", Content: Configuration },
 };
 
 function One({ node }: { node: Schemas["Node"] }) {
   const { filter, set } = useFilter(["view"], true);
   const asked = filter["view"] ?? "";
-  const shown = asked in VIEWS ? (asked as keyof typeof VIEWS) : "graphs";
+  const shown = Object.hasOwn(VIEWS, asked) ? (asked as keyof typeof VIEWS) : "graphs";
   const stand = useQuery(nodeState(node.name)).data ?? undefined;
   const states = useQuery(triggerStates).data;
   const [worst] = states ? healthOf(stand, troublesOn(states, node.name)).states : [];
   const windows = covering(useWindows(), node.cluster, [node]);
   const seesTriggers = useMay("viewer", { cluster: node.cluster });
+  const [tests, setTests] = useState(0);
+  // Only a test tells a new host from one whose key has changed, and brings the key to trust.
+  const isUntrusted = useMay("operator", { node: node.name }) && stand?.failure?.code === "host-key";
   const { title, Content } = VIEWS[shown];
   return (
     <>
-      <Head title={node.name} crumbs={CRUMBS} actions={<Actions node={node} />}>
+      <Head title={node.name} crumbs={CRUMBS} actions={<Actions node={node} onTest={() => setTests(tests + 1)} />}>
         {stand && worst && (seesTriggers || worst !== "ok") && <Badge state={worst} />}
         {windows[0] && <Muted by={windows[0]} />}
       </Head>
       <Health node={node} stand={stand} seesTriggers={seesTriggers} />
       <ActiveWindows windows={windows} scope={{ field: "node", value: node.name }} cluster={node.cluster} />
-      <HostCauses cluster={node.cluster} node={node.name} />
+      {!isUntrusted && <HostCauses cluster={node.cluster} node={node.name} />}
+      {(isUntrusted || tests > 0) && <Tested key={tests} node={node.name} />}
       <Tabs
         label="What is shown of it"
         tabs={Object.entries(VIEWS).map(([key, { title }]) => ({ key, text: title }))}
@@ -86,7 +92,7 @@ function One({ node }: { node: Schemas["Node"] }) {
   );
 }
 
-function Actions({ node: { name, ssh_profile: profile } }: { node: Schemas["Node"] }) {
+function Actions({ node: { name, ssh_profile: profile }, onTest }: { node: Schemas["Node"]; onTest: () => void }) {
   const mayOpen = useMay("terminals", { node: name });
   const mayRun = useMay("operator", { node: name });
   const mayConfigure = useMay("admin", { node: name });
@@ -107,6 +113,7 @@ function Actions({ node: { name, ssh_profile: profile } }: { node: Schemas["Node
         </Button>
       )}
       {mayRun && <Mute scope={{ field: "node", value: name }} />}
+      {mayRun && profile && <Button onClick={onTest}>Test connection</Button>}
       <HistoryButton kind="node" name={name} />
       {mayConfigure && (
         <Button component={Link} to={`/admin/nodes/${encodeURIComponent(name)}`}>

@@ -1,5 +1,6 @@
 import { Button, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
+import { useMemo } from "react";
 import { Link } from "react-router";
 import { nodeStates, objects, triggerStates } from "../../api/queries";
 import { useMay } from "../../api/rights";
@@ -8,15 +9,14 @@ import { useFilter } from "../../components/hooks/useQueryString";
 import { useUnseenTriggers } from "../../components/hooks/useUnseenTriggers";
 import { Icon } from "../../components/Icon";
 import { Mute } from "../../components/mutes/Mute";
-import { useWindows } from "../../components/mutes/useWindows";
 import { Pick } from "../../components/Pick";
 import { Empty, Head, Loaded } from "../../components/parts";
-import { Table } from "../../components/Table";
 import { hostsOf, isLike, STATES, worstFirst } from "../../lib/fleet/nodes";
 import { plural } from "../../lib/graphs/value";
 import { needToChange } from "../../lib/plane/rights";
+import { addHostsPath } from "../../lib/setup/paths";
 import { selectorIn } from "../../lib/triggers/mute";
-import { hostColumns } from "./columns";
+import { HostTable } from "./HostTable";
 
 /** All hosts, the most urgent first. */
 export function Hosts() {
@@ -26,13 +26,14 @@ export function Hosts() {
   const clusters = useNames("cluster");
   const { filter, set } = useFilter(["filter", "cluster", "state"], true);
   const mayConfigure = useMay(...needToChange("node"));
+  const addPath = useMay("admin") ? addHostsPath(filter["cluster"]) : "/admin/nodes/+new";
   const typed = filter["filter"] ?? "";
-  const windows = useWindows();
   const unseen = useUnseenTriggers();
   // A window knows only labels, so with a further filter it would mute hosts that are not listed.
   const selector = filter["cluster"] || filter["state"] ? null : selectorIn(typed, query.data ?? []);
   const mayMute = useMay(...needToChange("maintenance-window", { name: "", node_labels: selector }));
-  const shown = worstFirst(hostsOf(query.data ?? [], stands, states)).filter(
+  const all = useMemo(() => worstFirst(hostsOf(query.data ?? [], stands, states)), [query.data, stands, states]);
+  const shown = all.filter(
     (host) =>
       isLike(host, typed) &&
       (!filter["cluster"] || host.node.cluster === filter["cluster"]) &&
@@ -40,7 +41,7 @@ export function Hosts() {
   );
   return (
     <>
-      <Head title="Hosts" actions={mayConfigure && <NewHost />} />
+      <Head title="Hosts" actions={mayConfigure && <AddHosts to={addPath} />} />
       <div className="bar">
         <TextInput
           size="xs"
@@ -64,17 +65,12 @@ export function Hosts() {
       {lacksStates && <p className="quiet">The states of triggers cannot be read now. Any of them may fire.</p>}
       {unseen && <p className="quiet">{unseen} A host can be listed as ok while one fires.</p>}
       <Loaded query={query} lines={8}>
-        {(all) =>
-          shown.length > 0 ? (
-            <Table
-              label="Hosts"
-              items={shown}
-              id={({ node }) => node.name}
-              columns={hostColumns((label) => set("filter", label), windows)}
-            />
+        {() =>
+          all.length > 0 ? (
+            <HostTable all={all} shown={shown} />
           ) : (
-            <Empty title={all.length > 0 ? "No host matches." : "There are no hosts yet."}>
-              {all.length === 0 && mayConfigure && <Link to="/admin/nodes/+new">Add the first one</Link>}
+            <Empty title="There are no hosts yet.">
+              {mayConfigure ? <Link to={addPath}>Add the first ones</Link> : "An admin can add some."}
             </Empty>
           )
         }
@@ -83,10 +79,10 @@ export function Hosts() {
   );
 }
 
-function NewHost() {
+function AddHosts({ to }: { to: string }) {
   return (
-    <Button component={Link} to="/admin/nodes/+new" variant="filled" leftSection={<Icon name="plus" size={14} />}>
-      New host
+    <Button component={Link} to={to} variant="filled" leftSection={<Icon name="plus" size={14} />}>
+      Add hosts
     </Button>
   );
 }

@@ -4,10 +4,15 @@ import { Badge, When, Words } from "../../components/parts";
 import type { Column } from "../../components/Table";
 import { type Host, labelsOf, severity, standText } from "../../lib/fleet/nodes";
 import { clusterPath } from "../../lib/navigation/paths";
+import { addressText } from "../../lib/setup/address";
 import { covering, type Window } from "../../lib/triggers/maintenance";
 
 /** The columns of the list of hosts. A click on a label shows all hosts with that label. `windows` are those in force. */
-export function hostColumns(onLabel: (label: string) => void, windows: readonly Window[]): Column<Host>[] {
+export function hostColumns(
+  onLabel: (label: string) => void,
+  windows: readonly Window[],
+  usage: Column<Host>[],
+): Column<Host>[] {
   return [
     {
       title: "Host",
@@ -24,24 +29,29 @@ export function hostColumns(onLabel: (label: string) => void, windows: readonly 
       sort: ({ health }) => severity(health),
       cell: (host) => <State host={host} muted={covering(windows, host.node.cluster, [host.node])[0]} />,
     },
+    ...usage,
     {
       title: "Last contact",
+      minor: true,
       tight: true,
       sort: ({ stand }) => stand?.last_contact,
       cell: ({ stand }) => <When at={stand?.last_contact} />,
     },
     {
       title: "Cluster",
+      minor: true,
       sort: ({ node }) => node.cluster,
       cell: ({ node }) => <Link to={clusterPath(node.cluster)}>{node.cluster}</Link>,
     },
     {
       title: "Address",
+      minor: true,
       sort: ({ node }) => node.hostname,
-      cell: ({ node }) => <span className="mono">{node.port ? `${node.hostname}:${node.port}` : node.hostname}</span>,
+      cell: ({ node }) => <span className="mono">{addressText(node)}</span>,
     },
     {
       title: "Labels",
+      minor: true,
       cell: ({ node }) =>
         labelsOf(node).map((label) => (
           <button key={label} type="button" className="tag" onClick={() => onLabel(label)}>

@@ -3,12 +3,15 @@ import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { checks } from "../../api/queries";
 import { useMay } from "../../api/rights";
+import { BuiltIn } from "../../components/dashboard/BuiltIn";
 import { PlaceGraphs } from "../../components/graph/PlaceGraphs";
+import { RangeBar } from "../../components/graph/RangeBar";
+import { useView } from "../../components/graph/view";
 import { CheckList } from "../../components/hosts/CheckList";
 import { Empty, Loaded } from "../../components/parts";
 import { LastRuns } from "../../components/runs/LastRuns";
 import { SessionTable } from "../../components/runs/SessionTable";
-import { jvmGraphsPath, mbeansPath } from "../../lib/navigation/paths";
+import { mbeansPath } from "../../lib/navigation/paths";
 
 type Node = Schemas["Node"];
 
@@ -17,9 +20,16 @@ export function RunsHere({ node }: { node: Node }) {
   return <LastRuns of="node" name={node.name} />;
 }
 
-/** A graph for each counter that is read on a host. */
-export function Graphs({ node }: { node: Node }) {
-  return <PlaceGraphs cluster={node.cluster} node={node.name} />;
+/** CPU, memory, disks and network of a host, and a graph for each plain counter that is read on it. */
+export function Graphs({ node: { name, cluster } }: { node: Node }) {
+  const { range, refresh, change } = useView();
+  return (
+    <>
+      <RangeBar range={range} refresh={refresh} change={change} />
+      <BuiltIn name="host" values={{ node: name, cluster }} />
+      <PlaceGraphs bare cluster={cluster} node={name} />
+    </>
+  );
 }
 
 /** What people did in terminals on a host. */
@@ -28,7 +38,7 @@ export function SessionsHere({ node }: { node: Node }) {
 }
 
 /** The last output of each script on a host. */
-export function LastOutputs({ node }: { node: Node }) {
+export function LastReadings({ node }: { node: Node }) {
   const query = useQuery(checks({ node: node.name }));
   return <Loaded query={query}>{(all) => <CheckList items={all} />}</Loaded>;
 }
@@ -43,11 +53,7 @@ export function Jvms({ node }: { node: Node }) {
   return (
     <div className="card">
       {jvms.map((jvm) => (
-        <Link
-          key={jvm}
-          className="kind"
-          to={mayLook ? mbeansPath({ node: node.name, jvm }) : jvmGraphsPath({ node: node.name, jvm })}
-        >
+        <Link key={jvm} className="kind" to={mbeansPath({ node: node.name, jvm })}>
           <span>{jvm}</span>
           <span className="quiet small push">{mayLook ? "MBeans" : "graphs"}</span>
         </Link>

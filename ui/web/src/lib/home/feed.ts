@@ -1,0 +1,32 @@
+import type { Schemas } from "../../api/client";
+import { eventTone, isNews } from "../plane/events";
+
+type Event = Schemas["Event"];
+
+/**
+ * The events for Home, the newest first. Routine is left to Runs and the audit log: runs that began by themselves or went well,
+ * the stages of machines, and all but the last change of a cluster's size or of an object.
+ */
+export function notable(events: readonly Event[]): Event[] {
+  const seen = new Set<string>();
+  return events.filter((event) => {
+    const { type, object, name, actor } = event;
+    switch (type) {
+      case "machine":
+        return false;
+      case "run-started":
+        return /^(user|token|oidc)\//.test(actor);
+      case "run-finished":
+        return eventTone(event) !== "ok";
+      case "scaled":
+      case "updated": {
+        const key = [type, object, name, eventTone(event)].join();
+        const isLast = !seen.has(key);
+        seen.add(key);
+        return isLast;
+      }
+      default:
+        return isNews(event);
+    }
+  });
+}

@@ -1,0 +1,54 @@
+/** Where silence means nothing, because nobody is looking. */
+
+import type { Schemas } from "../../api/client";
+import { isReadOn } from "../fleet/fleet";
+import { listText } from "../graphs/value";
+import { watchPath } from "../setup/paths";
+
+export interface Gap {
+  text: string;
+  /** The next step, for admins. */
+  act?: { text: string; to: string };
+}
+
+interface Fleet {
+  nodes: readonly Schemas["Node"][];
+  stands: readonly Schemas["NodeState"][];
+  counters: readonly Schemas["Counter"][];
+  /** Absent if the person can't see all of them. */
+  triggers?: readonly Schemas["Trigger"][] | undefined;
+}
+
+/** Hosts of which nothing is read or, if there are none, that there is no trigger at all. */
+export function gapOf({ nodes, stands, counters, triggers }: Fleet): Gap | null {
+  const silent = new Map(stands.filter(({ state }) => state === "not-read").map((stand) => [stand.node, stand]));
+  const unread = nodes.filter(({ name }) => silent.has(name));
+  const who = (some: typeof unread) =>
+    `${listText(
+      some.map(({ name }) => name),
+      2,
+    )} ${some.length === 1 ? "is" : "are"}`;
+  const lacking = unread.filter(
+    ({ name, cluster, ssh_profile }) =>
+      !silent.get(name)?.last_contact && !(ssh_profile && counters.some((one) => isReadOn(one, cluster))),
+  );
+  const [first] = lacking;
+  if (first) {
+    const act = first.ssh_profile
+      ? { text: "Collect metrics", to: watchPath(first.cluster) }
+      : { text: `Give ${first.name} an SSH profile`, to: `/admin/nodes/${encodeURIComponent(first.name)}` };
+    return { text: `${who(lacking)} not monitored yet.`, act };
+  }
+  if (unread.length > 0) {
+    return { text: `${who(unread)} waiting for a reading.` };
+  }
+  if (nodes[0] && triggers?.length === 0) {
+    return {
+      text: "No trigger watches your hosts yet.",
+      act: { text: "See suggested triggers", to: watchPath(nodes[0].cluster) },
+    };
+  }
+  return triggers?.length && triggers.every(({ enabled }) => enabled === false)
+    ? { text: "All triggers are disabled." }
+    : null;
+}
