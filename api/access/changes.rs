@@ -80,6 +80,9 @@ impl Caller {
                 what += " and all nodes that its steps act on";
             }
             Spec::Schedule(_) => what += " and all nodes that its steps act on",
+            Spec::Dashboard(_) => {
+                what += " (a dashboard belongs to the cluster that its field `cluster` names)"
+            }
             Spec::Secret(_) => what += " (a secret belongs to the cluster that its label `cluster` names)",
             _ => {}
         }

@@ -198,6 +198,11 @@ impl Caller {
             {
                 state.nodes_of(cluster).any(|node| self.sees_node(state, node))
             }
+            ResourceRef::Object(Kind::Dashboard, name) => {
+                let dashboard =
+                    state.spec(Kind::Dashboard, name).and_then(|spec| spec.get::<rscaler_model::Dashboard>());
+                dashboard.is_some_and(|dashboard| dashboard.cluster.is_none())
+            }
             ResourceRef::Object(kind, _) => !places::is_of_clusters(*kind) && !kind.is_of_access(),
             ResourceRef::Run(_) | ResourceRef::Task(_) => false,
         }

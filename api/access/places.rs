@@ -16,7 +16,13 @@ pub(crate) const PRESENT: Timestamp = Timestamp(i64::MAX);
 pub(crate) fn is_of_clusters(kind: Kind) -> bool {
     use Kind as K;
     match kind {
-        K::Cluster | K::Node | K::Trigger | K::Schedule | K::ScalingPolicy | K::MaintenanceWindow => true,
+        K::Cluster
+        | K::Node
+        | K::Trigger
+        | K::Schedule
+        | K::ScalingPolicy
+        | K::MaintenanceWindow
+        | K::Dashboard => true,
         K::Counter | K::Action | K::File | K::Secret | K::SshProfile | K::JvmProfile | K::Ec2Profile => false,
         K::Project | K::User | K::Token | K::Group | K::IdentityProvider => false,
     }
@@ -60,6 +66,7 @@ pub(crate) fn of_object<'a>(state: &'a State, name: &'a Name, object: &'a Object
         Spec::Node(node) => cluster(&node.cluster).labelled(labels),
         Spec::Trigger(trigger) => cluster(&trigger.cluster),
         Spec::ScalingPolicy(policy) => cluster(&policy.cluster),
+        Spec::Dashboard(dashboard) => dashboard.cluster.as_ref().map(cluster).unwrap_or_default(),
         Spec::Schedule(schedule) => {
             let mut places = of_steps(state, schedule.cluster.as_ref(), &schedule.steps);
             places.extend(schedule.cluster.as_ref().map(cluster));

@@ -34,7 +34,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::time::Instant;
 
-pub use calls::{CheckFilter, EventFilter, RunFilter, TaskFilter};
+pub use calls::{CheckFilter, EventFilter, RunFilter, RunSearch, TaskFilter};
 #[allow(deprecated)]
 pub use calls::{Listing, Written};
 pub use fingerprint::{fingerprint_text, parse_fingerprint};

@@ -12,6 +12,7 @@ mod json;
 mod libyaml;
 mod quoting;
 mod shape;
+pub mod starter;
 #[cfg(test)]
 mod tests;
 mod tree;

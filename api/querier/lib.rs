@@ -8,7 +8,9 @@
 //! Everything here blocks, so it belongs on a thread of its own. It locks the state only for short steps, and matches regular
 //! expressions and decodes samples between them, so that no query delays a write.
 
+mod instance;
 mod read;
+pub mod results;
 mod select;
 
 use std::collections::BTreeSet;
@@ -22,6 +24,7 @@ use rscaler_model::{FormerNode, Name};
 use rscaler_promql::{SeriesSet, Storage, StorageError};
 use rscaler_state::State;
 
+pub use self::instance::{INSTANCE_BYTES_MAX, instance_name};
 use self::read::{Part, Selected};
 
 /// Where a series was measured, which decides who may see it.
@@ -79,6 +82,16 @@ impl Querier {
     #[must_use]
     pub fn without(self, counter: &Name) -> Querier {
         Querier { hidden: Some(counter.clone()), ..self }
+    }
+
+    /// Hides the series that are not of this cluster.
+    #[must_use]
+    pub fn within(self, cluster: &Name) -> Querier {
+        let (sees, cluster) = (self.sees, cluster.clone());
+        Querier {
+            sees: Box::new(move |state, owner| owner.cluster() == Some(&cluster) && sees(state, owner)),
+            ..self
+        }
     }
 
     /// The metric of the first selector that has found nothing.

@@ -1,6 +1,6 @@
 //! The HTTP API of rscaler.
 //!
-//! Of our crates it uses `access`, `archive`, `client`, `command`, `decide`, `documents`, `handle`, `labels`, `model`, `promql`,
+//! Of our crates it uses `access`, `archive`, `client`, `command`, `decide`, `documents`, `grafana`, `handle`, `labels`, `model`, `promql`,
 //! `querier`, `series`, `state`, `trust`, `types` and `ui`.
 //!
 //! Request handlers read the replicated state or submit commands to it. They never run anything on hosts, and they make

@@ -197,7 +197,7 @@ impl Metrics {
     }
 
     /// Returns all metrics in the OpenMetrics text format, with the present values of the control plane.
-    pub(crate) fn render(&self, handle: &Handle) -> String {
+    pub fn render(&self, handle: &Handle) -> String {
         let inner = &self.inner;
         let level = |number: usize| i64::try_from(number).unwrap_or(i64::MAX);
         let leadership = *handle.leadership().borrow();

@@ -33,7 +33,9 @@ pub use documents::size::{InvalidSize, Size};
 pub use documents::typed::Typed;
 pub use documents::unique::UniqueFields;
 pub use monitoring::check::{Check, CheckFailure, CheckOutput, ClusterFailure, HostKeys, PluginAlert};
-pub use monitoring::connection_test::{ConnectionQuestion, ConnectionStage, ConnectionStep, ConnectionTest};
+pub use monitoring::connection_test::{
+    ConnectionQuestion, ConnectionStage, ConnectionStep, ConnectionTest, OfferedHostKey,
+};
 pub use monitoring::counter_trial::{CounterQuestion, CounterTrial, TriedSample, TryCounter};
 pub use monitoring::delivery::DeliveryTrouble;
 pub use monitoring::mbean::{
@@ -45,17 +47,21 @@ pub use monitoring::sample::{
     Agg, Pushed, RolledUp, Sample, SampleQuery, SamplesAnswer, SamplesPushed, SeriesInfo, SeriesPoints,
 };
 pub use monitoring::stored_samples::{DeleteSamples, FormerNode, SampleUsage, SamplesDeleted};
+pub use monitoring::suggestion::Suggestion;
 pub use monitoring::trigger_state::{
     Acknowledge, Acknowledgement, ExecuteTrigger, Standing, TestFiring, TestTrigger, TriggerFiring,
     TriggerState, TriggerSubject, TriggerTest,
 };
 pub use objects::action::*;
 pub use objects::cluster::Cluster;
-pub use objects::counter::exporters::{LINUX_GROUPS, LinuxCounter, RemoteWriteCounter, ScrapeCounter, Via};
+pub use objects::counter::exporters::{
+    LINUX_GROUPS, LinuxCounter, PeersCounter, RemoteWriteCounter, ScrapeCounter, Via,
+};
 pub use objects::counter::query::{QueryCounter, QueryScope};
 pub use objects::counter::{
     Counter, CounterOptions, CounterSource, JmxCounter, Parse, PushCounter, SshCounter,
 };
+pub use objects::dashboard::*;
 pub use objects::ec2_profile::{Ec2Address, Ec2Disk, Ec2Profile, OneOrMore};
 pub use objects::file::sha256_hex;
 pub use objects::file::{File, FileVersion};
@@ -72,7 +78,9 @@ pub use objects::project::{
     UsedProject,
 };
 pub use objects::scaling_policy::{Amount, ScalingPolicy, ScalingRule};
-pub use objects::schedule::{LastRun, Missed, Overlap, Schedule, ScheduleState};
+pub use objects::schedule::{
+    LastRun, Missed, Overlap, Schedule, SchedulePreview, ScheduleState, ScheduleTimes, TimeZones,
+};
 pub use objects::secret::Secret;
 pub use objects::ssh_profile::{HostKeyPolicy, SshProfile};
 pub use objects::step::{OnFailure, Step, When};
@@ -93,6 +101,7 @@ pub use plane::usage::{Counts, Usage};
 pub use plane::watch::{Change, Changes};
 pub use problem::Problem;
 pub use resource_ref::ResourceRef;
+pub use runs::action_state::ActionState;
 pub use runs::fabric_tasks::{FabricArgument, FabricTask, FabricTasks};
 pub use runs::question::{GivenAnswer, ListedTasks, PeerQuestion, Subject, TaskInput};
 pub use runs::run::{

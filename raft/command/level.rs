@@ -26,6 +26,7 @@ impl Command {
             Command::DescribeMetrics { .. }
             | Command::ClusterReading { .. }
             | Command::RecordActivity(Activity::CounterTrial { .. }) => rscaler_model::level::LABELS,
+            Command::ExecuteSchedule(_) => rscaler_model::level::SCHEDULES_BY_HAND,
             Command::Packed(_) => COMPACT,
             Command::UseLevel(level) => *level,
             Command::DeleteSamples { .. }

@@ -365,6 +365,8 @@ pub enum Command {
         /// Why it has failed, or what was wrong with a part of it; at most 512 bytes are kept.
         failure: Option<String>,
     },
+    /// Runs the steps of a schedule now. Its times stay as they are.
+    ExecuteSchedule(Name),
 }
 
 /// An object's sealed values, sealed with another key.

@@ -250,6 +250,7 @@ variants!(pub commands: Command {
     Command::Resent { .. } => Command::Resent { action: name("tell"), failure: Some("why".to_string()) },
     Command::DescribeMetrics { .. } => Command::DescribeMetrics { counter: name("linux"), metrics: vec![rscaler_model::testing::metric_metadata()] },
     Command::ClusterReading { .. } => Command::ClusterReading { counter: name("cpu"), cluster: name("web"), failure: Some("why".to_string()) },
+    Command::ExecuteSchedule(_) => Command::ExecuteSchedule(name("nightly")),
 });
 variants!(activities: Activity {
     Activity::Answer(_) => Activity::Answer(TaskId(8)),

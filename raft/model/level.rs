@@ -5,7 +5,7 @@
 //! (`rscaler_state::State::check_level`).
 
 /// The highest level that this version supports. Increase it by one in each release that puts something new into the log.
-pub const FEATURE_LEVEL: u16 = LABELS;
+pub const FEATURE_LEVEL: u16 = DASHBOARDS;
 /// The level that every version supports.
 pub const FIRST: u16 = 1;
 /// Samples may be compressed, and proposals may wait at the leader for its next write.
@@ -38,3 +38,9 @@ pub const FOLLOWERS: u16 = 5;
 pub const PROJECT_ROOM: u16 = 5;
 /// Series may have labels, or belong to a cluster. Counters may be of the types linux, scrape, remote-write and query.
 pub const LABELS: u16 = 6;
+/// Dashboards, and counters of the peers' own metrics.
+pub const DASHBOARDS: u16 = 7;
+/// A person can run the steps of a schedule now.
+pub const SCHEDULES_BY_HAND: u16 = 7;
+/// A trigger needs neither steps nor receivers of its own. Older peers can read such an entry, but refuse it.
+pub const BARE_TRIGGERS: u16 = 7;

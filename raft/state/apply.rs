@@ -60,6 +60,7 @@ impl State {
             Command::PauseRun { run, paused } => self.pause_run(origin, *run, *paused),
             Command::Acknowledge { trigger, note } => self.acknowledge(origin, trigger, note),
             Command::RunSchedules(due) => self.run_schedules(due),
+            Command::ExecuteSchedule(schedule) => self.execute_schedule(origin, schedule),
             Command::TaskReports(reports) => self.take_reports(index, reports),
             Command::RecordHostKey { node, path, key } => self.record_host_key(node, path, key),
             Command::SetHostKeys { node, keys } => self.set_host_keys(origin, node, keys),

@@ -153,7 +153,7 @@ pub fn check(command: &Command) -> Result<(), Rejection> {
         | Command::Tick { .. }
         | Command::RenewSession { .. }
         | Command::CloseSession { .. }
-        | Command::ExecuteTrigger { .. }
+        | Command::ExecuteTrigger { .. } | Command::ExecuteSchedule(_)
         | Command::CancelRun(_)
         | Command::CancelTask(_)
         | Command::RetryRun(_)

@@ -62,7 +62,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         | Command::RemovePeer(_) => left_work + 20 * nodes,
         // A step has a task for each node.
         Command::StartRun(_)
-        | Command::ExecuteTrigger { .. }
+        | Command::ExecuteTrigger { .. } | Command::ExecuteSchedule(_)
         | Command::RetryRun(_)
         | Command::CancelRun(_)
         | Command::DecideStep { .. }
@@ -136,6 +136,7 @@ impl Workload<'_> {
             command,
             Command::StartRun(_)
                 | Command::ExecuteTrigger { .. }
+                | Command::ExecuteSchedule(_)
                 | Command::RetryRun(_)
                 | Command::OpenTerminal { .. }
         );
@@ -398,7 +399,13 @@ impl Workload<'_> {
         for run in scheduled.map(|run| run.id).collect::<Vec<_>>() {
             self.apply("a run is cancelled", Command::CancelRun(run)).unwrap();
         }
-        let all = (0..DueTimes::SCHEDULES_MAX).map(|number| delete(Kind::Schedule, &format!("s{number}")));
+        self.configure("a schedule", vec![schedule(DueTimes::SCHEDULES_MAX)]);
+        let by_hand = Command::ExecuteSchedule(name(&format!("s{}", DueTimes::SCHEDULES_MAX)));
+        let Ok(Reply::Run(run)) = self.apply("a schedule is run by hand", by_hand) else {
+            panic!("it has no run")
+        };
+        self.apply("a run is cancelled", Command::CancelRun(run)).unwrap();
+        let all = (0..=DueTimes::SCHEDULES_MAX).map(|number| delete(Kind::Schedule, &format!("s{number}")));
         self.configure("schedules are deleted", all.collect());
     }
 

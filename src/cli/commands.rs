@@ -65,12 +65,12 @@ pub enum FleetCommand {
     /// Test actions that send messages. To list actions, use `get actions`
     #[command(subcommand, alias = "action")]
     Actions(monitoring::notifications::ActionsCommand),
-    /// Show when schedules run next, and how their last runs went
+    /// Show when schedules run next and how their last runs went, or run one now
     #[command(subcommand, alias = "schedule")]
     Schedules(runs::schedules::SchedulesCommand),
     /// Change how many nodes a cluster should have, and show why it grows or shrinks
     Scale(fleet::scale::ScaleArgs),
-    /// Add existing EC2 instances as nodes. To list nodes, use `get nodes`
+    /// Add hosts or existing EC2 instances as nodes. To list nodes, use `get nodes`
     #[command(subcommand)]
     Nodes(fleet::nodes::NodesCommand),
     /// Check EC2 profiles

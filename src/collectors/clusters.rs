@@ -214,7 +214,11 @@ fn is_news(state: &State, counter: &Name, cluster: &Name, fails: bool) -> bool {
 }
 
 /// Returns the quota that is full, if one is.
-async fn store(handle: &Handle, metrics: &Metrics, mut rows: &[(Arc<str>, Sample)]) -> Option<String> {
+pub(super) async fn store(
+    handle: &Handle,
+    metrics: &Metrics,
+    mut rows: &[(Arc<str>, Sample)],
+) -> Option<String> {
     let mut quota = None;
     while !rows.is_empty() {
         let mut key_bytes_left = SampleBatch::KEY_BYTES_MAX;

@@ -9,9 +9,10 @@ use rscaler_command::Command;
 use rscaler_handle::Handle;
 use rscaler_labels::{Labels, NAME, STALE, is_stale};
 use rscaler_model::{
-    Actor, FailureKind, LinuxCounter, MetricFilter, MetricMetadata, ScrapeCounter, Timestamp, Value, Via,
+    Actor, Counter, FailureKind, LinuxCounter, MetricFilter, MetricMetadata, Name, ScrapeCounter, Timestamp,
+    Value, Via,
 };
-use rscaler_scrape::{Credentials, Dial, Direct, Probed, Scraped, Stream, Target, Trust};
+use rscaler_scrape::{Credentials, Dial, Direct, Format, Probed, Scraped, Stream, Target, Trust};
 use rscaler_series::labelled::{SET_BYTES_MAX, TARGET_LABELS, read_set, write_set, write_target};
 use rscaler_series::{FUTURE_MS, KeyRef};
 use rscaler_ssh::mask::Secrets;
@@ -86,7 +87,7 @@ pub(super) async fn read_linux(visit: &Visit<'_>, job: &Job, linux: &Linux) -> O
         }
         Err(failure) => Err(failure?),
     };
-    Some(result(job, visit.node.as_str(), began, read, &mut secrets))
+    Some(result(&job.counter, visit.node.as_str(), began, read, &mut secrets))
 }
 
 /// `None` if the peer is shutting down, or the node is gone.
@@ -109,7 +110,7 @@ pub(super) async fn scrape_node(
     };
     // All nodes have the same loopback address, so that would not tell them apart.
     let instance = if scrape.probe { url.clone() } else { format!("{}:{}", visit.node, address(&url).1) };
-    Some(result(job, &instance, began, read, &mut secrets))
+    Some(result(&job.counter, &instance, began, read, &mut secrets))
 }
 
 /// Reads a URL from this peer.
@@ -123,7 +124,16 @@ pub(super) async fn scrape_url(
     let read = get(handle, job, scrape, url, &Direct, &mut secrets).await;
     let (host, port) = address(url);
     let instance = if scrape.probe { url.to_string() } else { format!("{host}:{port}") };
-    result(job, &instance, began, read, &mut secrets)
+    result(&job.counter, &instance, began, read, &mut secrets)
+}
+
+/// Reads what this peer shows at `/metrics`.
+pub(super) fn read_own(name: &Name, counter: &Counter, peer: &str, began: Instant, text: &str) -> ReadResult {
+    let keep = |metric: &str| counter.filter().is_none_or(|filter| filter.accepts(metric));
+    let read = rscaler_scrape::parse(text.as_bytes(), Format::OpenMetrics, &keep, SERIES_MAX)
+        .map(|scraped| Exposed { scraped, trouble: None })
+        .map_err(|why| Failure::new(FailureKind::Parse, why.to_string()));
+    result(name, peer, began, read, &mut Secrets::default())
 }
 
 /// The host as a URL writes it, and the port.
@@ -197,14 +207,14 @@ fn without_quote(text: &str) -> String {
 }
 
 fn result(
-    job: &Job,
+    counter: &Name,
     instance: &str,
     began: Instant,
     read: Result<Exposed, Failure>,
     secrets: &mut Secrets,
 ) -> ReadResult {
     let mut text = String::new();
-    write_target(&mut [("instance", instance), ("job", job.counter.as_str())], &mut text);
+    write_target(&mut [("instance", instance), ("job", counter.as_str())], &mut text);
     let target: Arc<str> = text.as_str().into();
     let mut measured = |labels: &Labels, value, at| {
         text.clear();

@@ -30,7 +30,7 @@ pub(super) struct Job {
     pub(super) interval: Duration,
     pub(super) timeout: Duration,
     pub(super) work: Work,
-    definition: Counter,
+    pub(super) definition: Counter,
 }
 
 /// How a counter is read.
@@ -90,7 +90,7 @@ impl Job {
             CounterSource::Linux(linux) => Work::Linux(Linux::new(linux)),
             CounterSource::Scrape(scrape) => Work::Scrape(Arc::new((**scrape).clone())),
             CounterSource::Query(query) => Work::Query(query.clone()),
-            CounterSource::Push | CounterSource::RemoteWrite(_) => return None,
+            CounterSource::Push | CounterSource::RemoteWrite(_) | CounterSource::Peers(_) => return None,
         };
         let (interval, timeout, definition) = (counter.interval, counter.timeout, counter.clone());
         Some(Job { counter: name.clone(), origin: (0, 0), interval, timeout, work, definition })
@@ -106,10 +106,6 @@ impl Job {
         state
             .object(Kind::Counter, &self.counter)
             .is_some_and(|it| (it.meta.uid, it.meta.version) == self.origin)
-    }
-
-    pub(super) fn covers(&self, cluster: &Name) -> bool {
-        self.definition.covers(cluster)
     }
 
     /// Whether `other` is the same version of the same counter.

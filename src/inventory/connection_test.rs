@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
-use rscaler_types::{ConnectionQuestion, ConnectionStage as Stage, ConnectionStep};
+use rscaler_types::{ConnectionQuestion, ConnectionStage as Stage, ConnectionStep, OfferedHostKey};
 use tokio::net::lookup_host;
 use tokio::time::timeout;
 
@@ -14,8 +14,8 @@ use super::Targets;
 use rscaler_ssh::exec::{CommandEnd, Request, Sudo};
 use rscaler_ssh::mask::Secrets;
 use rscaler_ssh::{
-    CheckEnd, CheckLimits, Connection, Endpoint, Error, HostKeys, HostKeysUnavailable, HostPath, Options,
-    Pool, Secret, Urgency,
+    CheckEnd, CheckLimits, Connection, Endpoint, Error, HostKeyError, HostKeys, HostKeysUnavailable,
+    HostPath, Options, Pool, Secret, Urgency,
 };
 
 /// How long one script on the node may take.
@@ -29,10 +29,11 @@ fn options() -> Options {
     Options { login_timeout, dial_timeout: Duration::from_secs(15), ..Options::default() }
 }
 
-/// Reads the recorded host keys and remembers the accepted key, but records nothing.
+/// Reads the recorded host keys and remembers the offered key, but records nothing.
 struct ReadOnlyKeys {
     record: Arc<dyn HostKeys>,
     accepted: Mutex<Option<(HostPath, String)>>,
+    refused: Mutex<Option<(HostPath, OfferedHostKey)>>,
 }
 
 #[async_trait]
@@ -52,6 +53,12 @@ impl HostKeys for ReadOnlyKeys {
     fn accepted(&self, host: &HostPath, key: &str) {
         *self.accepted.lock() = Some((host.clone(), key.to_owned()));
     }
+
+    fn refused(&self, host: &HostPath, key: &str, fingerprint: &str) {
+        let offered =
+            OfferedHostKey { key: key.to_owned(), fingerprint: fingerprint.to_owned(), changed: false };
+        *self.refused.lock() = Some((host.clone(), offered));
+    }
 }
 
 /// The results so far.
@@ -66,7 +73,12 @@ struct Stopped;
 
 impl Trial {
     fn tell(&mut self, stage: Stage, ok: bool, detail: &str) {
-        self.steps.push(ConnectionStep { step: stage, ok, detail: self.secrets.clean_text(detail) });
+        self.steps.push(ConnectionStep {
+            step: stage,
+            ok,
+            detail: self.secrets.clean_text(detail),
+            host_key: None,
+        });
     }
 
     /// Records a successful step and begins the next one.
@@ -96,7 +108,7 @@ pub async fn run(
         }
     };
     trial.secrets = endpoint.secrets().into_iter().chain(&sudo).collect();
-    let host_keys = Arc::new(ReadOnlyKeys { record, accepted: Mutex::default() });
+    let host_keys = Arc::new(ReadOnlyKeys { record, accepted: Mutex::default(), refused: Mutex::default() });
     let pool = Pool::new(options(), Arc::clone(&host_keys) as Arc<dyn HostKeys>);
     let limit = Duration::from_millis(u64::from(question.limit_ms)).min(Duration::from_secs(60));
     let tried = timeout(limit, trial.go(&pool, &host_keys, &endpoint, sudo)).await;
@@ -173,7 +185,17 @@ impl Trial {
             }
             Err(Error::HostKey(error)) => {
                 self.passed(Stage::Connect, &endpoint.address(), Stage::HostKey);
-                Err(self.stop(Stage::HostKey, error))
+                let changed = matches!(error, HostKeyError::Changed { .. });
+                let would_help = changed || matches!(error, HostKeyError::Unknown { .. });
+                let offered = host_keys
+                    .refused
+                    .lock()
+                    .take()
+                    .filter(|(host, _)| would_help && *host == endpoint.path());
+                let host_key = offered.map(|(_, key)| OfferedHostKey { changed, ..key });
+                let detail = self.secrets.clean_text(&error.to_string());
+                self.steps.push(ConnectionStep { step: Stage::HostKey, ok: false, detail, host_key });
+                Err(Stopped)
             }
             Err(Error::Invalid(why)) => Err(self.stop(Stage::Credentials, why)),
             Err(error) => Err(self.stop(self.stage, error)),

@@ -185,9 +185,13 @@ impl Api for Serving {
             readiness: vec![Arc::new(Disk(space)), Arc::new(Keys(handle.clone()))],
             nodes,
         };
-        let context = context::Context::new(handle, hooks, bound.limits);
+        let context = context::Context::new(handle.clone(), hooks, bound.limits);
+        let (shown, counted) = (context.metrics().clone(), Arc::clone(&metrics.metrics));
+        let storing =
+            rscaler_collectors::store_own_metrics(handle.clone(), counted, move || shown.render(&handle));
         context.metrics().register(|registry| registry.register_collector(Box::new(metrics)));
-        Server::on(bound.listener, bound.tls, context).run(stop).await;
+        let serving = Server::on(bound.listener, bound.tls, context).run(stop.clone());
+        tokio::join!(serving, stop.run_until_cancelled(storing));
         Ok(())
     }
 }

@@ -437,7 +437,16 @@ impl client::Handler for Client {
                 self.host_keys.accepted(&self.host, &host_keys::describe(&offered));
                 return Ok(true);
             }
-            Verdict::Refuse(error) => return Err(self.refused(error)),
+            Verdict::Refuse(error) => {
+                if let Some(key) = host_keys::record_form(&offered) {
+                    self.host_keys.refused(
+                        &self.host,
+                        &key,
+                        &offered.fingerprint(russh::keys::HashAlg::Sha256).to_string(),
+                    );
+                }
+                return Err(self.refused(error));
+            }
             Verdict::RecordFirst => {}
         }
         let unavailable =

@@ -97,7 +97,7 @@ pub enum HostKeyError {
     /// The policy is strict and no key is recorded.
     #[error(
         "{host}: no host key is recorded and the policy is strict; it offered {offered}. If that is the host's own, record \
-         it with `rscaler host-keys set {node} KEY`, or let the policy accept new hosts"
+         it with `rscaler host-keys set {node} KEY`, or trust it on the host's page"
     )]
     Unknown {
         /// The host that was connected to.

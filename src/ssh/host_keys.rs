@@ -31,6 +31,9 @@ pub trait HostKeys: Send + Sync + 'static {
 
     /// Called with the algorithm and fingerprint of an accepted key, before the login.
     fn accepted(&self, _host: &HostPath, _key: &str) {}
+
+    /// Called with a key that the policy has refused, in the format in which it would be recorded, and its fingerprint.
+    fn refused(&self, _host: &HostPath, _key: &str, _fingerprint: &str) {}
 }
 
 /// The recorded keys can't be accessed at the moment. Contains the reason.

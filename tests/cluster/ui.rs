@@ -13,6 +13,7 @@ use crate::first_path::nodes;
 use rscaler_test_support::hosts::Host;
 use rscaler_test_support::jvms::{Jvm, free_port};
 use rscaler_test_support::plane::{HEARTBEAT, Plane, binary};
+use rscaler_test_support::prometheus::Dashboard;
 use rscaler_test_support::wait::until;
 
 /// The large graph has this many series, each with the samples of a day at intervals of 10 s.
@@ -20,6 +21,7 @@ const SERIES: usize = 50;
 const SAMPLES: u64 = 8640;
 const EVERY_MS: u64 = 10_000;
 const PUSHED_AT_ONCE: usize = 2000;
+const LINUX: &str = "{kind: counter, name: linux, type: linux, interval: 1s, clusters: [web]}";
 
 /// Two JVMs for the first host: one that works, and one that does not answer.
 fn jvms(jvm: &Jvm) -> String {
@@ -88,7 +90,7 @@ async fn push_day(plane: &Plane) {
 /// The prepared peers, hosts and JVMs.
 struct Stage {
     plane: Plane,
-    _hosts: Vec<Host>,
+    hosts: Vec<Host>,
     _jvm: Jvm,
 }
 
@@ -109,34 +111,45 @@ impl Stage {
             if watched.count() == 3 { Ok(()) } else { Err(checks) }
         })
         .await;
-        Stage { plane, _hosts: hosts, _jvm: jvm }
+        Stage { plane, hosts, _jvm: jvm }
     }
 
     /// Runs these test files of `ui/web/e2e`.
     async fn play(self, files: &'static [&'static str]) {
-        let web = Path::new(env!("CARGO_MANIFEST_DIR")).join("ui/web");
-        let peers: Vec<Value> = self
-            .plane
-            .peers
-            .iter()
-            .map(|peer| json!({"name": peer.name, "api": format!("http://{}", peer.api), "pid": peer.pid()}))
-            .collect();
-        let plan = json!({"peers": peers, "token": self.plane.token, "binary": binary()});
-        // Print the output at once: if a test hangs, this is the only information.
-        let status = tokio::task::spawn_blocking(move || {
-            Command::new("npx")
-                .args(["playwright", "test"])
-                .args(files)
-                .current_dir(web)
-                .env("RSCALER_UI_TEST", plan.to_string())
-                .env(HEARTBEAT.0, HEARTBEAT.1)
-                .status()
-                .expect("Node.js is there")
-        })
-        .await
-        .unwrap();
-        assert!(status.success(), "the browser's tests above: {status}");
+        play(&self.plane, files, &self.hosts[0]).await;
     }
+}
+
+async fn play(plane: &Plane, files: &'static [&'static str], host: &Host) {
+    let web = Path::new(env!("CARGO_MANIFEST_DIR")).join("ui/web");
+    let peers: Vec<Value> = plane
+        .peers
+        .iter()
+        .map(|peer| json!({"name": peer.name, "api": format!("http://{}", peer.api), "pid": peer.pid()}))
+        .collect();
+    let plan = json!({"peers": peers, "token": plane.token, "binary": binary()});
+    let host = json!({
+        "hostname": host.address(),
+        "port": host.port(),
+        "user": host.user(),
+        "key": host.private_key(),
+        "fingerprint": host.fingerprint(),
+    });
+    // Print the output at once: if a test hangs, this is the only information.
+    let status = tokio::task::spawn_blocking(move || {
+        Command::new("npx")
+            .args(["playwright", "test"])
+            .args(files)
+            .current_dir(web)
+            .env("RSCALER_UI_TEST", plan.to_string())
+            .env("RSCALER_UI_HOST", host.to_string())
+            .env(HEARTBEAT.0, HEARTBEAT.1)
+            .status()
+            .expect("Node.js is there")
+    })
+    .await
+    .unwrap();
+    assert!(status.success(), "the browser's tests above: {status}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -160,4 +173,27 @@ async fn people_look_into_jvms_in_a_browser() {
 #[tokio::test(flavor = "multi_thread")]
 async fn people_log_in_at_a_provider_and_have_limited_rights_in_a_browser() {
     Stage::set().await.play(&["access.spec"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn people_add_their_first_host_in_a_browser() {
+    play(&Plane::start(1).await, &["first-minute.spec"], &Host::start()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn people_explore_and_arrange_dashboards_in_a_browser() {
+    let stage = Stage::set().await;
+    stage.plane.apply(LINUX);
+    if let Err(why) = Dashboard::read() {
+        println!("skipped: the import from Grafana: {why}");
+        return stage.play(&["dashboards.spec", "explore.spec"]).await;
+    }
+    stage.play(&["dashboards.spec", "explore.spec", "grafana.spec"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn people_fill_in_forms_in_a_browser() {
+    let stage = Stage::set().await;
+    stage.plane.apply(LINUX);
+    stage.play(&["alerts.spec", "forms.spec", "jobs.spec"]).await;
 }

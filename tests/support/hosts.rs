@@ -3,7 +3,7 @@
 use std::fs;
 use std::ops::{Deref, DerefMut};
 
-use crate::sshd::{OwnUser, Setup, Sshd, with_own_user};
+use crate::sshd::{KeyKind, OwnUser, Setup, Sshd, with_own_user};
 
 /// A host.
 pub struct Host(Sshd);
@@ -59,6 +59,17 @@ impl Host {
 
     pub fn private_key(&self) -> String {
         self.client_key().to_string()
+    }
+
+    /// The fingerprint of its host key, as OpenSSH computes it.
+    pub fn fingerprint(&self) -> String {
+        self.write("shown.pub", &self.host_key(KeyKind::Ed25519));
+        let listed = std::process::Command::new("ssh-keygen")
+            .arg("-lf")
+            .arg(self.dir().join("shown.pub"))
+            .output()
+            .unwrap();
+        String::from_utf8(listed.stdout).unwrap().split(' ').nth(1).unwrap().to_string()
     }
 
     /// Writes a file in the host's directory atomically.

@@ -8,7 +8,7 @@ use serde_json::json;
 use super::objects::object_path;
 use super::segment;
 use crate::{Call, Client, Error, ITEMS_MAX};
-use rscaler_types::{Check, ConnectionTest, HostKeys, Kind, Mbean, Name, NodeState};
+use rscaler_types::{Check, ConnectionTest, HostKeys, Kind, List, Mbean, Name, NodeState, Suggestion};
 
 /// Which readings are searched for.
 #[derive(Clone, PartialEq, Debug, Default, Serialize)]
@@ -27,6 +27,13 @@ impl Client {
     /// The state of every node.
     pub async fn node_states(&self) -> Result<Vec<NodeState>, Error> {
         self.read_list(Call::get("/api/v1/node-states"), ITEMS_MAX).await
+    }
+
+    /// Counters and triggers that most fleets want, for a cluster.
+    pub async fn suggestions(&self, cluster: &Name) -> Result<Vec<Suggestion>, Error> {
+        let all: List<Suggestion> =
+            self.fetch(Call::get("/api/v1/suggestions").query("cluster", cluster)).await?;
+        Ok(all.items)
     }
 
     /// Lets a peer connect to a node, step by step.

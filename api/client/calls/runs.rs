@@ -9,7 +9,7 @@ use super::segment;
 use crate::{ByteStream, Call, Client, Error, ITEMS_MAX};
 use rscaler_types::{
     Decision, Input, Kind, Name, Output, RetryRequest, Run, RunOutput, RunRequest, RunStarted, ScheduleState,
-    Selected, Selector, Stream, Task, TaskFile, TerminalSession,
+    Selected, Selector, Stream, Task, TaskFile, TerminalSession, Time,
 };
 
 /// Which runs are listed.
@@ -27,6 +27,21 @@ pub struct RunFilter {
     pub schedule: Option<Name>,
     /// Only runs that send a message about this trigger, schedule or cluster.
     pub messages_of: Option<Name>,
+}
+
+/// What is searched for among the runs of a [`RunFilter`].
+#[derive(Clone, PartialEq, Debug, Default, Serialize)]
+pub struct RunSearch {
+    /// Only runs with a step of this action.
+    pub action: Option<Name>,
+    /// Only runs that the user or the token of this name started.
+    pub by: Option<String>,
+    /// Only runs with this text in a name, the reason or a script.
+    pub text: Option<String>,
+    /// Only runs that began at this time or later.
+    pub from: Option<Time>,
+    /// Only runs that began before this time.
+    pub to: Option<Time>,
 }
 
 /// Which tasks are listed.
@@ -64,7 +79,17 @@ impl Client {
 
     /// Runs, newest first, at most `most`.
     pub async fn runs(&self, filter: &RunFilter, most: usize) -> Result<Vec<Run>, Error> {
-        self.read_list(Call::get("/api/v1/runs").filter(filter)?, most).await
+        self.search_runs(filter, &RunSearch::default(), most).await
+    }
+
+    /// Those of [`Client::runs`] that a search finds.
+    pub async fn search_runs(
+        &self,
+        filter: &RunFilter,
+        search: &RunSearch,
+        most: usize,
+    ) -> Result<Vec<Run>, Error> {
+        self.read_list(Call::get("/api/v1/runs").filter(filter)?.filter(search)?, most).await
     }
 
     /// A run, with all that its steps do.
@@ -125,6 +150,11 @@ impl Client {
                 .filter(&json!({"cluster": cluster, "nodes": nodes, "labels": labels}))?,
         )
         .await
+    }
+
+    /// Runs the steps of a schedule now.
+    pub async fn run_schedule(&self, name: &str) -> Result<RunStarted, Error> {
+        self.fetch(Call::post(format!("{}/run", object_path(Kind::Schedule, name)))).await
     }
 
     /// The next times and the last run of a schedule.

@@ -14,6 +14,7 @@
 //! | `fleet/node_states` | `GET /api/v1/node-states` |
 //! | `fleet/nodes` | `GET PUT DELETE /api/v1/nodes/{name}/host-keys`, `GET /api/v1/nodes/{name}/checks`, `GET /api/v1/checks` |
 //! | `fleet/scaling` | `GET /api/v1/clusters/{name}/scaling`, `POST /api/v1/clusters/{name}/scale`, `/clusters/{name}/renew` |
+//! | `fleet/suggestions` | `GET /api/v1/suggestions` |
 //! | `logins/login` | `POST /api/v1/login`, `/login/token`, `/logout`, `GET /whoami` |
 //! | `logins/oidc_login` | `GET /api/v1/login/providers`, `POST /api/v1/login/providers/{name}` |
 //! | `logins/password` | `POST /api/v1/password` |
@@ -25,12 +26,13 @@
 //! | `plane/usage` | `GET /api/v1/usage`, `/counts` |
 //! | `plane/watch` | `GET /api/v1/watch` |
 //! | `prometheus` | `GET POST /prometheus/api/v1/query`, `/query_range`, `/series`, `/labels`, `/label/{label}/values`, `/metadata` and others |
-//! | `resources` | `GET POST /api/v1/{kind}`, `GET PUT PATCH DELETE /api/v1/{kind}/{name}`, `POST /api/v1/apply` |
+//! | `resources` | `GET POST /api/v1/{kind}`, `GET PUT PATCH DELETE /api/v1/{kind}/{name}`, `POST /api/v1/apply`, `/dashboards/convert-grafana` |
 //! | `runs` | `GET /api/v1/runs`, `/runs/{id}`, `/tasks`, `/tasks/{id}`; `POST .../cancel`, `/runs/{id}/retry`, `/pause`, `/resume`, `/approve`, `/reject` |
 //! | `runs/act` | `POST /api/v1/clusters/{name}/run`, `/nodes/{name}/run`, `/nodes/run`, `GET /api/v1/selected-nodes` |
+//! | `runs/action_states` | `GET /api/v1/action-states` |
 //! | `runs/output` | `GET /api/v1/tasks/{id}/output` |
 //! | `runs/run_output` | `GET /api/v1/runs/{id}/output` |
-//! | `runs/schedules` | `GET /api/v1/schedules/{name}/next`, `/schedule-states` |
+//! | `runs/schedules` | `GET /api/v1/schedules/{name}/next`, `/schedule-states`, `/time-zones`, `POST /schedules/preview`, `/schedules/{name}/run` |
 //! | `runs/task_files` | `GET /api/v1/tasks/{id}/files`, `/tasks/{id}/files/{name}` |
 //! | `runs/terminal_sessions` | `GET /api/v1/terminal-sessions`, `/terminal-sessions/{id}/recording` |
 //! | `runs/terminals` | `GET /api/v1/nodes/{name}/ssh`, `/nodes/{name}/terminal` |
@@ -96,6 +98,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         samples::remote_write::endpoints(),
         prometheus::endpoints(),
         runs::endpoints(),
+        runs::action_states::endpoints(),
+        fleet::suggestions::endpoints(),
         runs::run_output::endpoints(),
         runs::schedules::endpoints(),
         runs::input::endpoints(),

@@ -173,6 +173,26 @@ impl Answer {
         self.headers.get(name).map(|value| value.to_str().unwrap())
     }
 
+    /// A field of each item of a list.
+    pub(crate) fn each(&self, field: &str) -> Vec<Value> {
+        self.fields("items", field)
+    }
+
+    /// Where the mistakes of an error response are.
+    pub(crate) fn pointers(&self) -> Vec<Value> {
+        self.fields("errors", "pointer")
+    }
+
+    fn fields(&self, list: &str, field: &str) -> Vec<Value> {
+        let body = self.json();
+        body[list]
+            .as_array()
+            .unwrap_or_else(|| panic!("{body}"))
+            .iter()
+            .map(|item| item[field].clone())
+            .collect()
+    }
+
     /// The `code` of an error response.
     pub(crate) fn code(&self) -> String {
         self.json()["code"].as_str().unwrap_or("").to_string()
@@ -298,6 +318,8 @@ steps: [{action: tidy, target: firing-node}]
 {kind: schedule, name: nightly, cron: "0 3 1 1 *", enabled: false, steps: [{action: tidy, target: {labels: role=db}}]}
 ---
 {kind: maintenance-window, name: upgrade, node: web02, from: "2026-01-01T00:00:00Z", to: "2026-01-01T01:00:00Z", reason: kernel}
+---
+{kind: dashboard, name: shop, cluster: web, rows: [{panels: [{type: number, queries: [{expr: queue}], texts: {0: idle}}]}]}
 ---
 {kind: user, name: ada, role: operator, password: "correct horse"}
 ---

@@ -25,6 +25,20 @@ pub struct ConnectionStep {
     pub ok: bool,
     /// What was found, or why the step failed.
     pub detail: String,
+    /// If the step `host-key` has failed and would pass once this key is recorded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub host_key: Option<OfferedHostKey>,
+}
+
+/// The key that a host has shown, and that is not trusted yet.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct OfferedHostKey {
+    /// In OpenSSH's format, as `PUT /api/v1/nodes/{name}/host-keys` takes it.
+    pub key: String,
+    /// As `ssh-keygen -l` prints it: `SHA256:...`.
+    pub fingerprint: String,
+    /// Whether another key is recorded. If not, the host is only new.
+    pub changed: bool,
 }
 
 /// The steps of a connection test, in order:

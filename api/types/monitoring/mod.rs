@@ -9,4 +9,5 @@ pub(super) mod node_state;
 pub(super) mod promql;
 pub(super) mod sample;
 pub(super) mod stored_samples;
+pub(super) mod suggestion;
 pub(super) mod trigger_state;

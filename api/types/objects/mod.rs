@@ -3,6 +3,7 @@
 pub(super) mod action;
 pub(super) mod cluster;
 pub(super) mod counter;
+pub(super) mod dashboard;
 pub(super) mod ec2_profile;
 pub(super) mod file;
 pub(super) mod group;

@@ -2,7 +2,7 @@ use rscaler_model::{Kind, Name, Spec, Times};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::cron::{Calendar, normalize};
+use crate::cron::{Calendar, Cron, normalize};
 use crate::documents::variants::same_variants;
 use crate::{Document, FieldError, Fields, RunState, Span, Step, Time};
 
@@ -84,30 +84,15 @@ impl Document for Schedule {
     type Content = rscaler_model::Schedule;
 
     fn convert(self) -> Result<Fields, Vec<FieldError>> {
-        let wrong = |field: &str, detail: &str| Err(vec![FieldError::new(format!("/{field}"), detail)]);
-        let times = match (self.cron, self.time_zone, self.every) {
-            (Some(cron), zone, None) => {
-                let cron = normalize(&cron).map_err(|why| vec![FieldError::new("/cron", why)])?;
-                Times::Cron { cron, time_zone: zone.unwrap_or_else(|| "UTC".to_string()) }
-            }
-            (None, None, Some(every)) => Times::Every(every.into()),
-            (None, Some(_), Some(_)) => {
-                return wrong("time_zone", "this goes with `cron`: an interval has no time zone");
-            }
-            (Some(_), _, Some(_)) => return wrong("every", "give `cron` or `every`, not both"),
-            (None, _, None) => {
-                return wrong("cron", "give `cron`, such as `0 3 * * *`, or `every`, such as `1h`");
-            }
+        let times = ScheduleTimes { cron: self.cron, time_zone: self.time_zone, every: self.every }.convert();
+        let (times, steps) = match (times, Step::convert_all(self.steps)) {
+            (Ok((times, _)), Ok(steps)) => (times, steps),
+            (times, steps) => return Err(times.err().into_iter().chain(steps.err()).flatten().collect()),
         };
-        match Calendar::new(&times) {
-            Err((field, why)) => return wrong(field, &why),
-            Ok(calendar) if calendar.never_comes() => return wrong("cron", "this time never comes"),
-            Ok(_) => {}
-        }
         Ok(Fields::Ready(Spec::Schedule(Box::new(rscaler_model::Schedule {
             times,
             cluster: self.cluster,
-            steps: Step::convert_all(self.steps)?,
+            steps,
             missed: self.missed.into(),
             overlap: self.overlap.into(),
             enabled: self.enabled,
@@ -132,6 +117,71 @@ impl Document for Schedule {
             notify: schedule.notify.clone(),
         }
     }
+}
+
+/// The fields of a schedule that say when it runs.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct ScheduleTimes {
+    /// The five fields of a crontab, or a nickname.
+    pub cron: Option<String>,
+    /// The time zone of `cron`. Default: `UTC`.
+    pub time_zone: Option<String>,
+    /// An interval, in place of `cron`.
+    pub every: Option<Span>,
+}
+
+impl ScheduleTimes {
+    /// # Errors
+    /// What is wrong, with a JSON pointer to each field.
+    pub fn convert(self) -> Result<(Times, Calendar), Vec<FieldError>> {
+        let error = |(field, detail): (&str, String)| FieldError::new(format!("/{field}"), detail);
+        let wrong = |field, detail: &str| Err(vec![error((field, detail.to_string()))]);
+        let times = match (self.cron, self.time_zone, self.every) {
+            (Some(cron), zone, None) => {
+                let time_zone = zone.unwrap_or_else(|| "UTC".to_string());
+                // Each is checked alone, so that a mistake in one does not hide one in the other.
+                let cron = normalize(&cron).map_err(|why| ("cron", why));
+                let cron = cron.and_then(|cron| Cron::new(&cron, "UTC").map(|_| cron));
+                match (cron, Cron::new("0 0 * * *", &time_zone).err()) {
+                    (Ok(cron), None) => Times::Cron { cron, time_zone },
+                    (cron, zone) => return Err(cron.err().into_iter().chain(zone).map(error).collect()),
+                }
+            }
+            (None, None, Some(every)) => Times::Every(every.into()),
+            (None, Some(_), Some(_)) => {
+                return wrong("time_zone", "this goes with `cron`: an interval has no time zone");
+            }
+            (Some(_), _, Some(_)) => return wrong("every", "give `cron` or `every`, not both"),
+            (None, _, None) => {
+                return wrong("cron", "give `cron`, such as `0 3 * * *`, or `every`, such as `1h`");
+            }
+        };
+        match Calendar::new(&times) {
+            Err(why) => Err(vec![error(why)]),
+            Ok(calendar) if calendar.never_comes() => wrong("cron", "this time never comes"),
+            Ok(calendar) => Ok((times, calendar)),
+        }
+    }
+}
+
+/// When a schedule would run.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct SchedulePreview {
+    /// `cron` as it would be stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cron: Option<String>,
+    /// Its next five times.
+    pub times: Vec<Time>,
+    /// How often it runs on a day on which it runs at all.
+    pub most_a_day: u32,
+}
+
+/// The time zones that a peer knows.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct TimeZones {
+    /// Names such as `Europe/Madrid`, sorted.
+    pub items: Vec<String>,
 }
 
 /// What a schedule will do, and what it did last.

@@ -45,7 +45,7 @@ pub struct Trigger {
     #[serde(default = "yes")]
     #[schema(default = true)]
     pub enabled: bool,
-    /// The actions that run when it fires, one after the other: up to 64. It needs these or `notify`.
+    /// The actions that run when it fires, one after the other: up to 64.
     #[serde(default)]
     pub steps: Vec<Step>,
     /// Actions of type email or webhook that send a message when it fires, when it recovers, and when its runs fail. Absent: those of the

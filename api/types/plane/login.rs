@@ -118,6 +118,9 @@ pub struct ProviderAnswer {
 pub struct LoginProviders {
     /// By name.
     pub providers: Vec<LoginProvider>,
+    /// Whether there is no user yet, so that nobody can log in with a password.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub no_users: bool,
 }
 
 /// What anybody may know about an identity provider.

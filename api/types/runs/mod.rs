@@ -1,5 +1,6 @@
 //! Runs, tasks and terminals.
 
+pub(super) mod action_state;
 pub(super) mod fabric_tasks;
 pub(super) mod question;
 pub(super) mod run;

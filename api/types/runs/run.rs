@@ -347,6 +347,9 @@ impl From<&rscaler_model::Cause> for Cause {
             rscaler_model::Cause::Execute { trigger, .. } => {
                 (shown.trigger, shown.actor) = (Some(trigger.clone()), Some(actor.to_string()));
             }
+            rscaler_model::Cause::ExecuteSchedule { schedule, .. } => {
+                (shown.schedule, shown.actor) = (Some(schedule.clone()), Some(actor.to_string()));
+            }
             rscaler_model::Cause::Scaling { reason, .. } => shown.reason = Some(reason.clone()),
             rscaler_model::Cause::Notification(message) => {
                 let named = |kind| (message.source.0 == kind).then(|| message.source.1.clone());

@@ -6,6 +6,7 @@
 mod action;
 mod cluster;
 mod counter;
+mod dashboard;
 mod ec2_options;
 mod ec2_profile;
 mod file;
@@ -37,6 +38,7 @@ pub use self::counter::filter::MetricFilter;
 pub use self::counter::metadata::MetricMetadata;
 pub use self::counter::query::{QueryCounter, QueryScope};
 pub use self::counter::{ClusterSelector, Counter, CounterSource, JmxCounter, Parse, SshCounter};
+pub use self::dashboard::Dashboard;
 pub use self::ec2_options::{Ec2DiskOptions, Ec2Options};
 pub use self::ec2_profile::{Ec2Address, Ec2Disk, Ec2Profile};
 pub use self::file::File;
@@ -82,11 +84,12 @@ pub enum Kind {
     Group,
     IdentityProvider,
     Project,
+    Dashboard,
 }
 
 impl Kind {
     /// All kinds, in the order of the variants.
-    pub const ALL: [Kind; 18] = [
+    pub const ALL: [Kind; 19] = [
         Kind::Cluster,
         Kind::Node,
         Kind::SshProfile,
@@ -105,6 +108,7 @@ impl Kind {
         Kind::Group,
         Kind::IdentityProvider,
         Kind::Project,
+        Kind::Dashboard,
     ];
 
     /// What all objects of this kind have in common.
@@ -128,6 +132,7 @@ impl Kind {
             Kind::Group => Group::info(),
             Kind::IdentityProvider => IdentityProvider::info(),
             Kind::Project => Project::info(),
+            Kind::Dashboard => Dashboard::info(),
         }
     }
 
@@ -217,6 +222,7 @@ pub enum Spec {
     Group(Box<Group>),
     IdentityProvider(Box<IdentityProvider>),
     Project(Box<Project>),
+    Dashboard(Arc<Dashboard>),
 }
 
 impl Spec {
@@ -268,6 +274,7 @@ impl Spec {
             Spec::Group(group) => (Kind::Group, &**group),
             Spec::IdentityProvider(provider) => (Kind::IdentityProvider, &**provider),
             Spec::Project(project) => (Kind::Project, &**project),
+            Spec::Dashboard(dashboard) => (Kind::Dashboard, &**dashboard),
         }
     }
 }

@@ -70,6 +70,16 @@ impl Schedule {
     pub const LATE: Duration = Duration::from_secs(60);
 }
 
+impl Times {
+    /// Checks the limits, and adds the errors.
+    pub fn check(&self, errors: &mut ValidationErrors) {
+        match self {
+            Times::Every(interval) => errors.duration("/every", *interval, Duration::from_secs(1), DAY * 366),
+            Times::Cron { cron, .. } => errors.require(cron.len() <= 256, "/cron", "at most 256 bytes"),
+        }
+    }
+}
+
 impl ObjectContent for Schedule {
     fn info() -> KindInfo {
         KindInfo { names: &["schedule", "schedules"], level: FIRST, bytes_max: 64 * KIB, refers: true }
@@ -84,10 +94,7 @@ impl ObjectContent for Schedule {
     }
 
     fn check(&self, errors: &mut ValidationErrors) {
-        match &self.times {
-            Times::Every(interval) => errors.duration("/every", *interval, Duration::from_secs(1), DAY * 366),
-            Times::Cron { cron, .. } => errors.require(cron.len() <= 256, "/cron", "at most 256 bytes"),
-        }
+        self.times.check(errors);
         errors.require(!self.steps.is_empty(), "/steps", "give 1 to 64 steps");
         Step::check_all(&self.steps, errors);
         for (position, Step { target, .. }) in self.steps.iter().enumerate() {

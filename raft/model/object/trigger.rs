@@ -36,6 +36,11 @@ pub struct Trigger {
     pub notify: Notify,
 }
 
+impl Trigger {
+    /// How peers below [`crate::level::BARE_TRIGGERS`] refuse a trigger with neither steps nor receivers.
+    pub const STEPS_NEEDED: &str = "give 1 to 64 steps, or `notify`";
+}
+
 impl ObjectContent for Trigger {
     fn info() -> KindInfo {
         KindInfo { names: &["trigger", "triggers"], level: FIRST, bytes_max: 64 * KIB, refers: true }
@@ -54,7 +59,7 @@ impl ObjectContent for Trigger {
     fn check(&self, errors: &mut ValidationErrors) {
         errors.require((1..=16).contains(&self.conditions.len()), "/when", "give 1 to 16 conditions");
         let notifies = self.notify.to.as_ref().is_some_and(|to| !to.is_empty());
-        errors.require(!self.steps.is_empty() || notifies, "/steps", "give 1 to 64 steps, or `notify`");
+        errors.require(!self.steps.is_empty() || notifies, "/steps", Trigger::STEPS_NEEDED);
         self.notify.check(errors);
         Step::check_all(&self.steps, errors);
         errors.duration("/for", self.hold, Duration::ZERO, DAY * 7);

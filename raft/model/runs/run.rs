@@ -77,13 +77,22 @@ pub enum Cause {
     },
     /// The control plane tells one receiver what has happened.
     Notification(Arc<Notification>),
+    /// A user ran a schedule's steps by hand.
+    ExecuteSchedule {
+        /// The schedule whose steps are run.
+        schedule: Name,
+        /// The user, and the address of the request.
+        origin: Origin,
+    },
 }
 
 impl Cause {
     /// Who started it, and from which address. For a trigger that fired, that is the control plane itself.
     pub fn origin(&self) -> Origin {
         match self {
-            Cause::Person(origin) | Cause::Execute { origin, .. } => origin.clone(),
+            Cause::Person(origin) | Cause::Execute { origin, .. } | Cause::ExecuteSchedule { origin, .. } => {
+                origin.clone()
+            }
             Cause::Trigger { .. }
             | Cause::Scaling { .. }
             | Cause::Schedule { .. }
@@ -91,10 +100,28 @@ impl Cause {
         }
     }
 
+    /// The schedule whose steps are run, at its time or by hand.
+    pub fn schedule(&self) -> Option<&Name> {
+        match self {
+            Cause::Schedule { schedule, .. } | Cause::ExecuteSchedule { schedule, .. } => Some(schedule),
+            _ => None,
+        }
+    }
+
+    /// The trigger whose steps are run, because it fired or by hand.
+    pub fn trigger(&self) -> Option<&Name> {
+        match self {
+            Cause::Trigger { trigger, .. } | Cause::Execute { trigger, .. } => Some(trigger),
+            _ => None,
+        }
+    }
+
     /// Who the run counts for in quotas.
     pub fn owner(&self) -> RunOwner {
         match self {
-            Cause::Person(origin) | Cause::Execute { origin, .. } => RunOwner::Actor(origin.actor.clone()),
+            Cause::Person(origin) | Cause::Execute { origin, .. } | Cause::ExecuteSchedule { origin, .. } => {
+                RunOwner::Actor(origin.actor.clone())
+            }
             Cause::Trigger { trigger, .. } => RunOwner::Trigger(trigger.clone()),
             Cause::Scaling { cluster, .. } => RunOwner::Cluster(cluster.clone()),
             Cause::Schedule { schedule, .. } => RunOwner::Schedule(schedule.clone()),
@@ -107,7 +134,7 @@ impl Cause {
         match self {
             Cause::Person(_) => "person",
             Cause::Trigger { .. } => "trigger",
-            Cause::Execute { .. } => "execute",
+            Cause::Execute { .. } | Cause::ExecuteSchedule { .. } => "execute",
             Cause::Scaling { .. } => "scaling",
             Cause::Schedule { .. } => "schedule",
             Cause::Notification(_) => "notification",

@@ -331,6 +331,7 @@ variants!(pub sources: CounterSource {
     })),
     CounterSource::RemoteWrite(_) => CounterSource::RemoteWrite(RemoteWriteCounter { filter: metric_filter() }),
     CounterSource::Query(_) => CounterSource::Query(QueryCounter { query: "up".to_string(), scope: QueryScope::All, default: Some(0.5) }),
+    CounterSource::Peers(_) => CounterSource::Peers(metric_filter()),
 });
 variants!(pub vias: Via {
     Via::Peer => Via::Peer,
@@ -604,6 +605,7 @@ variants!(pub specs: Spec {
     Spec::Group(_) => Spec::Group(Box::new(Group { rights: rights(Role::Viewer) })),
     Spec::IdentityProvider(_) => Spec::IdentityProvider(Box::new(identity_provider())),
     Spec::Project(_) => Spec::Project(Box::new(crate::testing::projects::project())),
+    Spec::Dashboard(_) => Spec::Dashboard(Arc::new(Dashboard { cluster: Some(name("web")), layout: r#"{"title":"Web"}"#.to_string() })),
 });
 fn measure() -> ScalingMeasure {
     ScalingMeasure { counter: name("load1"), instance: Some("0".to_string()), aggregate: Aggregate::Avg }
@@ -817,6 +819,7 @@ variants!(pub causes: Cause {
     Cause::Scaling { .. } => Cause::Scaling { cluster: name("web"), reason: "why".to_string() },
     Cause::Schedule { .. } => Cause::Schedule { schedule: name("nightly"), at: Timestamp(7) },
     Cause::Notification(_) => Cause::Notification(Arc::new(notification())),
+    Cause::ExecuteSchedule { .. } => Cause::ExecuteSchedule { schedule: name("nightly"), origin: origin(Actor::User(name("ada"))) },
 });
 variants!(pub run_states: RunState {
     RunState::Running => RunState::Running,

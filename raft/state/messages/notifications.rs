@@ -99,7 +99,7 @@ impl State {
             Cause::Trigger { trigger, .. } => (Kind::Trigger, trigger.clone()),
             Cause::Schedule { schedule, .. } => (Kind::Schedule, schedule.clone()),
             Cause::Scaling { cluster, .. } => (Kind::Cluster, cluster.clone()),
-            Cause::Person(_) | Cause::Execute { .. } => return,
+            Cause::Person(_) | Cause::Execute { .. } | Cause::ExecuteSchedule { .. } => return,
         };
         if run.state != RunState::Failed
             || self.receivers_of(&source).is_empty()

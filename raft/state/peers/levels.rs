@@ -49,10 +49,10 @@ impl State {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use crate::testing::{Driver, cluster, join_token, node_with};
+    use crate::testing::{Driver, cluster, join_token, node_with, trigger};
     use rscaler_command::{Command, RejectionKind};
     use rscaler_model::level::{COMPACT, FEATURE_LEVEL};
-    use rscaler_model::{Fingerprint, Node, PeerId, PeerRole, Spec};
+    use rscaler_model::{EventKind, Fingerprint, Node, PeerId, PeerRole, Spec, Trigger};
 
     const NEXT: u16 = FEATURE_LEVEL + 1;
 
@@ -93,6 +93,20 @@ mod tests {
         assert_eq!(driver.refused("web01", absolute.clone()).fields[0].detail, Node::HOSTNAME_NEEDED);
         announce(&mut driver, 2, FEATURE_LEVEL);
         driver.put("web01", absolute);
+    }
+
+    #[test]
+    fn a_trigger_without_steps_and_receivers_fires_once_no_peer_would_refuse_it() {
+        let mut driver = Driver::with_peers(2);
+        driver.fleet(&["web01"]);
+        let bare = trigger(|it| (it.steps, it.hold) = Default::default());
+        announce(&mut driver, 2, COMPACT);
+        assert_eq!(driver.refused("hot", bare.clone()).fields[0].detail, Trigger::STEPS_NEEDED);
+        announce(&mut driver, 2, FEATURE_LEVEL);
+        driver.put("hot", bare);
+        driver.until(1);
+        driver.push(&[("web01", 1, 99.0)]);
+        assert_eq!(driver.events(|kind| matches!(kind, EventKind::TriggerFired { .. })).len(), 1);
     }
 
     #[test]

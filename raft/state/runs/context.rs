@@ -46,7 +46,9 @@ impl State {
         }
         let cause = self.first_cause(run);
         match cause {
-            Cause::Schedule { schedule, .. } => all.push(("RSCALER_SCHEDULE", schedule.to_string())),
+            Cause::Schedule { schedule, .. } | Cause::ExecuteSchedule { schedule, .. } => {
+                all.push(("RSCALER_SCHEDULE", schedule.to_string()))
+            }
             Cause::Trigger { trigger, .. } | Cause::Execute { trigger, .. } => {
                 all.push(("RSCALER_TRIGGER", trigger.to_string()));
                 all.extend(run.scope.node.as_ref().map(|node| ("RSCALER_FIRING_NODE", node.to_string())));

@@ -8,9 +8,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::{Notice, State};
-use rscaler_command::{DueTimes, Outcome, RejectionKind, Reply};
+use rscaler_command::{DueTimes, Outcome, Rejection, RejectionKind, Reply};
 use rscaler_model::{
-    Actor, Cause, EventKind, Kind, Missed, Name, Object, Overlap, RunId, Schedule, Scope, Timestamp,
+    Actor, Cause, EventKind, Kind, Missed, Name, Object, Origin, Overlap, RunId, Schedule, Scope, Timestamp,
 };
 
 /// The most runs that one tick begins.
@@ -86,6 +86,29 @@ impl State {
         }
         self.dispatch();
         Ok(Reply::Done)
+    }
+
+    /// The run counts as the schedule's last one, so `overlap` holds between it and those at the schedule's times.
+    pub(crate) fn execute_schedule(&mut self, origin: &Origin, name: &Name) -> Outcome {
+        let schedule = self.schedule(name).ok_or_else(|| Rejection::not_found("schedule", name))?;
+        let last = self.runs.schedules.get(name).and_then(|progress| progress.run);
+        if let Some(open) = last.filter(|run| self.runs.open.contains(run))
+            && schedule.overlap != Overlap::Allow
+        {
+            return Err(Rejection::conflict(format!(
+                "run {open} of schedule `{name}` has not ended: wait for it, cancel it, or set `overlap: allow`"
+            )));
+        }
+        let scope = Scope { cluster: schedule.cluster.clone(), node: None };
+        let steps = self.plan_steps(&schedule.steps)?;
+        let cause = Cause::ExecuteSchedule { schedule: name.clone(), origin: origin.clone() };
+        let run = self.create_run(cause, scope, steps, None)?;
+        if let Some(progress) = self.runs.schedules.get_mut(name) {
+            progress.run = Some(run);
+        }
+        self.notify(Notice::Schedule(name.clone()));
+        self.dispatch();
+        Ok(Reply::Run(run))
     }
 
     fn take_times(&mut self, name: &Name, times: &[Timestamp]) {

@@ -134,3 +134,18 @@ fn the_last_minute_of_an_outage_is_missed_as_well_and_skipping_queues_nothing() 
         assert_eq!(started(&driver), [280], "{overlap:?}");
     }
 }
+
+#[test]
+fn a_run_by_hand_overlaps_neither_another_nor_one_at_the_schedules_time() {
+    let mut driver = driver(|schedule| schedule.overlap = Overlap::Skip);
+    driver.apply(Command::ExecuteSchedule(name("often"))).unwrap();
+    driver.restart();
+    let refused = driver.apply(Command::ExecuteSchedule(name("often"))).unwrap_err();
+    assert!(refused.message.starts_with("run 1 of schedule `often` has not ended"), "{}", refused.message);
+    driver.until(10);
+    come(&mut driver, &[10]);
+    driver.carry_out(1, EndingResult::Succeeded);
+    driver.until(20);
+    come(&mut driver, &[20]);
+    assert_eq!((started(&driver), skipped(&driver).len()), (vec![20], 1));
+}

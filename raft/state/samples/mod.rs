@@ -156,10 +156,11 @@ impl State {
                     && counter.covers(&cluster)
                     && self.object(Kind::Cluster, &cluster).is_some()
             }
-            None if key.node.is_empty() => {
-                matches!(counter.source, CounterSource::RemoteWrite(_))
-                    && counter.clusters.contains(&ClusterSelector::All)
-            }
+            None if key.node.is_empty() => match counter.source {
+                CounterSource::RemoteWrite(_) => counter.clusters.contains(&ClusterSelector::All),
+                CounterSource::Peers(_) => true,
+                _ => false,
+            },
             _ => {
                 let node = Name::new(&key.node).ok().and_then(|name| self.node(&name));
                 node.is_some_and(|node| counter.covers(&node.cluster))

@@ -212,6 +212,9 @@ fn largest(kind: Kind, more: usize) -> Spec {
         Kind::Token => filled(bytes, |text| {
             Spec::Token(Box::new(Token::new(limited_to(text), TokenHash { key_id: 1, mac: [3; 32] }, None)))
         }),
+        Kind::Dashboard => {
+            filled(bytes, |layout| Spec::Dashboard(Arc::new(Dashboard { cluster: None, layout })))
+        }
         Kind::Group => filled(bytes, |text| Spec::Group(Box::new(Group { rights: limited_to(text) }))),
         Kind::IdentityProvider => filled(bytes, |ca| {
             Spec::IdentityProvider(Box::new(IdentityProvider {

@@ -1,5 +1,6 @@
 //! Commands that take in, reach and scale nodes.
 
+mod add_nodes;
 pub(super) mod ec2;
 pub(super) mod import;
 pub(super) mod jmx;

@@ -1,4 +1,4 @@
-//! `nodes import`: takes in instances of EC2 that run already.
+//! `nodes`, and its subcommand `import`, which takes in instances of EC2 that run already.
 
 use std::collections::BTreeSet;
 
@@ -8,6 +8,7 @@ use rscaler_model::FollowedTag;
 use rscaler_types::{ApplyOptions, Ec2Instance, Kind, Name};
 use serde_json::{Value, json};
 
+use super::add_nodes;
 use crate::failure::{Done, Failure};
 use crate::output;
 use crate::output::{Column, Format, field};
@@ -15,6 +16,8 @@ use crate::{complete, values};
 
 #[derive(Subcommand, Debug)]
 pub enum NodesCommand {
+    /// Add hosts: show their fingerprints, try the login, and collect their CPU, memory, disks and network
+    Add(add_nodes::AddArgs),
     /// Create a node for each running instance that has none yet. rscaler never changes or deletes these instances
     Import {
         /// The instances with this tag, such as tag:role=web
@@ -43,7 +46,23 @@ const COLUMNS: &[Column<Value>] = &[
 ];
 
 pub(crate) async fn nodes(client: &Client, format: Format, command: NodesCommand) -> Done {
-    let NodesCommand::Import { ec2: (key, value), ec2_profile, cluster, ssh_profile, dry_run } = command;
+    match command {
+        NodesCommand::Add(args) => add_nodes::add(client, format, &args).await,
+        NodesCommand::Import { ec2, ec2_profile, cluster, ssh_profile, dry_run } => {
+            import(client, format, ec2, ec2_profile, cluster, ssh_profile, dry_run).await
+        }
+    }
+}
+
+async fn import(
+    client: &Client,
+    format: Format,
+    (key, value): (String, String),
+    ec2_profile: Option<Name>,
+    cluster: Option<Name>,
+    ssh_profile: Option<Name>,
+    dry_run: bool,
+) -> Done {
     let unnamed = || Failure::Usage(format!("`{value}` can't be the name of a cluster: say --cluster"));
     let cluster = cluster.or_else(|| Name::new(&value).ok()).ok_or_else(unnamed)?;
     let ec2_profile = given_or_only(client, Kind::Ec2Profile, ec2_profile).await?;

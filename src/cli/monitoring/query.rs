@@ -102,7 +102,8 @@ fn span_ms(span: Span) -> i64 {
     i64::try_from(span.0.as_millis()).unwrap_or(i64::MAX)
 }
 
-fn ms(time: Expiry, now: i64) -> i64 {
+/// The time that `--since` or `--until` means.
+pub(crate) fn ms(time: Expiry, now: i64) -> i64 {
     match time {
         Expiry::At(at) => at.0.0,
         Expiry::After(span) => now.saturating_sub(span_ms(span)),

@@ -29,8 +29,7 @@ pub(crate) async fn print(client: &Client, format: Format, lists: Vec<(Kind, Vec
                 eprintln!("left out: token/{name}, which has expired");
                 continue;
             }
-            if kind == Kind::File {
-                // A list of files is without their contents.
+            if kind::is_shortened_in_lists(kind) {
                 object = client.get(kind, &name).await?;
             }
             // With its version, a document could not undo later changes, and would conflict in another control plane.

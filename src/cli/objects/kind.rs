@@ -107,6 +107,9 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
             ("when", condition),
             ("enabled", |i| field(i, "enabled")),
         ],
+        Kind::Dashboard => {
+            &[("name", name), ("title", |i| field(i, "title")), ("cluster", |i| field(i, "cluster"))]
+        }
         Kind::Schedule => &[
             ("name", name),
             ("cron", |i| field(i, "cron")),
@@ -236,6 +239,11 @@ pub(crate) fn document(kind: Kind, object: &Value) -> serde_norway::Mapping {
         }
     }
     document
+}
+
+/// Lists have files without their contents, and dashboards without their rows.
+pub(crate) fn is_shortened_in_lists(kind: Kind) -> bool {
+    matches!(kind, Kind::File | Kind::Dashboard)
 }
 
 #[cfg(test)]

@@ -168,10 +168,9 @@ pub(crate) async fn get(client: &Client, format: Format, args: GetArgs) -> Done 
     if needs_states {
         remove_states(&mut items);
     }
-    if kind == Kind::File {
-        // A list of files is without their contents.
+    if kind::is_shortened_in_lists(kind) {
         for item in &mut items {
-            *item = client.get(Kind::File, &field(item, "name")).await?;
+            *item = client.get(kind, &field(item, "name")).await?;
         }
     }
     if format == Format::Json {
@@ -188,6 +187,9 @@ async fn get_all(client: &Client, format: Format, selector: Option<&str>) -> Don
     for kind in Kind::ALL {
         match client.list::<Value>(kind, selector, ITEMS_MAX).await {
             Ok(items) => lists.push((kind, items)),
+            // A peer that does not know a kind yet has no such objects.
+            Err(Error::Problem(problem))
+                if problem.status == 404 && kind.info().level > rscaler_model::level::FIRST => {}
             Err(Error::Problem(problem)) if problem.status == 403 && kind.is_of_access() => {
                 eprintln!("left out: {}, which you may not read", kind.plural());
             }

@@ -10,15 +10,17 @@ pub(super) mod schedules;
 use std::io::Write;
 
 use clap::{Args, Subcommand};
-use rscaler_client::{Client, ITEMS_MAX, RunFilter, TaskFilter};
+use rscaler_client::{Client, ITEMS_MAX, RunFilter, RunSearch, TaskFilter};
+use rscaler_model::Timestamp;
 use rscaler_types::{
-    Argument, Cause, Kind, Name, Parameter, RetryRequest, Run, RunOutput, StepState, Stream, Target, Task,
-    TaskFile, TaskState,
+    Argument, Cause, Expiry, Kind, Name, Parameter, RetryRequest, Run, RunOutput, StepState, Stream, Target,
+    Task, TaskFile, TaskState,
 };
 use serde::Serialize;
 
 use super::complete;
 use super::failure::{Done, Failure};
+use super::monitoring::query;
 use super::output::{self, Column, Format, ago, cell, coloured, printable};
 use super::values;
 
@@ -157,6 +159,21 @@ pub struct ListArgs {
     /// Only those that this schedule started
     #[arg(long, value_parser = values::name, add = complete::names(Kind::Schedule))]
     schedule: Option<Name>,
+    /// Only those with a step of this action
+    #[arg(long, value_parser = values::name, add = complete::names(Kind::Action))]
+    action: Option<Name>,
+    /// Only those that this user or token started
+    #[arg(long, value_name = "NAME")]
+    by: Option<String>,
+    /// Only those with this text in a name, the reason or a script
+    #[arg(long)]
+    text: Option<String>,
+    /// Only those that began since then: how long ago, such as 2h, or a time
+    #[arg(long, value_name = "WHEN", value_parser = values::past)]
+    since: Option<Expiry>,
+    /// Only those that began before then
+    #[arg(long, value_name = "WHEN", value_parser = values::past)]
+    until: Option<Expiry>,
     /// The maximum number to show
     #[arg(long, default_value_t = 20)]
     limit: usize,
@@ -345,7 +362,11 @@ pub(crate) async fn runs(client: &Client, format: Format, command: RunsCommand) 
     match command {
         RunsCommand::List(args) => {
             let filter = RunFilter { state: args.state, schedule: args.schedule, ..RunFilter::default() };
-            output::items(format, &client.runs(&filter, args.limit).await?, RUN_COLUMNS)
+            let now = jiff::Timestamp::now().as_millisecond();
+            let [from, to] =
+                [args.since, args.until].map(|time| Some(Timestamp(query::ms(time?, now)).into()));
+            let search = RunSearch { action: args.action, by: args.by, text: args.text, from, to };
+            output::items(format, &client.search_runs(&filter, &search, args.limit).await?, RUN_COLUMNS)
         }
         RunsCommand::Show { id } => {
             let run = client.run(id).await?;

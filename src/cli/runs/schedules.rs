@@ -1,4 +1,4 @@
-//! `schedules`: when they run next, and how their last runs went.
+//! `schedules`: when they run next, how their last runs went, and runs by hand.
 
 use clap::Subcommand;
 use rscaler_client::Client;
@@ -19,6 +19,12 @@ pub enum SchedulesCommand {
         #[arg(value_parser = values::name, add = complete::names(Kind::Schedule))]
         name: Name,
     },
+    /// Run the steps of a schedule now, also if it is disabled
+    Run {
+        /// The schedule
+        #[arg(value_parser = values::name, add = complete::names(Kind::Schedule))]
+        name: Name,
+    },
 }
 
 const COLUMNS: &[Column<ScheduleState>] = &[
@@ -33,6 +39,14 @@ const COLUMNS: &[Column<ScheduleState>] = &[
 pub(crate) async fn schedules(client: &Client, format: Format, command: SchedulesCommand) -> Done {
     match command {
         SchedulesCommand::List => output::items(format, &client.schedule_states().await?, COLUMNS),
+        SchedulesCommand::Run { name } => {
+            let started = client.run_schedule(name.as_str()).await?;
+            if format == Format::Table {
+                output::say(&format!("run {}", started.run))
+            } else {
+                output::object(format, &started)
+            }
+        }
         SchedulesCommand::Next { name } => {
             let state = client.schedule_state(name.as_str()).await?;
             if format != Format::Table {

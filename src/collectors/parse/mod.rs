@@ -28,14 +28,14 @@ pub(super) use self::nagios::is_of_plugin;
 pub use self::readings::Parsed;
 pub(crate) use self::readings::Reading;
 pub(crate) use self::readings::Warnings;
-pub(super) use self::text::instance_name;
+pub(super) use rscaler_querier::instance_name;
 
 /// The maximum number of readings from one output. The rest is dropped with a warning.
 pub const INSTANCES_MAX: usize = 1_000;
 
 /// The maximum length of an instance name in bytes. A longer name is cut and ends with a hash of the whole name, so that two
 /// long names with the same beginning remain two series.
-pub const INSTANCE_BYTES_MAX: usize = 200;
+pub const INSTANCE_BYTES_MAX: usize = rscaler_querier::INSTANCE_BYTES_MAX;
 
 /// The largest output that is parsed. Collectors have a smaller limit for a script's output; this one protects all callers.
 pub(crate) const OUTPUT_BYTES_MAX: usize = 4 << 20;

@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::collections::HashSet;
 
-use super::text::{bounded, excerpt, printable};
-use super::{INSTANCE_BYTES_MAX, INSTANCES_MAX, ParseError};
+use super::text::excerpt;
+use super::{INSTANCES_MAX, ParseError, instance_name};
 
 /// How many warnings are kept as text. The others are only counted.
 const WARNINGS_MAX: usize = 10;
@@ -12,7 +12,7 @@ const WARNINGS_MAX: usize = 10;
 /// One value from an output.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Reading {
-    /// The instance, which tells apart the series of a counter. At most [`INSTANCE_BYTES_MAX`] bytes, without control
+    /// The instance, which tells apart the series of a counter. At most [`super::INSTANCE_BYTES_MAX`] bytes, without control
     /// characters. `None` if the output is a single unnamed value.
     pub instance: Option<String>,
     /// Finite, except for `NaN`, `+Inf` and `-Inf` from the form `prometheus`.
@@ -69,8 +69,7 @@ impl Readings {
             self.dropped += 1;
             return;
         }
-        let instance =
-            instance.filter(|name| !name.is_empty()).map(|name| bounded(printable(name), INSTANCE_BYTES_MAX));
+        let instance = instance.filter(|name| !name.is_empty()).map(instance_name);
         if self.seen.contains(&instance) {
             self.warn(|| match &instance {
                 Some(name) => format!(

@@ -1,11 +1,5 @@
 //! Functions that all forms use to read numbers from the output of a managed host and to quote parts of it.
 
-use std::borrow::Cow;
-use std::fmt::Write;
-use std::hash::Hasher as _;
-
-use fnv::FnvHasher;
-
 /// How many characters of an output are quoted in an error or a warning.
 const EXCERPT_CHARS_MAX: usize = 80;
 
@@ -55,43 +49,6 @@ pub(super) fn excerpt(bytes: &[u8]) -> String {
     out
 }
 
-/// `name` with escaped control characters, for tables and logs.
-pub(super) fn printable(name: &str) -> Cow<'_, str> {
-    if !name.chars().any(char::is_control) {
-        return Cow::Borrowed(name);
-    }
-    let mut out = String::with_capacity(name.len() + 8);
-    for c in name.chars() {
-        if c.is_control() {
-            out.extend(c.escape_default());
-        } else {
-            out.push(c);
-        }
-    }
-    Cow::Owned(out)
-}
-
-/// `name` if it has at most `bytes_max` bytes. Otherwise its beginning, `~`, and 16 hexadecimal digits of a hash of the whole
-/// name. The result depends only on `name`, so a series keeps its name.
-pub(super) fn bounded(name: Cow<'_, str>, bytes_max: usize) -> String {
-    const TAIL_BYTES: usize = 17;
-    if name.len() <= bytes_max {
-        return name.into_owned();
-    }
-    let mut out = name[..name.floor_char_boundary(bytes_max.saturating_sub(TAIL_BYTES))].to_owned();
-    // This hash is short, and the same in every version of rscaler and on every machine.
-    let mut hash = FnvHasher::default();
-    hash.write(name.as_bytes());
-    // Writing to a String can't fail.
-    let _ = write!(out, "~{:016x}", hash.finish());
-    out
-}
-
-/// The name that a series gets for this instance.
-pub(crate) fn instance_name(name: &str) -> String {
-    bounded(printable(name), super::INSTANCE_BYTES_MAX)
-}
-
 /// The lines of `stdout` with their numbers, starting at 1, without line ends (`\n` or `\r\n`).
 pub(super) fn lines(stdout: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
     let lines = stdout.split(|b| *b == b'\n').map(|line| line.strip_suffix(b"\r").unwrap_or(line));
@@ -133,28 +90,5 @@ mod tests {
         assert_eq!(excerpt("é".repeat(81).as_bytes()), format!("{}…", "é".repeat(80)));
         assert_eq!(excerpt(format!("{}12345678", "é".repeat(75)).as_bytes()), format!("{}…", "é".repeat(75)));
         assert!(excerpt(&[0u8; 100_000]).chars().count() <= 81);
-    }
-
-    #[test]
-    fn a_long_name_is_cut_at_a_character_and_stays_distinct() {
-        let one = format!("{}a", "é".repeat(150));
-        let two = format!("{}b", "é".repeat(150));
-        let (cut_one, cut_two) = (bounded(Cow::Borrowed(&one), 200), bounded(Cow::Borrowed(&two), 200));
-        assert!(cut_one.len() <= 200 && cut_two.len() <= 200);
-        assert_ne!(cut_one, cut_two);
-        assert_eq!(cut_one, bounded(Cow::Borrowed(&one), 200));
-        assert_eq!(bounded(Cow::Borrowed("short"), 200), "short");
-    }
-
-    #[test]
-    fn a_cut_name_ends_in_the_published_hash_of_the_whole() {
-        assert_eq!(bounded(Cow::Borrowed("a"), 0), "~af63dc4c8601ec8c");
-        assert_eq!(bounded(Cow::Borrowed("foobar"), 5), "~85944171f73967e8");
-    }
-
-    #[test]
-    fn printable_leaves_no_control_character() {
-        assert_eq!(printable("plain name"), "plain name");
-        assert_eq!(printable("a\nb\u{1b}"), "a\\nb\\u{1b}");
     }
 }

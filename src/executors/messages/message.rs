@@ -122,13 +122,11 @@ impl Message {
             text,
             at: run.created.into(),
             cluster: run.scope.cluster.clone(),
+            schedule: run.cause.schedule().cloned(),
             run: run.id.0,
             url: link(state, &format!("runs/{}", run.id)),
             ..Message::default()
         };
-        if let rscaler_model::Cause::Schedule { schedule, .. } = &run.cause {
-            message.schedule = Some(schedule.clone());
-        }
         if let Some(notification) = state.notification_of(task) {
             message.tell(state, &notification);
         } else {

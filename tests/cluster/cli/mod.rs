@@ -1,5 +1,6 @@
 //! The command line: contexts and logins, edits, documents that are read and applied again, certificates.
 
+pub(super) mod add_nodes;
 pub(super) mod audit;
 pub(super) mod documents;
 pub(super) mod errors;

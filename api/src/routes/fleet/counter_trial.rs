@@ -40,6 +40,11 @@ async fn try_counter(mut request: Request) -> Answer {
             "counter `{name}` reads nothing: clients send its samples, and `rscaler query` shows what has come"
         )));
     }
+    if matches!(counter.source, CounterSource::Peers(_)) {
+        return Err(Problem::conflict(format!(
+            "counter `{name}` needs no trial: it stores what `/metrics` shows"
+        )));
+    }
     let (cluster, node) = request.ctx.handle().read(|state| place(state, &name, &counter, &asked))?;
     request
         .record(Activity::CounterTrial {

@@ -10,3 +10,4 @@ pub(super) mod node_states;
 pub(super) mod nodes;
 pub(super) mod scaling;
 pub(super) mod scaling_test;
+pub(super) mod suggestions;

@@ -53,7 +53,8 @@ async fn list(request: Request) -> Answer {
             .map(|(name, _)| LoginProvider { name: name.clone() })
             .collect()
     });
-    reply::ok(&LoginProviders { providers })
+    let no_users = request.ctx.handle().read(|state| state.objects_of(Kind::User).next().is_none());
+    reply::ok(&LoginProviders { providers, no_users })
 }
 
 async fn begin(request: Request) -> Answer {

@@ -23,7 +23,7 @@ use rscaler_access::{Access, VIEW};
 use rscaler_types::{Problem, ResourceRef, Time};
 
 /// How long a query may take, with its wait for a turn.
-const TIMEOUT_MAX: Duration = Duration::from_secs(30);
+pub(super) const TIMEOUT_MAX: Duration = Duration::from_secs(30);
 /// The most steps of a range query, as in Prometheus.
 const STEPS_MAX: i64 = 11_000;
 /// The most series, names or values in a list.
@@ -233,7 +233,7 @@ async fn nothing(data: serde_json::Value) -> Answer {
 }
 
 /// Ends the work of a request whose client has gone.
-struct CancelOnDrop(Arc<AtomicBool>);
+pub(super) struct CancelOnDrop(Arc<AtomicBool>);
 
 impl Drop for CancelOnDrop {
     fn drop(&mut self) {
@@ -249,10 +249,17 @@ async fn with_querier(
 ) -> Answer {
     let asked = form.duration("timeout")?.map(|ms| Duration::from_millis(ms.unsigned_abs()));
     let deadline = Instant::now() + asked.unwrap_or(TIMEOUT_MAX).min(TIMEOUT_MAX);
-    let caller = request.caller()?.clone();
+    let caller = request.caller()?;
     let turn = tokio::time::timeout_at(deadline.into(), request.ctx.queries().acquire(&caller.actor));
     let turn = turn.await.map_err(|_| timed_out("it has waited too long for other queries"))??;
-    let cancel = CancelOnDrop(Arc::default());
+    let (querier, _cancel) = querier_for(request, deadline)?;
+    let done = tokio::task::spawn_blocking(move || (work(&querier, &form), turn).0);
+    reply::text("application/json", done.await.map_err(|error| Problem::internal(&error))??)
+}
+
+/// The series that the caller may see.
+pub(super) fn querier_for(request: &Request, deadline: Instant) -> Result<(Querier, CancelOnDrop), Problem> {
+    let (caller, cancel) = (request.caller()?.clone(), CancelOnDrop(Arc::default()));
     let sees_all = caller.has(VIEW);
     let querier =
         Querier::new(request.ctx.handle().clone(), deadline, Arc::clone(&cancel.0), move |state, owner| {
@@ -266,11 +273,10 @@ async fn with_querier(
                     Owner::Nobody => false,
                 }
         });
-    let done = tokio::task::spawn_blocking(move || (work(&querier, &form), turn).0);
-    reply::text("application/json", done.await.map_err(|error| Problem::internal(&error))??)
+    Ok((querier, cancel))
 }
 
-fn problem(error: Error) -> Problem {
+pub(super) fn problem(error: Error) -> Problem {
     match error {
         Error::BadQuery(_) => form::invalid("query", error),
         Error::Execution(_) | Error::Limit(_) => too_much(error.to_string()),

@@ -52,6 +52,7 @@ impl DocumentType {
             Kind::Schedule => Self::new::<Schedule>(Automation, "schedule", "Schedules"),
             Kind::Action => Self::new::<Action>(Automation, "action", "Actions"),
             Kind::Project => Self::new::<rscaler_types::Project>(Automation, "project", "Projects"),
+            Kind::Dashboard => Self::new::<rscaler_types::Dashboard>(Monitoring, "dashboard", "Dashboards"),
             Kind::File => Self::new::<File>(Connections, "file", "Files"),
             Kind::Secret => Self::new::<Secret>(Connections, "secret", "Secrets"),
             Kind::User => Self::new::<User>(Access, "user", "Users"),

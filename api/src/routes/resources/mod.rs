@@ -7,6 +7,7 @@ mod difference;
 mod documents;
 #[cfg(any(test, feature = "fuzz"))]
 mod fuzz;
+mod grafana;
 mod kinds;
 mod mbean_names;
 mod secret;
@@ -50,7 +51,7 @@ pub(super) const PAGE_BYTES_MAX: usize = 8 << 20;
 /// The routes of all kinds, and `POST /api/v1/apply`.
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let of_kinds = Kind::ALL.into_iter().flat_map(|kind| (DocumentType::of(kind).endpoints)());
-    apply::endpoints().into_iter().chain(of_kinds).collect()
+    apply::endpoints().into_iter().chain(grafana::endpoints()).chain(of_kinds).collect()
 }
 
 fn endpoints_of<T: Document>() -> Vec<Endpoint> {

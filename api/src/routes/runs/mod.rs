@@ -1,11 +1,13 @@
 //! Runs and tasks.
 
 pub(super) mod act;
+pub(super) mod action_states;
 pub(super) mod arguments;
 pub(super) mod input;
 pub(super) mod output;
 pub(super) mod run_output;
 pub(super) mod schedules;
+mod search;
 pub(super) mod task_files;
 pub(super) mod terminal_sessions;
 pub(super) mod terminals;
@@ -14,7 +16,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rscaler_command::{Command, Rejection, RetryRun};
-use rscaler_model::{Cause, Name, PeerId, Right, RunId, Target, TaskId};
+use rscaler_model::{Name, PeerId, Right, RunId, Target, TaskId};
 use rscaler_state::State;
 use utoipa::openapi::Required;
 
@@ -25,9 +27,7 @@ use crate::request::{Query, Request};
 use rscaler_access::{Access, On};
 use rscaler_types::Problem;
 use rscaler_types::ResourceRef;
-use rscaler_types::{
-    Decision, List, RetryRequest, Run, RunStarted, RunState, Task, TaskState, UsedProject, read,
-};
+use rscaler_types::{Decision, List, RetryRequest, Run, RunStarted, Task, TaskState, UsedProject, read};
 
 /// Maximum number of runs or tasks that are looked at for one page, because the state is locked meanwhile.
 const SCANNED_MAX: usize = 20_000;
@@ -43,6 +43,12 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .query("cluster", "Only runs that were started for this cluster.")
             .query("node", "Only runs that were started for this node.")
             .query("trigger", "Only runs that this trigger started.")
+            .query("action", "Only runs with a step of this action.")
+            .query("by", "Only runs that the user or the token of this name started.")
+            .query("cause", "Only runs with one of these causes, with commas between them: `person`, `trigger`, `execute`, `schedule`, `scaling`, `notification`.")
+            .query("text", "Only runs with this text, in any case, in a name, the reason, or the first 16 KiB of a script. Output is not searched.")
+            .query("from", "Only runs that began at this time or later, in RFC 3339.")
+            .query("to", "Only runs that began before this time.")
             .answers::<List<Run>>(
                 200,
                 "One page. It may have fewer than `limit` items although `next` is not `null`.",
@@ -125,39 +131,13 @@ async fn list_runs(request: Request) -> Answer {
     let mut query = request.query()?;
     let limit = query.limit()?;
     let before = cursor::<u64>(&mut query)?.map(RunId);
-    let state = query.word::<RunState>("state")?;
-    let cluster = query.value::<Name>("cluster")?;
-    let node = query.value::<Name>("node")?;
-    let trigger = query.value::<Name>("trigger")?;
-    let schedule = query.value::<Name>("schedule")?;
-    let held = query.flag("held")?;
-    let messages_of = query.value::<Name>("messages_of")?;
+    let search = search::Search::read(&mut query)?;
     query.finish()?;
-    let passes = |run: &&Arc<rscaler_model::Run>| {
-        state.is_none_or(|state| RunState::from(run.state) == state)
-            && cluster.as_ref().is_none_or(|wanted| run.scope.cluster.as_ref() == Some(wanted))
-            && node.as_ref().is_none_or(|wanted| is_about(run, wanted))
-            && trigger.as_ref().is_none_or(|wanted| match &run.cause {
-                Cause::Trigger { trigger, .. } | Cause::Execute { trigger, .. } => trigger == wanted,
-                Cause::Person(_)
-                | Cause::Scaling { .. }
-                | Cause::Schedule { .. }
-                | Cause::Notification(_) => false,
-            })
-            && schedule.as_ref().is_none_or(
-                |wanted| matches!(&run.cause, Cause::Schedule { schedule, .. } if schedule == wanted),
-            )
-            && messages_of.as_ref().is_none_or(
-                |wanted| matches!(&run.cause, Cause::Notification(message) if message.source.1 == *wanted),
-            )
-            && (!held
-                || run.is_paused
-                || run.steps.iter().any(|step| step.state == rscaler_model::StepState::NeedsApproval))
-    };
     let caller = request.caller()?;
     let (found, next) = request.ctx.handle().read(|state| {
-        let passes =
-            |run: &&Arc<rscaler_model::Run>| passes(run) && caller.sees(state, &ResourceRef::Run(run.id));
+        let passes = |run: &&Arc<rscaler_model::Run>| {
+            search.finds(state, run) && caller.sees(state, &ResourceRef::Run(run.id))
+        };
         let page = page(state.runs_before(before).map(|run| (run.id.0, run)), limit, passes);
         (page.found.into_iter().map(|run| RunRows::new(state, run)).collect::<Vec<_>>(), page.next)
     });

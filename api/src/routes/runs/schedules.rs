@@ -1,6 +1,7 @@
-//! Additional routes of schedules: their next times and their last runs.
+//! Additional routes of schedules: their next times, their last runs, and runs by hand.
 
-use rscaler_model::{Kind, Name, Schedule, Times, Timestamp};
+use rscaler_command::Command;
+use rscaler_model::{DAY, Kind, Name, Schedule, Times, Timestamp, ValidationErrors};
 use rscaler_state::State;
 
 use crate::request::{Request, missing};
@@ -9,8 +10,10 @@ use crate::routes::reply;
 use crate::routes::resources::cursor;
 use rscaler_access::Access;
 use rscaler_types::ResourceRef;
-use rscaler_types::cron::Calendar;
-use rscaler_types::{LastRun, List, ScheduleState};
+use rscaler_types::cron::{Calendar, Cron};
+use rscaler_types::{
+    FieldError, LastRun, List, Problem, RunStarted, SchedulePreview, ScheduleState, ScheduleTimes, TimeZones,
+};
 
 const TIMES_SHOWN: usize = 5;
 
@@ -31,7 +34,72 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         )
         .pages()
         .answers::<List<ScheduleState>>(200, "One page, in the order of the names."),
+        Endpoint::post(
+            "/api/v1/schedules/{name}/run",
+            Access::OPERATOR.of(Kind::Schedule),
+            "Runs the steps of a schedule now",
+            run,
+        )
+        .describe("Also if it is disabled. While its last run goes on, this needs `overlap: allow`.")
+        .answers::<RunStarted>(202, "The run was started. `Location` is its path."),
+        Endpoint::post(
+            "/api/v1/schedules/preview",
+            Access::VIEWER.somewhere(),
+            "Shows when a schedule would run",
+            preview,
+        )
+        .body::<ScheduleTimes>()
+        .answers::<SchedulePreview>(200, "Its next five times."),
+        Endpoint::get("/api/v1/time-zones", Access::VIEWER.somewhere(), "Lists the time zones", time_zones)
+            .answers::<TimeZones>(200, "All that this peer knows."),
     ]
+}
+
+async fn run(mut request: Request) -> Answer {
+    let name = request.name(0, Kind::Schedule)?;
+    request.query()?.finish()?;
+    super::no_body(&mut request).await?;
+    let reply = request.submit(0, Command::ExecuteSchedule(name)).await?;
+    super::act::started(&request, &reply).await
+}
+
+async fn preview(mut request: Request) -> Answer {
+    request.query()?.finish()?;
+    let (times, calendar) = request.json::<ScheduleTimes>().await?.convert().map_err(Problem::invalid)?;
+    let mut errors = ValidationErrors::default();
+    times.check(&mut errors);
+    if !errors.found.is_empty() {
+        return Err(Problem::invalid(
+            errors.found.into_iter().map(|(at, why)| FieldError::new(at, why)).collect(),
+        ));
+    }
+    reply::ok(&SchedulePreview {
+        most_a_day: times_a_day(&times),
+        times: calendar.after(request.ctx.now()).take(TIMES_SHOWN).map(Into::into).collect(),
+        cron: if let Times::Cron { cron, .. } = times { Some(cron) } else { None },
+    })
+}
+
+fn times_a_day(times: &Times) -> u32 {
+    match times {
+        Times::Every(interval) => DAY.as_millis().div_ceil(interval.as_millis()) as u32,
+        Times::Cron { cron, .. } => {
+            let daily: Vec<_> = cron.split_whitespace().take(2).chain(["*"; 3]).collect();
+            let Ok(daily) = Cron::new(&daily.join(" "), "UTC") else { return 0 };
+            let all = std::iter::successors(daily.next(Timestamp(0)), |at| daily.next(*at));
+            all.take_while(|at| at.since(Timestamp(0)) <= DAY).count() as u32
+        }
+    }
+}
+
+async fn time_zones(request: Request) -> Answer {
+    request.query()?.finish()?;
+    let all = jiff::tz::db().available().map(|name| name.to_string());
+    // The folder of the zones also has copies of them, and files such as `localtime`.
+    let mut items: Vec<_> =
+        all.filter(|name| name.starts_with(char::is_uppercase) && name != "Factory").collect();
+    items.sort();
+    reply::ok(&TimeZones { items })
 }
 
 async fn next(request: Request) -> Answer {

@@ -1,6 +1,8 @@
 //! Additional routes of triggers: their state, tests, and running them by hand.
 
+mod computed_past;
 pub(super) mod deliveries;
+mod tested;
 pub(super) mod trigger_test;
 
 use std::sync::Arc;
@@ -18,8 +20,8 @@ use crate::request::{Request, missing};
 use rscaler_access::Access;
 use rscaler_types::ResourceRef;
 use rscaler_types::{
-    Acknowledge, Acknowledgement, ExecuteTrigger, List, RunStarted, Standing, TestTrigger, TriggerFiring,
-    TriggerState, TriggerSubject, TriggerTest,
+    Acknowledge, Acknowledgement, ExecuteTrigger, List, RunStarted, Standing, TriggerFiring, TriggerState,
+    TriggerSubject, TriggerTest,
 };
 
 /// A page of states ends early once it names this many nodes.
@@ -48,7 +50,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
                 "Evaluates stored samples in the same way as new ones. It changes nothing and runs no actions. With `trigger` in \
                  the body, you can test a definition before you save it.",
             )
-            .body_as::<TestTrigger>(&["application/json"], Required::False)
+            .body_as::<tested::TestRequest>(&["application/json"], Required::False)
             .answers::<TriggerTest>(200, "The firings, oldest first."),
     ]
 }

@@ -2,26 +2,27 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use rscaler_command::{Change, Expect};
 use rscaler_decide::replay;
 use rscaler_decide::replay::Stay;
 use rscaler_decide::rolled::{Kept, replay_kept_stays};
-use rscaler_model::{Kind, Name, SeriesKey, Spec, Timestamp};
+use rscaler_model::{Counter, CounterSource, Kind, Name, SeriesKey, Timestamp};
 use rscaler_series::{Agg, Limits, Query, Selector};
 use rscaler_state::State;
 
+use super::computed_past::ComputedPast;
+use super::tested::{TestRequest, Tested};
 use crate::context::Context;
 use crate::limits::fair::FairPermit;
-use crate::request::{Request, missing};
+use crate::request::Request;
 use crate::routes::endpoint::Answer;
-use crate::routes::{reply, samples};
+use crate::routes::{prometheus, reply, samples};
 use rscaler_access::VIEW;
 use rscaler_access::caller::Caller;
 use rscaler_types::Problem;
 use rscaler_types::ResourceRef;
-use rscaler_types::{FieldError, Span, TestFiring, TestTrigger, Trigger, TriggerTest, read_document};
+use rscaler_types::{Span, TestFiring, TriggerTest};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 const SINCE_MAX: Duration = Duration::from_secs(366 * 24 * 3600);
@@ -31,26 +32,21 @@ const SAMPLES_MAX: usize = 4_000_000;
 pub(crate) async fn test(mut request: Request) -> Answer {
     let name = request.name(0, Kind::Trigger)?;
     request.query()?.finish()?;
-    let body: TestTrigger = request.json_or_default().await?;
+    let body: TestRequest = request.json_or_default().await?;
     let since = body.since.map_or(DAY, |Span(since)| since);
     if since.is_zero() || since > SINCE_MAX {
         return Err(Problem::field("/since", "longer than zero, at most 366d"));
     }
-    let trigger = match body.trigger {
-        Some(document) => other_definition(&request, &name, document)?,
-        None => {
-            let stored = request.ctx.handle().read(|state| state.trigger(&name).cloned());
-            stored.ok_or_else(|| missing(Kind::Trigger, &name))?
-        }
-    };
+    let Tested { trigger, computed } = Tested::read(&request, &name, body)?;
     let (caller, cluster) = (request.caller()?, ResourceRef::Object(Kind::Cluster, trigger.cluster.clone()));
     request.ctx.handle().read(|state| caller.need_for(state, VIEW, &cluster))?;
     let to = request.ctx.now();
     let from = to - since;
-    let past = request.ctx.handle().read(|state| Past::new(state, caller, &trigger, from, to));
+    let past = request.ctx.handle().read(|state| Past::new(state, caller, &trigger, computed, from, to));
     // Held until the end of the test, because the samples stay in memory until then.
     let place = Arc::new(request.ctx.queries().acquire(&request.caller()?.actor).await?);
-    let stored = past.stored(&request.ctx, &place).await?;
+    let mut stored = past.stored(&request.ctx, &place).await?;
+    past.compute(&request, &trigger.cluster, &place, &mut stored).await?;
     let kept_from = |(_, _, kept): &(_, _, Vec<Kept>)| kept.iter().filter(|one| one.at() >= from).count();
     let count: usize = stored.iter().map(kept_from).sum();
     let is_rolled_up =
@@ -90,7 +86,9 @@ struct Past {
     stays: Vec<Stay>,
     /// Where the series of the whole cluster are.
     own_place: String,
-    /// The interval of each counter.
+    /// The query counters whose samples are computed.
+    computed: BTreeMap<Name, Arc<Counter>>,
+    /// The interval of each other counter.
     counters: BTreeMap<Name, Duration>,
     /// For each kind of rollup, the oldest first: the time up to which only these exist, and the length of their
     /// interval.
@@ -102,19 +100,21 @@ impl Past {
         state: &State,
         caller: &Caller,
         trigger: &rscaler_model::Trigger,
+        computed: BTreeMap<Name, Arc<Counter>>,
         from: Timestamp,
         to: Timestamp,
     ) -> Past {
         let counters = trigger.conditions.iter().filter_map(|condition| {
             Some((condition.counter.clone(), state.counter(&condition.counter)?.interval))
         });
-        let counters: BTreeMap<_, _> = counters.collect();
+        let counters: BTreeMap<_, _> = counters.filter(|(name, _)| !computed.contains_key(name)).collect();
+        let intervals = counters.values().copied().chain(computed.values().map(|counter| counter.interval));
         let silence = if let rscaler_model::NoData::FireAfter(after) = trigger.no_data {
             after
         } else {
             Duration::ZERO
         };
-        let before = trigger.hold.max(silence) + counters.values().max().copied().unwrap_or_default() * 3;
+        let before = trigger.hold.max(silence) + intervals.max().unwrap_or_default() * 3;
         let begin = from - before;
         let former = state.former_nodes_of(&trigger.cluster, begin);
         let former = former.filter(|former| caller.has_for_former(state, VIEW, former)).map(|former| {
@@ -143,11 +143,40 @@ impl Past {
         });
         let stays = former.chain(present).collect();
         let own_place = rscaler_model::cluster_place(trigger.cluster.as_str());
-        Past { begin, to, stays, own_place, counters, rolled_up: state.series().rolled_up() }
+        Past { begin, to, stays, own_place, computed, counters, rolled_up: state.series().rolled_up() }
     }
 
     fn rolled_up_before(&self) -> Timestamp {
         Timestamp(self.rolled_up[1].0)
+    }
+
+    /// Adds what the query counters would have stored.
+    async fn compute(
+        &self,
+        request: &Request,
+        cluster: &Name,
+        place: &Arc<FairPermit>,
+        all: &mut Vec<(SeriesKey, Duration, Vec<Kept>)>,
+    ) -> Result<(), Problem> {
+        let deadline = Instant::now() + prometheus::TIMEOUT_MAX;
+        for (name, counter) in &self.computed {
+            let CounterSource::Query(query) = &counter.source else { continue };
+            let past = ComputedPast {
+                name: name.clone(),
+                counter: Arc::clone(counter),
+                query: query.clone(),
+                cluster: cluster.clone(),
+                stays: self.stays.clone(),
+                begin: self.begin,
+                to: self.to,
+            };
+            let room = SAMPLES_MAX.saturating_sub(all.iter().map(|(.., kept)| kept.len()).sum());
+            let (querier, _cancel) = prometheus::querier_for(request, deadline)?;
+            let (handle, place) = (request.ctx.handle().clone(), Arc::clone(place));
+            let series = tokio::task::spawn_blocking(move || (past.series(&handle, querier, room), place).0);
+            all.extend(series.await.map_err(|error| Problem::internal(&error))??);
+        }
+        Ok(())
     }
 
     /// Reads the stored samples of all counters on these nodes. Each series comes with the interval of its counter.
@@ -193,35 +222,5 @@ impl Past {
             }
         }
         Ok(stored)
-    }
-}
-
-/// A definition to test instead of the stored one. The same rules apply to it.
-fn other_definition(
-    request: &Request,
-    name: &Name,
-    document: serde_json::Value,
-) -> Result<rscaler_model::Trigger, Problem> {
-    let under = |errors: Vec<FieldError>| {
-        let under = errors
-            .into_iter()
-            .map(|error| FieldError::new(format!("/trigger{}", error.pointer), error.detail));
-        Problem::invalid(under.collect())
-    };
-    let document =
-        rscaler_documents::parse_json_body(document.to_string().as_bytes())?.to_document_of(Kind::Trigger);
-    let draft = read_document::<Trigger>(document).map_err(under)?;
-    let trigger = rscaler_model::Trigger::try_from(draft.spec).map_err(under)?;
-    let change = Change::Put {
-        name: name.clone(),
-        spec: Spec::Trigger(Box::new(trigger.clone())),
-        labels: draft.labels,
-        description: draft.description,
-        expect: Expect::Any,
-    };
-    match request.ctx.handle().read(|state| state.preview(&[change])) {
-        Ok(_) => Ok(trigger),
-        Err(rejection) if rejection.fields.is_empty() => Err(rejection.into()),
-        Err(rejection) => Err(under(rejection.fields.into_iter().map(Into::into).collect())),
     }
 }

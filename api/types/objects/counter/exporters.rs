@@ -40,6 +40,18 @@ pub struct RemoteWriteCounter {
     pub drop: Vec<String>,
 }
 
+/// A counter that stores what the peers show at `/metrics`, with the peer's name as `instance`.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PeersCounter {
+    /// Only the metrics whose whole name matches one of these regular expressions, such as `rscaler_raft_.*`. Empty: all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub keep: Vec<String>,
+    /// Not the metrics whose whole name matches one of these regular expressions, such as `.*_bucket`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub drop: Vec<String>,
+}
+
 /// A counter that reads a URL.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -117,6 +129,19 @@ impl From<&rscaler_model::LinuxCounter> for LinuxCounter {
     fn from(counter: &rscaler_model::LinuxCounter) -> Self {
         let (keep, drop) = patterns(&counter.filter);
         LinuxCounter { collect: counter.collect.clone(), keep, drop }
+    }
+}
+
+impl From<PeersCounter> for MetricFilter {
+    fn from(PeersCounter { keep, drop }: PeersCounter) -> Self {
+        MetricFilter::new(keep, drop)
+    }
+}
+
+impl From<&MetricFilter> for PeersCounter {
+    fn from(filter: &MetricFilter) -> Self {
+        let (keep, drop) = patterns(filter);
+        PeersCounter { keep, drop }
     }
 }
 

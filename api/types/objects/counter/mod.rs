@@ -12,7 +12,7 @@ use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
-use self::exporters::{LinuxCounter, RemoteWriteCounter, ScrapeCounter};
+use self::exporters::{LinuxCounter, PeersCounter, RemoteWriteCounter, ScrapeCounter};
 use self::query::QueryCounter;
 use crate::documents::typed::Typed;
 use crate::{Document, FieldError, Fields, Filter, Span, Text};
@@ -38,6 +38,8 @@ pub enum CounterSource {
     RemoteWrite(RemoteWriteCounter),
     /// Computes values from other series with PromQL.
     Query(QueryCounter),
+    /// Stores the metrics of the control plane itself.
+    Peers(PeersCounter),
 }
 
 /// A counter that is read by running a script.
@@ -91,7 +93,7 @@ pub struct CounterOptions {
     /// The unit to show beside the value, such as `bytes`, `%` or `load`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub unit: String,
-    /// The clusters on whose nodes the counter is read. `*` means all clusters, which is the default for `remote-write`.
+    /// The clusters on whose nodes the counter is read. `*` means all clusters, which is the default for `remote-write`. `peers` has none.
     pub clusters: Vec<String>,
 }
 
@@ -231,6 +233,7 @@ impl From<CounterSource> for rscaler_model::CounterSource {
             CounterSource::Scrape(scrape) => rscaler_model::CounterSource::Scrape(Box::new((*scrape).into())),
             CounterSource::RemoteWrite(sent) => rscaler_model::CounterSource::RemoteWrite(sent.into()),
             CounterSource::Query(query) => rscaler_model::CounterSource::Query(query.into()),
+            CounterSource::Peers(peers) => rscaler_model::CounterSource::Peers(peers.into()),
         }
     }
 }
@@ -253,6 +256,7 @@ impl From<&rscaler_model::CounterSource> for CounterSource {
             }
             rscaler_model::CounterSource::RemoteWrite(sent) => CounterSource::RemoteWrite(sent.into()),
             rscaler_model::CounterSource::Query(query) => CounterSource::Query(query.into()),
+            rscaler_model::CounterSource::Peers(filter) => CounterSource::Peers(filter.into()),
         }
     }
 }
@@ -274,6 +278,7 @@ impl Document for Counter {
             rscaler_model::CounterSource::Scrape(_) => wanted == "scrape",
             rscaler_model::CounterSource::RemoteWrite(_) => wanted == "remote-write",
             rscaler_model::CounterSource::Query(_) => wanted == "query",
+            rscaler_model::CounterSource::Peers(_) => wanted == "peers",
         }),
     ];
     type Content = rscaler_model::Counter;
@@ -281,6 +286,9 @@ impl Document for Counter {
     fn read(mut fields: Map<String, Value>) -> Result<Self, Vec<FieldError>> {
         if fields.get("type").is_some_and(|name| name == "remote-write") {
             fields.entry("clusters").or_insert_with(|| vec!["*"].into());
+        }
+        if fields.get("type").is_some_and(|name| name == "peers") {
+            fields.entry("clusters").or_insert_with(|| Value::Array(Vec::new()));
         }
         Typed::read(fields)
     }

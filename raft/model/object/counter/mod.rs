@@ -13,7 +13,7 @@ use self::exporters::{LinuxCounter, RemoteWriteCounter, ScrapeCounter, Via};
 use self::filter::MetricFilter;
 use self::query::QueryCounter;
 use super::{Kind, KindInfo, Node, ObjectContent};
-use crate::level::{FIRST, LABELS};
+use crate::level::{DASHBOARDS, FIRST, LABELS};
 use crate::{DAY, KIB, MIB, Name, References, ValidationErrors, Value};
 
 /// Defines a value that is measured on nodes.
@@ -72,13 +72,18 @@ impl Counter {
             CounterSource::Linux(linux) => Some(&linux.filter),
             CounterSource::Scrape(scrape) => Some(&scrape.filter),
             CounterSource::RemoteWrite(sent) => Some(&sent.filter),
+            CounterSource::Peers(filter) => Some(filter),
             _ => None,
         }
     }
 
     /// The feature level that peers need for it.
     pub fn level(&self) -> u16 {
-        if self.is_labelled() || self.is_read_on_clusters() { LABELS } else { FIRST }
+        match self.source {
+            CounterSource::Peers(_) => DASHBOARDS,
+            _ if self.is_labelled() || self.is_read_on_clusters() => LABELS,
+            _ => FIRST,
+        }
     }
 
     /// Whether peers read it on this node.
@@ -88,7 +93,10 @@ impl Counter {
             CounterSource::Jmx(_) => !node.jvms.is_empty(),
             CounterSource::Scrape(scrape) if scrape.via == Via::Ssh => node.ssh_profile.is_some(),
             CounterSource::Scrape(scrape) => scrape.depends_on_node(),
-            CounterSource::Push | CounterSource::RemoteWrite(_) | CounterSource::Query(_) => false,
+            CounterSource::Push
+            | CounterSource::RemoteWrite(_)
+            | CounterSource::Query(_)
+            | CounterSource::Peers(_) => false,
         }
     }
 }
@@ -130,6 +138,14 @@ impl ObjectContent for Counter {
             CounterSource::Scrape(scrape) => scrape.check(errors),
             CounterSource::RemoteWrite(remote_write) => remote_write.filter.check(errors),
             CounterSource::Query(query) => query.check(errors),
+            CounterSource::Peers(filter) => {
+                errors.require(
+                    self.clusters.is_empty(),
+                    "/clusters",
+                    "peers are in no cluster: leave this out",
+                );
+                filter.check(errors);
+            }
         }
     }
 }
@@ -170,6 +186,8 @@ pub enum CounterSource {
     RemoteWrite(RemoteWriteCounter),
     /// A PromQL expression over other series.
     Query(QueryCounter),
+    /// Each peer stores those of its own metrics that pass this filter.
+    Peers(MetricFilter),
 }
 
 /// A script whose output becomes samples.

@@ -1,8 +1,13 @@
 use super::super::config::Draft;
+use rscaler_model::level::BARE_TRIGGERS;
 use rscaler_model::{Aggregate, Kind, Name, Spec, Trigger, ValidationErrors};
 
 /// Checks the conditions and steps of a trigger, together with their counters and actions.
 pub(super) fn check(draft: &Draft<'_>, trigger: &Trigger, errors: &mut ValidationErrors) {
+    // As long as an older peer applies the same entry, all must refuse it as that one does, with the errors in the same order.
+    if draft.state().check_level(BARE_TRIGGERS).is_ok() {
+        errors.found.retain(|(_, detail)| detail != Trigger::STEPS_NEEDED);
+    }
     for (position, condition) in trigger.conditions.iter().enumerate() {
         let pointer = |field: &str| format!("/when/{position}/{field}");
         errors.require(condition.threshold.is_finite(), &pointer("threshold"), "a finite number");

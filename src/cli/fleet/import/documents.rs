@@ -19,7 +19,7 @@ pub(super) struct Titles {
 
 /// The result of an import.
 #[derive(Default)]
-pub(super) struct Import {
+pub(crate) struct Import {
     /// The documents, each after those that it refers to.
     pub(super) documents: Vec<serde_norway::Mapping>,
     /// How many passwords the documents contain.
@@ -79,7 +79,7 @@ impl Import {
     }
 
     /// Takes a free name for an object, as close as possible to the wanted one.
-    pub(super) fn reserve(&mut self, kind: Kind, wanted: &str) -> Name {
+    pub(crate) fn reserve(&mut self, kind: Kind, wanted: &str) -> Name {
         let is_valid = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
         let lower = wanted.to_ascii_lowercase();
         let valid = lower.replace(|c: char| !is_valid(c), "-");

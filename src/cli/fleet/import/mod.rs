@@ -3,8 +3,9 @@
 //!
 //! [`documents`] collects the documents of any tool, checks them like the control plane does, and prints them.
 
-mod documents;
-mod hosts;
+pub(super) mod documents;
+mod grafana;
+pub(super) mod hosts;
 mod prometheus;
 mod pyscaler;
 
@@ -25,6 +26,8 @@ pub enum ImportCommand {
     Hosts(hosts::ListArgs),
     /// Print the alerting rules of Prometheus as counters and triggers for `rscaler apply`, and on standard error what differs
     PrometheusRules(prometheus::RulesArgs),
+    /// Print dashboards of Grafana as documents for `rscaler apply`, and on standard error what was left out
+    Grafana(grafana::GrafanaArgs),
     /// Print the configuration of PyScaler as documents for `rscaler apply`, and on standard error what is missing in them
     Pyscaler(pyscaler::PyscalerArgs),
 }
@@ -39,6 +42,7 @@ pub(crate) async fn run(
         ImportCommand::AnsibleInventory(args) => hosts::import_ansible(format, &args),
         ImportCommand::Hosts(args) => hosts::import_list(format, &args),
         ImportCommand::PrometheusRules(args) => prometheus::run(connect, format, &args).await,
+        ImportCommand::Grafana(args) => grafana::run(format, &args),
         ImportCommand::Pyscaler(args) => pyscaler::run(format, &args),
     }
 }

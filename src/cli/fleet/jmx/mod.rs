@@ -2,10 +2,10 @@
 
 mod browsed;
 mod counter;
-mod starter;
 
 use clap::Subcommand;
 use rscaler_client::{Client, Error};
+use rscaler_documents::starter;
 use rscaler_types::{Kind, Mbean, Span};
 use serde_json::json;
 

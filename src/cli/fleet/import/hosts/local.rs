@@ -13,7 +13,7 @@ pub(super) fn user() -> Option<String> {
 }
 
 /// A path in which a leading `~/` is replaced by the home directory.
-pub(super) fn path(text: &str) -> PathBuf {
+pub(crate) fn path(text: &str) -> PathBuf {
     match (text.strip_prefix("~/"), std::env::home_dir()) {
         (Some(rest), Some(home)) => home.join(rest),
         _ => PathBuf::from(text),
@@ -21,6 +21,6 @@ pub(super) fn path(text: &str) -> PathBuf {
 }
 
 /// The first of OpenSSH's default keys that exists.
-pub(super) fn default_key() -> Option<&'static str> {
+pub(crate) fn default_key() -> Option<&'static str> {
     DEFAULT_KEYS.into_iter().find(|key| path(key).is_file())
 }

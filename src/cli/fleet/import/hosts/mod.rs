@@ -3,14 +3,14 @@
 //! [`ssh_config`], [`ansible`], [`list`] and [`table`] each read one format into [`Host`]s, and [`convert`] turns these into
 //! clusters, SSH profiles and nodes. None of them runs a command from a file, opens a key file, or prints a password.
 
-mod address;
+pub(crate) mod address;
 mod algorithms;
 mod ansible;
 mod convert;
 mod files;
 mod host;
 mod list;
-mod local;
+pub(crate) mod local;
 mod notes;
 mod proxy;
 mod secrets;

@@ -2,11 +2,11 @@
 
 use rscaler_types::Span;
 
-const JVM: &str = include_str!("starter-jvm.yaml");
-const TOMCAT: &str = include_str!("starter-tomcat.yaml");
+const JVM: &str = include_str!("jvm.yaml");
+const TOMCAT: &str = include_str!("tomcat.yaml");
 
 /// The documents, for the nodes of these clusters; for all nodes if there are none.
-pub(super) fn counters(tomcat: bool, interval: Span, clusters: &[String]) -> String {
+pub fn counters(tomcat: bool, interval: Span, clusters: &[String]) -> String {
     let all = ["*".to_string()];
     let clusters = if clusters.is_empty() { &all } else { clusters };
     let clusters = serde_json::to_string(clusters).unwrap_or_default();
@@ -17,17 +17,14 @@ pub(super) fn counters(tomcat: bool, interval: Span, clusters: &[String]) -> Str
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use serde::Deserialize;
-    use serde_json::Value;
-
     use super::*;
 
     #[test]
     fn starter_counters_are_documents_that_the_api_reads() {
         let text = counters(true, Span::secs(15), &["web".to_string()]);
         let mut count = 0;
-        for document in serde_norway::Deserializer::from_str(&text) {
-            let value = Value::deserialize(document).unwrap();
+        for document in crate::parse(&text).unwrap() {
+            let value = document.to_document();
             let draft = rscaler_types::read_document::<rscaler_types::Counter>(value).unwrap();
             rscaler_model::Counter::try_from(draft.spec).unwrap();
             count += 1;

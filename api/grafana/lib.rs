@@ -1,0 +1,92 @@
+//! Converts a dashboard of Grafana, and lists what it has left out.
+//!
+//! Of our crates it uses `types`.
+//!
+//! Grafana's JSON has changed with most of its versions, and old fields stay in files for years. So it is read loosely, and
+//! `legacy` first rewrites old panels as today's.
+
+mod json;
+mod legacy;
+mod notes;
+mod panel;
+mod rows;
+mod styles;
+mod units;
+mod variables;
+
+use rscaler_types::{Dashboard, GrafanaImport, Kind, Name, Span};
+use serde_json::{Value, json};
+
+use self::json::{list, text};
+use self::notes::Notes;
+
+/// The largest file that is read.
+pub const BYTES_MAX: usize = 8 << 20;
+
+/// Takes an exported dashboard, or an answer of Grafana's API that contains one.
+///
+/// # Errors
+/// Why it is no dashboard that can be converted.
+pub fn convert(file: &Value) -> Result<GrafanaImport, String> {
+    let source = [&file["dashboard"], &file["spec"]].into_iter().find(|it| it.is_object()).unwrap_or(file);
+    if source["elements"].is_object() {
+        return Err("this is Grafana's model V2: export the dashboard with the model \"Classic\"".to_string());
+    }
+    if file["kind"] == Kind::Dashboard.as_str() {
+        return Err("this is a dashboard of rscaler already: apply it as it is".to_string());
+    }
+    if !source["panels"].is_array() && !source["rows"].is_array() {
+        return Err("this is no dashboard of Grafana: it has neither `panels` nor `rows`".to_string());
+    }
+    let mut notes = Notes::default();
+    notes.enter("the dashboard".to_string());
+    let is_own = |annotation: &Value| annotation["builtIn"].is_null();
+    notes.add_if(list(&source["annotations"]["list"]).iter().any(is_own), "annotations");
+    notes.add_if(!list(&source["links"]).is_empty(), "links");
+    let dashboard = Dashboard {
+        title: text(&source["title"]).to_string(),
+        cluster: None,
+        range: range(&source["time"], &mut notes),
+        variables: variables::convert(source, &mut notes)?,
+        rows: rows::convert(source, &mut notes)?,
+    };
+    dashboard.check().map_err(|errors| {
+        let told: Vec<_> =
+            errors.iter().map(|error| format!("{}: {}", error.pointer, error.detail)).collect();
+        format!("the converted dashboard would be refused: {}", told.join("; "))
+    })?;
+    let mut document = json!(dashboard);
+    document["kind"] = json!(Kind::Dashboard.as_str());
+    document["name"] = json!(name([&dashboard.title, text(&source["uid"])]));
+    let description = text(&source["description"]);
+    if !description.is_empty() {
+        document["description"] = json!(description[..description.floor_char_boundary(4096)]);
+    }
+    let panels = dashboard.rows.iter().map(|row| row.panels.len()).sum();
+    Ok(GrafanaImport { dashboard: document, panels, left_out: notes.into_list() })
+}
+
+fn range(time: &Value, notes: &mut Notes) -> Option<Span> {
+    let (from, to) = (text(&time["from"]), text(&time["to"]));
+    // For Grafana, `M` is a month.
+    let back = from.strip_prefix("now-").filter(|back| to == "now" && !back.ends_with('M'));
+    let range = back.and_then(|back| back.parse().ok());
+    notes.add_if(
+        range.is_none() && !from.is_empty(),
+        format!("the time range {from} to {to}: it opens with the last hour"),
+    );
+    range
+}
+
+/// A name from the first of these texts that has Latin letters or digits.
+fn name(texts: [&str; 2]) -> String {
+    let mut names = texts.into_iter().map(|text| {
+        let words: Vec<_> =
+            text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|it| !it.is_empty()).collect();
+        words.join("-").to_ascii_lowercase().chars().take(Name::BYTES_MAX).collect::<String>()
+    });
+    names.find(|name| !name.is_empty()).unwrap_or_else(|| "imported".to_string())
+}
+
+#[cfg(test)]
+mod convert_test;

@@ -1,0 +1,47 @@
+//! Collects what was left out. What many panels have is told once.
+
+use std::collections::BTreeMap;
+
+use rscaler_types::LeftOut;
+
+/// How many places of one note are named.
+const NAMED_MAX: usize = 8;
+const NOTES_MAX: usize = 2000;
+const TEXT_CHARS_MAX: usize = 300;
+
+#[derive(Default)]
+pub(crate) struct Notes {
+    place: String,
+    /// The places of each note.
+    found: BTreeMap<String, Vec<String>>,
+}
+
+impl Notes {
+    /// The following notes are about this place.
+    pub(crate) fn enter(&mut self, place: String) {
+        self.place = place.chars().take(TEXT_CHARS_MAX).collect();
+    }
+
+    pub(crate) fn add(&mut self, what: impl AsRef<str>) {
+        let what = if self.found.len() < NOTES_MAX { what.as_ref() } else { "more than can be listed" };
+        let places = self.found.entry(what.chars().take(TEXT_CHARS_MAX).collect()).or_default();
+        if places.last() != Some(&self.place) {
+            places.push(self.place.clone());
+        }
+    }
+
+    pub(crate) fn add_if(&mut self, holds: bool, what: impl AsRef<str>) {
+        if holds {
+            self.add(what);
+        }
+    }
+
+    pub(crate) fn into_list(self) -> Vec<LeftOut> {
+        let told = |(what, places): (String, Vec<String>)| {
+            let (named, rest) = places.split_at(places.len().min(NAMED_MAX));
+            let more = if rest.is_empty() { String::new() } else { format!(" and {} more", rest.len()) };
+            LeftOut { place: named.join(", ") + &more, what }
+        };
+        self.found.into_iter().map(told).collect()
+    }
+}

@@ -1,0 +1,97 @@
+//! Groups the panels into rows, and gives them their places.
+
+use rscaler_types::{Dashboard, DashboardRow, Panel, PanelPosition};
+use serde_json::Value;
+
+use crate::json::{list, number, text};
+use crate::notes::Notes;
+use crate::panel;
+
+const COLUMNS: u16 = PanelPosition::COLUMNS;
+/// The height of a line of the grid with its gap.
+const LINE_PIXELS: f64 = 38.0;
+
+/// A row as Grafana has it, with its panels.
+type Group<'a> = (&'a Value, Vec<(PanelPosition, &'a Value)>);
+
+pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<DashboardRow>, String> {
+    let mut groups = of_grid(list(&source["panels"]));
+    groups.extend(list(&source["rows"]).iter().map(of_spans));
+    if groups.iter().map(|(_, panels)| panels.len().max(1)).sum::<usize>() > Dashboard::PANELS_MAX {
+        return Err("a dashboard has at most 1,000 panels".to_string());
+    }
+    // Each use of a library panel is a copy, so a small file could give a huge dashboard.
+    let mut bytes = 0;
+    let mut rows = Vec::new();
+    for (row, found) in groups {
+        let title =
+            if row["showTitle"] == false && row["collapse"] != true { "" } else { text(&row["title"]) };
+        notes.enter(format!("row \"{title}\""));
+        panel::note_repeat(row, notes);
+        let top = found.iter().map(|(at, _)| at.y).min().unwrap_or(0);
+        let mut panels = Vec::new();
+        for (at, found) in found {
+            let found = from_library(source, found);
+            bytes += found.to_string().len();
+            if bytes > crate::BYTES_MAX {
+                return Err("its panels take more than 8 MiB".to_string());
+            }
+            panels.push(Panel {
+                at: Some(PanelPosition { y: at.y - top, ..at }),
+                ..panel::convert(found, notes)
+            });
+        }
+        let collapsed = row["collapsed"] == true || row["collapse"] == true;
+        rows.push(DashboardRow { title: title.to_string(), collapsed, panels });
+    }
+    Ok(rows)
+}
+
+/// A folded row contains its panels. Those of an open row are the ones below it.
+fn of_grid(panels: &[Value]) -> Vec<Group<'_>> {
+    let mut groups: Vec<Group<'_>> = Vec::new();
+    for (at, panel) in placed(panels) {
+        match groups.last_mut() {
+            _ if panel["type"] == "row" => groups.push((panel, placed(list(&panel["panels"])))),
+            Some((row, panels)) if row["collapsed"] != true => panels.push((at, panel)),
+            _ => groups.push((&Value::Null, vec![(at, panel)])),
+        }
+    }
+    groups
+}
+
+/// From top to bottom, without the copies that Grafana has made of repeated panels.
+fn placed(panels: &[Value]) -> Vec<(PanelPosition, &Value)> {
+    let originals = panels.iter().filter(|panel| panel["repeatPanelId"].is_null());
+    let mut all: Vec<_> = originals.map(|panel| (position(&panel["gridPos"]), panel)).collect();
+    all.sort_by_key(|(at, _)| (at.y, at.x));
+    all
+}
+
+fn position(grid: &Value) -> PanelPosition {
+    let whole = |field: &str, usual| number(&grid[field]).map_or(usual, |number| number.round() as u16);
+    let (w, h) = (whole("w", 12).clamp(1, COLUMNS), whole("h", 8).clamp(1, PanelPosition::HEIGHT_MAX));
+    PanelPosition { x: whole("x", 0).min(COLUMNS - w), y: whole("y", 0), w, h }
+}
+
+/// Before Grafana 5, a row had a height in pixels, and its panels had widths in twelfths.
+fn of_spans(row: &Value) -> Group<'_> {
+    let pixels = number(&row["height"]).or_else(|| text(&row["height"]).trim_end_matches("px").parse().ok());
+    let h = ((pixels.unwrap_or(250.0) / LINE_PIXELS).ceil() as u16).clamp(3, PanelPosition::HEIGHT_MAX);
+    let (mut x, mut y, mut panels) = (0, 0_u16, Vec::new());
+    for panel in list(&row["panels"]).iter().filter(|panel| panel["repeatPanelId"].is_null()) {
+        let w = ((number(&panel["span"]).unwrap_or(4.0) * 2.0) as u16).clamp(1, COLUMNS);
+        if x + w > COLUMNS {
+            (x, y) = (0, y.saturating_add(h));
+        }
+        panels.push((PanelPosition { x, y, w, h }, panel));
+        x += w;
+    }
+    (row, panels)
+}
+
+/// An export for another instance contains the library panels that it uses.
+fn from_library<'a>(source: &'a Value, panel: &'a Value) -> &'a Value {
+    let model = &source["__elements"][text(&panel["libraryPanel"]["uid"])]["model"];
+    if model.is_object() { model } else { panel }
+}

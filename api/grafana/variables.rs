@@ -1,0 +1,92 @@
+//! Converts the variables of a dashboard.
+
+use rscaler_types::DashboardVariable;
+use serde_json::Value;
+
+use crate::json::{list, pattern, text};
+use crate::notes::Notes;
+
+/// The built-in variables that the page knows, after `$__`.
+const BUILT_IN: [&str; 6] = ["interval", "interval_ms", "rate_interval", "range", "range_s", "range_ms"];
+
+pub(crate) fn convert(source: &Value, notes: &mut Notes) -> Result<Vec<DashboardVariable>, String> {
+    let all = list(&source["templating"]["list"]);
+    if all.len() > 64 {
+        return Err("a dashboard has at most 32 variables".to_string());
+    }
+    Ok(all.iter().filter_map(|one| variable(one, list(&source["__inputs"]), notes)).collect())
+}
+
+fn variable(source: &Value, inputs: &[Value], notes: &mut Notes) -> Option<DashboardVariable> {
+    let mut variable = DashboardVariable {
+        name: text(&source["name"]).to_string(),
+        title: text(&source["label"]).to_string(),
+        multi: source["multi"] == true,
+        all: source["includeAll"] == true,
+        all_value: text(&source["allValue"]).to_string(),
+        hidden: source["hide"] == 2,
+        ..DashboardVariable::default()
+    };
+    notes.enter(format!("variable `{}`", variable.name));
+    let query = text(source["query"].get("query").unwrap_or(&source["query"])).trim();
+    let current = &source["current"]["value"];
+    let mut chosen: Vec<&str> = list(current).iter().chain([current]).filter_map(Value::as_str).collect();
+    match text(&source["type"]) {
+        // There is only one.
+        "datasource" => return None,
+        "query" => {
+            // What was chosen at the export are the hosts of whoever has published it.
+            chosen.retain(|value| *value == "$__all" && variable.all);
+            if let Some((of, label)) = label_values(query) {
+                (variable.of, variable.label) = (of.to_string(), label.to_string());
+                variable.pattern =
+                    Some(text(&source["regex"])).filter(|it| !it.is_empty()).map(pattern).unwrap_or_default();
+            } else {
+                notes.add(format!("the query `{query}`: type the value, or give the variable a `label`"));
+                (variable.multi, variable.all, variable.hidden, chosen) = (false, false, false, Vec::new());
+            }
+        }
+        "custom" | "interval" => {
+            variable.values = choices(query);
+            notes.add_if(
+                source["auto"] == true,
+                "the interval `auto`: choose one, or write `$__rate_interval` in queries",
+            );
+            chosen.retain(|value| !value.starts_with("$__auto"));
+        }
+        kind @ ("constant" | "textbox") => {
+            // An export for another instance has the values of constants in `__inputs`.
+            let input = inputs.iter().find(|input| query == format!("${{{}}}", text(&input["name"])));
+            chosen = vec![input.map_or(query, |input| text(&input["value"]))];
+            variable.hidden |= kind == "constant";
+        }
+        other => {
+            notes.add(format!("variables of the type `{other}`"));
+            return None;
+        }
+    }
+    let chosen = chosen.into_iter().filter(|value| !value.is_empty()).map(String::from);
+    variable.default = chosen.take(if variable.multi { usize::MAX } else { 1 }).collect();
+    Some(variable)
+}
+
+/// The selector and the label of `label_values(SELECTOR, LABEL)` or `label_values(LABEL)`.
+fn label_values(query: &str) -> Option<(&str, &str)> {
+    let inner = query.strip_prefix("label_values")?.trim_start().strip_prefix('(')?.strip_suffix(')')?;
+    let (of, label) = inner.rsplit_once(',').unwrap_or(("", inner));
+    Some((of.trim(), label.trim())).filter(|(_, label)| !label.is_empty())
+}
+
+/// The values of `a, b\,c, Title : d`.
+fn choices(query: &str) -> Vec<String> {
+    let value = |item: &str| item.rsplit(" : ").next().unwrap_or(item).trim().replace('\0', ",");
+    query.replace("\\,", "\0").split(',').map(value).filter(|value| !value.is_empty()).collect()
+}
+
+/// Notes the built-in variables of Grafana in a query that the page does not know.
+pub(crate) fn note_unknown(expr: &str, notes: &mut Notes) {
+    for rest in expr.split('$').skip(1).filter_map(|rest| rest.trim_start_matches('{').strip_prefix("__")) {
+        let name = rest.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').next().unwrap_or_default();
+        notes.add_if(!BUILT_IN.contains(&name), format!("the variable `$__{name}`: replace it in the query"));
+    }
+}

@@ -1,0 +1,92 @@
+//! In which series a query counter stores each of its results.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use rscaler_labels::{Labels, NAME};
+use rscaler_model::{Counter, CounterSource, Kind, Name, QueryScope, cluster_of_place, cluster_place};
+use rscaler_state::State;
+
+use crate::instance_name;
+
+/// How many nodes with the same hostname are looked at.
+const NAMESAKES_MAX: usize = 16;
+
+/// A series of the counter: its place, its JVM and its instance.
+pub type Key = (Arc<str>, Option<Arc<str>>, Option<Arc<str>>);
+
+/// Where a result is stored: at its node, if that is in the cluster, or else at the cluster. `None` if it is of a node that has
+/// left, or if the evaluation for another cluster sees and stores it.
+pub fn place(state: &State, counter: &Counter, cluster: &Name, labels: &Labels) -> Option<Arc<str>> {
+    let named = nodes_named(state, labels);
+    let cluster_of = |name: &Name| state.node(name).map(|node| &node.cluster);
+    let mut own = named.iter().filter(|name| cluster_of(name) == Some(cluster));
+    if let (Some(only), None) = (own.next(), own.next()) {
+        return Some(Arc::clone(only.as_arc()));
+    }
+    let has_left = |name: &Name| {
+        cluster_of(name) != Some(cluster) && state.former_nodes_named(name).any(|it| it.cluster == *cluster)
+    };
+    let labelled =
+        Name::new(labels.get("cluster")).ok().filter(|it| state.object(Kind::Cluster, it).is_some());
+    let home = labelled.as_ref().or_else(|| named.iter().find_map(cluster_of));
+    let is_of_other = matches!(&counter.source, CounterSource::Query(query) if query.scope == QueryScope::All)
+        && home.is_some_and(|home| home != cluster && counter.covers(home));
+    (!is_of_other && !named.iter().any(has_left)).then(|| cluster_place(cluster.as_str()).into())
+}
+
+/// The nodes that a result may mean. Prometheus's users write `by (instance)`, so that counts, too.
+fn nodes_named(state: &State, labels: &Labels) -> BTreeSet<Name> {
+    if !labels.get("node").is_empty() {
+        return Name::new(labels.get("node")).into_iter().collect();
+    }
+    let instance = labels.get("instance");
+    let host =
+        instance.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok()).map_or(instance, |it| it.0);
+    let at_host = state.nodes_at_host(host.trim_matches(['[', ']'])).take(NAMESAKES_MAX).cloned();
+    Name::new(host).into_iter().chain(at_host).collect()
+}
+
+/// The labels that only repeat the place are left out. The others become the instance: the value of one, or all as a selector.
+pub fn key(place: Arc<str>, cluster: &Name, labels: &Labels) -> Key {
+    let is_of_node = cluster_of_place(&place).is_none();
+    let jvm = Name::new(labels.get("jvm")).ok().filter(|_| is_of_node);
+    let rest = labels.filter(|name| match name {
+        NAME => false,
+        "node" => !is_of_node,
+        "cluster" => !is_of_node && labels.get(name) != cluster.as_str(),
+        "instance" => labels.get(name) != &*place,
+        "jvm" => jvm.is_none(),
+        _ => true,
+    });
+    let instance = match rest.iter().collect::<Vec<_>>()[..] {
+        [] => None,
+        [(_, alone)] => Some(instance_name(alone)),
+        _ => Some(instance_name(&rest.to_string())),
+    };
+    (place, jvm.map(|jvm| Arc::clone(jvm.as_arc())), instance.map(Into::into))
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn the_labels_that_tell_results_apart_become_the_instance() {
+        for (place, labels, expected) in [
+            ("a", "__name__=m node=a cluster=web instance=a", "- -"),
+            ("a", "node=a mountpoint=/var", "- /var"),
+            ("a", "node=a jvm=app mode=idle job=x", r#"app {job="x", mode="idle"}"#),
+            ("~web", "cluster=web", "- -"),
+            ("~web", "node=mq1 cluster=mq jvm=app", r#"- {cluster="mq", jvm="app", node="mq1"}"#),
+        ] {
+            let labels = Labels::new(labels.split(' ').map(|pair| pair.split_once('=').unwrap()));
+            let (_, jvm, instance) = key(place.into(), &Name::new("web").unwrap(), &labels);
+            assert_eq!(
+                format!("{} {}", jvm.as_deref().unwrap_or("-"), instance.as_deref().unwrap_or("-")),
+                expected
+            );
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! Dashboards: their documents, their rights, and those that come from Grafana.
+
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use crate::support::{OPERATOR, start};
+
+#[tokio::test]
+async fn a_converted_dashboard_is_saved_and_read_back_as_it_was() {
+    let fixture = start().await;
+    let panel = json!({"type": "stat", "title": "Up", "targets": [{"expr": "up"}], "timeShift": "1d"});
+    let import = fixture
+        .post("/api/v1/dashboards/convert-grafana", json!({"title": "My Shop", "panels": [panel]}))
+        .await
+        .json();
+    assert_eq!((&import["panels"], &import["left_out"][0]["place"]), (&json!(1), &json!("panel \"Up\"")));
+    assert_eq!(fixture.post("/api/v1/dashboards", import["dashboard"].clone()).await.status, 201);
+
+    let saved = fixture.get("/api/v1/dashboards/my-shop").await.json();
+    assert_eq!(saved["rows"], import["dashboard"]["rows"]);
+    assert_eq!(fixture.put("/api/v1/dashboards/my-shop", saved).await.json()["version"], 1);
+    assert_eq!(fixture.post("/api/v1/dashboards/convert-grafana", json!({})).await.status, 422);
+}
+
+#[tokio::test]
+async fn all_mistakes_of_a_dashboard_are_told_at_once() {
+    let fixture = start().await;
+    let panel = json!({"type": "gauge", "at": {"x": 20, "y": 0, "w": 5, "h": 4}, "thresholds": [{"color": "url(x)"}]});
+    let document = json!({"variables": [{"name": "$node"}], "rows": [{"panels": [panel]}]});
+    assert_eq!(
+        fixture.put("/api/v1/dashboards/bad", document).await.pointers(),
+        [
+            "/variables/0/name",
+            "/rows/0/panels/0/at/w",
+            "/rows/0/panels/0/queries",
+            "/rows/0/panels/0/thresholds/0/color"
+        ]
+    );
+}
+
+#[tokio::test]
+async fn the_admin_of_a_cluster_changes_its_dashboards_and_sees_the_shared_ones() {
+    let fixture = start().await;
+    fixture.seed().await;
+    fixture.apply("{kind: cluster, name: db}\n---\n{kind: dashboard, name: db, cluster: db}\n---\n{kind: dashboard, name: all}").await;
+    let web = fixture.token("web", json!({"grants": [{"role": "admin", "clusters": ["web"]}]})).await;
+    for (token, method, name, body, status) in [
+        (web.as_str(), Method::PUT, "own", json!({"cluster": "web"}), 201),
+        (&web, Method::PUT, "own", json!({}), 403),
+        (&web, Method::PUT, "all", json!({"cluster": "web"}), 403),
+        (&web, Method::GET, "all", Value::Null, 200),
+        (&web, Method::GET, "db", Value::Null, 403),
+        (&web, Method::DELETE, "db", Value::Null, 403),
+        (OPERATOR, Method::PUT, "own", json!({"cluster": "web"}), 403),
+    ] {
+        let answer = fixture.send_as(token, method.clone(), &format!("dashboards/{name}"), body).await;
+        assert_eq!(answer.status, status, "{method} {name}: {}", answer.text());
+    }
+    let listed = fixture.send_as(&web, Method::GET, "dashboards", Value::Null).await;
+    assert_eq!(listed.each("name"), ["all", "own", "shop"]);
+}

@@ -1,0 +1,80 @@
+//! What forms ask before something is saved: times of schedules, firings of triggers, and suggestions.
+
+use serde_json::{Value, json};
+
+use crate::support::start;
+
+#[tokio::test]
+async fn the_times_of_a_schedule_are_shown_before_it_is_saved() {
+    let fixture = start().await;
+    let preview = async |body| fixture.post("/api/v1/schedules/preview", body).await;
+    let daily = preview(json!({"cron": "@daily", "time_zone": "Asia/Tokyo"})).await.json();
+    assert_eq!((&daily["cron"], &daily["most_a_day"]), (&json!("0 0 * * *"), &json!(1)));
+    assert!(daily["times"][4].as_str().unwrap().contains("T15:00:00"), "{daily}");
+    assert_eq!(preview(json!({"cron": "* 3 * * mon"})).await.json()["most_a_day"], 60);
+    assert_eq!(preview(json!({"every": "7h"})).await.json()["most_a_day"], 4);
+    assert_eq!(
+        preview(json!({"cron": "0 25 * * *", "time_zone": "Berlin"})).await.pointers(),
+        ["/cron", "/time_zone"]
+    );
+    assert_eq!(preview(json!({"every": "0s"})).await.pointers(), ["/every"]);
+    assert!(fixture.get("/api/v1/time-zones").await.text().contains("\"Europe/Berlin\""));
+}
+
+#[tokio::test]
+async fn a_trigger_is_tested_on_a_query_before_either_is_saved() {
+    let fixture = start().await;
+    fixture.seed().await;
+    let now = fixture.handle.read(|state| state.clock().wall.0);
+    // Both are busy for ten minutes: web01 half an hour ago, and web02 until now.
+    let samples = (0..360).rev().flat_map(|ago| {
+        [("web01", 180..240), ("web02", 0..60)].map(|(node, busy)| {
+            json!({"counter": "queue", "node": node, "t": now - ago * 10_000, "v": if busy.contains(&ago) { 9 } else { 1 }})
+        })
+    });
+    assert_eq!(
+        fixture.post("/api/v1/samples", json!({"samples": samples.collect::<Vec<_>>()})).await.json()["dropped"],
+        0
+    );
+    let test = async |query: &str| {
+        let counter =
+            json!({"name": "twice", "type": "query", "query": query, "default": 0, "clusters": ["web"]});
+        let when = json!([{"counter": "twice", "op": ">", "threshold": 10}]);
+        let trigger = json!({"cluster": "web", "when": when, "for": "5m", "per": "node"});
+        fixture
+            .post(
+                "/api/v1/triggers/new/test",
+                json!({"since": "7d", "trigger": trigger, "counters": [counter]}),
+            )
+            .await
+    };
+    for query in ["2 * queue", "2 * queue > 10"] {
+        let answer = test(query).await.json();
+        let firings = answer["firings"].as_array().unwrap_or_else(|| panic!("{answer}"));
+        let firings: Vec<_> =
+            firings.iter().map(|it| (it["node"].as_str().unwrap(), it["recovered"].is_string())).collect();
+        assert_eq!(firings, [("web01", true), ("web02", false)], "{query}");
+    }
+    assert_eq!(test("sum(").await.pointers(), ["/counters/0/query"]);
+    assert_eq!(fixture.get("/api/v1/counters/twice").await.status, 404);
+}
+
+#[tokio::test]
+async fn suggestions_replace_nothing_and_are_made_once_for_each_cluster() {
+    let fixture = start().await;
+    fixture.seed().await;
+    fixture.apply("{kind: counter, name: linux, type: push, clusters: [web]}").await;
+    for (cluster, count) in [("web", 6), ("db", 5)] {
+        fixture.put(&format!("/api/v1/clusters/{cluster}"), json!({})).await;
+        let path = format!("/api/v1/suggestions?cluster={cluster}");
+        let documents = fixture.get(&path).await.each("documents");
+        let documents: Value = documents.iter().flat_map(|some| some.as_array().unwrap().clone()).collect();
+        let applied = fixture.post("/api/v1/apply", documents).await.json();
+        let changes = applied["changes"].as_array().unwrap_or_else(|| panic!("{applied}"));
+        assert!(
+            changes.len() >= 3 && changes.iter().all(|change| change["effect"] == "created"),
+            "{applied}"
+        );
+        assert_eq!(fixture.get(&path).await.each("present"), vec![true; count]);
+    }
+}

@@ -1,0 +1,141 @@
+//! The document of a dashboard. It is stored as JSON, so its fields are a format: one that is added needs a feature level.
+
+mod check;
+mod panel;
+
+use std::ops::Not;
+
+use rscaler_model::{Kind, Name, Spec};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+pub use self::panel::{
+    Panel, PanelPosition, PanelQuery, PanelThreshold, PanelType, Reduction, SeriesStyle, Stacking,
+};
+use crate::{Document, FieldError, Fields, Span};
+
+/// Graphs, numbers and tables of PromQL queries, with one time range.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Dashboard {
+    /// Its heading. Default: its name.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub title: String,
+    /// Only roles for this cluster see it, and its admins may change it. Empty: all see it. Everybody's queries read only the
+    /// series that their own role allows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub cluster: Option<Name>,
+    /// How far back it looks when it is opened. Default: 1h.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub range: Option<Span>,
+    /// Choices above the panels, at most 32. Queries and titles use them as `$NAME`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub variables: Vec<DashboardVariable>,
+    /// Groups of panels, from top to bottom: at most 100, with 1,000 panels in all. Lists of dashboards leave them out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rows: Vec<DashboardRow>,
+}
+
+/// A choice above a dashboard. With neither `label` nor `values` it takes any text.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DashboardVariable {
+    /// What follows the `$` in queries: letters, digits and `_`.
+    pub name: String,
+    /// What the page calls it. Default: its name.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub title: String,
+    /// It offers the values of this label, such as `node`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub label: String,
+    /// With `label`: only among the series of this selector, such as `up{cluster="$cluster"}`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub of: String,
+    /// It offers these values.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub values: Vec<String>,
+    /// Only values in which this regular expression is found. If it has a group, that is the value.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub pattern: String,
+    /// What is chosen at first; `$__all` means all. Default: the first value.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub default: Vec<String>,
+    /// Whether several values can be chosen. Compare it with `=~` then.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub multi: bool,
+    /// Whether it offers "All". Compare it with `=~` then.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub all: bool,
+    /// What "All" stands for, such as `.*`. Default: each of its values.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub all_value: String,
+    /// Whether the page leaves it out, as for a constant.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub hidden: bool,
+}
+
+/// A group of panels.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DashboardRow {
+    /// The heading above its panels.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub title: String,
+    /// Whether it is folded when the dashboard is opened. Folded panels run no queries.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub collapsed: bool,
+    /// Its graphs, numbers, tables and texts.
+    pub panels: Vec<Panel>,
+}
+
+/// A dashboard of Grafana, converted.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct GrafanaImport {
+    /// The document, with its `kind` and a `name`. It is not saved.
+    #[schema(value_type = Object)]
+    pub dashboard: serde_json::Value,
+    /// How many panels it has.
+    pub panels: usize,
+    /// What is missing, or is drawn in another way.
+    pub left_out: Vec<LeftOut>,
+}
+
+/// Something of a Grafana dashboard that was not taken over.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct LeftOut {
+    /// The dashboard, or the panels or variables that had it.
+    pub place: String,
+    /// What it was, and what is there instead.
+    pub what: String,
+}
+
+impl Document for Dashboard {
+    const KIND: Kind = Kind::Dashboard;
+    type Content = rscaler_model::Dashboard;
+
+    fn convert(mut self) -> Result<Fields, Vec<FieldError>> {
+        self.check()?;
+        let cluster = self.cluster.take();
+        let layout =
+            serde_json::to_string(&self).map_err(|why| vec![FieldError::new("", why.to_string())])?;
+        Ok(Fields::Ready(Spec::Dashboard(rscaler_model::Dashboard { cluster, layout }.into())))
+    }
+
+    fn show(stored: &rscaler_model::Dashboard) -> Self {
+        let shown =
+            serde_json::from_str(&stored.layout).unwrap_or_else(|why| unreadable(&stored.layout, &why));
+        Dashboard { cluster: stored.cluster.clone(), ..shown }
+    }
+
+    fn summarize(stored: &rscaler_model::Dashboard) -> Self {
+        Dashboard { rows: Vec::new(), ..Self::show(stored) }
+    }
+}
+
+/// Shows the stored text, so that nothing is lost if somebody saves what they see.
+fn unreadable(layout: &str, why: &serde_json::Error) -> Dashboard {
+    let text = format!("This peer can't read the dashboard: {why}\n\n    {layout}");
+    let panels = vec![Panel { kind: PanelType::Text, text, ..Panel::default() }];
+    Dashboard { rows: vec![DashboardRow { panels, ..DashboardRow::default() }], ..Dashboard::default() }
+}

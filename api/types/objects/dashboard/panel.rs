@@ -1,0 +1,178 @@
+use std::collections::BTreeMap;
+use std::ops::Not;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// One graph, number, gauge, table or text of a dashboard.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Panel {
+    /// How it shows its results.
+    #[serde(rename = "type")]
+    pub kind: PanelType,
+    /// Its heading.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub title: String,
+    /// An explanation beside the heading.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub description: String,
+    /// Its place and size. Default: the next free place.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at: Option<PanelPosition>,
+    /// What it shows: at most 64 queries.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub queries: Vec<PanelQuery>,
+    /// The unit of the values, such as `bytes`, `bits/s`, `s` or `%`. `ratio` shows 0.5 as 50 %.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub unit: String,
+    /// How many digits follow the decimal point: at most 20.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub decimals: Option<u8>,
+    /// The lower end of the axis or the gauge.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub min: Option<f64>,
+    /// The upper end of the axis or the gauge.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max: Option<f64>,
+    /// For a graph: draws the series on top of each other.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stack: Option<Stacking>,
+    /// Except for a graph: which value of the time range stands for a series. Default: `last`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reduce: Option<Reduction>,
+    /// Colours by value. A graph draws them as lines.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub thresholds: Vec<PanelThreshold>,
+    /// Words in place of values, such as `{"0": down, "1": up}`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub texts: BTreeMap<String, String>,
+    /// How single series are drawn. Later entries win.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub styles: Vec<SeriesStyle>,
+    /// For the type `text`: Markdown, without HTML.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub text: String,
+}
+
+impl Panel {
+    /// The most queries of one panel.
+    pub const QUERIES_MAX: usize = 64;
+}
+
+/// A `graph` over time; a `number`, `gauge`, one of the `bars` or a row of a `table` for each series; or `text`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+#[allow(missing_docs, reason = "the type describes them")]
+pub enum PanelType {
+    #[default]
+    Graph,
+    Number,
+    Gauge,
+    Bars,
+    Table,
+    Text,
+}
+
+/// Series are stacked by their values (`normal`), or by their shares of the sum (`percent`).
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+#[allow(missing_docs, reason = "the type describes them")]
+pub enum Stacking {
+    Normal,
+    Percent,
+}
+
+/// How the points of a series become one value.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+#[allow(missing_docs, reason = "the names say it all")]
+pub enum Reduction {
+    Last,
+    First,
+    Min,
+    Max,
+    Mean,
+    Sum,
+}
+
+/// A place in the grid of a row, which has 24 columns and lines of 38 pixels.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PanelPosition {
+    /// The first column, counted from 0.
+    pub x: u16,
+    /// The first line, counted from 0.
+    pub y: u16,
+    /// The width in columns.
+    pub w: u16,
+    /// The height in lines: at most 100.
+    pub h: u16,
+}
+
+impl PanelPosition {
+    /// The width of the grid.
+    pub const COLUMNS: u16 = 24;
+    /// The greatest height.
+    pub const HEIGHT_MAX: u16 = 100;
+}
+
+/// A query of a panel.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PanelQuery {
+    /// PromQL. It may use variables, `$__rate_interval`, `$__interval` and `$__range`.
+    pub expr: String,
+    /// The name of each series, with labels in double braces: `{{node}} {{device}}`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub legend: String,
+    /// Whether it is evaluated only at the end of the time range.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub instant: bool,
+}
+
+/// The colour of the values from some value on.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PanelThreshold {
+    /// The lowest value with this colour. Empty: all below the other thresholds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub from: Option<f64>,
+    /// `green`, `yellow`, `orange`, `red`, `blue`, `purple`, `gray`, or `"#rrggbb"`.
+    pub color: String,
+}
+
+impl PanelThreshold {
+    /// The colours that have names.
+    pub const COLORS: [&str; 7] = ["green", "yellow", "orange", "red", "blue", "purple", "gray"];
+}
+
+/// How some series of a panel are drawn. Give `series` or `pattern`.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SeriesStyle {
+    /// The series with this name in the legend.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub series: String,
+    /// The series in whose names this regular expression is found.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub pattern: String,
+    /// Another name for the legend.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub name: String,
+    /// Their colour, as for thresholds.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub color: String,
+    /// Whether they are drawn below the axis.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub negative: bool,
+    /// Whether their line is dashed.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub dashed: bool,
+    /// Whether they stay out of the panel's stack.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub unstacked: bool,
+    /// Whether they are not drawn.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub hidden: bool,
+}

@@ -1,0 +1,28 @@
+use rscaler_model::Name;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::LastRun;
+
+/// How an action has fared in the runs that are still kept. Only its own steps count, not the rest of a run.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+pub struct ActionState {
+    /// The name of the action.
+    #[schema(value_type = String)]
+    pub name: Name,
+    /// How often it has begun.
+    pub runs: u32,
+    /// How often it has succeeded.
+    pub succeeded: u32,
+    /// How often it has failed. The rest was cancelled or goes on.
+    pub failed: u32,
+    /// The median of the times from its beginning to its success or failure.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub median_ms: Option<u64>,
+    /// The longest of these times.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub longest_ms: Option<u64>,
+    /// The newest run in which it has begun, with the state of its own step.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_run: Option<LastRun>,
+}

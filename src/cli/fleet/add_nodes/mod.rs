@@ -1,0 +1,133 @@
+//! `nodes add`: from an address to a watched host. [`plan`] makes the documents, and [`trust`] gets each host to the login.
+//!
+//! It changes no object that exists. A host that does not let it in is deleted again, so the same command can be corrected and repeated.
+
+mod plan;
+mod trust;
+
+use std::path::PathBuf;
+
+use clap::Args;
+use rscaler_client::Client;
+use rscaler_types::{ApplyOptions, Kind, Name};
+use serde::Serialize;
+use serde_json::json;
+
+use self::plan::Plan;
+use crate::failure::{Done, Failure};
+use crate::output::{self, Column, Format, cell, field};
+use crate::{complete, values};
+
+/// Options of `nodes add`.
+#[derive(Args, Debug)]
+pub struct AddArgs {
+    /// The hosts, such as ops@10.0.0.11, ops@web01:2222 or `ops@web[01:20]`
+    #[arg(required = true, value_name = "USER@HOST")]
+    hosts: Vec<String>,
+    /// The private key, which the control plane stores encrypted. Default: the only SSH profile of that user, or else your key in ~/.ssh
+    #[arg(long, short = 'i', value_name = "FILE")]
+    identity: Option<PathBuf>,
+    /// Log in with this SSH profile
+    #[arg(long, conflicts_with = "identity", value_parser = values::name, add = complete::names(Kind::SshProfile))]
+    ssh_profile: Option<Name>,
+    /// The cluster of the nodes; it is created if it is missing
+    #[arg(long, default_value = "default", value_parser = values::name, add = complete::names(Kind::Cluster))]
+    cluster: Name,
+    /// The name of the node, for a single host. Default: its address
+    #[arg(long, value_parser = values::name)]
+    name: Option<Name>,
+    /// Trust only host keys with these fingerprints, without asking; with commas between them
+    #[arg(long = "fingerprint", value_name = "SHA256:...", value_delimiter = ',')]
+    fingerprints: Vec<String>,
+    /// Also create triggers for a host that is down, a disk that fills, and memory that runs out
+    #[arg(long)]
+    triggers: bool,
+    /// The actions of type email or webhook that these triggers notify. Default: those of the settings
+    #[arg(long, requires = "triggers", value_name = "ACTIONS", value_delimiter = ',')]
+    #[arg(value_parser = values::name, add = complete::names(Kind::Action))]
+    notify: Vec<Name>,
+    /// Trust the keys of new hosts without asking. A key that has changed is never trusted
+    #[arg(long, short)]
+    yes: bool,
+}
+
+/// What has become of one host.
+#[derive(Serialize)]
+struct Host {
+    name: String,
+    cluster: String,
+    /// Whether its node was there before.
+    known: bool,
+    #[serde(skip)]
+    profile: String,
+    /// Why peers can't work on it.
+    failure: Option<String>,
+}
+
+const COLUMNS: &[Column<Host>] = &[
+    ("node", |host| cell(&host.name)),
+    ("cluster", |host| cell(&host.cluster)),
+    ("result", |host| match (&host.failure, host.known) {
+        (None, false) => "added".to_string(),
+        (None, true) => "known already, and not changed".to_string(),
+        (Some(why), false) => format!("not added: {}", cell(why)),
+        (Some(why), true) => format!("known already, and not changed: {}", cell(why)),
+    }),
+];
+
+pub(super) async fn add(client: &Client, format: Format, args: &AddArgs) -> Done {
+    for receiver in &args.notify {
+        client.get::<serde_json::Value>(Kind::Action, receiver.as_str()).await?;
+    }
+    let mut plan = Plan::new(client, args).await?;
+    plan.create(client).await?;
+    trust::log_in(client, args, &mut plan.hosts).await;
+    plan.delete_unused(client).await?;
+    output::items(format, &plan.hosts, COLUMNS)?;
+    if let Some(host) =
+        plan.hosts.iter().find(|it| it.failure.is_none() && it.cluster == args.cluster.as_str())
+    {
+        watch(client, args).await?;
+        if let Some(peer) = client.endpoints().first() {
+            eprintln!("Graphs: {peer}/hosts/{}", host.name);
+        }
+    }
+    match plan.hosts.iter().filter(|host| host.failure.is_some()).count() {
+        0 => Ok(()),
+        failed => {
+            Err(Failure::Failed(format!("there is no login on {failed} of {} hosts", plan.hosts.len())))
+        }
+    }
+}
+
+/// Creates what the control plane suggests for the cluster.
+async fn watch(client: &Client, args: &AddArgs) -> Done {
+    let is_trigger = |document: &serde_json::Value| document["kind"] == Kind::Trigger.as_str();
+    let (mut documents, mut offered) = (Vec::new(), Vec::new());
+    for suggestion in client.suggestions(&args.cluster).await? {
+        let is_alert = suggestion.documents.iter().any(is_trigger);
+        if suggestion.id == "linux" || is_alert && args.triggers {
+            documents.extend(suggestion.documents);
+        } else if is_alert {
+            offered.push(suggestion.title.to_lowercase());
+        }
+    }
+    for trigger in documents.iter_mut().filter(|it| is_trigger(it) && !args.notify.is_empty()) {
+        trigger["notify"] = json!(args.notify);
+    }
+    if !documents.is_empty() {
+        client.apply_values(&documents, &ApplyOptions::default()).await?;
+    }
+    for document in &documents {
+        eprintln!("{} `{}` created", field(document, "kind"), field(document, "name"));
+    }
+    if documents.iter().any(is_trigger) && args.notify.is_empty() {
+        eprintln!(
+            "The triggers notify only the receivers of the settings, if there are any: see Notifications on the web page."
+        );
+    }
+    if !offered.is_empty() {
+        eprintln!("Repeat this with --triggers to be told of: {}.", offered.join(", "));
+    }
+    Ok(())
+}

@@ -1,0 +1,236 @@
+//! The cluster, the SSH profiles and the nodes that `nodes add` creates.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{IsTerminal as _, Read as _, stdin};
+use std::path::PathBuf;
+
+use rscaler_client::{Client, ITEMS_MAX};
+use rscaler_types::{ApplyOptions, Kind};
+use serde_json::{Value, json};
+
+use super::{AddArgs, Host};
+use crate::failure::{Done, Failure};
+use crate::fleet::import::documents::Import;
+use crate::fleet::import::hosts::address::{self, Address};
+use crate::fleet::import::hosts::local;
+use crate::output::field;
+use crate::{confirm, prompt};
+
+const HOSTS_MAX: usize = 1000;
+/// More than the control plane takes, so that it refuses a larger file.
+const KEY_BYTES_MAX: u64 = 128 << 10;
+
+pub(super) struct Plan {
+    pub(super) hosts: Vec<Host>,
+    /// What is new, each after what it refers to.
+    documents: Vec<Value>,
+    /// Only chooses free names.
+    names: Import,
+    /// By name, the existing ones and the new ones.
+    profiles: BTreeMap<String, Value>,
+    /// The profile that was chosen for each user.
+    chosen: BTreeMap<String, String>,
+}
+
+impl Plan {
+    pub(super) async fn new(client: &Client, args: &AddArgs) -> Result<Plan, Failure> {
+        let addresses = addresses(args)?;
+        let mut names = Import::default();
+        let mut nodes = existing(client, Kind::Node, &mut names).await?;
+        let profiles = existing(client, Kind::SshProfile, &mut names).await?;
+        let has_cluster =
+            existing(client, Kind::Cluster, &mut names).await?.contains_key(args.cluster.as_str());
+        let mut plan =
+            Plan { hosts: Vec::new(), documents: Vec::new(), names, profiles, chosen: BTreeMap::new() };
+        for address in addresses {
+            let known = nodes.values().find(|node| plan.is_at(node, &address, args)).cloned();
+            let node = known.clone().map_or_else(|| plan.new_node(&address, args), Ok)?;
+            let [name, cluster, profile] = ["name", "cluster", "ssh_profile"].map(|it| field(&node, it));
+            if plan.hosts.iter().all(|host| host.name != name) {
+                nodes.insert(name.clone(), node);
+                plan.hosts.push(Host { name, cluster, known: known.is_some(), profile, failure: None });
+            }
+        }
+        if !has_cluster && !plan.documents.is_empty() {
+            plan.documents.insert(0, json!({"kind": Kind::Cluster.as_str(), "name": args.cluster}));
+        }
+        Ok(plan)
+    }
+
+    /// Behind another jump host, the same address is another machine.
+    fn is_at(&self, node: &Value, address: &Address, args: &AddArgs) -> bool {
+        let profile =
+            |name: Option<&str>| name.and_then(|name| self.profiles.get(name)).unwrap_or(&Value::Null);
+        let (its, given) =
+            (profile(node["ssh_profile"].as_str()), profile(args.ssh_profile.as_ref().map(|it| it.as_str())));
+        let port = |own: Option<u64>, profile: &Value| own.or(profile["port"].as_u64()).unwrap_or(22);
+        node["hostname"].as_str().is_some_and(|hostname| hostname.eq_ignore_ascii_case(&address.host))
+            && port(node["port"].as_u64(), its) == port(address.port.map(u64::from), given)
+            && its["jump"] == given["jump"]
+    }
+
+    fn new_node(&mut self, address: &Address, args: &AddArgs) -> Result<Value, Failure> {
+        let profile = self.profile(address.user.as_deref(), args)?;
+        let name =
+            self.names.reserve(Kind::Node, args.name.as_ref().map_or(&address.host, |name| name.as_str()));
+        if let Some(taken) = args.name.as_ref().filter(|wanted| **wanted != name) {
+            return Err(Failure::Failed(format!(
+                "node `{taken}` exists, with another address: choose another --name"
+            )));
+        }
+        let mut node = json!({"kind": Kind::Node.as_str(), "name": name, "cluster": args.cluster});
+        (node["hostname"], node["ssh_profile"], node["port"]) =
+            (json!(address.host), json!(profile), json!(address.port));
+        self.documents.push(node.clone());
+        Ok(node)
+    }
+
+    fn profile(&mut self, user: Option<&str>, args: &AddArgs) -> Result<String, Failure> {
+        if let Some(name) = &args.ssh_profile {
+            return match (self.profiles.get(name.as_str()).map(|it| field(it, "user")), user) {
+                (None, _) => Err(Failure::Failed(format!("there is no ssh-profile `{name}`"))),
+                (Some(its), Some(user)) if its != user => {
+                    Err(Failure::Usage(format!("ssh-profile `{name}` logs in as `{its}`, not as `{user}`")))
+                }
+                _ => Ok(name.to_string()),
+            };
+        }
+        let user = user.ok_or_else(|| {
+            Failure::Usage("say who logs in: write USER@HOST, or give --ssh-profile".into())
+        })?;
+        if !self.chosen.contains_key(user) {
+            let name = self.profile_of(user, args)?;
+            self.chosen.insert(user.to_string(), name);
+        }
+        Ok(self.chosen[user].clone())
+    }
+
+    fn profile_of(&mut self, user: &str, args: &AddArgs) -> Result<String, Failure> {
+        let is_direct = |profile: &Value| {
+            profile["jump"].is_null() && profile["port"].as_u64().is_none_or(|port| port == 22)
+        };
+        let fitting =
+            self.profiles.iter().filter(|(_, profile)| profile["user"] == user && is_direct(profile));
+        let file = match (&args.identity, &fitting.map(|(name, _)| name.as_str()).collect::<Vec<_>>()[..]) {
+            (Some(file), _) => file.clone(),
+            (None, []) => own_key()?,
+            (None, [only]) => {
+                eprintln!("Logging in with ssh-profile `{only}`.");
+                return Ok((*only).to_string());
+            }
+            (None, several) => {
+                let several = several.join(", ");
+                return Err(Failure::Usage(format!(
+                    "`{user}` has several SSH profiles: choose with --ssh-profile among {several}"
+                )));
+            }
+        };
+        let mut key = String::new();
+        let read = File::open(&file).and_then(|file| file.take(KEY_BYTES_MAX).read_to_string(&mut key));
+        read.map_err(|why| Failure::Failed(format!("cannot read the key {}: {why}", file.display())))?;
+        let name = self.names.reserve(Kind::SshProfile, user).to_string();
+        self.documents
+            .push(json!({"kind": Kind::SshProfile.as_str(), "name": name, "user": user, "key": key}));
+        Ok(name)
+    }
+
+    /// Asks for the passphrase of the key, if the control plane says that it needs one.
+    pub(super) async fn create(&mut self, client: &Client) -> Done {
+        if self.documents.is_empty() {
+            return Ok(());
+        }
+        match self.apply(client).await {
+            Err(failure) if failure.message().is_some_and(|said| said.contains("passphrase")) => {
+                let passphrase = prompt::secret_line("Passphrase of the key")?;
+                if passphrase.is_empty() {
+                    return Err(Failure::Usage(
+                        "the key is encrypted: type its passphrase, or give it on standard input".into(),
+                    ));
+                }
+                for profile in self.documents.iter_mut().filter(|it| it["kind"] == Kind::SshProfile.as_str())
+                {
+                    profile["passphrase"] = json!(passphrase);
+                }
+                self.apply(client).await
+            }
+            other => other,
+        }
+    }
+
+    async fn apply(&self, client: &Client) -> Done {
+        let named = |pointer: &str| {
+            let document =
+                pointer.split('/').find_map(|part| self.documents.get(part.parse::<usize>().ok()?));
+            document
+                .and_then(|it| it["hostname"].as_str())
+                .or(pointer.rsplit('/').next())
+                .unwrap_or_default()
+                .to_string()
+        };
+        let applied = client.apply_values(&self.documents, &ApplyOptions::default()).await;
+        applied.map(drop).map_err(|error| Failure::from(error).naming(named))
+    }
+
+    /// Deletes what was created only for hosts that have failed.
+    pub(super) async fn delete_unused(&self, client: &Client) -> Done {
+        for document in self.documents.iter().rev() {
+            let (Some(kind), name) = (Kind::meant_by(&field(document, "kind")), field(document, "name"))
+            else {
+                continue;
+            };
+            let uses = |host: &Host| match kind {
+                Kind::Node => host.name == name,
+                Kind::SshProfile => host.profile == name,
+                _ => host.cluster == name,
+            };
+            if !self.hosts.iter().any(|host| host.failure.is_none() && uses(host)) {
+                client.delete(kind, &name).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn addresses(args: &AddArgs) -> Result<Vec<Address>, Failure> {
+    let mut all = Vec::new();
+    for (position, text) in (1..).zip(&args.hosts) {
+        // The text may contain a password.
+        let wrong = |why| Failure::Usage(format!("host {position}: {why}"));
+        let address = address::parse(text).map_err(wrong)?;
+        all.extend(
+            address::expand(&address.host)
+                .map_err(wrong)?
+                .into_iter()
+                .map(|host| Address { host, ..address.clone() }),
+        );
+        if all.len() > HOSTS_MAX {
+            return Err(Failure::Usage(
+                "at most 1,000 hosts at once: `rscaler import hosts` takes more".into(),
+            ));
+        }
+    }
+    if args.name.is_some() && all.len() > 1 {
+        return Err(Failure::Usage("--name is for a single host".into()));
+    }
+    Ok(all)
+}
+
+/// The objects of a kind by name. Their names are taken.
+async fn existing(
+    client: &Client,
+    kind: Kind,
+    names: &mut Import,
+) -> Result<BTreeMap<String, Value>, Failure> {
+    let all: Vec<Value> = client.list(kind, None, ITEMS_MAX).await?;
+    Ok(all.into_iter().map(|it| (names.reserve(kind, &field(&it, "name")).to_string(), it)).collect())
+}
+
+/// A personal key opens more than these hosts, so `--yes` alone does not hand it over.
+fn own_key() -> Result<PathBuf, Failure> {
+    let key = local::default_key().filter(|_| stdin().is_terminal());
+    let key = key.ok_or_else(|| Failure::Usage("name the private key with -i FILE".into()))?;
+    confirm(false, &format!("Store your key {key} in the control plane, encrypted"))
+        .map_err(|failure| failure.and(": name another key with -i FILE"))?;
+    Ok(local::path(key))
+}
