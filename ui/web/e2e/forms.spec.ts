@@ -17,7 +17,8 @@ test("a counter keeps its script, is tried before it is saved, and leads on", as
   const script = page.locator("textarea[aria-label=Script]");
   await script.fill("echo no number");
   await choose(field(page, "/script"), "from a file");
-  await choose(field(page, "/type"), "push");
+  await choose(field(page, "/type"), "peers");
+  await expect(field(page, "/clusters")).toHaveCount(0);
   await choose(field(page, "/type"), "ssh");
   await choose(field(page, "/script"), "enter it here");
   await expect(script).toHaveValue("echo no number");

@@ -1,4 +1,4 @@
-import { Checkbox, PasswordInput, TagsInput, Textarea, TextInput } from "@mantine/core";
+import { Checkbox, Input, PasswordInput, TagsInput, Textarea, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { usePrefs } from "../../app/prefs";
 import { ACTION_TYPES, refersTo } from "../../lib/forms/fieldNames";
@@ -6,6 +6,7 @@ import { linesIn, linesText } from "../../lib/forms/lines";
 import { typedInto } from "../../lib/forms/schema";
 import { inputMoment, inputText } from "../../lib/time";
 import { useNames, useReceivers } from "../hooks/useNames";
+import { PromqlInput } from "../promql/PromqlInput";
 import { MONO, type Part, useField } from "./field";
 import { NameField, OFFERED_MAX } from "./NameField";
 import { SpanField } from "./SpanField";
@@ -51,6 +52,14 @@ export function Text(part: Part) {
   }
   if (field.format === "duration") {
     return <SpanField {...common} value={text} onChange={change} />;
+  }
+  if (field.name === "query") {
+    const { placeholder: _none, ...frame } = common;
+    return (
+      <Input.Wrapper {...frame} labelElement="div">
+        <PromqlInput label={common.label} value={text} onChange={change} />
+      </Input.Wrapper>
+    );
   }
   if (kind) {
     return (

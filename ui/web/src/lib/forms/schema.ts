@@ -400,7 +400,9 @@ function fieldsOfTypes(described: Schema[], all: Schemas, depth: number): Field[
   const found = new Map<string, { field: Field; only: string[] }>();
   for (const [at, one] of types.entries()) {
     const isOfUse = ({ name }: Field) =>
-      !(SINGLE.has(nameOf(one)) && ROLLING.has(name)) && !(LABELLED.includes(nameOf(one)) && name === "unit");
+      !(SINGLE.has(nameOf(one)) && ROLLING.has(name)) &&
+      !(LABELLED.includes(nameOf(one)) && name === "unit") &&
+      !(nameOf(one) === "peers" && (name === "clusters" || name === "timeout"));
     for (const field of ownFields(one, all, depth).filter(isOfUse)) {
       const key = field.name === "type" ? "type" : JSON.stringify(field);
       const known = found.get(key) ?? { field, only: [] };

@@ -6,6 +6,7 @@ import { inPageWords } from "../plane/wording";
 import { action } from "./action";
 import { cluster } from "./cluster";
 import { counter } from "./counter";
+import { dashboard } from "./dashboard";
 import { ec2Profile } from "./ec2Profile";
 import { COMMON, type Hints } from "./hint";
 import { identityProvider } from "./identityProvider";
@@ -26,6 +27,7 @@ export const HINTS: Partial<Record<Kind, Hints>> = {
   action,
   cluster,
   counter,
+  dashboard,
   "ec2-profile": ec2Profile,
   group: RIGHTS,
   "identity-provider": identityProvider,

@@ -6,7 +6,7 @@ export const sshProfile: Hints = withRare(RARE, {
   port: "A host can have its own port instead.",
   user: "The account on the hosts, such as ops.",
   key: { label: "Private key", hint: "Ed25519, ECDSA or RSA. Give a key, a password or both." },
-  passphrase: "Only if the key is encrypted.",
+  passphrase: { hint: "Only if the key is encrypted.", isFor: (profile) => "key" in profile },
   certificate: "Only if an authority has signed the key: the content of its -cert.pub file.",
   password: "Only if the hosts accept passwords.",
   sudo_password: "Only if sudo asks for one.",

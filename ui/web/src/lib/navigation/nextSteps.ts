@@ -52,6 +52,9 @@ function ownSteps(kind: Kind, object: Document): NextStep[] {
 }
 
 function counterSteps({ name, type, clusters }: Document): NextStep[] {
+  if (type === "peers") {
+    return [{ text: "See its graphs", to: "/peers" }];
+  }
   if (LABELLED.includes(String(type))) {
     return [{ text: "Explore its metrics", to: "/monitor" }];
   }

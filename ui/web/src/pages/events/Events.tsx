@@ -14,7 +14,7 @@ import { RangePicker } from "../../components/RangePicker";
 import { ShowMore } from "../../components/ShowMore";
 import { type Column, Table } from "../../components/Table";
 import { isRelative, rangeIn } from "../../lib/graphs/range";
-import { EVENT_TYPES, eventTone } from "../../lib/plane/events";
+import { EVENT_TYPES, eventTitle, eventTone } from "../../lib/plane/events";
 import { actorOf } from "../../lib/plane/rights";
 import { eventText } from "../../lib/plane/wording";
 import { EventDetails } from "./EventDetails";
@@ -178,10 +178,15 @@ const columns = (open: (event: Event) => void): Column<Event>[] => [
       </button>
     ),
   },
-  { title: "Type", tight: true, cell: (event) => <span className="tag">{event.type}</span> },
+  { title: "Type", minor: true, tight: true, cell: (event) => <span className="tag">{eventTitle(event)}</span> },
   { title: "By", tight: true, cell: (event) => <span className="quiet">{event.actor}</span> },
-  { title: "From", tight: true, cell: (event) => <span className="quiet num">{event.address ?? ""}</span> },
-  { title: "About", tight: true, cell: detailsLink },
+  {
+    title: "From",
+    minor: true,
+    tight: true,
+    cell: (event) => <span className="quiet num">{event.address ?? ""}</span>,
+  },
+  { title: "About", minor: true, tight: true, cell: detailsLink },
 ];
 
 /** Leads to the run or the object that an event is about, if it still exists. */

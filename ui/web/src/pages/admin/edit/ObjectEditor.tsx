@@ -12,6 +12,7 @@ import { FabricTasks } from "../kinds/FabricTasks";
 import { HostKeys } from "../kinds/HostKeys";
 import { NewToken } from "../kinds/NewToken";
 import { ProfileTest } from "../kinds/TestConnection";
+import { TryCounter } from "../kinds/TryCounter";
 import { Versions } from "../kinds/Versions";
 import { NextSteps } from "../NextSteps";
 import { ObjectHead, ObjectLinks } from "../ObjectHead";
@@ -47,6 +48,12 @@ export function ObjectEditor({ edited, onDelete, Form = ObjectForm }: EditorProp
     ...(kind === "file" && mayBeFabfile(name, saved?.["content"]) ? [{ key: "tasks", text: "Fabric tasks" }] : []),
     ...(kind === "node" && saved ? [{ key: "keys", text: "Host keys" }] : []),
   ];
+  const editor =
+    view === "form" ? (
+      <Form edited={edited} form={form} />
+    ) : (
+      view === "yaml" && <YamlEditor edited={edited} form={form} />
+    );
   return (
     <>
       <ObjectHead
@@ -69,9 +76,15 @@ export function ObjectEditor({ edited, onDelete, Form = ObjectForm }: EditorProp
         shown={view}
         onShow={(next) => setParams(next === "form" ? {} : { view: next }, { replace: true })}
       />
-      {view === "form" && <Form edited={edited} form={form} />}
+      {kind === "counter" && mayChange ? (
+        <div className="with-trial">
+          {editor}
+          {!isBroken && <TryCounter counter={form.edit.value} />}
+        </div>
+      ) : (
+        editor
+      )}
       {view === "form" && kind === "ssh-profile" && saved && !isDirty && <ProfileTest profile={name} />}
-      {view === "yaml" && <YamlEditor edited={edited} form={form} />}
       {view === "versions" && <Versions name={name} />}
       {view === "tasks" && <FabricTasks name={name} version={saved?.version} />}
       {view === "keys" && <HostKeys name={name} />}

@@ -5,7 +5,6 @@ import { KindFields } from "../../../components/form/KindFields";
 import { Trouble, When } from "../../../components/parts";
 import { plural } from "../../../lib/graphs/value";
 import { TestResult } from "../kinds/TestConnection";
-import { TryCounter } from "../kinds/TryCounter";
 import { Notices } from "../Notices";
 import { NotSaved } from "./NotSaved";
 import type { Edited } from "./useEdit";
@@ -39,7 +38,6 @@ export function ObjectForm({ edited, form, children }: FormProps & { children?: 
       noValidate
     >
       {children ?? <KindFields kind={kind} fields={fields} state={state} isNew={!saved} />}
-      {kind === "counter" && <TryCounter counter={state.value} />}
       {form.lacking > 0 && (
         <p role="alert">Not saved. {plural(form.lacking, "field")} above must be filled in or corrected.</p>
       )}

@@ -8,6 +8,7 @@ import { Badge, Trouble, Words } from "../../../components/parts";
 import { Table } from "../../../components/Table";
 import { countText } from "../../../lib/graphs/value";
 import { spanText } from "../../../lib/time";
+import "./TryCounter.css";
 
 type Value = Record<string, unknown>;
 
@@ -104,8 +105,6 @@ function Samples({ trial: { samples, series } }: { trial: Schemas["CounterTrial"
             placeholder="Filter"
             value={filter}
             onChange={(event) => setFilter(event.currentTarget.value)}
-            // Enter would save the form around it.
-            onKeyDown={(event) => event.key === "Enter" && event.preventDefault()}
           />
           <span className="hint">
             {shown.length} of {countText(series)} are shown.
