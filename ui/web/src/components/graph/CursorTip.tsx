@@ -34,9 +34,7 @@ export function CursorTip({
       tip.style.top = beside(pointer.y, tip.offsetHeight, innerHeight);
     }
   });
-  const { rows, nearest, more } = tooltipRows(data.values, placed.values, cursor, (row) =>
-    hidden.has(labels[row] ?? ""),
-  );
+  const { rows, nearest, more } = tooltipRows(data.values, placed, cursor, (row) => hidden.has(labels[row] ?? ""));
   const at = data.times[cursor.index];
   if (at === undefined || rows.length === 0) {
     return null;

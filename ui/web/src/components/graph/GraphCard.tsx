@@ -1,5 +1,5 @@
 import { Link } from "react-router";
-import { ApiError, type Schemas } from "../../api/client";
+import type { Schemas } from "../../api/client";
 import { SERIES_MAX } from "../../api/promql";
 import { marksOf } from "../../lib/graphs/marks";
 import { resolve } from "../../lib/graphs/range";
@@ -11,7 +11,7 @@ import { Trouble, Wait } from "../parts";
 import { Graph } from "./Graph";
 import { GraphMenu } from "./GraphMenu";
 import { QueryGraph } from "./QueryGraph";
-import { useGraph } from "./useGraph";
+import { isTooMuch, useGraph } from "./useGraph";
 import { useHiddenInAddress } from "./useHiddenInAddress";
 import { useTriggersOn } from "./useTriggersOn";
 import { type Context, movesOf } from "./view";
@@ -34,7 +34,6 @@ function Card({ counter, context, big = false, seen }: Props & { seen: boolean }
   const { from, to } = data ?? resolve(context.range, Date.now());
   const { isWatched, thresholds, bands } = useTriggersOn(counter, context, from, seen);
   const hiding = useHiddenInAddress(shown.labels);
-  const isTooMany = query.error instanceof ApiError && query.error.status === 422 && !context.node;
   const isEmpty = shown.labels.length === 0;
   const details = [
     shown.lines.length > 1 && `${countText(shown.lines.length)} series`,
@@ -48,7 +47,7 @@ function Card({ counter, context, big = false, seen }: Props & { seen: boolean }
         <span className="quiet small push num">{details.filter(Boolean).join(" · ")}</span>
         <GraphMenu {...actionsOf(counter, context, unit)} />
       </header>
-      {isTooMany && !data ? (
+      {isTooMuch(query.error) ? (
         <Spread counter={counter} context={context} unit={unit} />
       ) : query.isError && !data ? (
         <Trouble error={query.error} again={() => void query.refetch()} />
@@ -85,14 +84,14 @@ function Card({ counter, context, big = false, seen }: Props & { seen: boolean }
 export function actionsOf(counter: Schemas["Counter"], context: Context, unit: string) {
   const { cluster, node, range, agg } = context;
   const queries = [{ expr: counterQuery(counter, context) }];
-  // A trigger on the counter itself would compare the totals, not their rate.
+  // A trigger on the counter itself would compare totals instead of their rate, and watch all hosts of the cluster.
   return {
     title: `${counter.name} on ${node ?? cluster}`,
     queries,
     unit,
     range,
     cluster,
-    counter: agg === "rate" ? undefined : counter.name,
+    counter: agg === "rate" || node || context.jvm ? undefined : counter.name,
   };
 }
 

@@ -1,7 +1,7 @@
 import { useEffect, useMemo, useRef, useState } from "react";
 import { usePrefs } from "../../app/prefs";
 import type { Stroke } from "../../lib/graphs/colours";
-import { hiddenAfter } from "../../lib/graphs/legend";
+import { hiddenAfter, roomFor } from "../../lib/graphs/legend";
 import { namedRows, valueBefore } from "../../lib/graphs/series";
 import { valueText } from "../../lib/graphs/value";
 import { momentText } from "../../lib/time";
@@ -25,7 +25,7 @@ export function Legend({
   const at = data.times[index];
   // Neither the entries nor their widths depend on the cursor, so nothing moves under the mouse.
   const rows = useMemo(() => namedRows(data.values, labels.length, data.times.length - 1, SERIES_MAX), [labels, data]);
-  const width = `${Math.max(...[0.012_34, 12_345.6].map((one) => valueText(one, unit, decimals).length)) - 0.5}ch`;
+  const widths = useMemo(() => data.values.map((line) => roomFor(line, unit, decimals)), [data, unit, decimals]);
   const { list, below, count, turn } = usePages(labels);
   return (
     <div className="legend-box">
@@ -49,7 +49,7 @@ export function Legend({
             >
               <Swatch stroke={strokes[row]} />
               <span className="cut">{label}</span>
-              <span className="v cut" style={{ width }}>
+              <span className="v cut" style={{ width: `${widths[row]}ch` }}>
                 {valueText(valueBefore(data.values[row] ?? [], index), unit, decimals)}
               </span>
             </button>

@@ -66,6 +66,11 @@ export function QueryPlot({
           ))}
         </div>
       )}
+      {[...(error ? [`Not up to date: ${error.message}`] : []), ...notes].map((text) => (
+        <p key={text} className={look.fill ? "plot-note cut" : "plot-note"} title={text}>
+          {text}
+        </p>
+      ))}
       <Graph
         {...look}
         {...lines}
@@ -74,11 +79,6 @@ export function QueryPlot({
         from={data.from}
         to={data.to}
       />
-      {[...(error ? [`Not up to date: ${error.message}`] : []), ...notes].map((text) => (
-        <p key={text} className={look.fill ? "plot-note cut" : "plot-note"} title={text}>
-          {text}
-        </p>
-      ))}
     </div>
   );
 }

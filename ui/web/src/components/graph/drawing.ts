@@ -25,7 +25,7 @@ export function axisTime(zone: Zone, span: number) {
     splits.map((at, index) => {
       const ms = at * 1000;
       const clock = clockText(ms, zone);
-      const short = span > 600 ? clock.slice(0, 5) : clock;
+      const short = splits.every((one) => one % 60 === 0) ? clock.slice(0, 5) : clock;
       const before = splits[index - 1];
       const dayOf = (moment: number) => momentText(moment, zone).split(" ").slice(0, 2).join(" ");
       const isNewDay = before === undefined ? span > 4 * 86_400 : dayOf(before * 1000) !== dayOf(ms);

@@ -119,7 +119,8 @@ function timeAxis({ zone }: PlotLook): uPlot.Axis {
     font: FONT,
     grid: { show: false },
     ticks: { stroke: css("--line"), size: 4 },
-    space: 64,
+    // Whole minutes need less room, and a narrow graph of five minutes would have only one label.
+    space: (_self, _axis, from, to, width) => (to - from >= 300 && width < 330 ? 46 : 64),
     size: 26,
     gap: 3,
     values: (self, splits) => {
@@ -137,11 +138,11 @@ function valueAxis({ unit, isCount }: PlotLook): uPlot.Axis {
   return {
     stroke: css("--quiet"),
     font: FONT,
-    grid: { stroke: css("--line"), width: 1 },
+    grid: { stroke: css("--line"), width: 1, filter: (self, splits) => (self.data[0].length > 0 ? splits : []) },
     ticks: { show: false },
     size: (_self, values) => Math.max(34, Math.max(0, ...(values ?? []).map((text) => text.length)) * 6.4 + 10),
     gap: 5,
-    space: 36,
+    space: 28,
     ...(steps ? { incrs: steps } : {}),
     // Without samples the scale is arbitrary, so its numbers are left out.
     values: (self, splits) => splits.map((value) => (self.data[0].length > 0 ? valueText(value, unit) : "")),

@@ -1,6 +1,6 @@
 import { type UseQueryResult, useQueries, useQuery } from "@tanstack/react-query";
 import { useDeferredValue, useMemo } from "react";
-import type { Schemas } from "../../api/client";
+import { ApiError, type Schemas } from "../../api/client";
 import { SERIES_MAX } from "../../api/promql";
 import { overCluster, type Samples, type SamplesWanted, samples } from "../../api/queries";
 import { strokesOf } from "../../lib/graphs/colours";
@@ -14,6 +14,11 @@ function acrossIn(counter: string, context: Context): string[] {
   return context.node || context.jvm || context.agg === "rate"
     ? []
     : [...new Set(watchersOf(counter, context).map(acrossOf))].filter((one) => one !== null);
+}
+
+/** Whether the API refused to answer with so many samples. */
+export function isTooMuch(error: unknown): boolean {
+  return error instanceof ApiError && error.status === 422;
 }
 
 function dataOf(results: UseQueryResult<Samples>[]) {
@@ -32,7 +37,12 @@ export function useGraph(counter: Schemas["Counter"], context: Context, enabled:
     interval,
     agg: context.agg,
   };
-  const query = useQuery({ ...samples(wanted, context.refresh), enabled });
+  const query = useQuery({
+    ...samples(wanted, context.refresh),
+    enabled,
+    // Asking again would only be refused again.
+    refetchInterval: ({ state }) => !isTooMuch(state.error) && context.refresh,
+  });
   const across = acrossIn(counter.name, context);
   const totals = useQueries({
     queries: across.map((one) => ({

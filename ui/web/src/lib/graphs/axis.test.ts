@@ -4,6 +4,7 @@ import { valueRange } from "./axis";
 it("shows a threshold near the samples, and none that would press the lines flat", () => {
   expect(valueRange(2, 4, [5])).toEqual([0, 5.4]);
   expect(valueRange(2, 4, [1000])).toEqual([0, 4.32]);
+  expect(valueRange(0.4, 0.4, [1, 2])).toEqual([0, 2.16]);
   expect(valueRange(-2, 4, [-5])).toEqual([-5, 4.72]);
 });
 

@@ -23,7 +23,10 @@ export function valueRange(
     return [0, 1];
   }
   const reach = REACH * (high - Math.min(low, 0) || Math.abs(high) || 1);
-  const near = thresholds.filter((one) => showsThresholds || (one <= high + reach && one >= low - reach));
+  const within = thresholds.filter((one) => one <= high + reach && one >= low - reach);
+  // A line at which a trigger recovers brings along the one at which it fires.
+  const above = REACH * Math.max(0, ...within);
+  const near = thresholds.filter((one) => showsThresholds || within.includes(one) || (one > high && one < above));
   const bottom = min ?? Math.min(0, low, ...near);
   const highest = Math.max(high, ...near);
   const top = max ?? highest + (highest - bottom) * 0.08;

@@ -1,3 +1,12 @@
+import { valueText } from "./value";
+
+/** About how many digits wide the values of a line are, judged by twenty of them. */
+export function roomFor(line: readonly (number | null | undefined)[], unit: string, decimals?: number | null): number {
+  const values = line.filter((value) => typeof value === "number");
+  const some = values.reverse().filter((_, at) => at % Math.ceil(values.length / 20) === 0);
+  return Math.max(5, ...some.map((value) => valueText(value, unit, decimals).length));
+}
+
 /**
  * Which series are hidden after a click on one in the legend: all others, or none if it was shown alone already. With
  * `isToggle` the click hides or shows that series only.

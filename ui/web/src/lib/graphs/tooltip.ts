@@ -1,4 +1,5 @@
 import { type Aligned, valueBefore } from "./series";
+import type { Placed } from "./stack";
 
 const ROWS_MAX = 10;
 
@@ -8,17 +9,20 @@ export interface Cursor {
   value: number;
 }
 
-/** The highest values at the cursor. The line that is drawn nearest to it is always among them. */
+/** The highest values at the cursor. The nearest line, or the layer of a stack that it is in, is always among them. */
 export function tooltipRows(
   values: Aligned["values"],
-  drawn: Aligned["values"],
+  { values: drawn, layers }: Placed,
   cursor: Cursor,
   isHidden: (row: number) => boolean,
 ) {
+  const below = new Map([...layers.map(([, row]): [number, number] => [row, -1]), ...layers]);
+  const above = (row: number) => (valueBefore(drawn[row] ?? [], cursor.index) ?? 0) - cursor.value;
   const all = values
     .flatMap((line, row) => {
       const value = valueBefore(line, cursor.index);
-      const away = Math.abs((valueBefore(drawn[row] ?? [], cursor.index) ?? 0) - cursor.value);
+      const isWithin = above(row) * above(below.get(row) ?? row) < 0;
+      const away = isWithin ? 0 : Math.abs(above(row));
       return value === null || isHidden(row) ? [] : [{ row, value, away }];
     })
     .sort((a, b) => b.value - a.value);

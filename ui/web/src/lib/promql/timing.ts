@@ -20,7 +20,10 @@ export function intervalOf(exprs: readonly string[], counters: readonly Schemas[
     const bare = expr.replace(/\w+\s*[=!]~?=?\s*"[^"]*"|\b(by|without|on|ignoring)\s*\([^)]*\)/g, "");
     const words = new Set(bare.match(/[\w.:-]+/g));
     const named = counters.filter((one) => isPlain(one) && words.has(one.name));
-    const sources = named.length > 0 ? named : counters.filter((one) => !isPlain(one));
+    const sources =
+      named.length > 0
+        ? named
+        : counters.filter((one) => !isPlain(one) && (one.type !== "peers" || !expr.includes("node_")));
     return sources.map((one) => parseSpan(one.interval ?? "10s") ?? 0);
   });
   return Math.max(0, ...slowest) || USUAL_INTERVAL_MS;

@@ -76,7 +76,9 @@ function crumbsOf({ cluster, node, range }: Context, isFocused: boolean) {
         { to: place, text: cluster || "Explore" },
         ...(node && isFocused ? [{ to: `${place}&node=${encodeURIComponent(node)}`, text: node }] : []),
       ]
-    : [];
+    : cluster
+      ? [{ to: "/monitor", text: "Explore" }]
+      : [];
 }
 
 function NoClusters() {
@@ -104,7 +106,8 @@ function Graphs({ counters, filter, context }: { counters: Schemas["Counter"][];
   }
   if (shown.length === 0) {
     const { cluster, node, range } = context;
-    return named.some((one) => one.type === "linux") ? (
+    // A dashboard has no minimum or maximum to show.
+    return context.agg === "avg" && named.some((one) => one.type === "linux") ? (
       <BuiltIn name={node ? "host" : "cluster"} values={node ? { node } : { cluster }} />
     ) : (
       <NoGraph counters={named} range={range} />

@@ -39,7 +39,7 @@ export function Examples({ range }: { range: Range }) {
   return (
     <div className="empty">
       <strong>Choose a metric{offered.length > 0 && ", or begin with an example"}.</strong>
-      <div className="row" style={{ justifyContent: "center", marginTop: 10 }}>
+      <div className="row" style={{ marginTop: 10 }}>
         {offered.map(({ text, expr, unit }) => (
           <Button key={text} component={Link} to={explorePath({ queries: [{ expr }], unit, range })}>
             {text}

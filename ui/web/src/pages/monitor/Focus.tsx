@@ -1,3 +1,4 @@
+import { Box } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import type { Schemas } from "../../api/client";
 import { checks } from "../../api/queries";
@@ -29,7 +30,7 @@ export function Focus({ counter, context }: { counter: Schemas["Counter"]; conte
   return (
     <>
       <GraphCard counter={counter} context={context} big />
-      <div className="row">
+      <div className="row nowrap">
         <Tabs
           label="What is shown of it"
           tabs={TABS.filter(({ key }) => key !== "outputs" || counter.type !== "query")}
@@ -41,7 +42,10 @@ export function Focus({ counter, context }: { counter: Schemas["Counter"]; conte
           table={whole}
           disabled={lines.length === 0}
         />
-        <GraphButtons {...actionsOf(counter, context, graph.unit)} />{" "}
+        {/* On a phone, the menu of the graph has to do. */}
+        <Box className="row nowrap" flex="none" visibleFrom="sm">
+          <GraphButtons {...actionsOf(counter, context, graph.unit)} />
+        </Box>{" "}
       </div>
       {tab === "summary" && <Summary counter={counter} context={context} graph={graph} />}
       {tab === "samples" && <SampleTable name={counter.name} unit={graph.unit} labels={labels} aligned={aligned} />}

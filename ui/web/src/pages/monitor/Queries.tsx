@@ -1,5 +1,6 @@
 import { Button, Select } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
+import type { ReactNode } from "react";
 import { objects } from "../../api/queries";
 import { GraphButtons } from "../../components/graph/GraphMenu";
 import { QueryPlot, useQueryLines } from "../../components/graph/QueryGraph";
@@ -11,7 +12,7 @@ import { Head } from "../../components/parts";
 import { unitsOf } from "../../lib/fleet/fleet";
 import type { Range } from "../../lib/graphs/range";
 import { UNITS } from "../../lib/graphs/value";
-import { QUERIES_MAX } from "../../lib/promql/address";
+import { QUERIES_MAX, queriesIn } from "../../lib/promql/address";
 import { builtFrom, likelyUnit } from "../../lib/promql/builder";
 import { letterOf } from "../../lib/promql/names";
 import { parseSpan, spanText } from "../../lib/time";
@@ -41,8 +42,7 @@ const UNIT_TEXTS = {
 export function Queries() {
   const view = useView();
   const { params, range } = view;
-  const editing = useDrafts();
-  const { queries, drafts, setDrafts } = editing;
+  const queries = queriesIn(params).slice(0, QUERIES_MAX);
   const exprs = queries.map((one) => one.expr).filter((expr) => expr.trim());
   const likely = likelyUnit(exprs, unitsOf(useQuery(objects("counter")).data ?? []));
   const unit = params.get("unit") === NO_UNIT ? "" : params.get("unit") || likely;
@@ -52,22 +52,12 @@ export function Queries() {
   const read = useQueryLines({ ...moves, queries, ago, enabled: exprs.length > 0 });
   const hiding = useHiddenInAddress(read.lines.labels);
   const title = [...new Set(exprs.map((expr) => builtFrom(expr)?.metric ?? expr))].join(", ").slice(0, 80);
-  const id = Math.max(...drafts.map((one) => one.id)) + 1;
   return (
     <>
       <Head title="Explore" actions={<RangeBar range={range} refresh={view.refresh} change={view.change} />} />
       <Modes shown="query" />
       <div className="stack">
-        <Rows {...editing} id={id} range={range} onAgain={() => void read.query.refetch()} />
-        {editing.isCut && <p className="plot-note">Only the first {QUERIES_MAX} queries of this address are shown.</p>}
-        <div className="bar">
-          <Button
-            leftSection={<Icon name="plus" size={14} />}
-            disabled={drafts.length >= QUERIES_MAX}
-            onClick={() => setDrafts([...drafts, { id, expr: "" }])}
-          >
-            Add query
-          </Button>
+        <Rows range={range} onAgain={() => void read.query.refetch()}>
           <Setting
             name="compare"
             label="Compare"
@@ -79,7 +69,7 @@ export function Queries() {
           <div className="row push">
             <GraphButtons title={title} queries={queries} unit={unit} range={range} stack={stack} />
           </div>
-        </div>
+        </Rows>
         {exprs.length === 0 ? (
           <Examples range={range} />
         ) : (
@@ -103,16 +93,11 @@ export function Queries() {
   );
 }
 
-/** `id` is free for a new draft. */
-function Rows({
-  drafts,
-  setDrafts,
-  run,
-  id,
-  range,
-  onAgain,
-}: ReturnType<typeof useDrafts> & { id: number; range: Range; onAgain: () => void }) {
-  return drafts.map((draft, at) => (
+/** The inputs, above a bar with `children`. The drafts are kept here, so that typing draws no graph or table again. */
+function Rows({ range, onAgain, children }: { range: Range; onAgain: () => void; children: ReactNode }) {
+  const { drafts, setDrafts, run, isCut } = useDrafts();
+  const id = Math.max(...drafts.map((one) => one.id)) + 1;
+  const rows = drafts.map((draft, at) => (
     <QueryRow
       key={draft.id}
       letter={letterOf(at)}
@@ -125,6 +110,22 @@ function Rows({
       onRemove={() => run(drafts.length > 1 ? drafts.toSpliced(at, 1) : [{ id, expr: "" }])}
     />
   ));
+  return (
+    <>
+      {rows}
+      {isCut && <p className="plot-note">Only the first {QUERIES_MAX} queries of this address are shown.</p>}
+      <div className="bar">
+        <Button
+          leftSection={<Icon name="plus" size={14} />}
+          disabled={drafts.length >= QUERIES_MAX}
+          onClick={() => setDrafts([...drafts, { id, expr: "" }])}
+        >
+          Add query
+        </Button>
+        {children}
+      </div>
+    </>
+  );
 }
 
 /** Chooses a parameter of the address. `other` is the text for a value that the list lacks. */

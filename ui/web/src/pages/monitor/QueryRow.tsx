@@ -52,7 +52,7 @@ export function QueryRow({ letter, draft, range, onType, onDone, onRun, onCopy, 
           className="push"
           w={220}
           aria-label="Legend"
-          placeholder="Legend, such as {{device}}"
+          placeholder="Legend: {{label}}"
           value={legend ?? ""}
           onChange={(event) => onType({ ...draft, legend: event.currentTarget.value })}
           onKeyDown={(event) => event.key === "Enter" && onDone(draft)}

@@ -12,7 +12,7 @@ function keyOf(queries: readonly Query[]): string {
   return String(withQueries(new URLSearchParams(), numbered(queries)));
 }
 
-/** The `queries` of the address, which are drawn, and the `drafts` in the inputs. `run` puts drafts into the address. */
+/** The queries as they stand in the inputs. `run` puts them into the address, and only then are they drawn. */
 export function useDrafts() {
   const [params, setParams] = useSearchParams();
   const queries = queriesIn(params).slice(0, QUERIES_MAX);
@@ -39,5 +39,5 @@ export function useDrafts() {
     }
     return isNew;
   };
-  return { queries, drafts, setDrafts, run, isCut: params.getAll("q").length > QUERIES_MAX };
+  return { drafts, setDrafts, run, isCut: params.getAll("q").length > QUERIES_MAX };
 }
