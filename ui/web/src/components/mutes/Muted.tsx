@@ -1,6 +1,7 @@
 import { Link } from "react-router";
 import { heldText, type Window } from "../../lib/triggers/maintenance";
 import { Badge, When } from "../parts";
+import "./Muted.css";
 
 /** Says that a maintenance window keeps a trigger or a host silent, and until when. */
 export function Muted({ by }: { by: Window }) {
@@ -14,7 +15,10 @@ export function Muted({ by }: { by: Window }) {
         state="muted"
         text={
           <>
-            {by.only ? `${by.only} muted` : "muted"} until <When at={by.to} as="moment" />
+            {by.only ? `${by.only} muted` : "muted"}{" "}
+            <span className="muted-until">
+              until <When at={by.to} as="moment" />
+            </span>
           </>
         }
       />

@@ -1,7 +1,8 @@
 import { useQuery } from "@tanstack/react-query";
 import type { Schemas } from "../../api/client";
+import { deliveryTroubles } from "../../api/deliveries";
 import { run as runOf, task } from "../../api/queries";
-import { deliveryOf } from "../../lib/triggers/messages";
+import { deliveryOf, receiverOf } from "../../lib/triggers/messages";
 import { Badge, Trouble, Words } from "../parts";
 import type { useTestMessage } from "./useTestMessage";
 
@@ -9,7 +10,9 @@ import type { useTestMessage } from "./useTestMessage";
 export function Delivery({ run }: { run: Schemas["Run"] }) {
   const id = run.steps[0]?.tasks[0];
   const query = useQuery({ ...task(id ?? 0), enabled: id !== undefined && run.state !== "succeeded" });
-  const { state, text, error } = deliveryOf(run, query.data);
+  const troubles = useQuery({ ...deliveryTroubles, enabled: run.state === "running" }).data;
+  const trouble = troubles?.find(({ action }) => action === receiverOf(run));
+  const { state, text, error } = deliveryOf(run, query.data, trouble);
   return (
     <>
       <Badge state={state} text={text} />{" "}

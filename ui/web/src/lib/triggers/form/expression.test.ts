@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { comesAndGoes, isComplete, isCondition, withinCluster } from "./expression";
+import { comesAndGoes, comparedIn, isComplete, isCondition, withinCluster } from "./expression";
 
 it.each([
   ["up == 0", true, true],
@@ -22,4 +22,9 @@ it("limits each selector to the cluster", () => {
 
 it("notices an expression that is not complete", () => {
   expect(["rate(a[1m]", "a) or (b", "", "a"].map(isComplete)).toEqual([false, false, false, true]);
+});
+
+it("takes a comparison with a number apart", () => {
+  expect(comparedIn("a / b >= -0.5")).toEqual({ left: "a / b", op: ">=", value: -0.5 });
+  expect(["a > b", "a * 2", "a > 1 and b"].map(comparedIn)).toEqual([null, null, null]);
 });

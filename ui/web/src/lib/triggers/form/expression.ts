@@ -49,3 +49,15 @@ export function withinCluster(expr: string, cluster: string): string {
       return text.slice(0, at) + (braces ? `${matcher},` : `{${matcher}}`) + text.slice(at);
     }, expr);
 }
+
+/** The parts of a comparison with a plain number, such as `up == 0`; `null` for any other expression. */
+export function comparedIn(expr: string): { left: string; op: string; value: number } | null {
+  const top = parser.parse(expr).topNode.getChild("BinaryExpr");
+  const [left, right] = top?.getChildren("Expr") ?? [];
+  if (!top || !left || !right || !filters(top)) {
+    return null;
+  }
+  const value = Number(expr.slice(right.from, right.to));
+  const op = expr.slice(left.to, right.from).trim();
+  return Number.isFinite(value) ? { left: expr.slice(left.from, left.to), op, value } : null;
+}

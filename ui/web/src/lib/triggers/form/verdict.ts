@@ -13,10 +13,12 @@ export interface Verdict {
 
 type Result = Pick<Schemas["TriggerTest"], "firings" | "truncated" | "samples">;
 
-/** The result of a test in one sentence. `past` names the time that was tested. */
-export function verdictOf({ firings, truncated, samples }: Result, past: string): Verdict {
+/** The result of a test in one sentence. `past` names the time that was tested. If it `waitsForResult`, having no values is normal. */
+export function verdictOf({ firings, truncated, samples }: Result, past: string, waitsForResult = false): Verdict {
   if (samples === 0 && firings.length === 0) {
-    return { state: "unknown", text: `There are no values from the last ${past} to test it with.`, hosts: [] };
+    return waitsForResult
+      ? { state: "ok", text: `It had no result in the last ${past}, so it would not have fired.`, hosts: [] }
+      : { state: "unknown", text: `There are no values from the last ${past} to test it with.`, hosts: [] };
   }
   const times = `${plural(firings.length, "time")} in the last ${past}`;
   // The newest firings are missing then, so nothing is known about now.

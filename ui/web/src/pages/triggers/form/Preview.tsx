@@ -1,14 +1,17 @@
 import { SegmentedControl } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import type { Schemas } from "../../../api/client";
+import { fieldErrors, type Schemas } from "../../../api/client";
+import { objects } from "../../../api/queries";
 import { QueryGraph } from "../../../components/graph/QueryGraph";
 import { useSettled } from "../../../components/hooks/useSettled";
 import { Empty, Trouble } from "../../../components/parts";
 import { absolute, type Range } from "../../../lib/graphs/range";
 import { listText } from "../../../lib/graphs/value";
-import { parseSpan, spanText } from "../../../lib/time";
+import { agoText, parseSpan, spanText } from "../../../lib/time";
 import { toneOf } from "../../../lib/tone";
-import { isComplete, withinCluster } from "../../../lib/triggers/form/expression";
+import { beginsAnew } from "../../../lib/triggers/anew";
+import { comparedIn, isComplete, withinCluster } from "../../../lib/triggers/form/expression";
 import { counterOf, type Query, usedQueries } from "../../../lib/triggers/form/queries";
 import { verdictOf } from "../../../lib/triggers/form/verdict";
 import { acrossOf, type Trigger, testedBands, thresholdsOf } from "../../../lib/triggers/triggers";
@@ -60,7 +63,10 @@ export function Preview({ form }: { form: TriggerFormState }) {
         />
       </div>
       {trial.error ? (
-        <Trouble error={trial.error} again={() => void trial.refetch()} />
+        <Trouble
+          error={`It could not be tested: ${[...fieldErrors(trial.error).values()].join("; ") || trial.error.message}`}
+          again={() => void trial.refetch()}
+        />
       ) : (
         <Verdict form={form} result={trial.data} />
       )}
@@ -82,10 +88,25 @@ export function Preview({ form }: { form: TriggerFormState }) {
 
 function Verdict({ form, result }: { form: TriggerFormState; result: ReturnType<typeof useTrial>["data"] }) {
   const { value, queries, isTestable } = form;
-  const verdict = result && verdictOf(result, result.past);
+  const verdict =
+    result &&
+    verdictOf(
+      result,
+      result.past,
+      form.conditions.every(({ counter }) => queries.get(counter ?? "")?.isAny),
+    );
   const steps = (Array.isArray(value["steps"]) ? value["steps"] : []).flatMap((step) => step?.action || []);
   const isOff = value["enabled"] === false;
-  const fires = verdict?.state === "firing" && !isOff;
+  const { base } = form.edit;
+  const isChanged = !form.edited.saved || base["enabled"] === false || beginsAnew(base, value) || form.hasTypedQuery;
+  const fires = verdict?.state === "firing" && !isOff && isChanged;
+  const cluster = useQuery(objects("cluster")).data?.find(({ name }) => name === form.cluster);
+  const read = form.counters.filter(
+    ({ name }) => !queries.has(name) && form.conditions.some(({ counter }) => counter === name),
+  );
+  const [youngest] = [cluster, ...read]
+    .flatMap((one) => (one?.created ? { name: one.name, at: Date.parse(one.created) } : []))
+    .sort((a, b) => b.at - a.at);
   const held = parseSpan(String(value["for"] ?? "")) ?? 0;
   const notes = [
     verdict?.hosts.length && `On ${listText(verdict.hosts, 6)}.`,
@@ -94,6 +115,10 @@ function Verdict({ form, result }: { form: TriggerFormState; result: ReturnType<
       held > 0 &&
       usedQueries(value, queries).some(([, { stored }]) => !stored) &&
       `It first waits for ${spanText(held)} of new values.`,
+    result &&
+      youngest &&
+      youngest.at > Date.parse(result.from) &&
+      `The past is short: ${youngest.name} was created ${agoText(youngest.at, Date.now())}.`,
     isOff && "It is disabled, so it will do nothing.",
     result?.rolled_up_before && "Older values are kept only as summaries, so some firings may be missing.",
   ];
@@ -121,7 +146,9 @@ interface GraphProps {
 
 function ExpressionGraph({ name, query, trigger, firings, ...rest }: GraphProps) {
   const counter = counterOf(name, query, trigger.cluster);
-  const expr = useSettled(isComplete(query.expr) ? String(counter["query"]) : "");
+  // Of `up == 0` it draws `up`, because the result itself is empty while all is well.
+  const compared = query.isAny && !acrossOf(trigger) ? comparedIn(query.expr) : null;
+  const expr = useSettled(isComplete(query.expr) ? (compared?.left ?? String(counter["query"])) : "");
   if (!expr) {
     return <Empty title="Enter a complete expression to see the graph." />;
   }
@@ -140,7 +167,11 @@ function ExpressionGraph({ name, query, trigger, firings, ...rest }: GraphProps)
         unit={unit}
         height={220}
         showsThresholds
-        thresholds={thresholdsOf(trigger, name, unit)}
+        thresholds={
+          compared
+            ? [{ value: compared.value, label: `fires ${compared.op} ${compared.value}` }]
+            : thresholdsOf(trigger, name, unit)
+        }
         bands={testedBands(trigger, firings, Date.now())}
       />
     </div>

@@ -7,6 +7,7 @@ import { NotifyInput } from "../../../components/receivers/NotifyInput";
 import { labelOf } from "../../../lib/forms/fieldNames";
 import { isUnusual } from "../../../lib/triggers/form/unusual";
 import { ObjectForm } from "../../admin/edit/ObjectForm";
+import { Steps } from "../../schedules/form/Steps";
 import { ConditionInput } from "./ConditionInput";
 import { Preview } from "./Preview";
 import "./TriggerForm.css";
@@ -22,6 +23,7 @@ const OF_MESSAGES = ["group_wait", "repeat", "escalate", "depends_on", "flapping
 export function TriggerForm({ form }: Props) {
   const { value, edited, set, errorAt } = form;
   const { notify } = value;
+  const steps = edited.fields.find(({ name }) => name === "steps");
   const text = (field: string) => ({
     value: String(value[field] ?? ""),
     error: errorAt(`/${field}`),
@@ -58,7 +60,12 @@ export function TriggerForm({ form }: Props) {
           {...text("description")}
         />
         <Fold title="Run steps when it fires" isNeeded={isUnusual(value, "steps") || Boolean(errorAt("/steps"))}>
-          <SchemaForm fields={edited.fields.filter(({ name }) => name === "steps")} state={form.state} />
+          <Steps
+            fields={steps?.type === "list" && steps.item.type === "object" ? steps.item.fields : []}
+            state={form.state}
+            isTrigger
+            hasFiringHost={!isUnusual(value, "aggregate")}
+          />
         </Fold>
         <Folded form={form} title="Reminders, grouping and escalation" has={(name) => OF_MESSAGES.includes(name)} />
         <Folded

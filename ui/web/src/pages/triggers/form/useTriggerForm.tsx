@@ -88,6 +88,7 @@ export function useTriggerForm(given: Edited) {
     cluster: String(value["cluster"] ?? ""),
     conditions: conditionsOf(value),
     isDirty: base.edit.isDirty || typed.size > 0,
+    hasTypedQuery: typed.size > 0,
     isTestable: ofConditions.size === 0,
     set: (path: Path, next: unknown) => setValue((before) => withValue(before, path, next) as typeof value),
     setQuery,
