@@ -33,16 +33,21 @@ export function parametersOf(name: string | undefined, actions: readonly Action[
 }
 
 /**
- * Gives the first step that lacks hosts those of the step before it, or the cluster. The cluster is filled in only if there is
+ * Gives the first step that lacks hosts those of the step before it, or the `usual` ones. The cluster is filled in only if there is
  * no other. `null` if no step lacks hosts.
  */
-export function withTarget(draft: Draft, actions: readonly Action[], clusters: readonly string[]): Draft | null {
+export function withTarget(
+  draft: Draft,
+  actions: readonly Action[],
+  clusters: readonly string[],
+  usual: Schemas["Target"] = "cluster",
+): Draft | null {
   const steps = stepsOf(draft);
   const at = steps.findIndex((step) => !step.target && needsHost(actions.find(({ name }) => name === step.action)));
   if (at < 0) {
     return null;
   }
-  const target = steps.slice(0, at).findLast((step) => step.target)?.target ?? "cluster";
+  const target = steps.slice(0, at).findLast((step) => step.target)?.target ?? usual;
   const cluster = !draft.cluster && needsCluster({ target }) && clusters.length === 1 && clusters[0];
   return { ...draft, ...(cluster && { cluster }), steps: steps.with(at, { ...steps[at], target }) };
 }

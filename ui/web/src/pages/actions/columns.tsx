@@ -30,7 +30,6 @@ export const COLUMNS: Column<Row>[] = [
   {
     title: "Type",
     minor: true,
-    sort: ({ action }) => action.type,
     cell: ({ action }) => <span className="quiet">{action.type}</span>,
   },
   {
@@ -41,6 +40,7 @@ export const COLUMNS: Column<Row>[] = [
   },
   {
     title: "Success rate",
+    minor: true,
     sort: ({ state }) => (state ? successRate(state) : null),
     cell: ({ state }) => state && <Rate state={state} />,
   },

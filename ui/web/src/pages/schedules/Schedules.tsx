@@ -75,7 +75,7 @@ const COLUMNS: Column<Row>[] = [
     tight: true,
     cell: ({ schedule }) => <Badge state={schedule.enabled === false ? "disabled" : "enabled"} />,
   },
-  { title: "Times", minor: true, cell: ({ schedule }) => timesText(schedule) },
+  { title: "Times", cell: ({ schedule }) => timesText(schedule) },
   { title: "Steps", minor: true, cell: ({ schedule }) => listText(schedule.steps.map(({ action }) => action)) },
   {
     title: "Next",

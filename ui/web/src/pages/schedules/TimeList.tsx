@@ -20,7 +20,7 @@ export function TimeList({ times, zone }: { times: string[]; zone: string }) {
               {" · "}
               <When at={time} />
               {here !== there &&
-                ` · ${there.startsWith(`${day},`) ? "" : `${here.slice(0, 3)} `}${clock} ${own ?? "your time"}`}
+                ` · ${there.startsWith(`${day},`) ? "" : `${here.slice(0, 3)} `}${clock} ${own ?? "here"}`}
             </span>
           </li>
         );

@@ -12,7 +12,7 @@ export function CancelRun({ run: { id, cancel_requested: isAsked } }: { run: Run
   };
   return (
     <Button
-      leftSection={<Icon name="stop" size={14} />}
+      leftSection={<Icon name="close" size={14} />}
       disabled={isAsked}
       onClick={() => void cancel().catch(sayProblem)}
     >

@@ -9,19 +9,22 @@ import { ParameterInput } from "../../../components/runs/ParameterInput";
 import { toPointer, valueAt } from "../../../lib/forms/pointer";
 import { needsHost, parametersOf, type Step, stepsOf, withTarget } from "../../../lib/schedules/form";
 import { errorAt, MoreOptions, type Parts, setAt } from "./inputs";
-import { Reach, Target } from "./Target";
+import { type Owner, Reach, Target } from "./Target";
 
 const STEPS_MAX = 64;
 const OWN = ["action", "target", "with"];
 
-/** The steps of a schedule, in order. `fields` are those of one step. */
-export function Steps({ fields, state }: Omit<Parts, "path">) {
+/** The steps of a schedule or a trigger, in order. `fields` are those of one step. */
+export function Steps({ fields, state, ...owner }: Omit<Parts, "path"> & Owner) {
   const actions = useQuery(objects("action")).data;
   const clusters = useQuery(objects("cluster")).data?.map(({ name }) => name);
   const steps = stepsOf(state.value);
   // An action may also come from another page or from a dialog, and be read only later.
   useEffect(() => {
-    const next = actions && clusters && withTarget(state.value, actions, clusters);
+    const next =
+      actions &&
+      clusters &&
+      withTarget(state.value, actions, clusters, owner.hasFiringHost ? "firing-node" : "cluster");
     if (next) {
       state.onChange(next);
     }
@@ -38,27 +41,26 @@ export function Steps({ fields, state }: Omit<Parts, "path">) {
     <div className="stack">
       {steps.map((step, at) => (
         <section key={keys[at]} className="card pad stack" aria-label={`Step ${at + 1}`}>
-          {steps.length > 1 && (
+          {(steps.length > 1 || owner.isTrigger) && (
             <div className="row tight">
               <span className="quiet" style={{ flex: 1 }}>
                 Step {at + 1}
               </span>
-              {at > 0 && (
-                <ActionIcon aria-label="Move up" onClick={() => swap(at - 1)}>
-                  <Icon name="up" size={14} />
-                </ActionIcon>
-              )}
-              {at < steps.length - 1 && (
-                <ActionIcon aria-label="Move down" onClick={() => swap(at)}>
-                  <Icon name="down" size={14} />
-                </ActionIcon>
-              )}
+              {at > 0 && <Button onClick={() => swap(at - 1)}>Move up</Button>}
+              {at < steps.length - 1 && <Button onClick={() => swap(at)}>Move down</Button>}
               <ActionIcon aria-label="Remove this step" onClick={() => arrange((list) => list.toSpliced(at, 1))}>
                 <Icon name="trash" size={14} />
               </ActionIcon>
             </div>
           )}
-          <StepInputs step={step} actions={actions ?? []} fields={fields} path={["steps", at]} state={state} />
+          <StepInputs
+            {...owner}
+            step={step}
+            actions={actions ?? []}
+            fields={fields}
+            path={["steps", at]}
+            state={state}
+          />
         </section>
       ))}
       <div className="row">
@@ -75,7 +77,7 @@ export function Steps({ fields, state }: Omit<Parts, "path">) {
   );
 }
 
-function StepInputs({ step, actions, ...parts }: Parts & { step: Step; actions: Schemas["Action"][] }) {
+function StepInputs({ step, actions, ...parts }: Parts & Owner & { step: Step; actions: Schemas["Action"][] }) {
   const { fields, path, state } = parts;
   const action = actions.find(({ name }) => name === step.action);
   const parameters = parametersOf(step.action, actions);

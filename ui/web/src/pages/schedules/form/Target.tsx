@@ -14,9 +14,20 @@ import { errorAt, Inputs, type Parts, setAt } from "./inputs";
 
 const NAMED_MAX = 8;
 
+/** What the steps belong to, if not to a schedule. */
+export interface Owner {
+  /** A trigger has its cluster already, and may have no steps. */
+  isTrigger?: boolean;
+  /** Whether it fires for each host, so that a step can run there. */
+  hasFiringHost?: boolean;
+}
+
 const CHOICES = [
-  { value: "cluster", label: "All hosts of a cluster", target: "cluster" },
-  { value: "last-node", label: "The newest host of a cluster", target: "last-node" },
+  { value: "firing-node", label: "The host that fired", target: "firing-node" },
+  { value: "other-nodes", label: "All but the host that fired", target: "other-nodes" },
+  { value: "node", label: "The host that it is run for", target: "node" },
+  { value: "cluster", label: "All hosts of the cluster", target: "cluster" },
+  { value: "last-node", label: "The newest host of the cluster", target: "last-node" },
   { value: "host", label: "One host", target: { node: "" } },
   { value: "selector", label: "Hosts by labels or names", target: {} },
   { value: "all", label: "All hosts", target: { nodes: ["*"] } },
@@ -24,10 +35,13 @@ const CHOICES = [
 ];
 
 /** Chooses the hosts of the step at `path`. */
-export function Target({ step, isNeeded, fields, path, state }: Parts & { step: Step; isNeeded: boolean }) {
+export function Target(props: Parts & Owner & { step: Step; isNeeded: boolean }) {
+  const { step, isNeeded, fields, path, state, isTrigger, hasFiringHost } = props;
   const clusters = useNames("cluster");
   const place = [...path, "target"];
   const choice = choiceOf(step.target);
+  const unfit = ["node", ...(hasFiringHost ? [] : ["firing-node", "other-nodes"]), ...(isNeeded ? ["none"] : [])];
+  const offered = CHOICES.filter(({ value }) => value === choice || !unfit.includes(value));
   const aside = useRef(new Map<string | null, unknown>());
   const choose = (next: string | null) => {
     aside.current.set(choice, step.target);
@@ -40,12 +54,12 @@ export function Target({ step, isNeeded, fields, path, state }: Parts & { step: 
       <Select
         label="Runs on"
         allowDeselect={false}
-        data={CHOICES.filter(({ target }) => target || !isNeeded).map(({ value, label }) => ({ value, label }))}
+        data={offered.map(({ value, label }) => ({ value, label }))}
         value={choice}
         error={errorAt(state, place)}
         onChange={choose}
       />
-      {needsCluster(step) && (
+      {needsCluster(step) && !isTrigger && (
         <Select
           label={stepsOf(state.value).filter(needsCluster).length > 1 ? "Cluster (the same for all steps)" : "Cluster"}
           required
