@@ -8,6 +8,7 @@ const GROUPS = { staff: "readers", "cn=web,ou=teams": "web-team" };
 /** The pages of the menu, and the lists below them. */
 const PAGES = [
   ..."/ /hosts /outputs /monitor /triggers /runs /tasks /run /schedules /sessions /peers /events /admin".split(" "),
+  ..."/dashboards /notifications /actions".split(" "),
   ..."clusters counters secrets maintenance-windows users users/ada settings"
     .split(" ")
     .map((path) => `/admin/${path}`),
@@ -286,6 +287,7 @@ test("an admin of one cluster changes its objects, but not the shared ones", asy
   await page.getByLabel("Description").fill("Too many queries");
   await page.getByRole("button", { name: "Save" }).click();
   await expect(page).toHaveURL(`${peer(0)}/triggers/slow`);
+  await expect(page.getByRole("link", { name: "Edit" })).toBeVisible();
   await expect(page.getByText("Too many queries")).toBeVisible();
   await page.goto(`${peer(0)}/admin/actions/relieve`);
   await expect(page.getByRole("link", { name: "History" })).toBeVisible();

@@ -34,7 +34,7 @@ test("when its peer is killed a page goes on at another, and nobody is logged ou
   await expect(page.getByRole("button", { name: /otto/ })).toBeVisible();
   await expect.poll(() => new URL(stranger.url()).hostname, { timeout: 30_000 }).toBe("127.0.0.1");
   await expect(stranger.getByRole("heading", { name: "load", exact: true })).toBeVisible();
-  await expect(stranger.getByRole("button", { name: /vera/ })).toBeVisible();
+  await expect(stranger.getByRole("button", { name: /^vera/ })).toBeVisible();
   // The ticket is used up, and does not stay in the address.
   expect(new URL(stranger.url()).hash).toBe("");
   expect(stranger.url()).toContain(GRAPH);

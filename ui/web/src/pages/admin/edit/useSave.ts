@@ -5,6 +5,7 @@ import { type Document, KINDS, type Kind, writable } from "../../../api/kinds";
 import { client } from "../../../api/queries";
 import { say } from "../../../app/toast";
 import { DONE } from "../../../components/editor/Unsaved";
+import { MESSAGE_TYPES } from "../../../lib/triggers/messages";
 import type { Edit, Edited } from "./useEdit";
 
 type Value = Record<string, unknown>;
@@ -46,15 +47,19 @@ export function useSave({ kind, name, saved }: Edited, edit: Edit, onSaved: (sto
         return;
       }
       say(`${document.name} is saved.`);
-      if (task.placeOf) {
-        void navigate(task.placeOf(document.name), { ...DONE, replace: !saved });
-      } else if (saved) {
+      if (saved) {
         // The answer has no content of files.
         const stored = { ...writable(document), ...(kind === "file" ? { content: sent["content"] } : {}) };
+        // Also before another page opens: until it has loaded, the form would take its own version for somebody else's.
         edit.goOn(stored, document.version, sent);
         onSaved(stored);
-      } else {
-        const place = `${WITH_PAGE.has(kind) ? "" : "/admin"}/${KINDS[kind].path}/${encodeURIComponent(document.name)}`;
+      }
+      if (task.placeOf) {
+        void navigate(task.placeOf(document.name), { ...DONE, replace: !saved });
+      } else if (!saved) {
+        // A receiver is tested in its form.
+        const hasPage = WITH_PAGE.has(kind) && !MESSAGE_TYPES.includes(String(document["type"]));
+        const place = `${hasPage ? "" : "/admin"}/${KINDS[kind].path}/${encodeURIComponent(document.name)}`;
         void navigate(place, { replace: true, state: { ...DONE.state, isNew: true } });
       }
     },
