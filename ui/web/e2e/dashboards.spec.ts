@@ -34,6 +34,12 @@ test("a dashboard is made, arranged, saved against another change, and deleted",
   const saved = await stored("made-here");
   expect(saved.rows[0].panels).toMatchObject([{ max: 1000, at: { x: 5, y: 0, w: 4, h: 4 } }]);
 
+  await page.getByRole("tab", { name: "YAML" }).click();
+  await page.getByRole("textbox", { name: "YAML" }).fill("rows: 5");
+  await expect(button(page, "Save")).toBeDisabled();
+  await button(page, "Undo").click();
+  await expect(page.getByRole("textbox", { name: "YAML" })).toContainText("6 * 7");
+
   await page.getByLabel("Title of the dashboard").fill("Mine");
   await page.getByRole("link", { name: "Cancel" }).click();
   await button(page, "Keep editing").click();
@@ -81,7 +87,8 @@ test("variables follow each other and the address, and only panels in sight are 
   await expect(panel(page, "Far")).toContainText("54");
 });
 
-test("a panel of the host's dashboard is shown large, and added to a new dashboard", async ({ page }) => {
+test("a panel of the host's dashboard is shown large, and added to another", async ({ page }) => {
+  await ask("POST", "dashboards", { name: "pinned" });
   await logIn(page, "ada", 0, "/dashboards/built-in/host");
   await expect(panel(page, "Memory used")).toContainText("%");
   await accessible(page);
@@ -94,11 +101,10 @@ test("a panel of the host's dashboard is shown large, and added to a new dashboa
   await button(page, "Menu of Memory").click();
   await page.getByRole("menuitem", { name: "Add to dashboard" }).click();
   await page.getByRole("combobox", { name: "Dashboard" }).click();
-  await page.getByRole("option", { name: "A new dashboard" }).click();
-  await page.getByLabel("Title of the new dashboard").fill("Pinned");
+  await page.getByRole("option", { name: "pinned" }).click();
   await button(page, "Add").click();
   await page.getByRole("link", { name: "Open the dashboard" }).click();
-  await expect(page.getByRole("heading", { level: 1 })).toContainText("Pinned");
+  await expect(page.getByRole("heading", { level: 1 })).toContainText("pinned");
   await expect(panel(page, "Memory")).toContainText("total");
 });
 

@@ -111,7 +111,7 @@ function Awaited({ source, counter, range }: { source: Source; counter: string; 
       {isRelative(range) && `The graphs appear with the next reading of the counter ${counter}. `}
       {source.suggestion !== "peers" && (
         <>
-          <Link to={`/outputs?counter=${encodeURIComponent(counter)}`}>Last readings</Link> tells why one fails.
+          <Link to="/outputs?failing=true">Last readings</Link> tells why one fails.
         </>
       )}
     </Empty>
@@ -121,7 +121,10 @@ function Awaited({ source, counter, range }: { source: Source; counter: string; 
 function Offer({ source, cluster: given }: { source: Source; cluster: string | undefined }) {
   const isOfPeers = source.suggestion === "peers";
   const clusters = useQuery(objects("cluster")).data;
-  const cluster = isOfPeers ? "" : (given ?? clusters?.[0]?.name);
+  const isOfJvms = source.suggestion === "jvm";
+  const hosts = useQuery({ ...objects("node"), enabled: isOfJvms && !given }).data;
+  const first = isOfJvms ? hosts?.find(({ jvms }) => jvms?.length)?.cluster : clusters?.[0]?.name;
+  const cluster = isOfPeers ? "" : (given ?? first);
   const mayCollect = useMay("admin", cluster ? { cluster } : "everywhere");
   const offered = useQuery({ ...suggestions(cluster ?? ""), enabled: mayCollect && cluster !== undefined }).data;
   const collect = useMutation({ mutationFn: () => acceptSuggestions(cluster ?? "", [source.suggestion]) });
@@ -130,7 +133,8 @@ function Offer({ source, cluster: given }: { source: Source; cluster: string | u
       <p>
         {source.what} are not collected yet.{" "}
         <span className="quiet">
-          {source.how} {!mayCollect && "An admin can add that."}
+          {source.how} {isOfJvms && hosts && !cluster && "First, a host has to name its JVMs."}{" "}
+          {!mayCollect && "An admin can add that."}
         </span>
       </p>
       {offered?.some(({ id, present }) => id === source.suggestion && !present) && (

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import * as yaml from "yaml";
 import { BUILT_IN } from "./builtIn";
-import { nameFor, patched, withNewPanel } from "./edit";
+import { nameFor, patched, spotIn, withNewPanel } from "./edit";
 import { shapeErrors } from "./shape";
 import { yamlOf } from "./yaml";
 
@@ -28,6 +28,18 @@ it("does not hide a new panel in a folded row, and keeps its size", () => {
 it("names each part of a typed document that cannot be drawn", () => {
   const errors = shapeErrors({ variables: 1, rows: [null, { panels: [{ type: "pie", min: "1,000" }] }] });
   expect([...errors.keys()]).toEqual(["/variables", "/rows/0", "/rows/1/panels/0/type", "/rows/1/panels/0/min"]);
+});
+
+it("finds the panel of an error", () => {
+  expect([spotIn(["/title", "/rows/1/panels/12/max"]), spotIn(["/rows"])]).toEqual([{ row: 1, panel: 12 }, null]);
+});
+
+it("writes first what tells a row or a panel from the others", () => {
+  const text = yamlOf(yaml, {
+    name: "a",
+    rows: [{ panels: [{ at: { h: 4, w: 3, x: 1, y: 2 }, type: "text" }], title: "b" }],
+  });
+  expect(text.replace(/\s+/g, " ")).toContain("- title: b panels: - type: text at: { x: 1, y: 2, w: 3, h: 4 }");
 });
 
 it.each(Object.values(BUILT_IN))("writes $name as YAML that can be read and drawn again", (dashboard) => {

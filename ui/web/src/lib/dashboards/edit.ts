@@ -15,6 +15,12 @@ export function panelAt({ rows }: Dashboard, spot: Spot): Panel | undefined {
   return rows?.[spot.row]?.panels?.[spot.panel];
 }
 
+/** The first panel into which one of these JSON pointers leads. */
+export function spotIn(pointers: string[]): Spot | null {
+  const found = pointers.map((one) => /^\/rows\/(\d+)\/panels\/(\d+)/.exec(one)).find(Boolean);
+  return found ? { row: Number(found[1]), panel: Number(found[2]) } : null;
+}
+
 /** A valid name for a title, with a number if it is taken. */
 export function nameFor(title: string, taken: readonly string[]): string {
   const letters = title.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase();

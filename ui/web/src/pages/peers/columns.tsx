@@ -13,19 +13,20 @@ export const COLUMNS: Column<Peer>[] = [
   { title: "Role", cell: (peer) => <Role peer={peer} /> },
   {
     title: "API",
+    minor: true,
     cell: ({ api }) => (
       <a className="mono" href={api}>
         {api.replace(/^https?:\/\//, "")}
       </a>
     ),
   },
-  { title: "Term", number: true, cell: ({ term }) => term },
-  { title: "Applied", number: true, cell: ({ applied }) => (applied ? countText(applied) : "–") },
+  { title: "Term", minor: true, number: true, cell: ({ term }) => term },
+  { title: "Applied", minor: true, number: true, cell: ({ applied }) => (applied ? countText(applied) : "–") },
   { title: "Behind by", number: true, cell: ({ lag = null }) => (lag === null ? "–" : countText(lag)) },
   { title: "Hosts", number: true, cell: ({ nodes }) => nodes },
   { title: "Tasks", number: true, cell: ({ id, tasks }) => <Link to={`/tasks?peer=${id}`}>{tasks}</Link> },
-  { title: "Version", cell: ({ version }) => version },
-  { title: "Joined", tight: true, cell: ({ joined }) => <When at={joined} /> },
+  { title: "Version", minor: true, cell: ({ version }) => version },
+  { title: "Joined", minor: true, tight: true, cell: ({ joined }) => <When at={joined} /> },
 ];
 
 /** For admins only. */

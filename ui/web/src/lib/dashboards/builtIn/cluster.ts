@@ -9,7 +9,7 @@ const IDLE = `node_cpu_seconds_total{${CLUSTER}, mode="idle"}`;
  * Over a range, all modes of all processors would be too many series for a large cluster. With the idle time alone it takes
  * `irate`, because `rate` is too low on a host that has just joined.
  */
-const BUSY = `100 * clamp_min(1 - avg by (cluster, node) (irate(${IDLE}[$__rate_interval])), 0)`;
+const BUSY = `100 * clamp_min(1 - avg by (cluster, node) (irate(${IDLE}[3m])), 0)`;
 
 const spread = (each: string) => ({
   average: `avg by (cluster) (${each})`,
@@ -24,12 +24,16 @@ export const cluster: Dashboard = {
   name: "cluster",
   title: "Cluster",
   description: "Totals of a cluster's Linux hosts, and the ten busiest.",
-  variables: [{ name: "cluster", title: "Cluster", label: "cluster", of: "node_uname_info" }],
+  variables: [{ name: "cluster", title: "Cluster", label: "cluster", of: "node_memory_MemTotal_bytes" }],
   rows: [
     row({}, [
-      number("Hosts read", "", `sum by (cluster) (max by (cluster, node) (up{${CLUSTER}, node!=""}))`),
       number(
-        "Hosts not read",
+        "Hosts read",
+        "",
+        `count by (cluster) (count by (cluster, node) (node_memory_MemTotal_bytes{${CLUSTER}}))`,
+      ),
+      number(
+        "Hosts failing",
         "",
         `sum by (cluster) (1 - max by (cluster, node) (up{${CLUSTER}, node!=""}))`,
         NONE_IS_GOOD,

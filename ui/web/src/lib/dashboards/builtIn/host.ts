@@ -11,6 +11,9 @@ const memory = (name: string) => metric(`memory_${name}_bytes`);
 const cpu = (modes: string) =>
   `100 * sum by (node) (${perSecond("cpu_seconds", `mode=~"${modes}"`)}) / sum by (node) (${perSecond("cpu_seconds")})`;
 const below = (word: string) => ({ styles: [{ pattern: `.* ${word}$`, negative: true }] });
+/** Many hosts have network devices that were never used. */
+const traffic = (way: string) =>
+  `8 * ${perSecond(`network_${way}_bytes`, DEVICES)} and ${metric(`network_${way}_bytes_total`)} > 0`;
 const PROCESSORS = `count by (node) (count by (node, cpu) (${metric("cpu_seconds_total", 'mode="idle"')}))`;
 
 export const host: Dashboard = {
@@ -18,8 +21,8 @@ export const host: Dashboard = {
   title: "Host",
   description: "CPU, memory, disks and network of one Linux host.",
   variables: [
-    { name: "cluster", title: "Cluster", label: "cluster", of: "node_uname_info" },
-    { name: "node", title: "Host", label: "node", of: 'node_uname_info{cluster="$cluster"}' },
+    { name: "cluster", title: "Cluster", label: "cluster", of: "node_memory_MemTotal_bytes" },
+    { name: "node", title: "Host", label: "node", of: 'node_memory_MemTotal_bytes{cluster="$cluster"}' },
   ],
   rows: [
     row({}, [
@@ -52,8 +55,8 @@ export const host: Dashboard = {
         "Network",
         "bits/s",
         {
-          "{{device}} in": `8 * ${perSecond("network_receive_bytes", DEVICES)}`,
-          "{{device}} out": `8 * ${perSecond("network_transmit_bytes", DEVICES)}`,
+          "{{device}} in": traffic("receive"),
+          "{{device}} out": traffic("transmit"),
         },
         below("out"),
       ),

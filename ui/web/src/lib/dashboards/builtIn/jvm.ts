@@ -38,6 +38,12 @@ export const jvm: Dashboard = {
       graph("Memory outside the heap", "bytes", { used: counter("jvm-non-heap-used") }, { min: 0 }),
     ]),
     row({ title: "Tomcat", collapsed: true }, [
+      {
+        type: "text",
+        title: "Where these come from",
+        at: { x: 0, y: 0, w: 24, h: 2 },
+        text: "They need the counters of `rscaler jmx starter-counters --tomcat`.",
+      },
       graph(
         "Requests",
         "/s",

@@ -2,7 +2,7 @@
 
 import { rate } from "./panels";
 
-export const REAL_DISKS = 'fstype!~"tmpfs|ramfs|squashfs"';
+export const REAL_DISKS = 'fstype!~"tmpfs|ramfs|squashfs|iso9660|erofs"';
 
 /**
  * Idle time is divided by all time, not by the clock's. A rate is too low while a host is younger than the window, and

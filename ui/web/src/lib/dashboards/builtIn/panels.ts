@@ -40,6 +40,6 @@ export function rate(selector: string): string {
 
 const FULL: Threshold[] = [{ color: "green" }, { from: 80, color: "orange" }, { from: 90, color: "red" }];
 
-export const PERCENT = { min: 0, max: 100 };
+export const PERCENT = { min: 0, max: 100, decimals: 1 };
 export const HOW_FULL = { ...PERCENT, decimals: 0, thresholds: FULL };
 export const NONE_IS_GOOD: Partial<Panel> = { thresholds: [{ color: "green" }, { from: 1, color: "red" }] };

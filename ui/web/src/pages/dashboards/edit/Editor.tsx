@@ -12,7 +12,7 @@ import { useBoard } from "../../../components/dashboard/useBoard";
 import { Unsaved } from "../../../components/editor/Unsaved";
 import { Head, Trouble } from "../../../components/parts";
 import { Tabs } from "../../../components/Tabs";
-import { panelAt, patched, titleOf, withPanel } from "../../../lib/dashboards/edit";
+import { panelAt, patched, spotIn, titleOf, withPanel } from "../../../lib/dashboards/edit";
 import { dashboardPath } from "../../../lib/dashboards/paths";
 import type { Dashboard, Spot } from "../../../lib/dashboards/types";
 import { type Field, fieldsOf } from "../../../lib/forms/schema";
@@ -69,7 +69,8 @@ export function Editor({ start, stored, isDeleted = false, spot }: Props) {
   const send = (wish: Wish) => {
     close("keep");
     if (form.current?.reportValidity()) {
-      save.mutate(wish);
+      // "Panel 7" is hard to find on the grid, so the first one that is refused opens.
+      save.mutate(wish, { onError: (error) => tab !== "YAML" && setOpen(spotIn([...fieldErrors(error).keys()])) });
     }
   };
   const actions = (

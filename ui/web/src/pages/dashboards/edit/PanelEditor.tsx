@@ -70,7 +70,10 @@ export function PanelEditor({ panel, board, onChange, onClose }: Props) {
                   <TextInput
                     size="xs"
                     aria-label="Legend"
-                    placeholder={panel.type === "table" ? "Title of its column" : "Legend, such as {{node}}"}
+                    leftSection={<span className="small">Legend</span>}
+                    leftSectionWidth={64}
+                    leftSectionPointerEvents="none"
+                    placeholder={panel.type === "table" ? "the title of its column" : "such as {{node}}"}
                     {...bind(query, change).text("legend")}
                   />
                 </>

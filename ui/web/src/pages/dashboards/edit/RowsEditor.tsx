@@ -64,7 +64,7 @@ function RowEditor(props: Props & { row: Row; index: number }) {
   const rows = draft.value.rows ?? [];
   const setRows = (next: Row[], topic?: string) => draft.set({ ...draft.value, rows: next }, topic);
   const field = bind(row, (next) => setRows(rows.with(index, next), `row ${index}`));
-  const [chosen, setOpen] = useState(last?.row === index || undefined);
+  const [chosen, setOpen] = useState<boolean | undefined>(last?.row === index || undefined);
   const isOpen = chosen ?? !row.collapsed;
   return (
     <div className="board" role="group" aria-label={`Row ${index + 1}`}>
