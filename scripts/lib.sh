@@ -124,14 +124,18 @@ alertmanager() {
     mv "$home.new" "$home"
 }
 
-# Unpacks Debian's node_exporter in the directory in which the tests look for it. To install it would start a service.
-node_exporter() {
-    local home=${XDG_CACHE_HOME:-$HOME/.cache}/rscaler/node-exporter
+# unpack DIRECTORY DEBIAN-PACKAGE: unpacks a package where the tests look for it. To install it would start a service.
+unpack() {
+    local home=${XDG_CACHE_HOME:-$HOME/.cache}/rscaler/$1
     [ -d "$home" ] && return 0
-    echo "installing prometheus-node-exporter"
+    echo "installing $2"
     rm -rf "$home.new"
-    mkdir -p "$home.new" && update_apt && (cd "$home.new" && apt-get download -qq prometheus-node-exporter) &&
+    mkdir -p "$home.new" && update_apt && (cd "$home.new" && apt-get download -qq "$2") &&
         dpkg-deb --extract "$home.new"/*.deb "$home.new" && rm "$home.new"/*.deb && mv "$home.new" "$home"
+}
+
+node_exporter() {
+    unpack node-exporter prometheus-node-exporter
 }
 
 need_venv() {
@@ -181,6 +185,7 @@ install_test_tools() {
         need_file /usr/share/java/jetty9-server.jar libjetty9-java &&
         need_file /usr/lib/python3/dist-packages/aiosmtpd/smtp.py python3-aiosmtpd &&
         need_file /usr/bin/prometheus prometheus && alertmanager && node_exporter && need busybox busybox &&
+        unpack victoria-metrics victoria-metrics &&
         need node nodejs && need npm npm && need chromium chromium && need puppet puppet-agent &&
         need_venv && moto && cargo_tool nextest 0.9.132 && cargo_tool deny 0.19.0
 }

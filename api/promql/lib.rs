@@ -30,6 +30,7 @@ mod text;
 mod tokens;
 
 pub use budget::Options;
+pub use prepare::selectors;
 pub use query::{Answer, Query, Value, ValueType, parse_selector};
 pub use storage::{Samples, SeriesSet, Storage, StorageError};
 pub use text::{format_value, parse_duration_ms};

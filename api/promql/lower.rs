@@ -23,11 +23,18 @@ pub(crate) struct Lowering<'a> {
     /// Dashboards repeat a long pattern in each selector. It is compiled once.
     patterns: RefCell<BTreeMap<(String, bool, String), Matcher>>,
     pattern_count: Cell<usize>,
+    /// The matchers of each selector so far.
+    pub(crate) selectors: RefCell<Vec<Vec<Matcher>>>,
 }
 
 impl<'a> Lowering<'a> {
     pub(crate) fn new(texts: &'a Texts) -> Lowering<'a> {
-        Lowering { texts, patterns: RefCell::default(), pattern_count: 0.into() }
+        Lowering {
+            texts,
+            patterns: RefCell::default(),
+            pattern_count: 0.into(),
+            selectors: RefCell::default(),
+        }
     }
 
     pub(crate) fn expr(&self, tree: &ast::Expr) -> Result<Expr> {
@@ -100,6 +107,7 @@ impl<'a> Lowering<'a> {
         if matchers.iter().all(|matcher| matcher.matches("")) {
             return bad("vector selector must contain at least one non-empty matcher");
         }
+        self.selectors.borrow_mut().push(matchers.clone());
         Ok(Selector { matchers, shift: shift(selector.at.as_ref(), selector.offset.as_ref())? })
     }
 

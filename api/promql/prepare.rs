@@ -6,7 +6,7 @@
 use std::fmt::Write;
 
 use promql_parser::parser;
-use rscaler_labels::MatchOp;
+use rscaler_labels::{MatchOp, Matcher};
 
 use crate::expr::{Expr, Scalar};
 use crate::lower::Lowering;
@@ -42,11 +42,24 @@ pub(crate) fn parse(query: &str) -> Result<Expr> {
     parse_tokens(query, &tokens::split(query)?)
 }
 
+/// The matchers of each selector in a query.
+///
+/// # Errors
+/// The query is wrong.
+pub fn selectors(query: &str) -> Result<Vec<Vec<Matcher>>> {
+    Ok(lower(query, &tokens::split(query)?)?.1)
+}
+
 fn parse_tokens(query: &str, tokens: &[Token]) -> Result<Expr> {
+    Ok(lower(query, tokens)?.0)
+}
+
+fn lower(query: &str, tokens: &[Token]) -> Result<(Expr, Vec<Vec<Matcher>>)> {
     let mut texts = Texts::default();
     let tree = parser::parse(&rewrite(query, tokens, &mut texts)?);
     let tree = tree.map_err(|why| Error::BadQuery(format!("parse error: {}", texts.restore(&why))))?;
-    Lowering::new(&texts).expr(&tree)
+    let lowering = Lowering::new(&texts);
+    Ok((lowering.expr(&tree)?, lowering.selectors.take()))
 }
 
 fn rewrite(query: &str, tokens: &[Token], texts: &mut Texts) -> Result<String> {

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use futures::Stream;
 use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
 use parking_lot::Mutex;
+use rscaler_forward::Forwarder;
 use rscaler_handle::Handle;
 use rscaler_model::Timestamp;
 use rscaler_state::State;
@@ -72,6 +73,7 @@ pub struct Context {
 struct Inner {
     handle: Handle,
     hooks: Hooks,
+    forwarder: Option<Forwarder>,
     limits: Limits,
     limiter: Limiter,
     metrics: Metrics,
@@ -106,11 +108,17 @@ const STEP_MAX: Duration = Duration::from_secs(2);
 impl Context {
     /// Creates the context of one peer.
     pub fn new(handle: Handle, hooks: Hooks, limits: Limits) -> Context {
+        Context::forwarding(handle, hooks, limits, None)
+    }
+
+    /// Like [`Context::new`]. With a forwarder, what agents send also goes to remote stores.
+    pub fn forwarding(handle: Handle, hooks: Hooks, limits: Limits, forwarder: Option<Forwarder>) -> Context {
         let ring = Arc::new(Ring::new(handle.applied()));
         Context {
             inner: Arc::new(Inner {
                 handle,
                 hooks,
+                forwarder,
                 limiter: Limiter::new(&limits),
                 metrics: Metrics::new(),
                 ring,
@@ -139,6 +147,10 @@ impl Context {
     /// The metrics that `/metrics` returns. The peer adds its own.
     pub fn metrics(&self) -> &Metrics {
         &self.inner.metrics
+    }
+
+    pub(crate) fn forwarder(&self) -> Option<&Forwarder> {
+        self.inner.forwarder.as_ref()
     }
 
     pub(crate) fn hooks(&self) -> &Hooks {

@@ -77,6 +77,7 @@ pub use objects::project::{
     Project, ProjectFile, ProjectFiles, ProjectPush, ProjectPushed, ProjectState, ProjectVersion, SyncPolicy,
     UsedProject,
 };
+pub use objects::remote_store::RemoteStore;
 pub use objects::scaling_policy::{Amount, ScalingPolicy, ScalingRule};
 pub use objects::schedule::{
     LastRun, Missed, Overlap, Schedule, SchedulePreview, ScheduleState, ScheduleTimes, TimeZones,

@@ -5,7 +5,7 @@
 //! (`rscaler_state::State::check_level`).
 
 /// The highest level that this version supports. Increase it by one in each release that puts something new into the log.
-pub const FEATURE_LEVEL: u16 = DASHBOARDS;
+pub const FEATURE_LEVEL: u16 = REMOTE_STORES;
 /// The level that every version supports.
 pub const FIRST: u16 = 1;
 /// Samples may be compressed, and proposals may wait at the leader for its next write.
@@ -44,3 +44,5 @@ pub const DASHBOARDS: u16 = 7;
 pub const SCHEDULES_BY_HAND: u16 = 7;
 /// A trigger needs neither steps nor receivers of its own. Older peers can read such an entry, but refuse it.
 pub const BARE_TRIGGERS: u16 = 7;
+/// Series can be forwarded to other stores.
+pub const REMOTE_STORES: u16 = 8;

@@ -70,6 +70,39 @@ impl ValidationErrors {
         );
     }
 
+    /// Checks the field `url`, and returns whether it is right.
+    pub(crate) fn http_url(&mut self, url: &str, example: &str) -> bool {
+        let rest = url.strip_prefix("http://").or_else(|| url.strip_prefix("https://"));
+        let authority = rest.and_then(|rest| rest.split(['/', '?', '#']).next()).unwrap_or_default();
+        if authority.is_empty() || url.len() > 2048 || url.contains(|c: char| c <= ' ') {
+            self.fail("/url", format!("an address such as `{example}`, without spaces"));
+        } else if authority.contains('@') {
+            self.fail(
+                "/url",
+                "every viewer could read this: give `username`, and `password: {secret: NAME}`",
+            );
+        } else {
+            return true;
+        }
+        false
+    }
+
+    /// Checks the fields for basic authentication, or a bearer token.
+    pub(crate) fn http_login(
+        &mut self,
+        username: Option<&str>,
+        password: Option<&Value>,
+        token: Option<&Value>,
+    ) {
+        self.secret("/password", password);
+        self.secret("/token", token);
+        if let Some(username) = username {
+            self.word("/username", username);
+        }
+        self.require(username.is_some() || password.is_none(), "/username", "a password needs this");
+        self.require(username.is_none() || token.is_none(), "/token", "give this or `username`");
+    }
+
     /// Checks a name that is not an rscaler object's, such as that of a Java operation: 1 to 1024 bytes on one line.
     pub fn word(&mut self, pointer: &str, text: &str) {
         let fits = !text.is_empty() && text.len() <= WORD_BYTES_MAX && !text.contains(char::is_control);

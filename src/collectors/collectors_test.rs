@@ -15,9 +15,9 @@ fn collect(world: &World) -> CancellationToken {
     let collectors = Collectors::new(
         world.handle.clone(),
         world.lease.clone(),
-        Arc::clone(&world.targets),
-        world.pool.clone(),
+        (Arc::clone(&world.targets), world.pool.clone()),
         world.jvms(),
+        rscaler_forward::Forwarder::new(world.handle.clone()),
         Options::default(),
         Arc::clone(&world.metrics),
     );

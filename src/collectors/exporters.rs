@@ -20,9 +20,10 @@ use rscaler_ssh::{CheckEnd, Connection};
 use rscaler_state::State;
 use tokio::time::timeout;
 
+use super::forward::forward;
 use super::plan::{Job, Work};
 use super::read_result::{Failure, Measured, ReadResult};
-use super::ssh::{LARGE_BYTES, Visit, misconfigured, quote};
+use super::ssh::{LARGE_BYTES, Reader, Visit, misconfigured, quote};
 
 /// The most series of one reading. A counter may have 8,192 on a node.
 const SERIES_MAX: usize = 8_000;
@@ -273,8 +274,11 @@ fn write_label_set(labels: &Labels, out: &mut String) {
     write_set(labels.name(), &mut all, out);
 }
 
-/// Prepares a reading at `place` for the log: finds its series, ends those that it lacks, and has new metrics described.
-pub(super) async fn settle(handle: &Handle, place: &str, job: &Job, tick: Timestamp, read: &mut ReadResult) {
+/// Forwards a reading at `place`, and prepares what is kept for the log: finds its series, ends those that it lacks, and has new
+/// metrics described.
+pub(super) async fn settle(reader: &Reader, place: &str, job: &Job, tick: Timestamp, read: &mut ReadResult) {
+    forward(reader, place, job, tick, read);
+    let handle = &reader.handle;
     let has_new = handle.read(|state| find_series(state, place, job, tick, read));
     if !has_new && tick.0 / interval_ms(job) % DESCRIBE_EVERY != 0 {
         return;

@@ -1,6 +1,6 @@
 //! Reads the counters of the nodes that are assigned to this peer, and turns what they print into samples.
 //!
-//! Of our crates it uses `command`, `handle`, `inventory`, `jvm`, `labels`, `lease`, `linux`, `metrics`, `model`, `promql`,
+//! Of our crates it uses `command`, `forward`, `handle`, `inventory`, `jvm`, `labels`, `lease`, `linux`, `metrics`, `model`, `promql`,
 //! `querier`, `scheduler`, `scrape`, `series`, `ssh`, `state` and `types`.
 //!
 //! ```text
@@ -22,6 +22,7 @@ mod clock;
 mod clusters;
 mod exporters;
 mod fleet;
+mod forward;
 mod jmx;
 mod outbox;
 mod own_metrics;
@@ -37,6 +38,7 @@ mod trial;
 
 use std::sync::Arc;
 
+use rscaler_forward::Forwarder;
 use rscaler_handle::Handle;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
@@ -82,15 +84,18 @@ impl Collectors {
     pub fn new(
         handle: Handle,
         lease: Lease,
-        targets: Arc<Targets>,
-        pool: Pool,
+        (targets, pool): (Arc<Targets>, Pool),
         jvms: (Arc<JvmTargets>, Arc<Jvms>),
+        forwarder: Forwarder,
         options: Options,
         metrics: Arc<Metrics>,
     ) -> Collectors {
         let (items, receive) = mpsc::channel(PARCELS_MAX);
         let outbox = Outbox::new(handle.clone(), Arc::clone(&metrics), receive);
-        let reader = Arc::new(Reader::new(handle.clone(), targets, pool, jvms));
+        let reader = Arc::new(Reader {
+            forwarder: Some(forwarder),
+            ..Reader::new(handle.clone(), targets, pool, jvms)
+        });
         let clusters = Clusters::new(lease.clone(), Arc::clone(&reader), Arc::clone(&metrics));
         let fleet = Fleet::new(handle, lease, reader, options, metrics, items, outbox.backlog());
         Collectors { fleet, outbox, clusters }

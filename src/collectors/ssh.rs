@@ -3,6 +3,7 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use rscaler_forward::Forwarder;
 use rscaler_handle::Handle;
 use rscaler_model::{CheckOutput, FailureKind, Name, Timestamp};
 use tokio::sync::Semaphore;
@@ -35,6 +36,8 @@ pub(super) struct Reader {
     pub(super) jmx: JmxReader,
     /// Limits the queries that are evaluated at once.
     pub(super) queries: Turns,
+    /// Trials have none.
+    pub(super) forwarder: Option<Forwarder>,
 }
 
 impl Reader {
@@ -45,7 +48,7 @@ impl Reader {
         jvms: (Arc<JvmTargets>, Arc<Jvms>),
     ) -> Reader {
         let jmx = JmxReader { targets: jvms.0, jvms: jvms.1 };
-        Reader { handle, targets, pool, jmx, queries: Turns::default() }
+        Reader { handle, targets, pool, jmx, queries: Turns::default(), forwarder: None }
     }
 }
 

@@ -16,6 +16,7 @@ use prometheus_client::metrics::gauge::ConstGauge;
 use rscaler_api::context::{self, Backup, CopyStream, Hooks, Limits, Readiness};
 use rscaler_api::node_access::NodeAccess;
 use rscaler_api::server::{Server, server_config};
+use rscaler_forward::Forwarder;
 use rscaler_handle::Handle;
 use rscaler_model::secrets::Keyring;
 use rscaler_raft::engine::store::{Blocks, Space};
@@ -177,6 +178,7 @@ impl Api for Serving {
     async fn serve(
         self: Box<Self>,
         nodes: Arc<dyn NodeAccess>,
+        forwarder: Forwarder,
         stop: CancellationToken,
     ) -> Result<(), String> {
         let Serving { bound, backups, space, handle, metrics } = *self;
@@ -185,7 +187,9 @@ impl Api for Serving {
             readiness: vec![Arc::new(Disk(space)), Arc::new(Keys(handle.clone()))],
             nodes,
         };
-        let context = context::Context::new(handle.clone(), hooks, bound.limits);
+        let context =
+            context::Context::forwarding(handle.clone(), hooks, bound.limits, Some(forwarder.clone()));
+        context.metrics().register(|registry| registry.register_collector(Box::new(forwarder)));
         let (shown, counted) = (context.metrics().clone(), Arc::clone(&metrics.metrics));
         let storing =
             rscaler_collectors::store_own_metrics(handle.clone(), counted, move || shown.render(&handle));

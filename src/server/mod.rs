@@ -21,6 +21,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use rscaler_api::node_access::NodeAccess;
+use rscaler_forward::Forwarder;
 use rscaler_handle::Handle;
 use rscaler_model::Capabilities;
 use tokio_util::sync::CancellationToken;
@@ -62,6 +63,7 @@ pub(crate) trait Api: Send + 'static {
     async fn serve(
         self: Box<Self>,
         nodes: Arc<dyn NodeAccess>,
+        forwarder: Forwarder,
         stop: CancellationToken,
     ) -> Result<(), String>;
 }
@@ -194,6 +196,10 @@ impl Running {
         let has_demo = options.demo.is_some();
         let demo = options.demo.map(|socket| Arc::new(rscaler_demo::provider::Demo::new(socket)) as _);
         let providers = Arc::new(Providers::new(handle.clone(), control_plane_id, demo));
+        let (forwarder, values) = (Forwarder::new(handle.clone()), handle.clone());
+        let open =
+            move |value: &_| rscaler_inventory::text(&values, value, |_| ()).map_err(|why| why.to_string());
+        services.start_plain("forwarder", forwarder.clone().run(Arc::new(open), stops.forwarding.clone()));
         handle.answer_with(PeerAnswerer::new(
             handle.clone(),
             prompts.clone(),
@@ -201,14 +207,14 @@ impl Running {
             (Arc::clone(&targets), pool.clone()),
             (Arc::clone(&jvm_targets), Arc::clone(&jvms)),
             Arc::clone(&providers),
-            (options.machine, Arc::clone(&observer)),
+            (options.machine, Arc::clone(&observer), forwarder.clone()),
         ));
         let kept = Arc::clone(&jvms);
         services.start_plain("jvms", async move { kept.run().await });
 
         let terminals = Arc::new(Terminals::new(handle.clone(), lease.clone()));
         let access = node_access::Access::new(Arc::clone(&targets), pool.clone(), Arc::clone(&terminals));
-        services.start("api", api.serve(Arc::new(access), stops.requests.clone()));
+        services.start("api", api.serve(Arc::new(access), forwarder.clone(), stops.requests.clone()));
 
         let capabilities = Capabilities {
             work: [Capabilities::SSH]
@@ -242,9 +248,9 @@ impl Running {
         let collectors = Collectors::new(
             handle.clone(),
             lease.clone(),
-            Arc::clone(&targets),
-            pool.clone(),
+            (Arc::clone(&targets), pool.clone()),
             (Arc::clone(&jvm_targets), Arc::clone(&jvms)),
+            forwarder,
             options.collectors,
             Arc::clone(&metrics),
         );

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use rscaler_forward::Forwarder;
 use rscaler_handle::{Answerer, Handle};
 use rscaler_model::{Name, TaskId, Value};
 use rscaler_types::{
@@ -43,6 +44,7 @@ struct Inner {
     /// Absent in tests without a data directory.
     machine: Option<Machine>,
     observer: Arc<Observer>,
+    forwarder: Forwarder,
     places: tokio::sync::Semaphore,
     /// Allows only one script to be parsed at a time.
     parser: tokio::sync::Semaphore,
@@ -69,7 +71,7 @@ impl PeerAnswerer {
         (targets, pool): (Arc<Targets>, Pool),
         (jvm_targets, jvms): (Arc<JvmTargets>, Arc<Jvms>),
         providers: Arc<Providers>,
-        (machine, observer): (Option<Machine>, Arc<Observer>),
+        (machine, observer, forwarder): (Option<Machine>, Arc<Observer>, Forwarder),
     ) -> Arc<PeerAnswerer> {
         let places = tokio::sync::Semaphore::new(ANSWERS_MAX);
         let jmx = (Arc::clone(&jvm_targets), Arc::clone(&jvms));
@@ -85,6 +87,7 @@ impl PeerAnswerer {
             providers,
             machine,
             observer,
+            forwarder,
             places,
             parser: tokio::sync::Semaphore::new(1),
             runtime: Runtime::current(),
@@ -195,9 +198,12 @@ impl Inner {
                 self.handle.linearize().await.map_err(|error| error.to_string())?;
                 serde_json::to_vec(&self.trials.run(question).await?)
             }
-            Subject::Diagnosis => serde_json::to_vec(
-                &self.machine.as_ref().ok_or("this peer has no settings")?.diagnose().await,
-            ),
+            Subject::Diagnosis => {
+                let mut diagnosis =
+                    self.machine.as_ref().ok_or("this peer has no settings")?.diagnose().await;
+                diagnosis.findings.extend(self.forwarder.findings());
+                serde_json::to_vec(&diagnosis)
+            }
             Subject::Ec2Check(profile) => {
                 self.handle.linearize().await.map_err(|error| error.to_string())?;
                 serde_json::to_vec(&self.providers.check(&profile).await)

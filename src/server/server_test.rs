@@ -31,7 +31,12 @@ struct NoApi;
 
 #[async_trait]
 impl Api for NoApi {
-    async fn serve(self: Box<Self>, _: Arc<dyn NodeAccess>, stop: CancellationToken) -> Result<(), String> {
+    async fn serve(
+        self: Box<Self>,
+        _: Arc<dyn NodeAccess>,
+        _: rscaler_forward::Forwarder,
+        stop: CancellationToken,
+    ) -> Result<(), String> {
         stop.cancelled().await;
         Ok(())
     }

@@ -7,8 +7,9 @@
 //!  4 collection   stops; samples that were already read are sent
 //!  5 attempts     may finish while there is time, then they are ended
 //!  6 session      is closed, so that nobody has to wait until it expires
-//!  7 connections  to nodes are closed
-//!  8 stores       are closed with the replicated part
+//!  7 forwarding   sends what waits for remote stores
+//!  8 connections  to nodes are closed
+//!  9 stores       are closed with the replicated part
 //! ```
 //!
 //! One grace period limits the whole. If most voters are gone, for example because all peers are stopped at the same time,
@@ -51,6 +52,7 @@ pub(super) struct Stops {
     pub(super) attempts: CancellationToken,
     pub(super) session: CancellationToken,
     pub(super) leadership: CancellationToken,
+    pub(super) forwarding: CancellationToken,
 }
 
 impl Running {
@@ -71,6 +73,8 @@ impl Running {
             // Scripts continue to run on their nodes. The next executor of their tasks finds out how they ended.
             services.ended("api", ALONE_STEP).await;
         }
+        stops.forwarding.cancel();
+        services.ended("forwarder", limits.step()).await;
         if timeout(limits.step(), pool.shutdown()).await.is_err() {
             warn!("not all connections to nodes were closed in time");
         }

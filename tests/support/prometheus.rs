@@ -93,6 +93,8 @@ impl Api {
 
 /// A process that has Prometheus's API, with an empty directory. It is killed when this is dropped.
 pub struct Server {
+    command: tokio::process::Command,
+    ready: String,
     process: tokio::process::Child,
     pub dir: tempfile::TempDir,
     pub addr: String,
@@ -107,6 +109,16 @@ impl Server {
         Server::start("prometheus", arguments, "/-/ready").await
     }
 
+    /// Starts the VictoriaMetrics that `scripts/test` has unpacked. It shows also the newest samples.
+    pub async fn victoria_metrics() -> Option<Server> {
+        let home = || Some(PathBuf::from(std::env::var_os("HOME")?).join(".cache"));
+        let cache = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from).or_else(home)?;
+        let program = cache.join("rscaler/victoria-metrics/usr/bin/victoria-metrics");
+        let arguments =
+            "-storageDataPath={dir} -httpListenAddr={addr} -search.disableCache -search.latencyOffset=1s";
+        Server::start(program.to_str()?, arguments, "/health").await
+    }
+
     /// Starts a program with `{dir}` and `{addr}` filled in, and waits until the path `ready` answers. `None` if it is not installed.
     pub async fn start(program: &str, arguments: &str, ready: &str) -> Option<Server> {
         let (dir, addr) = (tempfile::tempdir().unwrap(), free_address());
@@ -116,7 +128,19 @@ impl Server {
         let process = command.spawn().ok()?;
         let api = Api::new(format!("http://{addr}"), "");
         until(&format!("{program} to be ready"), STARTING, || api.get(ready, &[])).await;
-        Some(Server { process, dir, addr, api })
+        Some(Server { command, ready: ready.to_string(), process, dir, addr, api })
+    }
+
+    /// Ends it in order, so that it keeps what it has taken.
+    pub async fn stop(&mut self) {
+        crate::sshd::send_signal(self.pid(), "TERM");
+        tokio::time::timeout(STARTING, self.process.wait()).await.unwrap().unwrap();
+    }
+
+    /// Starts it again, with its data and its address.
+    pub async fn restart(&mut self) {
+        self.process = self.command.spawn().unwrap();
+        until("the store to be ready again", STARTING, || self.api.get(&self.ready, &[])).await;
     }
 
     pub fn pid(&self) -> u32 {

@@ -13,6 +13,7 @@ pub(super) mod maintenance_window;
 pub(super) mod node;
 pub(super) mod parameter;
 pub(super) mod project;
+pub(super) mod remote_store;
 pub(super) mod scaling_policy;
 pub(super) mod schedule;
 pub(super) mod secret;

@@ -16,6 +16,7 @@ mod jvm_profile;
 mod maintenance_window;
 mod node;
 mod project;
+mod remote_store;
 mod scaling_policy;
 mod schedule;
 mod secret;
@@ -48,6 +49,7 @@ pub use self::jvm_profile::{JvmProfile, JvmTransport};
 pub use self::maintenance_window::{MaintenanceWindow, WindowPart, WindowScope};
 pub use self::node::Node;
 pub use self::project::{GitSource, Project, SyncPolicy};
+pub use self::remote_store::RemoteStore;
 pub use self::scaling_policy::{ScalingChange, ScalingMeasure, ScalingPolicy, ScalingRule};
 pub use self::schedule::{Missed, Overlap, Schedule, Times};
 pub use self::secret::Secret;
@@ -85,11 +87,12 @@ pub enum Kind {
     IdentityProvider,
     Project,
     Dashboard,
+    RemoteStore,
 }
 
 impl Kind {
     /// All kinds, in the order of the variants.
-    pub const ALL: [Kind; 19] = [
+    pub const ALL: [Kind; 20] = [
         Kind::Cluster,
         Kind::Node,
         Kind::SshProfile,
@@ -109,6 +112,7 @@ impl Kind {
         Kind::IdentityProvider,
         Kind::Project,
         Kind::Dashboard,
+        Kind::RemoteStore,
     ];
 
     /// What all objects of this kind have in common.
@@ -133,6 +137,7 @@ impl Kind {
             Kind::IdentityProvider => IdentityProvider::info(),
             Kind::Project => Project::info(),
             Kind::Dashboard => Dashboard::info(),
+            Kind::RemoteStore => RemoteStore::info(),
         }
     }
 
@@ -223,6 +228,7 @@ pub enum Spec {
     IdentityProvider(Box<IdentityProvider>),
     Project(Box<Project>),
     Dashboard(Arc<Dashboard>),
+    RemoteStore(Arc<RemoteStore>),
 }
 
 impl Spec {
@@ -275,6 +281,7 @@ impl Spec {
             Spec::IdentityProvider(provider) => (Kind::IdentityProvider, &**provider),
             Spec::Project(project) => (Kind::Project, &**project),
             Spec::Dashboard(dashboard) => (Kind::Dashboard, &**dashboard),
+            Spec::RemoteStore(store) => (Kind::RemoteStore, &**store),
         }
     }
 }

@@ -606,6 +606,16 @@ variants!(pub specs: Spec {
     Spec::IdentityProvider(_) => Spec::IdentityProvider(Box::new(identity_provider())),
     Spec::Project(_) => Spec::Project(Box::new(crate::testing::projects::project())),
     Spec::Dashboard(_) => Spec::Dashboard(Arc::new(Dashboard { cluster: Some(name("web")), layout: r#"{"title":"Web"}"#.to_string() })),
+    Spec::RemoteStore(_) => Spec::RemoteStore(Arc::new(RemoteStore {
+        url: "https://metrics/write".to_string(),
+        counters: vec![name("linux")],
+        keep: metric_filter(),
+        tenant: Some("shop".to_string()),
+        username: Some("ops".to_string()),
+        password: Some(Value::Secret(name("password"))),
+        token: None,
+        ca: Some(Value::File(name("ca"))),
+    })),
 });
 fn measure() -> ScalingMeasure {
     ScalingMeasure { counter: name("load1"), instance: Some("0".to_string()), aggregate: Aggregate::Avg }

@@ -363,6 +363,16 @@ impl State {
                     "ssh-profile `{name}` jumps through node `{jump}`, which needs an ssh_profile for that"
                 )));
             }
+            if let Spec::RemoteStore(store) = &object.spec
+                && let Some(counter) = store
+                    .counters
+                    .iter()
+                    .find(|it| counters.contains(it) && !validate::can_be_forwarded(draft, it))
+            {
+                return Err(Rejection::conflict(format!(
+                    "remote-store `{name}` gets counter `{counter}`, whose new type can't be forwarded"
+                )));
+            }
             if let Spec::Trigger(trigger) = &object.spec
                 && let Some(condition) = trigger.conditions.iter().find(|c| {
                     counters.contains(&c.counter)

@@ -5,11 +5,13 @@ mod ec2_profile;
 mod machine_steps;
 mod node;
 pub(crate) mod receivers;
+mod remote_store;
 mod scaling_policy;
 mod steps;
 mod trigger;
 
 pub(crate) use self::node::jvm_out_of_reach;
+pub(crate) use self::remote_store::can_be_forwarded;
 pub(crate) use self::steps::steps_of_others;
 pub(crate) use self::trigger::why_unreadable;
 use super::config::Draft;
@@ -69,6 +71,7 @@ pub(crate) fn object(
             receivers::check(|action| draft.spec(Kind::Action, action), notify, "/notify", &mut errors);
         }
         Spec::Action(action) => machine_steps::check(draft, action, &mut errors),
+        Spec::RemoteStore(store) => remote_store::check(draft, store, &mut errors),
         Spec::Ec2Profile(profile) => ec2_profile::check(draft, name, profile, &mut errors),
         Spec::ScalingPolicy(policy) => scaling_policy::check(draft, name, policy, &mut errors),
         _ => {}

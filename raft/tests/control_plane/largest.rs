@@ -215,6 +215,20 @@ fn largest(kind: Kind, more: usize) -> Spec {
         Kind::Dashboard => {
             filled(bytes, |layout| Spec::Dashboard(Arc::new(Dashboard { cluster: None, layout })))
         }
+        Kind::RemoteStore => filled(bytes, |ca| {
+            let (counters, keep, tenant, username, password, token) = Default::default();
+            let (url, ca) = ("http://127.0.0.1:1".to_string(), Some(Value::Inline(ca)));
+            Spec::RemoteStore(Arc::new(RemoteStore {
+                url,
+                counters,
+                keep,
+                tenant,
+                username,
+                password,
+                token,
+                ca,
+            }))
+        }),
         Kind::Group => filled(bytes, |text| Spec::Group(Box::new(Group { rights: limited_to(text) }))),
         Kind::IdentityProvider => filled(bytes, |ca| {
             Spec::IdentityProvider(Box::new(IdentityProvider {

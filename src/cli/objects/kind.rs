@@ -110,6 +110,12 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
         Kind::Dashboard => {
             &[("name", name), ("title", |i| field(i, "title")), ("cluster", |i| field(i, "cluster"))]
         }
+        Kind::RemoteStore => &[
+            ("name", name),
+            ("url", |i| field(i, "url")),
+            ("counters", |i| field(i, "counters")),
+            ("keep", |i| field(i, "keep")),
+        ],
         Kind::Schedule => &[
             ("name", name),
             ("cron", |i| field(i, "cron")),

@@ -20,7 +20,7 @@ use rscaler_cli::output;
 use rscaler_cli::output::{Format, coloured, printable};
 
 /// The checks, in the order in which they are shown.
-const CHECKS: [&str; 13] = [
+const CHECKS: [&str; 14] = [
     "peers",
     "steadiness",
     "service",
@@ -33,6 +33,7 @@ const CHECKS: [&str; 13] = [
     "python",
     "confinement",
     "receivers",
+    "forwarding",
     "checks",
 ];
 

@@ -3,4 +3,5 @@
 mod cli;
 mod counters;
 mod dashboard;
+mod forwarding;
 mod rules;

@@ -53,6 +53,9 @@ impl DocumentType {
             Kind::Action => Self::new::<Action>(Automation, "action", "Actions"),
             Kind::Project => Self::new::<rscaler_types::Project>(Automation, "project", "Projects"),
             Kind::Dashboard => Self::new::<rscaler_types::Dashboard>(Monitoring, "dashboard", "Dashboards"),
+            Kind::RemoteStore => {
+                Self::new::<rscaler_types::RemoteStore>(Connections, "remote store", "Remote stores")
+            }
             Kind::File => Self::new::<File>(Connections, "file", "Files"),
             Kind::Secret => Self::new::<Secret>(Connections, "secret", "Secrets"),
             Kind::User => Self::new::<User>(Access, "user", "Users"),

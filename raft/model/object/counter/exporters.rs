@@ -76,29 +76,12 @@ impl ScrapeCounter {
     }
 
     pub(super) fn check(&self, errors: &mut ValidationErrors) {
-        let rest = self.url.strip_prefix("http://").or_else(|| self.url.strip_prefix("https://"));
-        let authority = rest.and_then(|rest| rest.split(['/', '?', '#']).next()).unwrap_or_default();
-        if authority.is_empty() || self.url.len() > 2048 || self.url.contains(|c: char| c <= ' ') {
-            errors.fail("/url", "an address such as `http://{host}:9100/metrics`, without spaces");
-        } else if authority.contains('@') {
-            errors.fail(
-                "/url",
-                "every viewer could read this: give `username`, and `password: {secret: NAME}`",
-            );
-        } else if self.url.replace(ScrapeCounter::HOST, "").contains(['{', '}']) {
+        if errors.http_url(&self.url, "http://{host}:9100/metrics")
+            && self.url.replace(ScrapeCounter::HOST, "").contains(['{', '}'])
+        {
             errors.fail("/url", "only `{host}` is replaced: write other braces as `%7B` and `%7D`");
         }
-        errors.secret("/password", self.password.as_ref());
-        errors.secret("/token", self.token.as_ref());
-        if let Some(username) = &self.username {
-            errors.word("/username", username);
-        }
-        errors.require(
-            self.username.is_some() || self.password.is_none(),
-            "/username",
-            "a password needs this",
-        );
-        errors.require(self.username.is_none() || self.token.is_none(), "/token", "give this or `username`");
+        errors.http_login(self.username.as_deref(), self.password.as_ref(), self.token.as_ref());
         errors.require(self.ca.is_none() || !self.insecure, "/insecure", "give this or `ca`");
         self.filter.check(errors);
     }

@@ -53,7 +53,7 @@ impl MetricFilter {
         both.filter_map(|(pointer, patterns)| Some((pointer, any_of(patterns).err()?.to_string()))).collect()
     }
 
-    pub(super) fn check(&self, errors: &mut ValidationErrors) {
+    pub(crate) fn check(&self, errors: &mut ValidationErrors) {
         for (pointer, patterns) in [("/keep", &self.keep), ("/drop", &self.drop)] {
             if !fits(patterns) {
                 errors.fail(pointer, "at most 256 patterns, and 16 KiB in all");

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use foldhash::fast::RandomState;
 use rscaler_command::{Command, Reply, RowSeries, SampleBatch, SampleRow, SampleSource};
+use rscaler_forward::{Batch, Route, Source};
 use rscaler_labels::NAME;
 use rscaler_model::{ClusterSelector, Counter, Kind, MetricMetadata, Name};
 use rscaler_series::KeyRef;
@@ -177,13 +178,22 @@ fn home(state: &State, caller: &Caller, origin: &Origin<String>) -> Result<Home,
 }
 
 /// A series that is to be stored.
+#[derive(Clone)]
 struct Placed<'a> {
     counter: &'a Name,
+    /// The index of the counter in [`Sent`].
+    taker: usize,
     home: &'a Home,
     set: std::borrow::Cow<'a, str>,
 }
 
 impl Placed<'_> {
+    fn source(&self) -> Source<'_> {
+        let (node, cluster) =
+            self.home.node.as_ref().map_or(("", ""), |(node, cluster)| (node.as_str(), cluster.as_str()));
+        Source { node, cluster, target: &self.home.target }
+    }
+
     fn key(&self) -> KeyRef<'_> {
         let node = self.home.node.as_ref().map_or("", |(node, _)| node.as_str());
         KeyRef {
@@ -201,14 +211,15 @@ impl Sent {
             Some((_, cluster)) => counter.covers(cluster),
             None => counter.clusters.contains(&ClusterSelector::All),
         };
-        let mut keepers = self.keepers[series.metric].iter().map(|at| &self.counters[*at]);
-        let (counter, _) = keepers.find(|(_, counter)| covers(counter)).ok_or(match home.node {
-            Some(_) => "no counter of type remote-write covers the cluster of its node",
-            None => "it is of no node, and no counter of type remote-write covers all clusters",
-        })?;
+        let mut keepers = self.keepers[series.metric].iter().map(|at| (*at, &self.counters[*at]));
+        let (taker, (counter, _)) =
+            keepers.find(|(_, (_, counter))| covers(counter)).ok_or(match home.node {
+                Some(_) => "no counter of type remote-write covers the cluster of its node",
+                None => "it is of no node, and no counter of type remote-write covers all clusters",
+            })?;
         let set = &self.sets[series.set.clone()];
         if home.exported.is_empty() {
-            return Ok(Placed { counter, home, set: set.into() });
+            return Ok(Placed { counter, taker, home, set: set.into() });
         }
         let ((metric, others), mut set) = (read_set(set), String::new());
         // Names that are taken get the prefix again, as in Prometheus.
@@ -223,7 +234,7 @@ impl Sent {
         if set.len() > SET_BYTES_MAX {
             Err("its labels are too long")
         } else {
-            Ok(Placed { counter, home, set: set.into() })
+            Ok(Placed { counter, taker, home, set: set.into() })
         }
     }
 }
@@ -234,6 +245,8 @@ pub(super) async fn store(request: &Request, sent: &Sent) -> Result<Stored, Prob
     let mut stored = Stored { total: sent.malformed.clone(), unwanted_samples: 0, unwanted: None };
     let (mut placed, mut rows) =
         (Vec::with_capacity(sent.series.len()), Vec::with_capacity(sent.rest.samples.len()));
+    let route = |(counter, _): &(Name, _)| request.ctx.forwarder()?.route(counter);
+    let (routes, mut forwarded): (Vec<_>, _) = (sent.counters.iter().map(route).collect(), Vec::new());
     for series in &sent.series {
         let metric = || read_set(&sent.sets[series.set.clone()]).0;
         let count = series.samples.len() as u32;
@@ -247,6 +260,13 @@ pub(super) async fn store(request: &Request, sent: &Sent) -> Result<Stored, Prob
         }
         match homes[series.origin].as_ref().map_err(|why| *why).and_then(|home| sent.place(series, home)) {
             Ok(place) => {
+                if let Some(route) = &routes[place.taker] {
+                    forwarded.push((place.clone(), &sent.rest.samples[series.samples.clone()]));
+                    if !route.keeps(metric()) {
+                        stored.total.accepted += count;
+                        continue;
+                    }
+                }
                 rows.extend(
                     sent.rest.samples[series.samples.clone()].iter().map(|sample| (placed.len(), sample)),
                 );
@@ -272,7 +292,22 @@ pub(super) async fn store(request: &Request, sent: &Sent) -> Result<Stored, Prob
         part += 1;
     }
     describe(request, sent, part).await?;
+    // This comes last: after an error the agent repeats its request, and the stores would get it twice.
+    forward(&routes, &forwarded).await;
     Ok(stored)
+}
+
+async fn forward(routes: &[Option<Arc<Route>>], all: &[(Placed<'_>, &[wire::Sample])]) {
+    for some in all.chunks(SampleBatch::ROWS_MAX) {
+        for same in some.chunk_by(|(one, _), (next, _)| one.taker == next.taker) {
+            let mut batch = Batch::default();
+            for (place, samples) in same {
+                batch.add(place.source(), &place.set, samples.iter().map(|sample| (sample.at, sample.value)));
+            }
+            routes[same[0].0.taker].iter().for_each(|route| route.send(&batch));
+        }
+        tokio::task::yield_now().await;
+    }
 }
 
 /// As many of the rows as fit into one command.

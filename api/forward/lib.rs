@@ -1,0 +1,113 @@
+//! Forwards samples to other stores by Prometheus's remote write, without the log.
+//!
+//! Of our crates it uses `handle`, `labels`, `model`, `promql`, `series`, `state`, `trust`, `types` and `util`.
+//!
+//! ```text
+//!  collectors, agents ---> Route ---> Batch ---> a queue for each store ---> sender ---> the store
+//!                            +---> what it keeps goes on to the log
+//! ```
+//!
+//! The queues are in this peer's memory. Nobody waits for them: a store that is down must not hold up the samples of triggers.
+
+mod batch;
+mod endings;
+mod queue;
+mod report;
+mod routes;
+mod sender;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use parking_lot::Mutex;
+use rscaler_handle::Handle;
+use rscaler_model::{Name, Value};
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
+use tracing::warn;
+
+pub use self::batch::{Batch, Source};
+use self::endings::Endings;
+use self::queue::Queue;
+pub use self::routes::Route;
+use self::routes::{Configuration, Routes};
+use self::sender::Sender;
+
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// How long a peer that stops goes on sending.
+pub const FLUSH_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Gives the text of a secret or a file.
+pub type Opener = Arc<dyn Fn(&Value) -> Result<String, String> + Send + Sync>;
+
+/// The queues of one peer. Cheap to clone.
+#[derive(Clone)]
+pub struct Forwarder {
+    handle: Handle,
+    routes: Arc<Mutex<Routes>>,
+    endings: Arc<Endings>,
+}
+
+impl Forwarder {
+    /// It sends nothing until it is [run](Forwarder::run).
+    pub fn new(handle: Handle) -> Forwarder {
+        Forwarder { handle, routes: Arc::default(), endings: Arc::default() }
+    }
+
+    /// Where the series of a counter go. `None` if no store gets them. Must not be called while the state is read.
+    pub fn route(&self, counter: &Name) -> Option<Arc<Route>> {
+        self.with_routes(|routes| routes.by_counter.get(counter).cloned())
+    }
+
+    /// Adds stale markers to a whole reading, for the series that the last one of this counter and place had, and it has not.
+    pub fn end_missing(
+        &self,
+        counter: &Name,
+        place: &str,
+        at_ms: i64,
+        interval: Duration,
+        reading: &mut Batch,
+    ) {
+        self.endings.mark((counter.clone(), place.to_string()), at_ms, interval, reading);
+    }
+
+    fn queues(&self) -> BTreeMap<Name, Arc<Queue>> {
+        self.with_routes(|routes| routes.queues.clone())
+    }
+
+    /// Looks for changes each time, so that no sample goes the wrong way after a start or a change.
+    fn with_routes<T>(&self, read: impl FnOnce(&Routes) -> T) -> T {
+        let mut routes = self.routes.lock();
+        if let Some(changed) =
+            self.handle.read(|state| Configuration::if_changed(state, &routes.configuration))
+        {
+            routes.update(changed);
+        }
+        read(&routes)
+    }
+
+    /// Sends until `stop`, and then what is left, for at most [`FLUSH_TIMEOUT`].
+    pub async fn run(self, open: Opener, stop: CancellationToken) {
+        let mut senders: Vec<(Arc<Queue>, AbortOnDropHandle<()>)> = Vec::new();
+        while !stop.is_cancelled() {
+            stop.run_until_cancelled(sleep(LOOK_EVERY)).await;
+            let queues = self.queues();
+            senders
+                .retain(|(own, task)| !task.is_finished() && queues.values().any(|it| Arc::ptr_eq(it, own)));
+            for (name, queue) in queues {
+                if !senders.iter().any(|(own, _)| Arc::ptr_eq(own, &queue)) {
+                    let sender = Sender::new(name, Arc::clone(&queue), Arc::clone(&open));
+                    senders.push((queue, AbortOnDropHandle::new(tokio::spawn(sender.run(stop.clone())))));
+                }
+            }
+            self.endings.forget_old();
+        }
+        if timeout(FLUSH_TIMEOUT, join_all(senders.iter_mut().map(|(_, task)| task))).await.is_err() {
+            let samples: u64 = senders.iter().map(|(queue, _)| queue.status().waiting).sum();
+            warn!(samples, "samples for remote stores are lost, because this peer stops");
+        }
+    }
+}

@@ -1,0 +1,165 @@
+//! The requests that wait for one store, oldest first.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Instant;
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+use rscaler_model::RemoteStore;
+use tokio::sync::Notify;
+
+use crate::Batch;
+
+/// The most compressed bytes in a queue. Beyond that the oldest requests are dropped.
+pub(crate) const BYTES_MAX: usize = if cfg!(test) { 256 << 10 } else { 256 << 20 };
+/// A request is complete with this many bytes before compression, which are about 7,000 samples.
+const REQUEST_BYTES: usize = 1 << 20;
+
+pub(crate) struct Queue {
+    /// As it is configured now. What waits goes to the new address if that is corrected.
+    pub(crate) store: Mutex<Arc<RemoteStore>>,
+    /// Tells the sender of a complete request.
+    pub(crate) filled: Notify,
+    inner: Mutex<Inner>,
+}
+
+#[derive(Default)]
+struct Inner {
+    open: Vec<u8>,
+    open_samples: u64,
+    requests: VecDeque<Request>,
+    status: Status,
+}
+
+pub(crate) struct Request {
+    pub(crate) body: Bytes,
+    samples: u64,
+}
+
+/// What has become of the samples since the peer has started.
+#[derive(Clone, Default)]
+pub(crate) struct Status {
+    pub(crate) sent: u64,
+    pub(crate) waiting: u64,
+    pub(crate) overflowed: u64,
+    pub(crate) refused: u64,
+    pub(crate) invalid: u64,
+    pub(crate) retries: u64,
+    /// Of the complete requests that wait.
+    pub(crate) bytes: usize,
+    /// Why the last request has failed, if it has.
+    pub(crate) failure: Option<String>,
+    /// When and why samples were last dropped.
+    pub(crate) loss: Option<(Instant, String)>,
+}
+
+impl Queue {
+    pub(crate) fn new(store: Arc<RemoteStore>) -> Queue {
+        Queue { store: Mutex::new(store), filled: Notify::new(), inner: Mutex::default() }
+    }
+
+    pub(crate) fn push(&self, batch: &Batch) {
+        let mut inner = self.inner.lock();
+        if batch.invalid > 0 {
+            inner.status.invalid += batch.invalid;
+            inner.note_loss(
+                "remote write 1.0 allows only letters, digits and `_` in the names of metrics and labels",
+            );
+        }
+        for series in &batch.series {
+            inner.open.extend_from_slice(&batch.bytes[series.whole.clone()]);
+            inner.open_samples += series.samples;
+            inner.status.waiting += series.samples;
+            if inner.open.len() >= REQUEST_BYTES {
+                inner.seal();
+                self.filled.notify_one();
+            }
+        }
+    }
+
+    /// Makes a request of the newest samples, however few they are.
+    pub(crate) fn seal(&self) {
+        self.inner.lock().seal();
+    }
+
+    /// The oldest complete request. Its samples count as waiting until it is [settled](Queue::settle).
+    pub(crate) fn pop(&self) -> Option<Request> {
+        self.inner.lock().pop()
+    }
+
+    pub(crate) fn note_retry(&self, why: String) {
+        let status = &mut self.inner.lock().status;
+        (status.retries, status.failure) = (status.retries + 1, Some(why));
+    }
+
+    pub(crate) fn settle(&self, request: &Request, refusal: Option<String>) {
+        let mut inner = self.inner.lock();
+        inner.status.waiting -= request.samples;
+        if let Some(why) = &refusal {
+            inner.status.refused += request.samples;
+            inner.note_loss(why);
+        } else {
+            inner.status.sent += request.samples;
+        }
+        inner.status.failure = refusal;
+    }
+
+    pub(crate) fn status(&self) -> Status {
+        self.inner.lock().status.clone()
+    }
+}
+
+impl Inner {
+    fn seal(&mut self) {
+        if self.open.is_empty() {
+            return;
+        }
+        let body = snap::raw::Encoder::new().compress_vec(&self.open).expect("Snappy takes up to 4 GiB");
+        // The vector has room for the worst case, which is many times its length.
+        let request =
+            Request { body: Bytes::copy_from_slice(&body), samples: std::mem::take(&mut self.open_samples) };
+        self.open.clear();
+        self.status.bytes += request.body.len();
+        self.requests.push_back(request);
+        while self.status.bytes > BYTES_MAX
+            && let Some(oldest) = self.pop()
+        {
+            self.status.waiting -= oldest.samples;
+            self.status.overflowed += oldest.samples;
+            self.note_loss("the queue was full");
+        }
+    }
+
+    fn pop(&mut self) -> Option<Request> {
+        self.requests.pop_front().inspect(|request| self.status.bytes -= request.body.len())
+    }
+
+    fn note_loss(&mut self, why: &str) {
+        self.status.loss = Some((Instant::now(), why.to_string()));
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    pub(crate) fn store(url: &str) -> RemoteStore {
+        let (counters, keep, tenant, username, password, token, ca) = Default::default();
+        RemoteStore { url: url.to_string(), counters, keep, tenant, username, password, token, ca }
+    }
+
+    #[test]
+    fn a_full_queue_drops_its_oldest_samples_and_counts_them() {
+        let (queue, metric) = (Queue::new(store("").into()), "m".repeat(200));
+        (0..50_000).for_each(|at| queue.push(&Batch::of(&[&metric], at)));
+        queue.seal();
+        let status = queue.status();
+        assert!(status.bytes <= BYTES_MAX && status.overflowed > 0 && status.loss.is_some());
+        assert_eq!(status.waiting + status.overflowed, 50_000);
+        let plain = |request: Request| snap::raw::Decoder::new().decompress_vec(&request.body).unwrap();
+        let newest = (status.overflowed as i64..50_000).flat_map(|at| Batch::of(&[&metric], at).bytes);
+        assert!(std::iter::from_fn(|| queue.pop()).flat_map(plain).eq(newest));
+    }
+}

@@ -1,0 +1,97 @@
+//! Shows what has become of forwarded samples, in `/metrics` and to `rscaler doctor`.
+
+use std::fmt;
+use std::time::Duration;
+
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
+use prometheus_client::metrics::MetricType::{self, Counter, Gauge};
+use prometheus_client::metrics::counter::ConstCounter;
+use prometheus_client::metrics::gauge::ConstGauge;
+use rscaler_model::Name;
+use rscaler_types::DiagnosisFinding as Finding;
+
+use crate::Forwarder;
+use crate::queue::{BYTES_MAX, Status};
+
+const CHECK: &str = "forwarding";
+/// For how long a loss is a warning.
+const LOSS_TOLD_FOR: Duration = Duration::from_secs(3600);
+
+type Metric = (&'static str, &'static str, MetricType, fn(&Status) -> u64);
+
+const METRICS: [Metric; 5] = [
+    ("forward_samples_sent", "Samples that a remote store has taken.", Counter, |it| it.sent),
+    ("forward_retries", "Requests to a remote store that had to be repeated.", Counter, |it| it.retries),
+    ("forward_samples_waiting", "Samples in the queue for a remote store.", Gauge, |it| it.waiting),
+    ("forward_queue_bytes", "Memory of that queue.", Gauge, |it| it.bytes as u64),
+    ("forward_queue_max_bytes", "Beyond this, the queue drops its oldest samples.", Gauge, |_| {
+        BYTES_MAX as u64
+    }),
+];
+
+impl Forwarder {
+    /// One for each store.
+    pub fn findings(&self) -> Vec<Finding> {
+        self.queues().iter().map(|(name, queue)| finding(name, queue.status())).collect()
+    }
+}
+
+fn finding(name: &Name, status: Status) -> Finding {
+    let Status { sent, waiting, .. } = status;
+    let dropped = status.overflowed + status.refused + status.invalid;
+    let counts = format!("{name}: {sent} samples sent, {waiting} waiting, {dropped} dropped");
+    let advice = format!("check the store, and `rscaler get remote-store {name}`");
+    match (status.failure, status.loss) {
+        (Some(why), _) => Finding::failed(CHECK, format!("{counts}; {why}"), advice),
+        (None, Some((at, why))) if at.elapsed() < LOSS_TOLD_FOR => {
+            Finding::warning(CHECK, format!("{counts}; {why}"), advice)
+        }
+        _ if status.bytes > BYTES_MAX / 2 => {
+            Finding::warning(CHECK, format!("{counts}; the queue is over half full"), advice)
+        }
+        _ => Finding::ok(CHECK, counts),
+    }
+}
+
+impl fmt::Debug for Forwarder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Forwarder").finish_non_exhaustive()
+    }
+}
+
+impl Collector for Forwarder {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        let all: Vec<_> = self.queues().into_iter().map(|(store, queue)| (store, queue.status())).collect();
+        if all.is_empty() {
+            return Ok(());
+        }
+        for (name, help, kind, value) in METRICS {
+            let mut family = encoder.encode_descriptor(name, help, None, kind)?;
+            for (store, status) in &all {
+                let labels = [("store", store.as_str())];
+                match kind {
+                    Counter => ConstCounter::new(value(status)).encode(family.encode_family(&labels)?)?,
+                    _ => ConstGauge::new(value(status)).encode(family.encode_family(&labels)?)?,
+                }
+            }
+        }
+        let help = "Samples that a remote store will never get.";
+        let mut family = encoder.encode_descriptor("forward_samples_dropped", help, None, Counter)?;
+        for (store, it) in &all {
+            for (reason, count) in
+                [("overflow", it.overflowed), ("refused", it.refused), ("invalid", it.invalid)]
+            {
+                ConstCounter::new(count)
+                    .encode(family.encode_family(&[("store", store.as_str()), ("reason", reason)])?)?;
+            }
+        }
+        let help = "Memory for the labels of the last readings, by which ended series are found.";
+        ConstGauge::new(self.endings.bytes() as u64).encode(encoder.encode_descriptor(
+            "forward_labels_bytes",
+            help,
+            None,
+            Gauge,
+        )?)
+    }
+}

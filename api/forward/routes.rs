@@ -1,0 +1,146 @@
+//! Which stores get the series of each counter, and which metrics also enter the log.
+
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
+
+use rscaler_labels::{Matcher, NAME};
+use rscaler_model::{
+    ClusterSelector, Counter, CounterSource, Kind, Name, Object, QueryScope, RemoteStore, Spec,
+};
+use rscaler_state::State;
+
+use crate::Batch;
+use crate::queue::Queue;
+
+/// The way of one counter's series.
+#[derive(Default)]
+pub struct Route {
+    stores: Vec<(Arc<RemoteStore>, Arc<Queue>)>,
+    /// The metrics that query counters name.
+    named: HashSet<String>,
+    /// The matchers for the metric in each of their other selectors.
+    matched: Vec<Vec<Matcher>>,
+}
+
+impl Route {
+    /// Whether the peers store this metric, too. Triggers and policies read such series only through query counters.
+    pub fn keeps(&self, metric: &str) -> bool {
+        // `up` tells when a counter was last read.
+        metric == "up"
+            || self.named.contains(metric)
+            || self.stores.iter().any(|(store, _)| store.keep.accepts(metric))
+            || self.matched.iter().any(|all| all.iter().all(|matcher| matcher.matches(metric)))
+    }
+
+    /// Queues the samples for each store. It never waits for one.
+    pub fn send(&self, batch: &Batch) {
+        self.stores.iter().for_each(|(_, queue)| queue.push(batch));
+    }
+
+    fn keep_for(&mut self, selector: &[Matcher]) {
+        let of_name = selector.iter().filter(|matcher| matcher.name() == NAME);
+        match of_name.clone().find_map(Matcher::exact) {
+            Some(metric) => drop(self.named.insert(metric.to_string())),
+            None => self.matched.push(of_name.cloned().collect()),
+        }
+    }
+}
+
+/// The stores and, if there are any, the counters.
+#[derive(Default)]
+pub(crate) struct Configuration(Vec<(Name, Arc<Object>)>);
+
+impl Configuration {
+    pub(crate) fn if_changed(state: &State, known: &Configuration) -> Option<Configuration> {
+        let has_stores = state.objects_of(Kind::RemoteStore).next().is_some();
+        let now = || {
+            state
+                .objects_of(Kind::RemoteStore)
+                .chain(state.objects_of(Kind::Counter).take_while(|_| has_stores))
+        };
+        let is_same = now().map(|(_, it)| Arc::as_ptr(it)).eq(known.0.iter().map(|(_, it)| Arc::as_ptr(it)));
+        (!is_same).then(|| Configuration(now().map(|(name, it)| (name.clone(), Arc::clone(it))).collect()))
+    }
+
+    fn counters(&self) -> impl Iterator<Item = (&Name, &Counter)> {
+        self.0.iter().filter_map(|(name, object)| Some((name, object.spec.get()?)))
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct Routes {
+    pub(crate) configuration: Configuration,
+    /// By the name of their store.
+    pub(crate) queues: BTreeMap<Name, Arc<Queue>>,
+    pub(crate) by_counter: BTreeMap<Name, Arc<Route>>,
+    /// The selectors of each query, so that a change parses only what is new.
+    selectors: BTreeMap<String, Vec<Vec<Matcher>>>,
+}
+
+impl Routes {
+    pub(crate) fn update(&mut self, configuration: Configuration) {
+        let (mut queues, mut parsed) =
+            (std::mem::take(&mut self.queues), std::mem::take(&mut self.selectors));
+        let mut stores = Vec::new();
+        for (name, object) in &configuration.0 {
+            let Spec::RemoteStore(store) = &object.spec else { continue };
+            let queue = queues.remove(name).unwrap_or_else(|| Arc::new(Queue::new(Arc::clone(store))));
+            *queue.store.lock() = Arc::clone(store);
+            self.queues.insert(name.clone(), Arc::clone(&queue));
+            stores.push((Arc::clone(store), queue));
+        }
+        self.by_counter.clear();
+        for (name, counter) in configuration.counters() {
+            let stores: Vec<_> =
+                stores.iter().filter(|(store, _)| store.counters.contains(name)).cloned().collect();
+            if stores.is_empty() {
+                continue;
+            }
+            let mut route = Route { stores, ..Route::default() };
+            for query in configuration.counters().filter_map(|(_, reader)| query_over(reader, counter)) {
+                let parse = || {
+                    parsed
+                        .remove(query)
+                        .unwrap_or_else(|| rscaler_promql::selectors(query).unwrap_or_default())
+                };
+                self.selectors
+                    .entry(query.to_string())
+                    .or_insert_with(parse)
+                    .iter()
+                    .for_each(|it| route.keep_for(it));
+            }
+            self.by_counter.insert(name.clone(), Arc::new(route));
+        }
+        self.configuration = configuration;
+    }
+}
+
+/// The query of `reader`, if it has one that can see series of `read`.
+fn query_over<'a>(reader: &'a Counter, read: &Counter) -> Option<&'a str> {
+    let CounterSource::Query(query) = &reader.source else { return None };
+    let is_shared = |selector: &ClusterSelector| match selector {
+        ClusterSelector::All => true,
+        ClusterSelector::Named(cluster) => read.covers(cluster),
+    };
+    (query.scope == QueryScope::All || reader.clusters.iter().any(is_shared)).then_some(&query.query)
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn whatever_a_query_may_read_is_kept() {
+        for (query, kept) in [
+            ("max_over_time(rate(a[1m])[5m:]) > scalar(b)", [true, true, false]),
+            (r#"{__name__=~"a|c", __name__!="a", job="x"}"#, [false, false, true]),
+            (r#"count({job="x"})"#, [true; 3]),
+            ("vector(1)", [false; 3]),
+        ] {
+            let mut route = Route::default();
+            rscaler_promql::selectors(query).unwrap().iter().for_each(|selector| route.keep_for(selector));
+            assert_eq!(["a", "b", "c"].map(|metric| route.keeps(metric)), kept, "{query}");
+        }
+    }
+}

@@ -1,0 +1,207 @@
+//! Sends the requests of one queue. One is under way at a time, which keeps the samples of each series in order.
+
+use std::error::Error;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use reqwest::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, RETRY_AFTER};
+use reqwest::{Client, StatusCode, redirect};
+use rscaler_model::{Name, RemoteStore, Value};
+use rscaler_util::backoff::varied_pause;
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use tracing::warn;
+
+use crate::Opener;
+use crate::queue::{Queue, Request};
+
+/// How long samples wait for more to fill their request.
+const LINGER: Duration = Duration::from_millis(500);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
+const PAUSE_MIN: Duration = Duration::from_millis(100);
+const PAUSE_MAX: Duration = Duration::from_secs(5);
+const RETRY_AFTER_MAX: Duration = Duration::from_secs(60);
+const WARN_EVERY: Duration = Duration::from_secs(60);
+const QUOTE_CHARS_MAX: usize = 200;
+
+pub(crate) struct Sender {
+    name: Name,
+    queue: Arc<Queue>,
+    open: Opener,
+    /// With the certificates that it trusts.
+    client: Option<(Option<String>, Client)>,
+    warned: Option<Instant>,
+}
+
+struct Failure {
+    why: String,
+    /// The least pause before the next try. `None` if there must be none.
+    retry_after: Option<Duration>,
+}
+
+impl From<String> for Failure {
+    fn from(why: String) -> Failure {
+        Failure { why, retry_after: Some(Duration::ZERO) }
+    }
+}
+
+impl Sender {
+    pub(crate) fn new(name: Name, queue: Arc<Queue>, open: Opener) -> Sender {
+        Sender { name, queue, open, client: None, warned: None }
+    }
+
+    /// After `stop`, it ends as soon as the queue is empty.
+    pub(crate) async fn run(mut self, stop: CancellationToken) {
+        loop {
+            let woken = stop.run_until_cancelled(timeout(LINGER, self.queue.filled.notified())).await;
+            if !matches!(woken, Some(Ok(()))) {
+                self.queue.seal();
+            }
+            while let Some(request) = self.queue.pop() {
+                self.deliver(&request).await;
+            }
+            if woken.is_none() {
+                return;
+            }
+        }
+    }
+
+    async fn deliver(&mut self, request: &Request) {
+        let mut failures = 0_u32;
+        while let Err(Failure { why, retry_after }) = self.post(request.body.clone()).await {
+            if self.warned.is_none_or(|at| at.elapsed() >= WARN_EVERY) {
+                self.warned = Some(Instant::now());
+                warn!(store = %self.name, why, is_retried = retry_after.is_some(), "a remote store did not take samples");
+            }
+            let Some(least) = retry_after else { return self.queue.settle(request, Some(why)) };
+            self.queue.note_retry(why);
+            failures = failures.saturating_add(1);
+            sleep(varied_pause(failures, PAUSE_MIN, PAUSE_MAX).max(least)).await;
+        }
+        self.queue.settle(request, None);
+    }
+
+    async fn post(&mut self, body: Bytes) -> Result<(), Failure> {
+        let store = Arc::clone(&self.queue.store.lock());
+        let client = self.client(&store)?;
+        let secret = self.text(store.password.as_ref().or(store.token.as_ref()))?;
+        let mut request = client
+            .post(&store.url)
+            .header(CONTENT_ENCODING, "snappy")
+            .header(CONTENT_TYPE, "application/x-protobuf")
+            .header("x-prometheus-remote-write-version", "0.1.0");
+        if let Some(tenant) = &store.tenant {
+            request = request.header("x-scope-orgid", tenant).header("thanos-tenant", tenant);
+        }
+        request = match (&store.username, &secret) {
+            (Some(user), password) => request.basic_auth(user, password.as_ref()),
+            (None, Some(token)) => request.bearer_auth(token),
+            (None, None) => request,
+        };
+        let request = request.body(body).build().map_err(causes)?;
+        let encoded =
+            request.headers().get(AUTHORIZATION).and_then(|it| it.to_str().ok()?.rsplit(' ').next());
+        let hidden = [encoded.map(String::from), secret];
+        let mut answer = client.execute(request).await.map_err(causes)?;
+        let (status, said) = (answer.status(), answer.chunk().await.ok().flatten().unwrap_or_default());
+        if status.is_success() {
+            return Ok(());
+        }
+        // Whoever refuses credentials may repeat a part of them, which could not be masked.
+        let is_of_login = matches!(status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN);
+        let said = if is_of_login {
+            "check the credentials and `tenant`".to_string()
+        } else {
+            quote(&said, &hidden)
+        };
+        let seconds = answer.headers().get(RETRY_AFTER).and_then(|it| it.to_str().ok()?.parse().ok());
+        let is_final = status.is_client_error() && status != StatusCode::TOO_MANY_REQUESTS;
+        let retry_after = (!is_final).then(|| Duration::from_secs(seconds.unwrap_or(0)).min(RETRY_AFTER_MAX));
+        Err(Failure { why: format!("it answered {status}: {said}"), retry_after })
+    }
+
+    fn client(&mut self, store: &RemoteStore) -> Result<Client, String> {
+        let ca = self.text(store.ca.as_ref())?;
+        if let Some((_, client)) = self.client.as_ref().filter(|(known, _)| *known == ca) {
+            return Ok(client.clone());
+        }
+        let tls =
+            rscaler_trust::named(ca.as_ref().map(String::as_bytes)).map_err(|why| format!("`ca`: {why}"))?;
+        let builder = Client::builder()
+            .tls_backend_preconfigured(tls)
+            // After most redirects the body is gone, and a page to log in would count as success.
+            .redirect(redirect::Policy::none())
+            .timeout(REQUEST_TIMEOUT)
+            .user_agent(concat!("rscaler/", env!("CARGO_PKG_VERSION")));
+        Ok(self.client.insert((ca, builder.build().map_err(causes)?)).1.clone())
+    }
+
+    /// A secret that was read from a file mostly ends with a line break.
+    fn text(&self, value: Option<&Value>) -> Result<Option<String>, String> {
+        value.map(|value| Ok((self.open)(value)?.trim_end_matches(['\r', '\n']).to_string())).transpose()
+    }
+}
+
+fn causes(error: reqwest::Error) -> String {
+    let chain = std::iter::successors(Some(&error as &dyn Error), |error| (*error).source());
+    chain.map(ToString::to_string).collect::<Vec<_>>().join(": ")
+}
+
+fn quote(said: &[u8], hidden: &[Option<String>]) -> String {
+    let hidden = hidden.iter().flatten().filter(|secret| !secret.is_empty());
+    let said =
+        hidden.fold(String::from_utf8_lossy(said).into_owned(), |said, secret| said.replace(secret, "***"));
+    format!("{:?}", said.trim().chars().take(QUOTE_CHARS_MAX).collect::<String>())
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
+    use tokio::net::TcpListener;
+
+    use super::*;
+    use crate::Batch;
+    use crate::queue::tests::store;
+
+    /// Answers one request, and returns its head and its plain body.
+    async fn answer(listener: &TcpListener, status: u16) -> (String, Vec<u8>) {
+        let (mut stream, mut head) = (BufReader::new(listener.accept().await.unwrap().0), String::new());
+        while stream.read_line(&mut head).await.unwrap() > 2 {}
+        let length = head.lines().find_map(|line| line.strip_prefix("content-length: ")).unwrap();
+        let mut body = vec![0; length.parse().unwrap()];
+        stream.read_exact(&mut body).await.unwrap();
+        stream
+            .write_all(format!("HTTP/1.1 {status} X\r\nconnection: close\r\n\r\nbad s3cret").as_bytes())
+            .await
+            .unwrap();
+        (head, snap::raw::Decoder::new().decompress_vec(&body).unwrap())
+    }
+
+    #[tokio::test]
+    async fn requests_are_repeated_in_order_unless_the_store_calls_them_wrong() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let plain = store(&format!("http://{}/write", listener.local_addr().unwrap()));
+        let store =
+            RemoteStore { token: Some(Value::Secret(Name::first())), tenant: Some("shop".into()), ..plain };
+        let (queue, stop) = (Arc::new(Queue::new(store.into())), CancellationToken::new());
+        for at in 1..=3 {
+            queue.seal();
+            queue.push(&Batch::of(&["m"], at));
+        }
+        stop.cancel();
+        let sender = Sender::new(Name::first(), Arc::clone(&queue), Arc::new(|_| Ok("s3cret\n".to_string())));
+        let serve = async {
+            for (at, status) in [(1, 503), (1, 429), (1, 200), (2, 400), (3, 302), (3, 200)] {
+                let (head, body) = answer(&listener, status).await;
+                assert_eq!(body, Batch::of(&["m"], at).bytes, "{status}");
+                assert!(head.contains("Bearer s3cret\r\n") && head.contains("x-scope-orgid: shop"), "{head}");
+            }
+        };
+        timeout(REQUEST_TIMEOUT, async { tokio::join!(sender.run(stop), serve) }).await.unwrap();
+        let status = queue.status();
+        assert_eq!((status.sent, status.refused, status.waiting, status.retries), (2, 1, 0, 3));
+        assert_eq!(status.loss.unwrap().1, r#"it answered 400 Bad Request: "bad ***""#);
+    }
+}

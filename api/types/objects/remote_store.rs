@@ -1,0 +1,59 @@
+use rscaler_model::{Kind, MetricFilter, Name, Spec};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::{Document, FieldError, Fields, Text};
+
+/// A store such as VictoriaMetrics, Mimir or Thanos, to which the peers forward samples by remote write.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RemoteStore {
+    /// Where it takes remote write.
+    #[schema(example = "http://metrics:8428/api/v1/write")]
+    pub url: String,
+    /// The counters whose series it gets. They are of the types `linux`, `scrape` or `remote-write`.
+    #[schema(value_type = Vec<String>)]
+    pub counters: Vec<Name>,
+    /// The peers go on storing only the metrics whose whole name matches one of these regular expressions, and those that
+    /// counters of type `query` read. Empty: all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub keep: Vec<String>,
+    /// The tenant in Mimir or Thanos.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tenant: Option<String>,
+    /// The user for basic authentication.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub username: Option<String>,
+    /// A secret with the password of that user.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub password: Option<Text>,
+    /// A secret with a bearer token.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub token: Option<Text>,
+    /// The certificates to trust instead of those of the system, in PEM.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca: Option<Text>,
+}
+
+impl Document for RemoteStore {
+    const KIND: Kind = Kind::RemoteStore;
+    type Content = rscaler_model::RemoteStore;
+
+    fn convert(self) -> Result<Fields, Vec<FieldError>> {
+        let RemoteStore { url, counters, keep, tenant, username, password, token, ca } = self;
+        let keep = MetricFilter::new(keep, Vec::new());
+        if let Some((pointer, detail)) = keep.mistakes().pop() {
+            return Err(vec![FieldError::new(pointer, detail)]);
+        }
+        let [password, token, ca] = [password, token, ca].map(|text| text.map(Into::into));
+        let store = rscaler_model::RemoteStore { url, counters, keep, tenant, username, password, token, ca };
+        Ok(Fields::Ready(Spec::RemoteStore(store.into())))
+    }
+
+    fn show(store: &rscaler_model::RemoteStore) -> Self {
+        let rscaler_model::RemoteStore { url, counters, keep, tenant, username, password, token, ca } =
+            store.clone();
+        let [password, token, ca] = [password, token, ca].map(|value| value.as_ref().map(Into::into));
+        RemoteStore { url, counters, keep: keep.patterns().0.to_vec(), tenant, username, password, token, ca }
+    }
+}

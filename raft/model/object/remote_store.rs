@@ -1,0 +1,63 @@
+use serde::{Deserialize, Serialize};
+
+use super::{Kind, KindInfo, MetricFilter, ObjectContent};
+use crate::level::REMOTE_STORES;
+use crate::{KIB, Name, References, ValidationErrors, Value};
+
+/// Another store of series, to which peers forward samples by remote write. They do not pass through the log.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct RemoteStore {
+    /// Where it takes remote write.
+    pub url: String,
+    /// The counters whose series it gets.
+    pub counters: Vec<Name>,
+    /// The metrics that the peers store, too, beside those that query counters read.
+    pub keep: MetricFilter,
+    /// Its tenant, for stores that have several.
+    pub tenant: Option<String>,
+    /// The user for basic authentication.
+    pub username: Option<String>,
+    /// The secret with that user's password.
+    pub password: Option<Value>,
+    /// The secret with a bearer token.
+    pub token: Option<Value>,
+    /// The certificates to trust instead of the system's, in PEM.
+    pub ca: Option<Value>,
+}
+
+impl RemoteStore {
+    /// The most stores of a control plane. Each has a queue in each peer's memory.
+    pub const COUNT_MAX: usize = 4;
+}
+
+impl ObjectContent for RemoteStore {
+    fn info() -> KindInfo {
+        KindInfo {
+            names: &["remote-store", "remote-stores"],
+            level: REMOTE_STORES,
+            bytes_max: 256 * KIB,
+            refers: true,
+        }
+    }
+
+    fn refer(&self, references: &mut References) {
+        references.add_all("/counters", Kind::Counter, &self.counters);
+        for (pointer, value) in [("/password", &self.password), ("/token", &self.token), ("/ca", &self.ca)] {
+            value.iter().for_each(|value| references.value(pointer, value));
+        }
+    }
+
+    fn check(&self, errors: &mut ValidationErrors) {
+        errors.http_url(&self.url, "http://metrics:8428/api/v1/write");
+        errors.http_login(self.username.as_deref(), self.password.as_ref(), self.token.as_ref());
+        errors.require(self.counters.len() <= 1000, "/counters", "at most 1000");
+        let is_word =
+            |it: &String| (1..=150).contains(&it.len()) && it.bytes().all(|byte| byte.is_ascii_graphic());
+        errors.require(
+            self.tenant.as_ref().is_none_or(is_word),
+            "/tenant",
+            "1 to 150 characters of ASCII, without spaces",
+        );
+        self.keep.check(errors);
+    }
+}

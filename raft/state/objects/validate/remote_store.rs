@@ -1,0 +1,20 @@
+use super::super::config::Draft;
+use rscaler_model::{CounterSource, Kind, Name, RemoteStore, Spec, ValidationErrors};
+
+pub(super) fn check(draft: &Draft<'_>, store: &RemoteStore, errors: &mut ValidationErrors) {
+    let is_too_many = draft.of_kind(Kind::RemoteStore).nth(RemoteStore::COUNT_MAX).is_some();
+    errors.require(!is_too_many, "/name", "there may be four remote stores");
+    for (position, counter) in store.counters.iter().enumerate() {
+        let why = "only counters of the types linux, scrape and remote-write can be forwarded";
+        errors.require(can_be_forwarded(draft, counter), &format!("/counters/{position}"), why);
+    }
+}
+
+/// Also true if there is no such counter, which is another mistake.
+pub(crate) fn can_be_forwarded(draft: &Draft<'_>, counter: &Name) -> bool {
+    let Some(Spec::Counter(counter)) = draft.spec(Kind::Counter, counter) else { return true };
+    matches!(
+        counter.source,
+        CounterSource::Linux(_) | CounterSource::Scrape(_) | CounterSource::RemoteWrite(_)
+    )
+}

@@ -1,0 +1,105 @@
+//! Series go to a real VictoriaMetrics and a real Prometheus, also through an outage, and only some stay with the peers.
+
+use std::time::Duration;
+
+use rscaler_test_support::hosts::Host;
+use rscaler_test_support::plane::Plane;
+use rscaler_test_support::prometheus::{Api, Series, Server, remote_write};
+use rscaler_test_support::wait::until;
+use serde_json::{Value, json};
+
+use crate::first_path::nodes;
+
+const LIMIT: Duration = Duration::from_secs(60);
+const COUNTERS: &str = "---
+{kind: counter, name: linux, type: linux, interval: 1s, clusters: [web]}
+---
+{kind: counter, name: agents, type: remote-write}
+---
+{kind: counter, name: busy, type: query, query: 'sum by (node) (node_load5)', clusters: [web]}
+";
+
+fn store(name: &str, server: &Server) -> String {
+    let url = format!("http://{}/api/v1/write", server.addr);
+    format!(
+        "---\n{{kind: remote-store, name: {name}, url: '{url}', counters: [linux, agents], keep: [node_load1]}}\n"
+    )
+}
+
+fn now() -> i64 {
+    jiff::Timestamp::now().as_second()
+}
+
+async fn results(api: &Api, query: &str, at: i64) -> Value {
+    serde_json::from_str::<Value>(&api.instant(query, at).await.unwrap()).unwrap()["data"]["result"].take()
+}
+
+async fn until_found(api: &Api, query: &str) {
+    until(query, LIMIT, || async { results(api, query, now()).await.get(0).map(drop).ok_or("no result") })
+        .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn other_stores_get_every_series_and_the_peers_keep_what_they_need() {
+    let Some((mut victoria, prometheus)) = Server::victoria_metrics().await.zip(Server::prometheus().await)
+    else {
+        return println!("skipped: VictoriaMetrics or Prometheus is not installed");
+    };
+    let (mut hosts, plane) = ([Host::start()], Plane::start(1).await);
+    let own = Api::of_peer(&plane, 0);
+    plane.apply(
+        &(nodes(&hosts) + COUNTERS + &store("victoria", &victoria) + &store("prometheus", &prometheus)),
+    );
+    let mut sent = Series::of_host(7, 1, &["node_forks_total".to_string()].into());
+    own.write(&remote_write(&mut sent, |_| vec![(now() * 1000, 42.0)])).await;
+    for api in [&victoria.api, &prometheus.api] {
+        until_found(api, r#"node_cpu_seconds_total{node="web00", cluster="web", job="linux", mode="idle"}"#)
+            .await;
+        until_found(api, r#"node_forks_total{node=""} == 42"#).await;
+    }
+    until_found(&own, "up == 1").await;
+    let kept =
+        own.get("/api/v1/label/__name__/values", &[("match[]", r#"{job=~".+"}"#.to_string())]).await.unwrap();
+    assert_eq!(
+        serde_json::from_str::<Value>(&kept).unwrap()["data"],
+        json!(["node_load1", "node_load5", "up"])
+    );
+
+    // While one store is down, the doctor says so, and the other one and the peers go on.
+    victoria.stop().await;
+    let stopped = now();
+    until("the doctor's finding", LIMIT, || async {
+        let said = String::from_utf8(plane.cli(&["doctor"]).stdout).unwrap();
+        if said.lines().any(|it| it.starts_with("FAILED") && it.contains("victoria: ")) {
+            Ok(())
+        } else {
+            Err(said)
+        }
+    })
+    .await;
+    for api in [&own, &prometheus.api] {
+        until_found(api, &format!("timestamp(up) > {}", stopped + 5)).await;
+    }
+    victoria.restart().await;
+    let (query, at) = ("count_over_time(node_load15[5m])", stopped + 4);
+    let all = results(&prometheus.api, query, at).await[0]["value"][1].take();
+    until("the samples of the outage", LIMIT, || async {
+        let found = results(&victoria.api, query, at).await;
+        if all.is_string() && found[0]["value"][1] == all {
+            Ok(())
+        } else {
+            Err(format!("{found}, not {all}"))
+        }
+    })
+    .await;
+
+    // Without stale markers, the series of a dead host would seem to go on for five minutes.
+    hosts[0].cut_off();
+    until_found(&prometheus.api, "up == 0 unless on (node) node_load15").await;
+    plane.apply("{kind: counter, name: peers, type: peers, interval: 1s}");
+    until_found(
+        &own,
+        "rscaler_forward_retries_total > 0 and on () sum(rscaler_forward_samples_dropped_total) == 0",
+    )
+    .await;
+}
