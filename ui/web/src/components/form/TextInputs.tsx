@@ -1,7 +1,7 @@
 import { Checkbox, Input, PasswordInput, TagsInput, Textarea, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { usePrefs } from "../../app/prefs";
-import { ACTION_TYPES, refersTo } from "../../lib/forms/fieldNames";
+import { ACTION_TYPES, FORWARDED, refersTo } from "../../lib/forms/fieldNames";
 import { linesIn, linesText } from "../../lib/forms/lines";
 import { typedInto } from "../../lib/forms/schema";
 import { inputMoment, inputText } from "../../lib/time";
@@ -94,14 +94,17 @@ export function Text(part: Part) {
 /** The input for a list of texts, such as the names of clusters. */
 export function Texts(part: Part) {
   const { value, set, common } = useField(part);
-  const named = useNames(refersTo(part.field.name));
+  const types = part.field.name === "counters" ? FORWARDED : undefined;
+  const named = useNames(refersTo(part.field.name), types);
   const receivers = useReceivers();
   // An empty list would keep an escalation that somebody wants to remove.
   const isEscalation = part.path.join(".") === "escalate.to";
   const names = isEscalation ? receivers : named;
   const chosen = [value ?? []].flat().map(String);
-  const { button, dialog } = useCreate(isEscalation ? "receiver" : refersTo(part.field.name), {}, (name) =>
-    set([...new Set([...chosen, name])]),
+  const { button, dialog } = useCreate(
+    isEscalation ? "receiver" : refersTo(part.field.name),
+    types ? { type: types[0] } : {},
+    (name) => set([...new Set([...chosen, name])]),
   );
   return (
     <>

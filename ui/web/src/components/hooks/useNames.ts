@@ -5,11 +5,11 @@ import { objects } from "../../api/queries";
 import { isPlain } from "../../lib/fleet/fleet";
 import { MESSAGE_TYPES } from "../../lib/triggers/messages";
 
-/** The names that a field may take: of all objects of a kind, or of those with this type; empty for `null`. */
-export function useNames(kind: Kind | null, type?: string): string[] {
+/** The names that a field may take: of all objects of a kind, or of those with these types; empty for `null`. */
+export function useNames(kind: Kind | null, type?: string | string[]): string[] {
   const query = useQuery({ ...objects(kind ?? "cluster"), enabled: kind !== null });
-  const isMeant = (one: object) => type === undefined || ("type" in one && one.type === type);
-  const isUsable = (one: object) => kind !== "counter" || isPlain(one as Schemas["Counter"]);
+  const isMeant = (one: object) => type === undefined || ("type" in one && [type].flat().includes(String(one.type)));
+  const isUsable = (one: object) => kind !== "counter" || type !== undefined || isPlain(one as Schemas["Counter"]);
   return kind === null ? [] : (query.data ?? []).filter((one) => isMeant(one) && isUsable(one)).map((one) => one.name);
 }
 

@@ -7,6 +7,9 @@ import type { Field } from "./schema";
 /** The types of action that some fields take. Other fields take all types. */
 export const ACTION_TYPES: Record<string, string> = { deploy: "deploy-node", remove: "remove-node" };
 
+/** The types of counter that a remote store takes. */
+export const FORWARDED = ["linux", "scrape", "remote-write"];
+
 /** The kind of object whose name a field takes, so that the names can be offered. */
 export function refersTo(name: string): Kind | null {
   const kinds: Record<string, Kind> = {
@@ -22,6 +25,7 @@ export function refersTo(name: string): Kind | null {
     jvm: "jvm-profile",
     jvms: "jvm-profile",
     counter: "counter",
+    counters: "counter",
     action: "action",
     trigger: "trigger",
     depends_on: "trigger",

@@ -67,6 +67,12 @@ export const counter: Hints = withRare(RARE, {
     hint: "Regular expressions for whole names, such as node_cpu.*. If empty, all are kept.",
   },
   drop: { label: "Metrics to drop", hint: "Regular expressions for whole names, such as go_.*." },
+  "peers:keep": {
+    label: "Metrics to keep",
+    hint: "Regular expressions for whole names. If empty, all are kept.",
+    isRare: true,
+  },
+  "peers:drop": { label: "Metrics to drop", hint: "Regular expressions for whole names.", isRare: true },
   "query:query": "In PromQL. A result with the label node is stored for that host, others for the cluster.",
   "query:scope": {
     label: "Series that it sees",

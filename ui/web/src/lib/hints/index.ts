@@ -14,6 +14,7 @@ import { jvmProfile } from "./jvmProfile";
 import { maintenanceWindow } from "./maintenanceWindow";
 import { node } from "./node";
 import { project } from "./project";
+import { remoteStore } from "./remoteStore";
 import { RIGHTS } from "./rights";
 import { scalingPolicy } from "./scalingPolicy";
 import { schedule } from "./schedule";
@@ -35,6 +36,7 @@ export const HINTS: Partial<Record<Kind, Hints>> = {
   "maintenance-window": maintenanceWindow,
   node,
   project,
+  "remote-store": remoteStore,
   "scaling-policy": scalingPolicy,
   schedule,
   "ssh-profile": sshProfile,

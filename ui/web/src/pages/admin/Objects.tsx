@@ -31,7 +31,7 @@ export function Objects() {
 /** Kinds that share an entry of the menu. Their lists are tabs of one another. */
 const TOGETHER: Kind[][] = [
   ["cluster", "scaling-policy"],
-  ["ssh-profile", "jvm-profile", "ec2-profile", "secret", "file"],
+  (Object.keys(KINDS) as Kind[]).filter((kind) => KINDS[kind].group === "Connections"),
   ["user", "token", "group", "identity-provider"],
 ];
 

@@ -73,6 +73,10 @@ const OWN: Partial<Record<Kind, Column<Document>[]>> = {
       cell: (one) => <span className="mono">{String(one["url"] ?? `port ${one["port"] ?? ""}`)}</span>,
     },
   ],
+  "remote-store": [
+    { title: "URL", cell: (one) => <span className="mono">{String(one["url"])}</span> },
+    { title: "Counters", cell: (one) => (one["counters"] as string[]).join(", ") },
+  ],
   file: [{ title: "Size", number: true, cell: (one) => bytesText(Number(one["bytes"] ?? 0)) }],
   user: [ROLES, GROUPS],
   group: [ROLES],

@@ -17,8 +17,8 @@ export const page: Page = {
       icon: "key",
       group: "Settings",
       key: "s",
-      more: "SSH profiles JVM profiles EC2 profiles files keys passwords",
-      under: ["/admin/jvm-profiles", "/admin/ec2-profiles", "/admin/secrets", "/admin/files"],
+      more: "SSH profiles JVM profiles EC2 profiles remote stores files keys passwords",
+      under: ["/admin/jvm-profiles", "/admin/ec2-profiles", "/admin/secrets", "/admin/files", "/admin/remote-stores"],
     },
     {
       to: "/admin/users",
