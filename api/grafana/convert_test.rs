@@ -86,6 +86,9 @@ fn what_would_change_a_result_is_listed() {
         (json!({"type": "stat", "options": {"reduceOptions": {"calcs": ["delta"]}}}), "`delta`"),
         (json!({"type": "stat", "fieldConfig": {"defaults": {"unit": "currencyEUR"}}}), "`currencyEUR`"),
         (json!({"type": "stat", "targets": [{"expr": "up @ ${__to:date:seconds}"}]}), "`$__to`"),
+        (json!({"type": "bargauge", "targets": [{"expr": "up", "format": "heatmap"}]}), "`heatmap`"),
+        (json!({"type": "stat", "fieldConfig": {"defaults": {"noValue": "DOWN"}}}), "\"DOWN\" in place"),
+        (json!({"type": "singlestat", "tableColumn": "release"}), "the choice of a field"),
         (json!({"libraryPanel": {"uid": "x"}}), "library"),
     ] {
         let (_, notes) = panel(source);
@@ -122,4 +125,15 @@ fn other_files_and_huge_ones_are_refused_with_the_reason() {
     ] {
         assert!(convert(&source).unwrap_err().contains(told), "{told}");
     }
+}
+
+#[test]
+fn queries_still_have_results_without_repeats_minimum_steps_and_own_ranges() {
+    let targets = json!([{"expr": r#"rate(a{b="$v", c!="$v", d="$vv"}[$__interval])"#}]);
+    let source = json!({"type": "singlestat", "valueName": "avg", "timeFrom": "10s", "interval": "1m", "targets": targets});
+    let list = json!([{"type": "custom", "name": "v", "query": "x,y", "multi": true}]);
+    let import = convert(&json!({"panels": [source], "templating": {"list": list}})).unwrap();
+    let panel = &import.dashboard["rows"][0]["panels"][0];
+    assert_eq!(panel["queries"][0]["expr"], r#"rate(a{b=~"$v", c!="$v", d="$vv"}[$__rate_interval])"#);
+    assert_eq!(panel["reduce"], Value::Null);
 }

@@ -95,7 +95,7 @@ fn singlestat(old: &Value, notes: &mut Notes) -> Value {
     });
     json!({
         "type": if is_gauge { "gauge" } else { "stat" },
-        "options": {"reduceOptions": {"calcs": [calculation]}, "colorMode": if is_colored { "value" } else { "none" }},
+        "options": {"reduceOptions": {"calcs": [calculation], "fields": old["tableColumn"]}, "colorMode": if is_colored { "value" } else { "none" }},
         "fieldConfig": {"defaults": defaults},
     })
 }

@@ -43,7 +43,7 @@ pub fn convert(file: &Value) -> Result<GrafanaImport, String> {
     let is_own = |annotation: &Value| annotation["builtIn"].is_null();
     notes.add_if(list(&source["annotations"]["list"]).iter().any(is_own), "annotations");
     notes.add_if(!list(&source["links"]).is_empty(), "links");
-    let dashboard = Dashboard {
+    let mut dashboard = Dashboard {
         title: text(&source["title"]).to_string(),
         cluster: None,
         range: range(&source["time"], &mut notes),
@@ -55,6 +55,7 @@ pub fn convert(file: &Value) -> Result<GrafanaImport, String> {
             errors.iter().map(|error| format!("{}: {}", error.pointer, error.detail)).collect();
         format!("the converted dashboard would be refused: {}", told.join("; "))
     })?;
+    variables::match_several(&mut dashboard);
     let mut document = json!(dashboard);
     document["kind"] = json!(Kind::Dashboard.as_str());
     document["name"] = json!(name([&dashboard.title, text(&source["uid"])]));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rscaler_types::{Panel, PanelQuery, PanelThreshold, PanelType, Reduction, Stacking};
+use rscaler_types::{Panel, PanelQuery, PanelThreshold, PanelType, Reduction, Span, Stacking};
 use serde_json::Value;
 
 use crate::json::{list, number, text};
@@ -50,7 +50,9 @@ fn content(source: &Value, notes: &mut Notes) -> Result<Panel, String> {
             _ => None,
         };
     } else {
-        panel.reduce = reduction(&source["options"]["reduceOptions"], notes);
+        // The mean of the last seconds is meant as the present value.
+        let is_present = text(&source["timeFrom"]).parse().is_ok_and(|Span(range)| range.as_secs() <= 300);
+        panel.reduce = reduction(&source["options"]["reduceOptions"], notes).filter(|_| !is_present);
     }
     if shows_thresholds(source, kind) {
         panel.thresholds = thresholds(&fields["thresholds"], &panel, notes);
@@ -97,16 +99,32 @@ fn queries(source: &Value, notes: &mut Notes) -> Result<Vec<PanelQuery>, String>
             notes.add("the queries after the first 64");
         } else {
             variables::note_unknown(expr, notes);
+            notes.add_if(
+                target["format"] == "heatmap",
+                "the format `heatmap`: each bucket includes the lower ones",
+            );
             let legend = Some(text(&target["legendFormat"])).filter(|legend| *legend != "__auto");
             let instant = target["instant"] == true && target["range"] != true;
             queries.push(PanelQuery {
-                expr: expr.to_string(),
+                expr: with_window(
+                    expr,
+                    [target, source].iter().any(|it| !text(&it["interval"]).is_empty()),
+                    notes,
+                ),
                 legend: legend.unwrap_or_default().into(),
                 instant,
             });
         }
     }
     if queries.is_empty() { Err("it has no query in PromQL".to_string()) } else { Ok(queries) }
+}
+
+/// Without its minimum step, `$__interval` may be too short for a rate.
+fn with_window(expr: &str, has_minimum: bool, notes: &mut Notes) -> String {
+    let wider =
+        expr.replace("[${__interval}]", "[$__interval]").replace("[$__interval]", "[$__rate_interval]");
+    notes.add_if(has_minimum && wider != expr, "`[$__interval]` with a minimum: it is `[$__rate_interval]`");
+    if has_minimum { wider } else { expr.to_string() }
 }
 
 /// `datasource` is the type of a panel whose queries have several.
@@ -214,6 +232,7 @@ fn thresholds(source: &Value, panel: &Panel, notes: &mut Notes) -> Vec<PanelThre
 }
 
 fn texts(fields: &Value, notes: &mut Notes) -> BTreeMap<String, String> {
+    note_missing(&fields["noValue"], notes);
     let mut all = units::words(text(&fields["unit"]));
     let mut add = |value: Option<f64>, word: &Value| {
         all.extend(
@@ -231,11 +250,16 @@ fn texts(fields: &Value, notes: &mut Notes) -> BTreeMap<String, String> {
                     );
                 }
             }
-            // What stands for a missing value.
-            ("special", _) => {}
+            ("special", _) => note_missing(&mapping["options"]["result"]["text"], notes),
+            ("", _) if mapping["value"] == "null" => note_missing(&mapping["text"], notes),
             ("", _) if mapping["type"] != 2 => add(number(&mapping["value"]), &mapping["text"]),
             _ => notes.add("words for ranges of values: the numbers are shown"),
         }
     }
     all
+}
+
+fn note_missing(word: &Value, notes: &mut Notes) {
+    let says_more = !matches!(text(word), "" | "-" | "N/A" | "n/a");
+    notes.add_if(says_more, format!("{word} in place of a missing value: it shows that there is no data"));
 }

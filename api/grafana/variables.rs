@@ -1,11 +1,14 @@
 //! Converts the variables of a dashboard.
 
-use rscaler_types::DashboardVariable;
+use regex_lite::Regex;
+use rscaler_types::{Dashboard, DashboardVariable};
 use serde_json::Value;
 
 use crate::json::{list, pattern, text};
 use crate::notes::Notes;
 
+/// Longer queries are refused anyway.
+const QUERY_BYTES_MAX: usize = 128 << 10;
 /// The built-in variables that the page knows, after `$__`.
 const BUILT_IN: [&str; 6] = ["interval", "interval_ms", "rate_interval", "range", "range_s", "range_ms"];
 
@@ -68,6 +71,22 @@ fn variable(source: &Value, inputs: &[Value], notes: &mut Notes) -> Option<Dashb
     let chosen = chosen.into_iter().filter(|value| !value.is_empty()).map(String::from);
     variable.default = chosen.take(if variable.multi { usize::MAX } else { 1 }).collect();
     Some(variable)
+}
+
+/// In a repeated panel, a variable has one value. Here it has all that are chosen, so `=` must become `=~`.
+pub(crate) fn match_several(dashboard: &mut Dashboard) {
+    for variable in dashboard.variables.iter().filter(|it| it.multi || it.all) {
+        let name = regex_lite::escape(&variable.name);
+        let compared = format!(r#"([^!=])=\s*(["'](?:\${name}|\$\{{{name}\}}|\[\[{name}\]\])["'])"#);
+        let Ok(compared) = Regex::new(&compared) else { continue };
+        let queries =
+            dashboard.rows.iter_mut().flat_map(|row| &mut row.panels).flat_map(|it| &mut it.queries);
+        for query in
+            queries.filter(|query| query.expr.len() <= QUERY_BYTES_MAX && query.expr.contains(&variable.name))
+        {
+            query.expr = compared.replace_all(&query.expr, "$1=~$2").into_owned();
+        }
+    }
 }
 
 /// The selector and the label of `label_values(SELECTOR, LABEL)` or `label_values(LABEL)`.
