@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use prost::encoding::{self, WireType};
 use rscaler_labels::NAME;
+use rscaler_series::FUTURE_MS;
 use rscaler_series::labelled::{read_set, read_target};
 
 /// Where series were measured. A name is empty if they have no such label.
@@ -18,11 +19,13 @@ pub struct Source<'a> {
 }
 
 /// Samples on their way to a queue.
-#[derive(Default)]
 pub struct Batch {
+    pub(crate) now_ms: i64,
+    slack_ms: u64,
     pub(crate) bytes: Vec<u8>,
     pub(crate) series: Vec<Series>,
-    /// How many samples were left out for a name that the protocol does not allow. A store might refuse all others with them.
+    /// How many samples were left out for a name that the protocol does not allow, or a time in the future. A store might refuse
+    /// all others with them, and Prometheus also those of the next hours.
     pub(crate) invalid: u64,
     labels: Vec<u8>,
     samples: Vec<u8>,
@@ -33,10 +36,17 @@ pub(crate) struct Series {
     pub(crate) whole: Range<usize>,
     pub(crate) labels: Range<usize>,
     pub(crate) samples: u64,
-    pub(crate) last_ms: i64,
+    /// Whether its samples have the expected time.
+    pub(crate) is_timely: bool,
 }
 
 impl Batch {
+    /// For samples that are expected within `slack_ms` of `now_ms`.
+    pub fn new(now_ms: i64, slack_ms: u64) -> Batch {
+        let (bytes, series, invalid, labels, samples) = Default::default();
+        Batch { now_ms, slack_ms, bytes, series, invalid, labels, samples }
+    }
+
     /// Adds a series with the labels that PromQL would show here. `set` is as `rscaler_series::labelled` writes it.
     pub fn add(&mut self, source: Source<'_>, set: &str, samples: impl IntoIterator<Item = (i64, f64)>) {
         let (metric, others) = read_set(set);
@@ -63,13 +73,18 @@ impl Batch {
 
     pub(crate) fn add_encoded(&mut self, labels: &[u8], samples: impl IntoIterator<Item = (i64, f64)>) {
         self.samples.clear();
-        let (mut count, mut last_ms) = (0, 0);
+        let (mut count, mut is_timely) = (0, true);
         for (at, value) in samples {
+            if at > self.now_ms.saturating_add(FUTURE_MS) {
+                self.invalid += 1;
+                continue;
+            }
             let length = encoding::double::encoded_len(1, &value) + encoding::int64::encoded_len(2, &at);
             begin_field(2, length, &mut self.samples);
             encoding::double::encode(1, &value, &mut self.samples);
             encoding::int64::encode(2, &at, &mut self.samples);
-            (count, last_ms) = (count + 1, at);
+            count += 1;
+            is_timely &= at.abs_diff(self.now_ms) <= self.slack_ms;
         }
         if count == 0 {
             return;
@@ -83,7 +98,7 @@ impl Batch {
             whole: start..self.bytes.len(),
             labels: at..at + labels.len(),
             samples: count,
-            last_ms,
+            is_timely,
         });
     }
 }
@@ -106,7 +121,7 @@ fn field_len(length: usize) -> usize {
 impl Batch {
     /// A sample of each metric.
     pub(crate) fn of(metrics: &[&str], at_ms: i64) -> Batch {
-        let mut batch = Batch::default();
+        let mut batch = Batch::new(at_ms, 0);
         metrics.iter().for_each(|metric| batch.add(Source::default(), metric, [(at_ms, 1.0)]));
         batch
     }

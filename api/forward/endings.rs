@@ -40,10 +40,10 @@ impl Reading {
 }
 
 impl Endings {
-    pub(crate) fn mark(&self, key: Key, at_ms: i64, interval: Duration, batch: &mut Batch) {
+    pub(crate) fn mark(&self, key: Key, interval: Duration, batch: &mut Batch) {
         // Samples with their own times get no marker, because the next one may be older than it.
         let mut present = Vec::new();
-        for series in batch.series.iter().filter(|series| series.last_ms == at_ms) {
+        for series in batch.series.iter().filter(|series| series.is_timely) {
             present.extend_from_slice(&series.labels.len().to_le_bytes());
             present.extend_from_slice(&batch.bytes[series.labels.clone()]);
         }
@@ -54,7 +54,7 @@ impl Endings {
         let present: HashSet<_> =
             batch.series.iter().map(|series| &batch.bytes[series.labels.clone()]).collect();
         for ended in split(&last).filter(|labels| !present.contains(labels)).collect::<Vec<_>>() {
-            batch.add_encoded(ended, [(at_ms, STALE)]);
+            batch.add_encoded(ended, [(batch.now_ms, STALE)]);
         }
     }
 
@@ -101,7 +101,7 @@ mod tests {
             [(1, &["a", "b"][..], None), (2, &["b", "c"], Some("a")), (3, &["c", "b"], None)]
         {
             let (mut batch, mut expected) = (Batch::of(present, at), Batch::of(present, at));
-            endings.mark((Name::first(), String::new()), at, Duration::from_secs(10), &mut batch);
+            endings.mark((Name::first(), String::new()), Duration::from_secs(10), &mut batch);
             ended.into_iter().for_each(|metric| expected.add(Source::default(), metric, [(at, STALE)]));
             assert_eq!(batch.bytes, expected.bytes, "{at}");
         }

@@ -63,15 +63,8 @@ impl Forwarder {
     }
 
     /// Adds stale markers to a whole reading, for the series that the last one of this counter and place had, and it has not.
-    pub fn end_missing(
-        &self,
-        counter: &Name,
-        place: &str,
-        at_ms: i64,
-        interval: Duration,
-        reading: &mut Batch,
-    ) {
-        self.endings.mark((counter.clone(), place.to_string()), at_ms, interval, reading);
+    pub fn end_missing(&self, counter: &Name, place: &str, interval: Duration, reading: &mut Batch) {
+        self.endings.mark((counter.clone(), place.to_string()), interval, reading);
     }
 
     fn queues(&self) -> BTreeMap<Name, Arc<Queue>> {

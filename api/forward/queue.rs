@@ -25,9 +25,15 @@ pub(crate) struct Queue {
 }
 
 #[derive(Default)]
+struct Open {
+    bytes: Vec<u8>,
+    samples: u64,
+}
+
+#[derive(Default)]
 struct Inner {
-    open: Vec<u8>,
-    open_samples: u64,
+    /// The untimely samples, and the others. They travel apart, because a store may refuse a whole request for one sample.
+    open: [Open; 2],
     requests: VecDeque<Request>,
     status: Status,
 }
@@ -64,14 +70,15 @@ impl Queue {
         if batch.invalid > 0 {
             inner.status.invalid += batch.invalid;
             inner.note_loss(
-                "remote write 1.0 allows only letters, digits and `_` in the names of metrics and labels",
+                "samples were over 5 minutes ahead, or had names with other than letters, digits and `_`",
             );
         }
         for series in &batch.series {
-            inner.open.extend_from_slice(&batch.bytes[series.whole.clone()]);
-            inner.open_samples += series.samples;
             inner.status.waiting += series.samples;
-            if inner.open.len() >= REQUEST_BYTES {
+            let open = &mut inner.open[usize::from(series.is_timely)];
+            open.bytes.extend_from_slice(&batch.bytes[series.whole.clone()]);
+            open.samples += series.samples;
+            if open.bytes.len() >= REQUEST_BYTES {
                 inner.seal();
                 self.filled.notify_one();
             }
@@ -112,16 +119,16 @@ impl Queue {
 
 impl Inner {
     fn seal(&mut self) {
-        if self.open.is_empty() {
-            return;
+        for open in self.open.iter_mut().filter(|open| open.samples > 0) {
+            let body = snap::raw::Encoder::new().compress_vec(&open.bytes).expect("Snappy takes up to 4 GiB");
+            open.bytes.clear();
+            self.status.bytes += body.len();
+            // The vector has room for the worst case, which is many times its length.
+            self.requests.push_back(Request {
+                body: Bytes::copy_from_slice(&body),
+                samples: std::mem::take(&mut open.samples),
+            });
         }
-        let body = snap::raw::Encoder::new().compress_vec(&self.open).expect("Snappy takes up to 4 GiB");
-        // The vector has room for the worst case, which is many times its length.
-        let request =
-            Request { body: Bytes::copy_from_slice(&body), samples: std::mem::take(&mut self.open_samples) };
-        self.open.clear();
-        self.status.bytes += request.body.len();
-        self.requests.push_back(request);
         while self.status.bytes > BYTES_MAX
             && let Some(oldest) = self.pop()
         {
@@ -148,6 +155,18 @@ pub(crate) mod tests {
     pub(crate) fn store(url: &str) -> RemoteStore {
         let (counters, keep, tenant, username, password, token, ca) = Default::default();
         RemoteStore { url: url.to_string(), counters, keep, tenant, username, password, token, ca }
+    }
+
+    #[test]
+    fn samples_with_odd_times_can_not_take_others_with_them() {
+        const HOUR: i64 = 3_600_000;
+        let (queue, mut batch) = (Queue::new(store("").into()), Batch::of(&["a", "b"], 3 * HOUR));
+        batch.add(crate::Source::default(), "old", [(0, 1.0)]);
+        batch.add(crate::Source::default(), "ahead", [(5 * HOUR, 1.0)]);
+        queue.push(&batch);
+        queue.seal();
+        let requests: Vec<_> = std::iter::from_fn(|| queue.pop()).map(|request| request.samples).collect();
+        assert_eq!((requests, queue.status().invalid), (vec![1, 2], 1));
     }
 
     #[test]

@@ -52,3 +52,15 @@ async fn an_agent_that_sends_too_often_gets_a_status_on_which_it_tries_again() {
     }
     panic!("no request was refused");
 }
+
+#[tokio::test]
+async fn a_remote_store_needs_an_address_and_counters_with_labels() {
+    let fixture = start().await;
+    fixture.seed().await;
+    for (url, pointer) in
+        [("http://127.0.0.1:99999/", "/url"), ("http://{host}/", "/url"), ("http://[::1]/", "/counters/0")]
+    {
+        let store = serde_json::json!({"url": url, "counters": ["load1"]});
+        assert_eq!(fixture.put("/api/v1/remote-stores/new", store).await.pointers(), [pointer], "{url}");
+    }
+}

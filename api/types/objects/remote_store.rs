@@ -45,6 +45,15 @@ impl Document for RemoteStore {
         if let Some((pointer, detail)) = keep.mistakes().pop() {
             return Err(vec![FieldError::new(pointer, detail)]);
         }
+        let is_url = |uri: http::Uri| {
+            uri.port_u16().is_some() || uri.authority().is_some_and(|it| it.as_str().ends_with(it.host()))
+        };
+        if !url.parse().is_ok_and(is_url) {
+            return Err(vec![FieldError::new(
+                "/url",
+                "an address such as `http://metrics:8428/api/v1/write`",
+            )]);
+        }
         let [password, token, ca] = [password, token, ca].map(|text| text.map(Into::into));
         let store = rscaler_model::RemoteStore { url, counters, keep, tenant, username, password, token, ca };
         Ok(Fields::Ready(Spec::RemoteStore(store.into())))

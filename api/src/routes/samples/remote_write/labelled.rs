@@ -24,6 +24,9 @@ use rscaler_types::{Problem, SamplesPushed};
 const ORIGIN_LABELS: [&str; 5] = ["cluster", "instance", "job", "node", "host"];
 /// Tells the commands here from those of push counters in the same request.
 const FIRST_PART: u32 = 1 << 16;
+/// Samples of an agent that is neither catching up nor has a wrong clock are younger than this.
+const AGENT_DELAY_MS: u64 = 600_000;
+const AHEAD: &str = "samples are more than 5 minutes ahead of the control plane's clock: set the clock of the machine that measures";
 
 type Origin<T> = [T; 5];
 
@@ -245,6 +248,7 @@ pub(super) async fn store(request: &Request, sent: &Sent) -> Result<Stored, Prob
     let mut stored = Stored { total: sent.malformed.clone(), unwanted_samples: 0, unwanted: None };
     let (mut placed, mut rows) =
         (Vec::with_capacity(sent.series.len()), Vec::with_capacity(sent.rest.samples.len()));
+    let now_ms = request.ctx.now().0;
     let route = |(counter, _): &(Name, _)| request.ctx.forwarder()?.route(counter);
     let (routes, mut forwarded): (Vec<_>, _) = (sent.counters.iter().map(route).collect(), Vec::new());
     for series in &sent.series {
@@ -261,9 +265,10 @@ pub(super) async fn store(request: &Request, sent: &Sent) -> Result<Stored, Prob
         match homes[series.origin].as_ref().map_err(|why| *why).and_then(|home| sent.place(series, home)) {
             Ok(place) => {
                 if let Some(route) = &routes[place.taker] {
-                    forwarded.push((place.clone(), &sent.rest.samples[series.samples.clone()]));
+                    let samples = &sent.rest.samples[series.samples.clone()];
+                    forwarded.push((place.clone(), samples));
                     if !route.keeps(metric()) {
-                        stored.total.accepted += count;
+                        add(&mut stored.total, only_forwarded(now_ms, samples));
                         continue;
                     }
                 }
@@ -293,14 +298,21 @@ pub(super) async fn store(request: &Request, sent: &Sent) -> Result<Stored, Prob
     }
     describe(request, sent, part).await?;
     // This comes last: after an error the agent repeats its request, and the stores would get it twice.
-    forward(&routes, &forwarded).await;
+    forward(now_ms, &routes, &forwarded).await;
     Ok(stored)
 }
 
-async fn forward(routes: &[Option<Arc<Route>>], all: &[(Placed<'_>, &[wire::Sample])]) {
+fn only_forwarded(now_ms: i64, samples: &[wire::Sample]) -> SamplesPushed {
+    let dropped =
+        samples.iter().filter(|sample| sample.at > now_ms + rscaler_series::FUTURE_MS).count() as u32;
+    let too_far_ahead = (dropped > 0).then(|| AHEAD.to_string());
+    SamplesPushed { accepted: samples.len() as u32 - dropped, dropped, too_far_ahead, ..NOTHING }
+}
+
+async fn forward(now_ms: i64, routes: &[Option<Arc<Route>>], all: &[(Placed<'_>, &[wire::Sample])]) {
     for some in all.chunks(SampleBatch::ROWS_MAX) {
         for same in some.chunk_by(|(one, _), (next, _)| one.taker == next.taker) {
-            let mut batch = Batch::default();
+            let mut batch = Batch::new(now_ms, AGENT_DELAY_MS);
             for (place, samples) in same {
                 batch.add(place.source(), &place.set, samples.iter().map(|sample| (sample.at, sample.value)));
             }
@@ -338,12 +350,11 @@ async fn submit(request: &Request, part: u32, batch: SampleBatch) -> Result<Samp
     else {
         return Err(Problem::internal(&"an unexpected reply to samples"));
     };
-    let ahead = "samples are more than 5 minutes ahead of the control plane's clock: set the clock of the machine that measures";
     let late = "samples have the time of another one of their series, are too late, or are older than samples are kept";
     Ok(SamplesPushed {
         accepted,
         dropped,
-        too_far_ahead: (dropped > 0 && is_ahead).then(|| ahead.to_string()),
+        too_far_ahead: (dropped > 0 && is_ahead).then(|| AHEAD.to_string()),
         not_kept: (dropped > 0 && !is_ahead && full.is_none()).then(|| late.to_string()),
         no_new_series: full.map(|full| full.to_string()),
     })
