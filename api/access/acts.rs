@@ -3,7 +3,7 @@
 use rscaler_command::{StartRun, What};
 use rscaler_model::{
     Action, Argument, Arguments, Cause, Credential, Kind, Name, NodeSelector, ObjectContent, Place,
-    References, Right, Run, Target,
+    References, Right, Run, Schedule, Target,
 };
 use rscaler_state::State;
 
@@ -56,7 +56,9 @@ impl Caller {
             " for all nodes that the new run would act on",
         )?;
         // If an admin has set up steps for these nodes, they get the secrets again and again anyway.
-        for step in run.steps.iter().filter(|_| matches!(run.cause, Cause::Person(_))) {
+        for step in
+            run.steps.iter().filter(|_| matches!(run.cause, Cause::Person(_) | Cause::ExecuteSchedule { .. }))
+        {
             state.plan(&step.plan).map_or(Ok(()), |action| self.may_use(state, OPERATE, action))?;
             self.may_pass(state, &step.with)?;
         }
@@ -70,6 +72,16 @@ impl Caller {
         };
         let places = places::of_steps(state, Some(&trigger.cluster), &trigger.steps);
         self.need_at(OPERATE, &places, " for all nodes that the steps of this trigger act on")
+    }
+
+    /// Refuses to run a schedule by hand if its steps get secrets of others. It may be disabled, so they might never get them otherwise.
+    pub fn may_run_schedule(&self, state: &State, name: &Name) -> Result<(), Problem> {
+        let schedule = state.spec(Kind::Schedule, name).and_then(|spec| spec.get::<Schedule>());
+        for step in schedule.filter(|_| !self.has(OPERATE)).into_iter().flat_map(|schedule| &schedule.steps) {
+            stored(state, &step.action).map_or(Ok(()), |action| self.may_use(state, OPERATE, action))?;
+            self.may_pass(state, &step.options.with)?;
+        }
+        Ok(())
     }
 
     /// Whether the caller is an operator of every node that a selector can choose, whichever labels change meanwhile.

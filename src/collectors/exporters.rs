@@ -137,6 +137,12 @@ pub(super) fn read_own(name: &Name, counter: &Counter, peer: &str, began: Instan
     result(name, peer, began, read, &mut Secrets::default())
 }
 
+/// The reading of a peer that is down.
+pub(super) fn read_nothing(name: &Name, peer: &str) -> ReadResult {
+    let failure = Failure::new(FailureKind::Http, "the peer is down");
+    result(name, peer, Instant::now(), Err(failure), &mut Secrets::default())
+}
+
 /// The host as a URL writes it, and the port.
 fn address(url: &str) -> (&str, &str) {
     let (scheme, rest) = url.split_once("://").unwrap_or_default();

@@ -1,11 +1,12 @@
 //! Stores this peer's own metrics, for counters of type `peers`.
 //!
-//! No other peer can read them, so this needs neither an assignment nor a lease. The series of a peer that is down just stop.
+//! No other peer can read them, so this needs neither an assignment nor a lease. The leader speaks for peers that are down.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use rscaler_handle::Handle;
+use rscaler_labels::{STALE, is_stale};
 use rscaler_metrics::Metrics;
 use rscaler_model::{Counter, CounterSource, Kind, Name, Timestamp};
 use rscaler_state::State;
@@ -14,6 +15,7 @@ use tracing::debug;
 
 use super::clock::Clock;
 use super::outbox::Sample;
+use super::read_result::{Measured, ReadResult};
 use super::schedule::Cadence;
 use super::{clusters, exporters};
 
@@ -35,14 +37,17 @@ pub async fn store_own_metrics(
         let own_name = |state: &State| Some(state.peer(handle.local())?.name.clone());
         let Some(peer) = handle.read(own_name).filter(|_| clock.is_shared()) else { continue };
         for (name, counter, tick) in handle.read(|state| due(state, since, now)) {
-            let (render, peer) = (render.clone(), peer.clone());
+            let leads = handle.leadership().borrow().is_local();
+            let mut measured =
+                if leads { handle.read(|state| of_absent(state, &name, &counter, tick)) } else { Vec::new() };
+            let (render, peer, job) = (render.clone(), peer.clone(), name.clone());
             let read = tokio::task::spawn_blocking(move || {
-                let read = exporters::read_own(&name, &counter, &peer, Instant::now(), &render());
-                read.into_measured()
-                    .map(|it| (Arc::from(""), Sample::new(&name, tick, it)))
-                    .collect::<Vec<_>>()
+                exporters::read_own(&job, &counter, &peer, Instant::now(), &render())
             });
-            if let Some(quota) = clusters::store(&handle, &metrics, &read.await.unwrap_or_default()).await {
+            measured.extend(read.await.into_iter().flat_map(ReadResult::into_measured));
+            let rows: Vec<_> =
+                measured.into_iter().map(|it| (Arc::from(""), Sample::new(&name, tick, it))).collect();
+            if let Some(quota) = clusters::store(&handle, &metrics, &rows).await {
                 debug!(quota, "some of this peer's own metrics are not stored");
             }
         }
@@ -58,4 +63,18 @@ fn due(state: &State, since: Timestamp, now: Timestamp) -> Vec<(Name, Counter, T
         (tick > since).then(|| (name.clone(), counter.clone(), tick))
     });
     due.collect()
+}
+
+/// `up` 0 for the peers without a session, and the ends of series that have stopped. Otherwise a dead leader would seem to lead for
+/// five more minutes.
+fn of_absent(state: &State, name: &Name, counter: &Counter, tick: Timestamp) -> Vec<Measured> {
+    let absent = state.peers().filter(|(id, _)| state.session(*id).is_none());
+    let down = absent.flat_map(|(_, peer)| exporters::read_nothing(name, &peer.name).into_measured());
+    let has_stopped = |(at, value)| !is_stale(value) && tick.since(Timestamp(at)) > counter.interval * 2;
+    let store = state.series();
+    let stopped = store
+        .of_counter_on(name.as_str(), "")
+        .into_iter()
+        .filter(|id| store.latest(*id).is_some_and(has_stopped));
+    down.chain(stopped.map(|id| Measured { id: Some(id), value: STALE, ..Measured::default() })).collect()
 }

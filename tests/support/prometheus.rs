@@ -74,6 +74,16 @@ impl Api {
         self.post("/api/v1/query", &[("query", query.to_string()), ("time", at.to_string())]).await
     }
 
+    /// Waits until an expression has a result.
+    pub async fn until_found(&self, query: &str) {
+        until(query, Duration::from_secs(60), || async {
+            let answer =
+                self.instant(query, std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() as i64).await?;
+            if answer.contains("\"metric\"") { Ok(()) } else { Err(answer) }
+        })
+        .await;
+    }
+
     /// Evaluates an expression at each step.
     pub async fn range(&self, query: &str, start: i64, end: i64, step: i64) -> Result<String, String> {
         let [start, end, step] = [start, end, step].map(|seconds| seconds.to_string());

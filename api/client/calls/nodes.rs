@@ -8,7 +8,7 @@ use serde_json::json;
 use super::objects::object_path;
 use super::segment;
 use crate::{Call, Client, Error, ITEMS_MAX};
-use rscaler_types::{Check, ConnectionTest, HostKeys, Kind, List, Mbean, Name, NodeState, Suggestion};
+use rscaler_types::{Check, ConnectionTest, HostKeys, Kind, Mbean, Name, NodeState, Suggestion};
 
 /// Which readings are searched for.
 #[derive(Clone, PartialEq, Debug, Default, Serialize)]
@@ -31,9 +31,7 @@ impl Client {
 
     /// Counters and triggers that most fleets want, for a cluster.
     pub async fn suggestions(&self, cluster: &Name) -> Result<Vec<Suggestion>, Error> {
-        let all: List<Suggestion> =
-            self.fetch(Call::get("/api/v1/suggestions").query("cluster", cluster)).await?;
-        Ok(all.items)
+        self.read_list(Call::get("/api/v1/suggestions").query("cluster", cluster), ITEMS_MAX).await
     }
 
     /// Lets a peer connect to a node, step by step.

@@ -244,7 +244,8 @@ fn cause(cause: &Cause) -> String {
         return format!("{}: {}", cause.kind, output::printable(reason));
     }
     if let Some(schedule) = &cause.schedule {
-        return format!("schedule {schedule}");
+        let by = cause.actor.as_ref().map(|actor| format!(", by {actor}{from}")).unwrap_or_default();
+        return format!("schedule {schedule}{by}");
     }
     match (&cause.trigger, &cause.actor) {
         (Some(trigger), Some(actor)) => format!("{trigger}, by {actor}{from}"),

@@ -34,11 +34,6 @@ async fn results(api: &Api, query: &str, at: i64) -> Value {
     serde_json::from_str::<Value>(&api.instant(query, at).await.unwrap()).unwrap()["data"]["result"].take()
 }
 
-async fn until_found(api: &Api, query: &str) {
-    until(query, LIMIT, || async { results(api, query, now()).await.get(0).map(drop).ok_or("no result") })
-        .await;
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn other_stores_get_every_series_and_the_peers_keep_what_they_need() {
     let Some((mut victoria, prometheus)) = Server::victoria_metrics().await.zip(Server::prometheus().await)
@@ -53,11 +48,11 @@ async fn other_stores_get_every_series_and_the_peers_keep_what_they_need() {
     let mut sent = Series::of_host(7, 1, &["node_forks_total".to_string()].into());
     own.write(&remote_write(&mut sent, |_| vec![(now() * 1000, 42.0)])).await;
     for api in [&victoria.api, &prometheus.api] {
-        until_found(api, r#"node_cpu_seconds_total{node="web00", cluster="web", job="linux", mode="idle"}"#)
+        api.until_found(r#"node_cpu_seconds_total{node="web00", cluster="web", job="linux", mode="idle"}"#)
             .await;
-        until_found(api, r#"node_forks_total{node=""} == 42"#).await;
+        api.until_found(r#"node_forks_total{node=""} == 42"#).await;
     }
-    until_found(&own, "up == 1").await;
+    own.until_found("up == 1").await;
     let kept =
         own.get("/api/v1/label/__name__/values", &[("match[]", r#"{job=~".+"}"#.to_string())]).await.unwrap();
     assert_eq!(
@@ -78,7 +73,7 @@ async fn other_stores_get_every_series_and_the_peers_keep_what_they_need() {
     })
     .await;
     for api in [&own, &prometheus.api] {
-        until_found(api, &format!("timestamp(up) > {}", stopped + 5)).await;
+        api.until_found(&format!("timestamp(up) > {}", stopped + 5)).await;
     }
     victoria.restart().await;
     let (query, at) = ("count_over_time(node_load15[5m])", stopped + 4);
@@ -95,10 +90,9 @@ async fn other_stores_get_every_series_and_the_peers_keep_what_they_need() {
 
     // Without stale markers, the series of a dead host would seem to go on for five minutes.
     hosts[0].cut_off();
-    until_found(&prometheus.api, "up == 0 unless on (node) node_load15").await;
+    prometheus.api.until_found("up == 0 unless on (node) node_load15").await;
     plane.apply("{kind: counter, name: peers, type: peers, interval: 1s}");
-    until_found(
-        &own,
+    own.until_found(
         "rscaler_forward_retries_total > 0 and on () sum(rscaler_forward_samples_dropped_total) == 0",
     )
     .await;

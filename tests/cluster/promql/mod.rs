@@ -4,4 +4,5 @@ mod cli;
 mod counters;
 mod dashboard;
 mod forwarding;
+mod own_metrics;
 mod rules;

@@ -71,14 +71,14 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         Endpoint::get("/api/v1/suggestions", Access::VIEWER.somewhere(), "Suggests counters and triggers", list)
             .describe("The triggers read what the suggestion `linux` collects. They notify the receivers of the settings.")
             .query("cluster", "The cluster to watch, which need not exist yet. Without it, only `peers` is suggested.")
-            .answers::<List<Suggestion>>(200, "All suggestions."),
+            .pages()
+            .answers::<List<Suggestion>>(200, "One page of the list."),
     ]
 }
 
 async fn list(request: Request) -> Answer {
     let mut query = request.query()?;
     let cluster = query.value::<Name>("cluster")?;
-    query.finish()?;
     let caller = request.caller()?;
     let items = request.ctx.handle().read(|state| {
         let mut items = Vec::new();
@@ -91,7 +91,7 @@ async fn list(request: Request) -> Answer {
         items.push(peers(state));
         Ok::<_, rscaler_types::Problem>(items)
     })?;
-    reply::ok(&List { items, next: None })
+    reply::paged(query, items)
 }
 
 fn peers(state: &State) -> Suggestion {
@@ -117,7 +117,13 @@ struct Suggester<'a> {
 
 impl Suggester<'_> {
     fn all(&self) -> Vec<Suggestion> {
-        let is_linux = |source: &CounterSource| matches!(source, CounterSource::Linux(_));
+        // With a counter that drops one of these, a trigger would never fire.
+        let words = ALERTS.iter().flat_map(|it| it.query.split(|c: char| !c.is_alphanumeric() && c != '_'));
+        let read = words.filter(|word| word.starts_with("node_"));
+        let is_linux = |source: &CounterSource| match source {
+            CounterSource::Linux(linux) => read.clone().all(|metric| linux.filter.accepts(metric)),
+            _ => false,
+        };
         let (job, document) = self.counter("linux", is_linux, json!({"type": "linux", "interval": "10s"}));
         let linux =
             suggestion("linux", "Linux metrics", "CPU, memory, disks and network, read over SSH.", document);

@@ -59,6 +59,8 @@ async fn run(mut request: Request) -> Answer {
     let name = request.name(0, Kind::Schedule)?;
     request.query()?.finish()?;
     super::no_body(&mut request).await?;
+    let caller = request.caller()?;
+    request.ctx.handle().read(|state| caller.may_run_schedule(state, &name))?;
     let reply = request.submit(0, Command::ExecuteSchedule(name)).await?;
     super::act::started(&request, &reply).await
 }

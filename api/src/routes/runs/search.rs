@@ -92,7 +92,8 @@ impl Search {
                 Target::Named(node) => std::slice::from_ref(node),
                 _ => &[],
             };
-            step.action.iter().chain(nodes).any(is_in)
+            let reached = step.tasks.iter().filter_map(|id| state.task(id)?.node.as_ref());
+            step.action.iter().chain(nodes).chain(reached).any(is_in)
                 || *self.searched.borrow_mut().entry(step.plan).or_insert_with(is_in_plan)
         };
         let names =

@@ -77,11 +77,23 @@ const COLUMNS: &[Column<Host>] = &[
 
 pub(super) async fn add(client: &Client, format: Format, args: &AddArgs) -> Done {
     for receiver in &args.notify {
-        client.get::<serde_json::Value>(Kind::Action, receiver.as_str()).await?;
+        let action: serde_json::Value = client.get(Kind::Action, receiver.as_str()).await?;
+        if action["type"] != "email" && action["type"] != "webhook" {
+            return Err(Failure::Usage(format!(
+                "--notify: action `{receiver}` is not of type email or webhook"
+            )));
+        }
     }
     let mut plan = Plan::new(client, args).await?;
     plan.create(client).await?;
-    trust::log_in(client, args, &mut plan.hosts).await;
+    if args.identity.is_some() && plan.hosts.iter().any(|host| host.known) {
+        eprintln!("Known hosts keep their SSH profile: -i is only for new ones.");
+    }
+    tokio::select! {
+        biased;
+        _ = tokio::signal::ctrl_c() => eprintln!(),
+        () = trust::log_in(client, args, &mut plan.hosts) => {}
+    }
     plan.delete_unused(client).await?;
     output::items(format, &plan.hosts, COLUMNS)?;
     if let Some(host) =

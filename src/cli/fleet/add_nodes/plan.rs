@@ -49,7 +49,13 @@ impl Plan {
             let [name, cluster, profile] = ["name", "cluster", "ssh_profile"].map(|it| field(&node, it));
             if plan.hosts.iter().all(|host| host.name != name) {
                 nodes.insert(name.clone(), node);
-                plan.hosts.push(Host { name, cluster, known: known.is_some(), profile, failure: None });
+                plan.hosts.push(Host {
+                    name,
+                    cluster,
+                    known: known.is_some(),
+                    profile,
+                    failure: Some("it was not tried".into()),
+                });
             }
         }
         if !has_cluster && !plan.documents.is_empty() {
@@ -72,6 +78,13 @@ impl Plan {
 
     fn new_node(&mut self, address: &Address, args: &AddArgs) -> Result<Value, Failure> {
         let profile = self.profile(address.user.as_deref(), args)?;
+        if !args.fingerprints.is_empty()
+            && self.profiles.get(&profile).is_some_and(|it| it["host_key"] == "accept-new")
+        {
+            return Err(Failure::Usage(format!(
+                "ssh-profile `{profile}` trusts any new host: --fingerprint needs a strict one, or -i"
+            )));
+        }
         let name =
             self.names.reserve(Kind::Node, args.name.as_ref().map_or(&address.host, |name| name.as_str()));
         if let Some(taken) = args.name.as_ref().filter(|wanted| **wanted != name) {

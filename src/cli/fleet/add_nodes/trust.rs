@@ -2,19 +2,20 @@
 
 use futures::{StreamExt as _, stream};
 use rscaler_client::Client;
-use rscaler_types::{HostKeys, OfferedHostKey};
+use rscaler_types::{ConnectionStage, ConnectionStep, HostKeys, OfferedHostKey};
 
 use super::{AddArgs, Host};
 use crate::confirm;
 use crate::output::cell;
 
+const OTHER_KEY: &str = "its fingerprint is none of those given";
 const AT_ONCE: usize = 8;
 /// Progress is told after this many hosts.
 const TELL_EVERY: usize = 25;
 
 /// Leaves a `failure` at each host that did not let the peer in.
 pub(super) async fn log_in(client: &Client, args: &AddArgs, hosts: &mut [Host]) {
-    let mut new = test_all(client, hosts.iter_mut().map(|host| (host, None)).collect()).await;
+    let mut new = test_all(client, args, hosts.iter_mut().map(|host| (host, None)).collect()).await;
     if new.is_empty() {
         return;
     }
@@ -22,27 +23,35 @@ pub(super) async fn log_in(client: &Client, args: &AddArgs, hosts: &mut [Host]) 
     for (host, key) in &new {
         eprintln!("  {}  {}", host.name, cell(&key.fingerprint));
     }
-    let trusts_all = args.fingerprints.is_empty() && confirm(args.yes, "Trust these keys").is_ok();
+    let trusts_all = args.fingerprints.is_empty() && is_confirmed(args.yes).await;
     let why = if args.fingerprints.is_empty() {
         "its key was not trusted: answer y, or say --fingerprint or --yes"
     } else {
-        "its fingerprint is none of those given"
+        OTHER_KEY
     };
     for (host, _) in
         new.extract_if(.., |(_, key)| !trusts_all && !args.fingerprints.contains(&key.fingerprint))
     {
         host.failure = Some(why.to_string());
     }
-    test_all(client, new.into_iter().map(|(host, key)| (host, Some(key.key))).collect()).await;
+    test_all(client, args, new.into_iter().map(|(host, key)| (host, Some(key.key))).collect()).await;
+}
+
+/// Asks on a thread that nobody waits for, so that Ctrl-C can still clean up.
+async fn is_confirmed(yes: bool) -> bool {
+    let (answer, answered) = tokio::sync::oneshot::channel();
+    std::thread::spawn(move || answer.send(confirm(yes, "Trust these keys").is_ok()));
+    answered.await.unwrap_or(false)
 }
 
 /// Records the key of each host, if one is given, and tests it. Returns the hosts that are only new.
 async fn test_all<'a>(
     client: &Client,
+    args: &AddArgs,
     hosts: Vec<(&'a mut Host, Option<String>)>,
 ) -> Vec<(&'a mut Host, OfferedHostKey)> {
     let (count, mut new) = (hosts.len(), Vec::new());
-    let tests: Vec<_> = hosts.into_iter().map(|(host, key)| test(client, host, key)).collect();
+    let tests: Vec<_> = hosts.into_iter().map(|(host, key)| test(client, args, host, key)).collect();
     let mut tested = stream::iter(tests).buffered(AT_ONCE).enumerate();
     while let Some((done, found)) = tested.next().await {
         new.extend(found);
@@ -55,6 +64,7 @@ async fn test_all<'a>(
 
 async fn test<'a>(
     client: &Client,
+    args: &AddArgs,
     host: &'a mut Host,
     key: Option<String>,
 ) -> Option<(&'a mut Host, OfferedHostKey)> {
@@ -64,7 +74,13 @@ async fn test<'a>(
         }
         client.test_connection(&host.name).await
     };
+    let has_other_key = |step: &ConnectionStep| {
+        let is_given =
+            step.detail.split([' ', ',']).any(|word| args.fingerprints.iter().any(|it| it == word));
+        step.ok && step.step == ConnectionStage::HostKey && !args.fingerprints.is_empty() && !is_given
+    };
     let (failure, offered) = match tested.await {
+        Ok(test) if test.steps.iter().any(has_other_key) => (Some(OTHER_KEY.to_string()), None),
         Ok(test) => {
             test.steps.into_iter().find(|step| !step.ok).map(|step| (step.detail, step.host_key)).unzip()
         }
