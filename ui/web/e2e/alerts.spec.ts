@@ -21,7 +21,8 @@ test.beforeAll(() => new Promise<void>((done) => chat.listen(0, "127.0.0.1", don
 test.afterAll(async () => {
   // Other tests expect that nothing fires.
   const made =
-    "triggers/al-up triggers/al-held counters/alert_al_up actions/al-chat actions/al-wait secrets/al-chat-url";
+    "triggers/al-up triggers/al-held counters/alert_al_up actions/al-chat actions/al-wait secrets/al-chat-url " +
+    "actions/al-deaf secrets/al-deaf-url";
   for (const path of made.split(" ")) {
     await ask("DELETE", path, undefined, 0);
   }
@@ -32,10 +33,11 @@ test("a trigger in PromQL and its receiver are made and tested on one screen", a
   const query = encodeURIComponent("max by (node) (node_memory_MemTotal_bytes)");
   await logIn(page, "ada", 0, `/admin/triggers/+new?cluster=web&query=${query}`);
   await page.getByLabel("Threshold").fill("1,000");
+  await expect(page.getByRole("region", { name: "Preview" })).toContainText("without a comma");
   await page.getByLabel("Pending for").fill("soon");
   await page.getByRole("button", { name: "Create trigger" }).click();
   for (const error of ["Give it a name.", "Write it without a comma", "Write a time such as"]) {
-    await expect(page.getByText(error)).toBeVisible();
+    await expect(page.locator(".mantine-InputWrapper-error").getByText(error)).toBeVisible();
   }
   await page.getByLabel("Name", { exact: true }).fill("al-up");
   await page.getByLabel("Threshold").fill("1000");
@@ -64,6 +66,11 @@ test("a trigger in PromQL and its receiver are made and tested on one screen", a
   });
   expect((await read("actions/al-chat")).url).toEqual({ secret: "al-chat-url" });
 
+  await expect(page.getByText("computed from its expression")).toBeVisible();
+  await page.getByRole("button", { name: /^Menu of/ }).click();
+  await expect(page.getByRole("menuitem", { name: "Add to dashboard" })).toBeVisible();
+  await page.keyboard.press("Escape");
+
   await page.getByRole("link", { name: "Edit" }).click();
   await page.getByLabel("Unit").fill("bytes");
   await page.getByRole("button", { name: "Save" }).click();
@@ -73,10 +80,29 @@ test("a trigger in PromQL and its receiver are made and tested on one screen", a
   await page.keyboard.press("/");
   await page.getByRole("dialog").locator("input").fill("slack");
   await page.getByRole("dialog").getByText("Notifications").click();
-  const row = page.getByRole("list", { name: "Receivers" }).getByRole("listitem").filter({ hasText: "al-chat" });
-  await expect(row).toContainText(/Used by al-up.*\d of \d arrived/);
+  const row = page.getByRole("table", { name: "Receivers" }).getByRole("row").filter({ hasText: "al-chat" });
+  await expect(row).toContainText(/\d of \d arrived.*al-up/);
   await accessible(page);
   await shot(page, "notifications");
+  await page.setViewportSize({ width: 390, height: 800 });
+  await expect(row.getByRole("button", { name: "Whole row" })).toBeVisible();
+  expect((await row.boundingBox())?.height).toBeLessThan(70);
+});
+
+test("a new trigger offers the CPU of hosts, and warns of a receiver whose test failed", async ({ page }) => {
+  await logIn(page, "ada", 0, "/admin/triggers/+new?cluster=web");
+  await page.getByRole("combobox", { name: "Counter" }).click();
+  await page.getByRole("option", { name: "CPU", exact: true }).click();
+  await page.getByLabel("Threshold").fill("101");
+  await expect(page.getByRole("region", { name: "Preview" })).toContainText("node_cpu_seconds_total");
+  await page.getByRole("button", { name: "New receiver" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByLabel("Name").fill("al-deaf");
+  await dialog.getByLabel("Address").fill(hook("wrong-key"));
+  await dialog.getByRole("button", { name: "Save and test" }).click();
+  await expect(dialog.getByRole("status")).toContainText("not delivered");
+  await dialog.getByRole("button", { name: "Done" }).click();
+  await expect(page.getByText("The last message to al-deaf was not delivered.")).toBeVisible();
 });
 
 test("a mute says which steps will not run, and its end which run at once", async ({ page }) => {
@@ -90,18 +116,21 @@ test("a mute says which steps will not run, and its end which run at once", asyn
     steps: [{ action: "al-wait" }],
   };
   expect((await ask("POST", "apply", [{ kind: "action", name: "al-wait", type: "pause" }, trigger], 0)).ok).toBe(true);
-  await logIn(page, "otto", 0, "/triggers/al-held");
-  await page.getByRole("button", { name: "Mute…" }).click();
+  await logIn(page, "otto", 0, "/admin/maintenance-windows");
+  await page.getByRole("button", { name: "New mute" }).click();
+  await page.getByRole("combobox", { name: "What" }).fill("al-held");
+  await page.getByRole("option", { name: "trigger al-held" }).click();
   const dialog = page.getByRole("dialog");
   await expect(dialog).toContainText("al-wait will not run");
   await dialog.getByLabel("Reason").fill("load test");
   await dialog.getByRole("button", { name: "Mute for 2 h" }).click();
   await expect(page.getByRole("table", { name: "Mutes" })).toContainText("load test");
+  await page.goto(`${peer(0)}/triggers/al-held`);
   await expect(page.getByText("does not run while muted")).toBeVisible();
 
   await ask("POST", "apply", [{ ...trigger, when: [{ ...when[0], op: ">" }] }], 0);
   await expect(page.getByText("held back by a mute")).toBeVisible();
-  await page.getByRole("button", { name: "Unmute" }).click();
+  await page.getByRole("button", { name: "Unmute", exact: true }).click();
   await expect(dialog).toContainText("al-wait will run now");
   await dialog.getByRole("button", { name: "Unmute" }).click();
   await expect(page.locator(".feed")).toContainText("al-wait succeeded");

@@ -1,4 +1,4 @@
-import { accessible, ask, expect, logIn, shot, test } from "./fixture";
+import { accessible, ask, expect, logIn, peer, shot, test } from "./fixture";
 
 test("a schedule is written with a preview, shows all mistakes at once, and is run by hand", async ({
   page,
@@ -75,4 +75,9 @@ test("an action is run from the list, its failed host comes first, and a search 
   await accessible(page);
   await page.getByLabel("To day").fill("2020-01-01");
   await expect(page.getByText("No run matches.")).toBeVisible();
+
+  await page.goto(`${peer(0)}/run?action=picky`);
+  await expect(page.getByText(script)).toBeVisible();
+  await page.getByRole("button", { name: "As last time: all hosts" }).click();
+  await expect(page.getByRole("button", { name: /Run on \d+ hosts/ })).toBeEnabled();
 });

@@ -3,9 +3,9 @@ import { Link } from "react-router";
 import { objects } from "../../api/queries";
 import { useRights } from "../../api/rights";
 import { needToChange } from "../../lib/plane/rights";
-import { heldText, scopeText, type Window } from "../../lib/triggers/maintenance";
+import { heldText, isActive, scopeText, type Window } from "../../lib/triggers/maintenance";
 import type { Scope } from "../../lib/triggers/mute";
-import { Section, When } from "../parts";
+import { Badge, Section, When } from "../parts";
 import { Table } from "../Table";
 import { EndWindow } from "./EndWindow";
 
@@ -20,17 +20,7 @@ interface Props {
 const SHOWN_MAX = 10;
 
 /** Mutes that last now or are planned. Those that have begun have a button that ends them. */
-export function ActiveWindows({ windows, scope, cluster }: Props) {
-  const may = useRights();
-  const triggers = useQuery(objects("trigger")).data;
-  const isPlanned = (one: Window) => Date.parse(one.from) > Date.now();
-  const mayEnd = (one: Window) =>
-    !isPlanned(one) &&
-    (one.trigger
-      ? may("operator", { cluster: cluster ?? triggers?.find(({ name }) => name === one.trigger)?.cluster })
-      : may(...needToChange("maintenance-window", one)));
-  const end = (one: Window) =>
-    mayEnd(one) && <EndWindow window={one} scope={scope} text="End…" label={`End ${one.name}`} />;
+export function ActiveWindows({ windows, ...rest }: Props) {
   const more = windows.length > SHOWN_MAX && (
     <Link className="more" to="/admin/maintenance-windows">
       {windows.length - SHOWN_MAX} more
@@ -38,33 +28,59 @@ export function ActiveWindows({ windows, scope, cluster }: Props) {
   );
   return windows.length === 0 ? null : (
     <Section title="Mutes" more={more}>
-      <Table
-        label="Mutes"
-        items={windows.slice(0, SHOWN_MAX)}
-        id={(one) => one.name}
-        columns={[
-          {
-            title: "Muted",
-            cell: (one) => (
-              <Link to={`/admin/maintenance-windows/${one.name}`}>
-                {one.cluster && "cluster "}
-                {scopeText(one)}
-              </Link>
-            ),
-          },
-          { title: "Holds back", cell: (one) => heldText(one) },
-          {
-            title: "When",
-            cell: (one) => (
-              <>
-                {isPlanned(one) && <When at={one.from} as="moment" />} until <When at={one.to} as="moment" />
-              </>
-            ),
-          },
-          { title: "Reason", cell: (one) => one.reason },
-          ...(windows.some(mayEnd) ? [{ title: "End", tight: true, cell: end }] : []),
-        ]}
-      />
+      <MuteTable {...rest} windows={windows.slice(0, SHOWN_MAX)} />
     </Section>
+  );
+}
+
+export function MuteTable({ windows, scope, cluster }: Props) {
+  const may = useRights();
+  const triggers = useQuery(objects("trigger")).data;
+  const isPlanned = (one: Window) => Date.parse(one.from) > Date.now();
+  const mayEnd = (one: Window) =>
+    isActive(one, Date.now()) &&
+    (one.trigger
+      ? may("operator", { cluster: cluster ?? triggers?.find(({ name }) => name === one.trigger)?.cluster })
+      : may(...needToChange("maintenance-window", one)));
+  const end = (one: Window) =>
+    mayEnd(one) && <EndWindow window={one} scope={scope} text="Unmute…" label={`Unmute ${scopeText(one)}`} />;
+  return (
+    <Table
+      label="Mutes"
+      items={windows}
+      id={(one) => one.name}
+      columns={[
+        {
+          title: "Muted",
+          cell: (one) => (
+            <Link to={`/admin/maintenance-windows/${one.name}`}>
+              {one.cluster && "cluster "}
+              {scopeText(one)}
+            </Link>
+          ),
+        },
+        {
+          title: "State",
+          tight: true,
+          cell: (one) =>
+            isActive(one, Date.now()) ? (
+              <Badge state="paused" text="active" />
+            ) : (
+              <Badge state="waiting" text={isPlanned(one) ? "planned" : "over"} />
+            ),
+        },
+        { title: "Holds back", minor: true, cell: (one) => heldText(one) },
+        {
+          title: "When",
+          cell: (one) => (
+            <>
+              {isPlanned(one) && <When at={one.from} as="moment" />} until <When at={one.to} as="moment" />
+            </>
+          ),
+        },
+        { title: "Reason", minor: true, cell: (one) => one.reason },
+        ...(windows.some(mayEnd) ? [{ title: "End", tight: true, cell: end }] : []),
+      ]}
+    />
   );
 }

@@ -23,7 +23,7 @@ interface Props {
 const NAMED_MAX = 5;
 
 /** What happens if a window ends now, by the newest states. */
-async function consequences(window: Window): Promise<string[]> {
+export async function consequences(window: Window): Promise<string[]> {
   const [triggers, states, windows, hosts] = await Promise.all([
     client.fetchQuery(objects("trigger")),
     client.fetchQuery({ ...triggerStates, staleTime: 0 }),

@@ -101,7 +101,7 @@ export function MuteForm({ scopes, onDone, children }: { scopes: Scope[]; onDone
         type="submit"
         size="sm"
         variant="filled"
-        disabled={!isAhead}
+        disabled={!isAhead || scopes.length === 0}
         loading={mute.isPending || triggers.isPending || hosts.isPending}
       >
         Mute {isAhead && time}

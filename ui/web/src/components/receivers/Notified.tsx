@@ -1,17 +1,17 @@
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
-import { deliveryTroubles } from "../../api/deliveries";
 import { settings } from "../../api/queries";
 import { Badge } from "../parts";
+import { useUndelivered } from "./useUndelivered";
 
 /** Who gets the messages of a trigger or a schedule with this `notify`. It warns if they reach nobody. */
 export function Notified({ notify }: { notify: readonly string[] | null | undefined }) {
   const usual = useQuery(settings).data;
-  const troubles = useQuery(deliveryTroubles).data ?? [];
+  const names = notify ?? usual?.notify ?? [];
+  const undelivered = useUndelivered(names);
   if (!notify && !usual) {
     return "…";
   }
-  const names = notify ?? usual?.notify ?? [];
   if (names.length === 0) {
     return notify ? (
       "nobody"
@@ -32,7 +32,7 @@ export function Notified({ notify }: { notify: readonly string[] | null | undefi
           <Link className="link" to="/notifications">
             {name}
           </Link>
-          {troubles.some(({ action }) => action === name) && (
+          {undelivered.includes(name) && (
             <>
               {" "}
               <Badge state="failed" text="not delivered" />

@@ -8,6 +8,7 @@ import { useReceivers } from "../hooks/useNames";
 import { Icon } from "../Icon";
 import { Badge } from "../parts";
 import { NewReceiver } from "./NewReceiver";
+import { useUndelivered } from "./useUndelivered";
 
 interface Props {
   /** Without a value the default receivers are notified; with an empty list nobody is. */
@@ -23,6 +24,7 @@ export function NotifyInput({ value, onChange, error }: Props) {
   const mayAdd = useMay("admin");
   const [isAdding, setAdding] = useState(false);
   const names = value ?? [];
+  const undelivered = useUndelivered(value ?? usual ?? []);
   const isNobody = value?.length === 0;
   const empty = isNobody ? "Nobody" : usual?.length ? `By default: ${listText(usual)}` : "Choose…";
   return (
@@ -38,6 +40,9 @@ export function NotifyInput({ value, onChange, error }: Props) {
         error={error}
         onChange={(next) => onChange(next.length > 0 ? next : undefined)}
       />
+      {undelivered.length > 0 && (
+        <p className="notice">The last message to {listText(undelivered)} was not delivered.</p>
+      )}
       <div className="row wide">
         {mayAdd && (
           <Button leftSection={<Icon name="plus" size={14} />} onClick={() => setAdding(true)}>

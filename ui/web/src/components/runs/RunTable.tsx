@@ -1,18 +1,21 @@
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
+import { plural } from "../../lib/graphs/value";
 import { runState } from "../../lib/runs/questions";
-import { causeText, isTerminal, placeText, stepText, tasksOf } from "../../lib/runs/runs";
+import { causeText, failuresText, isTerminal, placeText, stepText, tasksOf } from "../../lib/runs/runs";
 import { Badge, When } from "../parts";
 import { type Column, Table } from "../Table";
 import { Took } from "./Took";
+import { useLost } from "./useLost";
 
 type Run = Schemas["Run"];
 
 export function RunTable({ label, items }: { label: string; items: Run[] }) {
-  return <Table label={label} items={items} id={(run) => run.id} columns={RUN_COLUMNS} />;
+  const lostIn = useLost(items);
+  return <Table label={label} items={items} id={(run) => run.id} columns={runColumns(lostIn)} />;
 }
 
-const RUN_COLUMNS: Column<Run>[] = [
+const runColumns = (lostIn: ReturnType<typeof useLost>): Column<Run>[] => [
   {
     title: "Run",
     cell: (run) => (
@@ -30,8 +33,8 @@ const RUN_COLUMNS: Column<Run>[] = [
       const { total, ended, failed } = tasksOf(run);
       return (
         <span className="num">
-          {ended === total ? total : `${ended}/${total}`}
-          {failed > 0 && <span style={{ color: "var(--firing)" }}> · {failed} failed</span>}
+          {ended === total ? plural(total, "task") : `${ended} of ${total} ended`}
+          {failed > 0 && <span style={{ color: "var(--firing)" }}> · {failuresText(failed, lostIn(run.id))}</span>}
         </span>
       );
     },

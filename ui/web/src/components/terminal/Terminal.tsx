@@ -3,6 +3,7 @@ import type { Schemas } from "../../api/client";
 import { plainLine } from "../../lib/output/ansi";
 import type { OutputLine } from "../../lib/output/output";
 import { hasEnded, hostText } from "../../lib/runs/runs";
+import { MESSAGE_TYPES } from "../../lib/triggers/messages";
 import { Trouble } from "../parts";
 import { OutputRow } from "./OutputRow";
 import { Results } from "./Results";
@@ -52,6 +53,7 @@ export function Terminal({
       {results.length > 0 && <Results all={results} />}
       <div
         className="out"
+        hidden={count === 0 && MESSAGE_TYPES.includes(task.type)}
         ref={place}
         tabIndex={0}
         role="log"

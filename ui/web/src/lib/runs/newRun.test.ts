@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { actionOf, isSpread, missingFor, missingValue, requestOf, selectorOf, wantedFrom } from "./newRun";
+import { actionOf, isSpread, missingFor, missingValue, requestOf, sameHosts, selectorOf, wantedFrom } from "./newRun";
 
 const asked = (query: string) => wantedFrom(new URLSearchParams(query));
 
@@ -73,4 +73,14 @@ it("chooses hosts by labels and patterns, and keeps the rollout in the action", 
   expect(selectorOf(wanted)).toEqual({ nodes: ["db*", "cache01"] });
   expect(selectorOf({ ...wanted, patterns: " ", labels: "role=db" })).toEqual({ labels: "role=db" });
   expect(actionOf(wanted)).toMatchObject({ canary: 1, batch_pause: "1m", order: "-rank", health: "true" });
+});
+
+it("offers the hosts of an earlier run only if the form can choose exactly those", () => {
+  const of = (step: object, node?: string) => sameHosts({ cluster: "web", node, steps: [step] } as never);
+  expect(of({ target: "cluster" })).toEqual({ target: "cluster", cluster: "web" });
+  expect(of({ target: "node" }, "a")).toEqual({ target: "nodes", nodes: ["a"] });
+  expect(of({ target: "cluster", nodes: ["a", "b"] })).toEqual({ target: "nodes", nodes: ["a", "b"] });
+  expect(of({ target: { labels: "role=db" } })).toEqual({ target: "selector", labels: "role=db", patterns: "" });
+  expect(of({ target: { cluster: "web", labels: "role=db" } })).toBeNull();
+  expect(of({ target: "other-nodes" }, "a")).toBeNull();
 });

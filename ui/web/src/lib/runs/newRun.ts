@@ -132,3 +132,23 @@ export function hasInputs(
     errors.length > 0 && errors.every(({ pointer }) => inputs.some((name) => `${pointer}/`.startsWith(`/${name}/`)))
   );
 }
+
+/** What to enter to run where an earlier run did; `null` if the form can't say exactly that. */
+export function sameHosts({ cluster, node, steps: [step, second] }: Schemas["Run"]): Partial<Wanted> | null {
+  if (!step?.target || second) {
+    return null;
+  }
+  const { target, nodes } = step;
+  if (nodes?.length) {
+    return { target: "nodes", nodes };
+  }
+  if (target === "cluster" && cluster) {
+    return { target, cluster };
+  }
+  if (typeof target === "string") {
+    return target === "node" && node ? { target: "nodes", nodes: [node] } : null;
+  }
+  return "node" in target || target.cluster
+    ? null
+    : { target: "selector", labels: target.labels ?? "", patterns: target.nodes?.join(" ") ?? "" };
+}

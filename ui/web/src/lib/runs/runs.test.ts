@@ -6,6 +6,7 @@ import {
   causeText,
   evidenceText,
   failedFirst,
+  failuresText,
   firingRange,
   hostText,
   isAbout,
@@ -209,4 +210,13 @@ it("says what a stored action does, without the fields that all objects have", (
   const copy = { kind: "action", name: "put", type: "copy", file: "a.conf", to: "/etc/a.conf" } as const;
   expect(definitionOf(copy).options).toEqual(["file: a.conf", "to: /etc/a.conf"]);
   expect(definitionOf({ name: "wait", type: "pause", for: "90s" }).options).toEqual(["waits for 1 min 30 s"]);
+});
+
+it("does not call lost tasks failed", () => {
+  expect([0, 1, 3, undefined].map((lost) => failuresText(3, lost))).toEqual([
+    "3 failed",
+    "2 failed, 1 lost",
+    "3 lost",
+    "3 failed or lost",
+  ]);
 });

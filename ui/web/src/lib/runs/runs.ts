@@ -3,7 +3,7 @@ import { around, type Range } from "../graphs/range";
 import { listText, plural, valueText } from "../graphs/value";
 import { spanText } from "../time";
 import { nodeOf } from "../triggers/evidence";
-import { isMessage, receiverOf, titleOf } from "../triggers/messages";
+import { isMessage, MESSAGE_TYPES, receiverOf, titleOf } from "../triggers/messages";
 import { targetText } from "./steps";
 
 type Run = Schemas["Run"];
@@ -38,7 +38,7 @@ const FOR_ALL_HOSTS = new Set(["ansible"]);
 
 /** Where a task acts. */
 export function hostText({ node, type }: Pick<Schemas["Task"], "node" | "type">): string {
-  return node ?? (FOR_ALL_HOSTS.has(type) ? "all hosts" : "no host");
+  return node ?? (FOR_ALL_HOSTS.has(type) ? "all hosts" : MESSAGE_TYPES.includes(type) ? "message" : "no host");
 }
 
 /** Where a run acts: its node, the nodes that were named or selected, or its cluster. */
@@ -240,4 +240,12 @@ export function awaited({ steps = [] }: Run): { step: Schemas["RunStep"]; index:
   const index = steps.findIndex(({ state }) => state === NEEDS_APPROVAL);
   const step = steps[index];
   return step ? { step, index } : null;
+}
+
+/** A run counts lost tasks as failed, although they may have worked. `lost` is `undefined` if their number is not known. */
+export function failuresText(failed: number, lost: number | undefined): string {
+  if (lost === undefined) {
+    return `${failed} failed or lost`;
+  }
+  return [failed > lost && `${failed - lost} failed`, lost > 0 && `${lost} lost`].filter(Boolean).join(", ");
 }

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { runFrom, runOnHostsPath, targetOf } from "./target";
+import { runFrom, runOnHostsPath, selectedTarget, targetOf } from "./target";
 
 const HOSTS = [
   { name: "db01", cluster: "db" },
@@ -46,4 +46,14 @@ it("keeps a long list of hosts out of the request for the page", () => {
   expect(targetOf({ target: "nodes", cluster: "", nodes }, [])).toEqual({
     missing: expect.stringContaining("at most 1000"),
   });
+});
+
+it("marks a run on very many hosts, however they were chosen", () => {
+  const all = Array.from({ length: 50 }, (_, at) => ({ name: `h${at}`, cluster: "web" }));
+  for (const target of ["all", "cluster", "nodes"] as const) {
+    const on = (some: typeof all) => targetOf({ target, cluster: "web", nodes: some.map(({ name }) => name) }, some);
+    expect(on(all)).toHaveProperty("isWide", true);
+    expect(on(all.slice(1))).not.toHaveProperty("isWide");
+  }
+  expect(selectedTarget(true, 50)).toHaveProperty("isWide", true);
 });

@@ -4,6 +4,8 @@ import { plural } from "../graphs/value";
 
 /** The limit of the API. */
 const NAMED_MAX = 1000;
+/** From so many hosts on, the form asks before it starts a run. */
+const WIDE = 50;
 const QUERY_LENGTH_MAX = 2000;
 
 /** The path of the form for a new run, with the host or cluster of the present page chosen. */
@@ -28,7 +30,11 @@ export interface Chosen {
 }
 
 /** Where a run will act, as its button says it; or what is missing before it can start. */
-export type Target = { on: string } | { missing: string };
+export type Target = { on: string; isWide?: true } | { missing: string };
+
+function onHosts(count: number, on: string): Target {
+  return count >= WIDE ? { on, isWide: true } : { on };
+}
 
 /** `all` are the hosts of all clusters; `undefined` until they are read. */
 export function targetOf(
@@ -41,7 +47,7 @@ export function targetOf(
   if (target === "nodes") {
     return nodes.length === 0
       ? { missing: "Choose the hosts that it runs on." }
-      : { on: nodes.length > 3 ? plural(nodes.length, "host") : nodes.join(", ") };
+      : onHosts(nodes.length, nodes.length > 3 ? plural(nodes.length, "host") : nodes.join(", "));
   }
   if (target === "all") {
     return allTarget(all?.length);
@@ -55,7 +61,7 @@ export function targetOf(
   const count = all.filter((node) => node.cluster === cluster).length;
   return count === 0
     ? { missing: `Cluster ${cluster} has no hosts.` }
-    : { on: `cluster ${cluster}, ${plural(count, "host")}` };
+    : onHosts(count, `cluster ${cluster}, ${plural(count, "host")}`);
 }
 
 /** Where a run on the hosts of a selector acts. `count` is how many fit; `undefined` while that is not known. */
@@ -66,7 +72,7 @@ export function selectedTarget(isGiven: boolean, count: number | undefined): Tar
   if (count === undefined) {
     return { missing: "The hosts that fit are not known yet." };
   }
-  return count === 0 ? { missing: "No host fits." } : { on: plural(count, "host") };
+  return count === 0 ? { missing: "No host fits." } : onHosts(count, plural(count, "host"));
 }
 
 /** Where a run on all hosts acts. `count` is `undefined` while it is not known. */
@@ -74,7 +80,7 @@ function allTarget(count: number | undefined): Target {
   if (!count) {
     return { missing: count === 0 ? "There are no hosts." : "The hosts are not known yet." };
   }
-  return { on: count === 1 ? "the only host" : `all ${plural(count, "host")}` };
+  return onHosts(count, count === 1 ? "the only host" : `all ${plural(count, "host")}`);
 }
 
 /** The path of the form for a new run on these hosts. They are in the fragment if a peer might refuse so long a request. */

@@ -26,7 +26,7 @@ function fits(selector: string, labels: Record<string, string>): boolean {
   });
 }
 
-function byLastEnd(a: Window, b: Window): number {
+export function byLastEnd(a: Window, b: Window): number {
   return Date.parse(b.to) - Date.parse(a.to);
 }
 

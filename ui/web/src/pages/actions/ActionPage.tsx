@@ -1,17 +1,14 @@
 import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
-import { Fragment } from "react";
 import { Link, useParams } from "react-router";
 import { objects } from "../../api/queries";
 import { useRights } from "../../api/rights";
 import { HistoryButton } from "../../components/HistoryButton";
 import { Icon } from "../../components/Icon";
 import { Empty, Head, Loaded, Section } from "../../components/parts";
+import { Definition } from "../../components/runs/Definition";
 import { LastRuns } from "../../components/runs/LastRuns";
 import { needToChange } from "../../lib/plane/rights";
-import type { Action } from "../../lib/runs/actions";
-import { definitionOf } from "../../lib/runs/details";
-import { parameterText } from "../../lib/runs/steps";
 import { Figures } from "./Figures";
 import { UsedBy } from "./UsedBy";
 
@@ -79,32 +76,5 @@ function Buttons({ name }: { name: string }) {
         </Button>
       )}
     </>
-  );
-}
-
-function Definition({ action }: { action: Action }) {
-  const { script, options } = definitionOf(action);
-  const { parameters = [] } = action;
-  return (
-    <div className="card pad stack" style={{ overflowWrap: "anywhere" }}>
-      {script !== null && (
-        <pre className="block" tabIndex={0}>
-          {script}
-        </pre>
-      )}
-      {options.length > 0 && <p className={script === null ? undefined : "quiet small"}>{options.join(" · ")}</p>}
-      {parameters.length > 0 && (
-        <dl className="facts">
-          {parameters.map((one) => (
-            <Fragment key={one.name}>
-              <dt>
-                <code>{one.name}</code>
-              </dt>
-              <dd>{parameterText(one)}</dd>
-            </Fragment>
-          ))}
-        </dl>
-      )}
-    </div>
   );
 }

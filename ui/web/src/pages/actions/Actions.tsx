@@ -7,6 +7,7 @@ import { objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { useTypedSearch } from "../../components/hooks/useQueryString";
 import { Icon } from "../../components/Icon";
+import { NewButton } from "../../components/NewButton";
 import { Empty, Head, Loaded, Trouble } from "../../components/parts";
 import { Table } from "../../components/Table";
 import { plural } from "../../lib/graphs/value";
@@ -27,16 +28,7 @@ export function Actions() {
   const shown = all.filter((one) => (search ? isFound(one, search) : !MESSAGE_TYPES.includes(one.type)));
   return (
     <>
-      <Head
-        title="Actions"
-        actions={
-          mayConfigure && (
-            <Button component={Link} to={NEW} leftSection={<Icon name="plus" size={14} />}>
-              New action
-            </Button>
-          )
-        }
-      />
+      <Head title="Actions" actions={mayConfigure && <NewButton kind="action" />} />
       {(all.length > 0 || search) && (
         <TextInput
           size="xs"

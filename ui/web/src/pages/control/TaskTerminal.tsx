@@ -50,7 +50,7 @@ export function TaskTerminal({ task, search, showsStep }: { task: Task; search: 
           )}
         </>
       }
-      foot={task.reason ? <span>{task.reason}</span> : undefined}
+      foot={task.reason && task.reason !== `exit code ${task.exit_code}` ? <span>{task.reason}</span> : undefined}
     >
       <TaskFiles task={task} />
       <TaskQuestion task={task} lines={output.lines} />

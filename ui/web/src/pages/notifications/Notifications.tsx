@@ -8,10 +8,11 @@ import { Icon } from "../../components/Icon";
 import { Empty, Head, Loaded } from "../../components/parts";
 import { Messages } from "../../components/receivers/Messages";
 import { NewReceiver } from "../../components/receivers/NewReceiver";
-import { plural } from "../../lib/graphs/value";
+import { Table } from "../../components/Table";
+import { listText } from "../../lib/graphs/value";
 import { MESSAGE_TYPES } from "../../lib/triggers/messages";
 import "./Notifications.css";
-import { Receiver } from "./Receiver";
+import { RECEIVER_COLUMNS } from "./columns";
 
 /** All receivers: whether their messages arrive, and who sends them. */
 export function Notifications() {
@@ -44,12 +45,8 @@ export function Notifications() {
             </Empty>
           ) : (
             <>
+              <Table label="Receivers" items={all} id={({ name }) => name} columns={RECEIVER_COLUMNS} />
               <Defaults mayChange={mayChange} />
-              <ul className="card receivers" aria-label="Receivers">
-                {all.map((action) => (
-                  <Receiver key={action.name} action={action} />
-                ))}
-              </ul>
             </>
           )
         }
@@ -60,10 +57,11 @@ export function Notifications() {
   );
 }
 
-/** Says what default receivers are, and warns if triggers rely on them although there is none. */
+/** Says what default receivers are, and warns if triggers or schedules rely on them although there is none. */
 function Defaults({ mayChange }: { mayChange: boolean }) {
   const usual = useQuery(settings).data;
-  const relying = useQuery(objects("trigger")).data?.filter((one) => !one.notify && one.enabled !== false) ?? [];
+  const senders = [...(useQuery(objects("trigger")).data ?? []), ...(useQuery(objects("schedule")).data ?? [])];
+  const relying = senders.filter((one) => !one.notify && one.enabled !== false).map(({ name }) => name);
   return (
     <div className="prose">
       <p className="quiet">
@@ -76,9 +74,7 @@ function Defaults({ mayChange }: { mayChange: boolean }) {
         )}
       </p>
       {usual?.notify?.length === 0 && relying.length > 0 && (
-        <p className="no-default">
-          There is no default receiver, so {plural(relying.length, "trigger notifies", "triggers notify")} nobody.
-        </p>
+        <p className="no-default">There is no default receiver, so nobody hears from {listText(relying)}.</p>
       )}
     </div>
   );

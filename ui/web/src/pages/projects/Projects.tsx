@@ -1,17 +1,14 @@
-import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { projectStates } from "../../api/projects";
 import { objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
-import { Icon } from "../../components/Icon";
+import { NewButton } from "../../components/NewButton";
 import { Badge, Empty, Head, Loaded, Trouble, When } from "../../components/parts";
 import { type Column, Table } from "../../components/Table";
 import { projectPath } from "../../lib/navigation/paths";
 import { needToChange } from "../../lib/plane/rights";
-
-const NEW = "/admin/projects/+new";
 
 /** All projects, with the newest version of each. */
 export function Projects() {
@@ -22,16 +19,7 @@ export function Projects() {
   const rows = (query.data ?? []).map((project) => ({ project, state: byName.get(project.name) }));
   return (
     <>
-      <Head
-        title="Projects"
-        actions={
-          mayConfigure && (
-            <Button component={Link} to={NEW} leftSection={<Icon name="plus" size={14} />}>
-              New project
-            </Button>
-          )
-        }
-      />
+      <Head title="Projects" actions={mayConfigure && <NewButton kind="project" />} />
       {query.data && states.isError && <Trouble error={states.error} again={() => void states.refetch()} />}
       <Loaded query={query}>
         {(all) =>

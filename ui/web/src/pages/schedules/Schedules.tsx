@@ -1,11 +1,10 @@
-import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
 import { objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { scheduleStates } from "../../api/schedules";
-import { Icon } from "../../components/Icon";
+import { NewButton } from "../../components/NewButton";
 import { Badge, Empty, Head, Loaded, Trouble, When } from "../../components/parts";
 import { LastRun } from "../../components/runs/LastRun";
 import { type Column, Table } from "../../components/Table";
@@ -26,16 +25,7 @@ export function Schedules() {
   const rows = (query.data ?? []).map((schedule) => ({ schedule, state: byName.get(schedule.name) }));
   return (
     <>
-      <Head
-        title="Schedules"
-        actions={
-          mayConfigure && (
-            <Button component={Link} to={NEW} leftSection={<Icon name="plus" size={14} />}>
-              New schedule
-            </Button>
-          )
-        }
-      />
+      <Head title="Schedules" actions={mayConfigure && <NewButton kind="schedule" />} />
       {query.data && states.isError && <Trouble error={states.error} again={() => void states.refetch()} />}
       <Loaded query={query}>
         {(all) =>

@@ -1,14 +1,20 @@
+import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
+import { settings } from "../../api/queries";
 import { Notified } from "../../components/receivers/Notified";
 import { parseSpan, spanText } from "../../lib/time";
 import type { Trigger } from "../../lib/triggers/triggers";
 
 /** Whom a trigger notifies, and when. */
-export function Receivers({ trigger: { notify, repeat, escalate, depends_on = [] } }: { trigger: Trigger }) {
+export function Receivers({ trigger }: { trigger: Trigger }) {
+  const { notify, repeat, escalate, depends_on = [], per, group_wait } = trigger;
+  const usual = useQuery(settings).data?.notify;
+  const wait = parseSpan(group_wait ?? (per === "node" || depends_on.length > 0 ? "1m" : "0s")) ?? 0;
   return (
     <>
       <Notified notify={notify} />
       <span className="quiet">
+        {wait > 0 && Boolean((notify ?? usual)?.length) && ` · after ${spanText(wait)}, to group what fires together`}
         {repeat && ` · again every ${spanText(parseSpan(repeat) ?? 0)}`}
         {escalate && (
           <>

@@ -10,8 +10,11 @@ import { marksOf } from "../../lib/graphs/marks";
 import { type Range, resolve } from "../../lib/graphs/range";
 import { align, linesOf } from "../../lib/graphs/series";
 import { parseSpan } from "../../lib/time";
+import { queryOf } from "../../lib/triggers/form/queries";
 import { nearestToFiring } from "../../lib/triggers/nearest";
 import { acrossOf, bandsOf, countersOf, type Trigger, testedBands, thresholdsOf } from "../../lib/triggers/triggers";
+import { CounterMenu } from "./CounterMenu";
+import { ExpressionGraph } from "./ExpressionGraph";
 
 /** What a trigger's graph shows at first. */
 export const START: Range = { from: "-15m", to: "now" };
@@ -37,9 +40,12 @@ export function TriggerGraph(props: Props) {
     <div className="stack">
       {counters.map((counter) => (
         <div key={counter}>
-          {(counters.length > 1 || across) && (
+          <div className="row">
             <p className="quiet small">{across ? `${across} of ${counter}` : counter}</p>
-          )}
+            <span className="push">
+              <CounterMenu trigger={props.trigger} name={counter} range={props.range} />
+            </span>
+          </div>
           <CounterGraph {...props} name={counter} />
         </div>
       ))}
@@ -68,6 +74,17 @@ export function CounterGraph({ name, trigger, range, refresh = false, firings, .
   const now = Date.now();
   const { from, to } = query.data ?? resolve(range, now);
   const unit = counter?.unit ?? "";
+  const marks = firings ? [] : marksOf(started, null, undefined);
+  const bands = firings ? testedBands(trigger, firings, to) : bandsOf(trigger, past, state, now);
+  const young = !firings && youngQuery(trigger, counter, now);
+  if (young) {
+    return (
+      <>
+        <ExpressionGraph {...{ name, trigger, range, refresh, marks, bands }} {...moves} query={young} />
+        <p className="quiet small">{name} is new, so this graph is computed from its expression.</p>
+      </>
+    );
+  }
   return (
     <>
       <Graph
@@ -82,8 +99,8 @@ export function CounterGraph({ name, trigger, range, refresh = false, firings, .
         group={firings ? "test" : "trigger"}
         thresholds={thresholdsOf(trigger, name, unit)}
         showsThresholds
-        marks={firings ? [] : marksOf(started, null, undefined)}
-        bands={firings ? testedBands(trigger, firings, to) : bandsOf(trigger, past, state, now)}
+        marks={marks}
+        bands={bands}
         {...moves}
         {...(labels.length === 0 ? { nothing: NO_SAMPLES } : {})}
       />
@@ -97,6 +114,13 @@ export function CounterGraph({ name, trigger, range, refresh = false, firings, .
       )}
     </>
   );
+}
+
+/** The expression of a counter whose own samples don't fill the first graph yet. */
+function youngQuery({ when }: Trigger, counter: Schemas["Counter"] | undefined, now: number) {
+  const condition = when.find((one) => one.counter === counter?.name && !one.instance);
+  const isYoung = counter?.type === "query" && Date.parse(counter.created ?? "") > resolve(START, now).from;
+  return isYoung && condition && { ...queryOf(counter, condition), stored: counter };
 }
 
 /** The samples that a trigger compares, as lines of a graph. */

@@ -1,4 +1,4 @@
-import { Button, TextInput } from "@mantine/core";
+import { TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { objects, triggerStates } from "../../api/queries";
@@ -6,8 +6,8 @@ import { useMay } from "../../api/rights";
 import { useNow } from "../../app/prefs";
 import { useTypedSearch } from "../../components/hooks/useQueryString";
 import { useUnseenTriggers } from "../../components/hooks/useUnseenTriggers";
-import { Icon } from "../../components/Icon";
 import { ActiveWindows } from "../../components/mutes/ActiveWindows";
+import { NewButton } from "../../components/NewButton";
 import { Empty, Head, Loaded } from "../../components/parts";
 import { Table } from "../../components/Table";
 import { unitsOf } from "../../lib/fleet/fleet";
@@ -38,16 +38,7 @@ export function Triggers() {
   const open = windows.filter((one) => Date.parse(one.to) > now);
   return (
     <>
-      <Head
-        title="Triggers"
-        actions={
-          mayConfigure && (
-            <Button variant="filled" component={Link} to={alertPath()} leftSection={<Icon name="plus" size={14} />}>
-              New trigger
-            </Button>
-          )
-        }
-      />
+      <Head title="Triggers" actions={mayConfigure && <NewButton kind="trigger" />} />
       <Loaded query={query}>
         {(all) =>
           all.length === 0 && unseen ? (

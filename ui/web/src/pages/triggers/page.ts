@@ -8,6 +8,7 @@ export const page: Page = {
   routes: [
     { path: "/triggers", Content: later(all, (m) => m.Triggers) },
     { path: "/triggers/:name", Content: later(all, (m) => m.TriggerPage) },
+    { path: "/admin/maintenance-windows", Content: later(all, (m) => m.Mutes) },
     { path: "/admin/triggers", Content: moved("/triggers") },
     {
       path: "/admin/triggers/:name",

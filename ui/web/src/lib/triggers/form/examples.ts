@@ -1,6 +1,13 @@
+import { REAL_DISKS } from "../../dashboards/builtIn/linux";
+
 /** Expressions to begin with, on the metrics of a counter of type `linux`. */
 export const EXAMPLES = [
-  { title: "CPU", unit: "%", expr: '100 * (1 - avg by (node) (rate(node_cpu_seconds_total{mode="idle"}[5m])))' },
+  // A rate is too low while a host is younger than its window, so `1 - rate(idle)` would fire on each new host.
+  {
+    title: "CPU",
+    unit: "%",
+    expr: '100 * (1 - sum by (node) (rate(node_cpu_seconds_total{mode="idle"}[5m])) / sum by (node) (rate(node_cpu_seconds_total[5m])))',
+  },
   {
     title: "Memory",
     unit: "%",
@@ -9,7 +16,7 @@ export const EXAMPLES = [
   {
     title: "Disk",
     unit: "%",
-    expr: "100 * max by (node, mountpoint) (1 - node_filesystem_avail_bytes / node_filesystem_size_bytes)",
+    expr: `100 * max by (node, mountpoint) (1 - node_filesystem_avail_bytes{${REAL_DISKS}} / node_filesystem_size_bytes)`,
   },
   { title: "Load", unit: "load", expr: "max by (node) (node_load1)" },
   { title: "Host down", unit: "", expr: "max by (node) (up) == 0" },

@@ -21,3 +21,10 @@ it("does not call a trigger calm if values or firings are missing", () => {
   expect(verdictOf({ firings: [], samples: 0, truncated: false }, "day").state).toBe("unknown");
   expect(verdictOf({ firings: firings.slice(0, 1), samples: 9, truncated: true }, "day").state).toBe("unknown");
 });
+
+it("says that it fires now although only the first firings are listed", () => {
+  expect(verdictOf({ firings, samples: 9, truncated: true }, "day")).toMatchObject({
+    state: "firing",
+    text: "Would have fired at least 3 times in the last day, and fires now on at least 2 hosts.",
+  });
+});

@@ -20,15 +20,16 @@ export function verdictOf({ firings, truncated, samples }: Result, past: string,
       ? { state: "ok", text: `It had no result in the last ${past}, so it would not have fired.`, hosts: [] }
       : { state: "unknown", text: `There are no values from the last ${past} to test it with.`, hosts: [] };
   }
-  const times = `${plural(firings.length, "time")} in the last ${past}`;
-  // The newest firings are missing then, so nothing is known about now.
-  if (truncated) {
-    return { state: "unknown", text: `Would have fired at least ${times}, and may fire now.`, hosts: [] };
-  }
+  const least = truncated ? "at least " : "";
+  const times = `${least}${plural(firings.length, "time")} in the last ${past}`;
   const open = firings.filter(({ recovered }) => !recovered);
+  // The listed firings are followed to the end, but the newest ones are missing.
+  if (truncated && open.length === 0) {
+    return { state: "unknown", text: `Would have fired ${times}, and may fire now.`, hosts: [] };
+  }
   const hosts = [...new Set(open.flatMap(({ node }) => node ?? []))].sort();
   const then = firings.length === 0 ? `Would not have fired in the last ${past}` : `Would have fired ${times}`;
-  const where = hosts.length > 0 ? `on ${plural(hosts.length, "host")}` : "for the cluster";
+  const where = hosts.length > 0 ? `on ${least}${plural(hosts.length, "host")}` : "for the cluster";
   return open.length > 0
     ? { state: "firing", text: `${then}, and fires now ${where}.`, hosts }
     : { state: "ok", text: `${then}, and does not fire now.`, hosts };

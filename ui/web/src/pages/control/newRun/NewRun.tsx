@@ -5,6 +5,9 @@ import { Link, useLocation, useSearchParams } from "react-router";
 import { ApiError } from "../../../api/client";
 import { objects } from "../../../api/queries";
 import { useMay } from "../../../api/rights";
+import { Confirm } from "../../../components/Confirm";
+import { NoHosts } from "../../../components/runs/NoHosts";
+import { AsLastTime } from "./AsLastTime";
 import "../../../components/form/form.css";
 import { Unsaved } from "../../../components/editor/Unsaved";
 import { useStandstill } from "../../../components/hooks/useStandstill";
@@ -60,6 +63,9 @@ function NewRunForm() {
   const target = wanted.target === "selector" ? selected.target : targetOf(wanted, nodes);
   const missing = missingFor(wanted, target) ?? missingValue(wanted, parameters);
   const fields = start.error instanceof ApiError ? start.error.fields : [];
+  const [asks, setAsks] = useState(false);
+  const begin = () => ("isWide" in target ? setAsks(true) : start.mutate());
+  const runOn = "on" in target ? `Run on ${target.on}` : "Run";
   const part: Part = {
     wanted,
     set: (change) => {
@@ -81,13 +87,15 @@ function NewRunForm() {
         onSubmit={(event) => {
           event.preventDefault();
           if (missing === null && !still && !start.isPending) {
-            start.mutate();
+            begin();
           }
         }}
         onKeyDown={onEnter}
         style={{ maxWidth: 820 }}
       >
+        <NoHosts />
         <Where {...part} />
+        {wanted.kind === "action" && wanted.action && "missing" in target && <AsLastTime {...part} />}
         {wanted.target === "selector" && <Selector {...part} selected={selected} />}
         <What {...part} />
         <Parameters {...part} parameters={parameters} />
@@ -102,7 +110,7 @@ function NewRunForm() {
             loading={start.isPending}
             leftSection={<Icon name="run" size={14} />}
           >
-            {"on" in target ? `Run on ${target.on}` : "Run"}
+            {runOn}
           </Button>
           {still ? (
             <span className="small">Nothing can be started without a leader: {still.answering}.</span>
@@ -112,6 +120,14 @@ function NewRunForm() {
           <SaveAsAction wanted={wanted} />
         </div>
       </form>
+      <Confirm
+        open={asks}
+        title={`${runOn}?`}
+        text="You can cancel a run, but that does not undo what it has done on a host."
+        verb="Run"
+        onYes={async () => start.mutate()}
+        onClose={() => setAsks(false)}
+      />
       {/* Commands that were run can be chosen again, so they are not lost. */}
       <Unsaved dirty={!["", params.get("command"), ...earlierCommands()].includes(wanted.command)} />
     </>

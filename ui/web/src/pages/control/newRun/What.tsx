@@ -1,13 +1,16 @@
 import { SegmentedControl, Select, Switch, Textarea } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { objects } from "../../../api/queries";
 import { TypedAhead } from "../../../app/TypedAhead";
-import { useNames } from "../../../components/hooks/useNames";
+import { Definition } from "../../../components/runs/Definition";
 import type { Wanted } from "../../../lib/runs/newRun";
 import { earlierCommands } from "./earlier";
 import type { Part } from "./part";
 
 /** Takes a command, or lets an action be chosen. */
 export function What({ wanted, set, wrong }: Part) {
-  const actions = useNames("action");
+  const actions = useQuery(objects("action")).data ?? [];
+  const action = wanted.kind === "action" && actions.find(({ name }) => name === wanted.action);
   const earlier = earlierCommands();
   return (
     <>
@@ -41,12 +44,14 @@ export function What({ wanted, set, wrong }: Part) {
           aria-label="Action"
           placeholder="Choose an action"
           searchable
-          data={actions}
+          data={actions.map(({ name }) => name)}
           value={wanted.action || null}
           error={wrong("action")}
           onChange={(value) => set({ action: value ?? "", values: {} })}
         />
       )}
+      {/* Its parameters have inputs below. */}
+      {action && <Definition action={{ ...action, parameters: [] }} />}
     </>
   );
 }

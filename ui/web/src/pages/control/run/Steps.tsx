@@ -52,7 +52,7 @@ export function Steps({ run }: { run: Run }) {
         { title: "State", tight: true, cell: ({ step }) => <Badge state={step.state} bare /> },
         { title: "On", cell: ({ step }) => stepPlace(step, run) },
         { title: "Tasks", number: true, cell: ({ step }) => `${step.ended}/${step.tasks.length}` },
-        { title: "Failed", number: true, cell: ({ step }) => step.failed || "" },
+        { title: "Failed or lost", number: true, cell: ({ step }) => step.failed || "" },
         { title: "Not begun", number: true, cell: ({ step }) => step.not_begun || "" },
         { title: "When it fails", cell: ({ step }) => <span className="quiet">{step.on_failure}</span> },
       ]}

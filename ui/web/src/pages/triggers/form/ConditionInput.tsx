@@ -7,6 +7,8 @@ import { Icon } from "../../../components/Icon";
 import { isPlain, isReadOn } from "../../../lib/fleet/fleet";
 import { exactText } from "../../../lib/graphs/value";
 import { COMPARISONS } from "../../../lib/hints/hint";
+import { EXAMPLES } from "../../../lib/triggers/form/examples";
+import { isCondition } from "../../../lib/triggers/form/expression";
 import { ANY, type Condition, type Query, queryOf } from "../../../lib/triggers/form/queries";
 import { QueryInput } from "./QueryInput";
 import type { TriggerFormState } from "./useTriggerForm";
@@ -45,6 +47,17 @@ export function ConditionInput({ form, condition, at }: Props) {
     replace(other ?? (query ? { op: ">" } : { ...condition, counter: form.addQuery(begun) }));
     setOther(condition);
   };
+  // The titles of examples have capitals, which the names of counters can't have.
+  const choose = (name: string) => {
+    const example = EXAMPLES.find(({ title }) => title === name);
+    if (!example) {
+      return change({ counter: name });
+    }
+    const isAny = isCondition(example.expr);
+    change({ counter: form.addQuery({ expr: example.expr, unit: example.unit, isAny }), ...(isAny && ANY) });
+    setOther(condition);
+  };
+  const hasLinux = counters.some((one) => one.type === "linux" && (!cluster || isReadOn(one, cluster)));
   const compare = (choice: string | null) => {
     const op = choice === HAS_RESULT ? ANY.op : ((choice ?? condition.op) as Schemas["Operator"]);
     return query ? changeQuery({ ...query, isAny: choice === HAS_RESULT }, { op }) : change({ op });
@@ -81,13 +94,16 @@ export function ConditionInput({ form, condition, at }: Props) {
           placeholder="Choose a counter"
           searchable
           limit={100}
-          data={offered.map(({ name }) => name)}
-          nothingFoundMessage="No such counter. For CPU, memory and disks, use PromQL."
+          data={[
+            { group: "Linux hosts", items: hasLinux ? EXAMPLES.map(({ title }) => title) : [] },
+            { group: "Counters", items: offered.map(({ name }) => name) },
+          ]}
+          nothingFoundMessage="No such counter. For other metrics, use PromQL."
           description={counter?.type === "query" ? <code>{counter.query}</code> : counter?.description}
           inputWrapperOrder={["input", "description", "error"]}
           value={counter?.name ?? null}
           error={error("counter")}
-          onChange={(name) => name && change({ counter: name })}
+          onChange={(name) => name && choose(name)}
         />
       )}
       <div className="trigger-inputs">

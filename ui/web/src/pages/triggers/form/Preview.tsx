@@ -1,20 +1,18 @@
 import { SegmentedControl } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { fieldErrors, type Schemas } from "../../../api/client";
+import { fieldErrors } from "../../../api/client";
 import { objects } from "../../../api/queries";
-import { QueryGraph } from "../../../components/graph/QueryGraph";
-import { useSettled } from "../../../components/hooks/useSettled";
 import { Empty, Trouble } from "../../../components/parts";
 import { absolute, type Range } from "../../../lib/graphs/range";
 import { listText } from "../../../lib/graphs/value";
 import { agoText, parseSpan, spanText } from "../../../lib/time";
 import { toneOf } from "../../../lib/tone";
 import { beginsAnew } from "../../../lib/triggers/anew";
-import { comparedIn, isComplete, withinCluster } from "../../../lib/triggers/form/expression";
-import { counterOf, type Query, usedQueries } from "../../../lib/triggers/form/queries";
+import { usedQueries } from "../../../lib/triggers/form/queries";
 import { verdictOf } from "../../../lib/triggers/form/verdict";
-import { acrossOf, type Trigger, testedBands, thresholdsOf } from "../../../lib/triggers/triggers";
+import { type Trigger, testedBands } from "../../../lib/triggers/triggers";
+import { ExpressionGraph } from "../ExpressionGraph";
 import { CounterGraph } from "../TriggerGraph";
 import { useTrial } from "./useTrial";
 import type { TriggerFormState } from "./useTriggerForm";
@@ -35,9 +33,9 @@ export function Preview({ form }: { form: TriggerFormState }) {
   const when = conditions
     .filter(({ op, threshold }) => typeof op === "string" && typeof threshold === "number")
     .map((one) => ({ ...one, recover: typeof one.recover === "number" ? one.recover : null }));
+  const firings = trial.data?.firings ?? [];
   const graph = {
     trigger: { name: "", cluster, when, aggregate: value["aggregate"], for: String(value["for"] ?? "0s") } as Trigger,
-    firings: trial.data?.firings ?? [],
     range: zoomed ?? { from, to: "now" },
     refresh: REFRESH_MS,
     onZoom: (begin: number, end: number) => setZoomed(absolute(begin, end)),
@@ -74,11 +72,19 @@ export function Preview({ form }: { form: TriggerFormState }) {
       {names.map((name) => {
         const query = queries.get(name);
         return query ? (
-          <ExpressionGraph key={name} {...graph} name={name} query={query} />
+          <div key={name} className="card graph">
+            <p className="quiet small cut">{query.expr}</p>
+            <ExpressionGraph
+              {...graph}
+              name={name}
+              query={query}
+              bands={testedBands(graph.trigger, firings, Date.now())}
+            />
+          </div>
         ) : (
           <div key={name} className="card graph">
             <p className="quiet small">{name}</p>
-            <CounterGraph {...graph} name={name} />
+            <CounterGraph {...graph} firings={firings} name={name} />
           </div>
         );
       })}
@@ -109,6 +115,7 @@ function Verdict({ form, result }: { form: TriggerFormState; result: ReturnType<
     .sort((a, b) => b.at - a.at);
   const held = parseSpan(String(value["for"] ?? "")) ?? 0;
   const notes = [
+    form.obstacle,
     verdict?.hosts.length && `On ${listText(verdict.hosts, 6)}.`,
     fires && steps.length > 0 && `Once it is saved, it runs ${listText(steps)}.`,
     fires &&
@@ -118,7 +125,7 @@ function Verdict({ form, result }: { form: TriggerFormState; result: ReturnType<
     result &&
       youngest &&
       youngest.at > Date.parse(result.from) &&
-      `The past is short: ${youngest.name} was created ${agoText(youngest.at, Date.now())}.`,
+      `${youngest.name} was created only ${agoText(youngest.at, Date.now())}.`,
     isOff && "It is disabled, so it will do nothing.",
     result?.rolled_up_before && "Older values are kept only as summaries, so some firings may be missing.",
   ];
@@ -129,51 +136,9 @@ function Verdict({ form, result }: { form: TriggerFormState; result: ReturnType<
       ) : isTestable ? (
         "Testing it against the past…"
       ) : (
-        "Complete the condition to see when it would have fired."
+        "It can't be tested against the past yet."
       )}
       <p className="small">{notes.filter(Boolean).join(" ")}</p>
-    </div>
-  );
-}
-
-interface GraphProps {
-  name: string;
-  query: Query;
-  trigger: Trigger;
-  firings: Schemas["TestFiring"][];
-  range: Range;
-}
-
-function ExpressionGraph({ name, query, trigger, firings, ...rest }: GraphProps) {
-  const counter = counterOf(name, query, trigger.cluster);
-  // Of `up == 0` it draws `up`, because the result itself is empty while all is well.
-  const compared = query.isAny && !acrossOf(trigger) ? comparedIn(query.expr) : null;
-  const expr = useSettled(isComplete(query.expr) ? (compared?.left ?? String(counter["query"])) : "");
-  if (!expr) {
-    return <Empty title="Enter a complete expression to see the graph." />;
-  }
-  const scoped = counter["scope"] === "all" ? expr : withinCluster(expr, trigger.cluster);
-  const across = acrossOf(trigger);
-  const unit = String(counter["unit"]);
-  return (
-    <div className="card graph">
-      <p className="quiet small cut">{query.expr}</p>
-      <QueryGraph
-        {...rest}
-        title="The expression"
-        queries={[
-          across ? { expr: `${across}(${scoped}\n)`, legend: `${across} of ${trigger.cluster}` } : { expr: scoped },
-        ]}
-        unit={unit}
-        height={220}
-        showsThresholds
-        thresholds={
-          compared
-            ? [{ value: compared.value, label: `fires ${compared.op} ${compared.value}` }]
-            : thresholdsOf(trigger, name, unit)
-        }
-        bands={testedBands(trigger, firings, Date.now())}
-      />
     </div>
   );
 }

@@ -4,6 +4,7 @@ import { useMay } from "../../../api/rights";
 import { Unsaved } from "../../../components/editor/Unsaved";
 import { useQueryString } from "../../../components/hooks/useQueryString";
 import { Head, Loaded } from "../../../components/parts";
+import { NoHosts } from "../../../components/runs/NoHosts";
 import { Tabs } from "../../../components/Tabs";
 import { needToChange } from "../../../lib/plane/rights";
 import { usedQueries } from "../../../lib/triggers/form/queries";
@@ -51,6 +52,7 @@ function Editor({ edited, onDelete }: EditorProps) {
           )
         }
       />
+      <NoHosts />
       <Tabs
         label="How it is shown"
         tabs={[...(mayChange ? [{ key: "form", text: "Form", ...broken }] : []), { key: "yaml", text: "YAML" }]}

@@ -89,6 +89,8 @@ export function useTriggerForm(given: Edited) {
     conditions: conditionsOf(value),
     isDirty: base.edit.isDirty || typed.size > 0,
     hasTypedQuery: typed.size > 0,
+    /** The first thing that keeps it from being tested. */
+    obstacle: [...ofConditions.values()][0],
     isTestable: ofConditions.size === 0,
     set: (path: Path, next: unknown) => setValue((before) => withValue(before, path, next) as typeof value),
     setQuery,

@@ -6,12 +6,13 @@ import { actionStates } from "../../api/actions";
 import { send } from "../../api/client";
 import { deliveryTroubles } from "../../api/deliveries";
 import type { Document } from "../../api/kinds";
-import { client, objects, settings } from "../../api/queries";
+import { client, objects, settings, tasks } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { sayProblem } from "../../app/toast";
 import { Badge, When, Words } from "../../components/parts";
 import { Tested } from "../../components/receivers/Delivery";
 import { useTestMessage } from "../../components/receivers/useTestMessage";
+import type { Column } from "../../components/Table";
 import { countText, plural } from "../../lib/graphs/value";
 import { SERVICES, serviceOf } from "../../lib/receivers/services";
 import { usersOf } from "../../lib/receivers/users";
@@ -19,23 +20,30 @@ import { Change } from "./Change";
 
 const USERS_SHOWN = 4;
 
-/** A row of the list of receivers. */
-export function Receiver({ action }: { action: Document }) {
+export const RECEIVER_COLUMNS: Column<Document>[] = [
+  {
+    title: "Receiver",
+    sort: ({ name }) => name,
+    cell: (action) => (
+      <>
+        {action.name} <span className="tag">{SERVICES[serviceOf(action)].title}</span>
+      </>
+    ),
+  },
+  { title: "Last message", cell: ({ name }) => <Health name={name} /> },
+  { title: "Used by", minor: true, cell: ({ name }) => <Users name={name} /> },
+  { title: "Default", minor: true, tight: true, cell: ({ name }) => <Default name={name} /> },
+  { title: "Manage", minor: true, tight: true, cell: (action) => <Buttons action={action} /> },
+];
+
+function Buttons({ action }: { action: Document }) {
   const { name } = action;
   const test = useTestMessage();
   const mayTest = useMay("operator");
   const mayChange = useMay("admin");
   return (
-    <li>
-      <div>
-        <strong>{name}</strong> <span className="tag">{SERVICES[serviceOf(action)].title}</span>
-        <Users name={name} />
-      </div>
-      <div>
-        <Health name={name} />
-      </div>
+    <div className="receiver-buttons">
       <div className="row">
-        <Default name={name} mayChange={mayChange} />
         {mayTest && (
           <Button aria-label={`Test ${name}`} loading={test.isPending} onClick={() => test.mutate(name)}>
             Test
@@ -44,7 +52,7 @@ export function Receiver({ action }: { action: Document }) {
         {mayChange && <Change action={action} onEdit={test.reset} />}
       </div>
       <Tested test={test} />
-    </li>
+    </div>
   );
 }
 
@@ -63,7 +71,7 @@ function Users({ name }: { name: string }) {
   const shown = showsAll ? links : links.slice(0, USERS_SHOWN);
   return (
     <p className="quiet small prose">
-      {links.length > 0 ? "Used by " : "No trigger or schedule uses it."}
+      {links.length === 0 && "no trigger or schedule"}
       {shown.map(({ text, to }, at) => (
         <span key={to}>
           {at > 0 && ", "}
@@ -114,11 +122,24 @@ function Health({ name }: { name: string }) {
       <span className="quiet small">
         <When at={created} /> · {countText(state.succeeded)} of {countText(state.runs)} arrived
       </span>
+      {last === "failed" && <Refusal run={id} />}
     </Link>
   );
 }
 
-function Default({ name, mayChange }: { name: string; mayChange: boolean }) {
+function Refusal({ run }: { run: number }) {
+  const reason = useQuery(tasks({ run: String(run) }, 1)).data?.items[0]?.reason;
+  return (
+    reason && (
+      <p className="small">
+        <Words text={reason} />
+      </p>
+    )
+  );
+}
+
+function Default({ name }: { name: string }) {
+  const mayChange = useMay("admin");
   const isDefault = useQuery(settings).data?.notify?.includes(name) ?? false;
   const change = useMutation({
     // All switches change the same list, so they take turns.
@@ -133,8 +154,7 @@ function Default({ name, mayChange }: { name: string; mayChange: boolean }) {
   });
   return (
     <Switch
-      mr={8}
-      label="Default"
+      aria-label={`Notify ${name} by default`}
       disabled={!mayChange}
       checked={change.isPending ? change.variables : isDefault}
       onChange={(event) => change.mutate(event.currentTarget.checked)}
