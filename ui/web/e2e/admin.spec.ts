@@ -192,6 +192,7 @@ test("a mute keeps a cluster's triggers still", async ({ page }) => {
   const row = page.getByRole("table", { name: "Mutes" }).locator("tr", { hasText: "new disks" });
   await row.getByRole("link").first().click();
   await page.getByRole("button", { name: "Delete" }).click();
+  await expect(page.getByRole("dialog")).toContainText(/relieve.* can run again/);
   await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
   await expect(page.getByText(/is deleted\./).first()).toBeVisible();
 });

@@ -31,3 +31,9 @@ it("says how the value of a label is written where there is none", () => {
   const host = { name: "web01", cluster: "web", hostname: "10.0.0.1", labels: { app: "", novalue: null } };
   expect([...missingIn(fields("node"), host)]).toEqual([["/labels/novalue", "It has no value: write `novalue=…`."]]);
 });
+
+it("does not take an empty list for a required one in a new object", () => {
+  const store = { name: "far", url: "http://metrics/write" };
+  expect(lacks("remote-store", { ...store, counters: [] })).toEqual(["/counters"]);
+  expect(lacks("remote-store", { ...store, counters: ["linux"] })).toEqual([]);
+});

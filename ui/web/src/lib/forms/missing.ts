@@ -11,7 +11,13 @@ type Value = Record<string, unknown>;
 const AT_FIRST: Partial<Record<Kind, string>> = { secret: "value", user: "password" };
 
 export function neededAtFirst(kind: Kind, fields: Field[]): Field[] {
-  return fields.map((field) => (field.name === AT_FIRST[kind] ? { ...field, required: true } : field));
+  return fields.map((field) => {
+    // The API takes an empty list, but a new object would then do nothing.
+    if (field.type === "texts") {
+      return { ...field, needsOne: field.required };
+    }
+    return field.name === AT_FIRST[kind] ? { ...field, required: true } : field;
+  });
 }
 
 function isGiven(value: unknown): boolean {
@@ -39,6 +45,9 @@ function missingWithin(field: Field, given: unknown, here: Path): Map<string, st
   if (field.type === "number") {
     const wrong = numberError(given, field);
     return new Map(wrong ? [[toPointer(here), wrong]] : []);
+  }
+  if (field.type === "texts" && field.needsOne && Array.isArray(given) && given.length === 0) {
+    return new Map([[toPointer(here), "Add at least one."]]);
   }
   if (field.type === "object") {
     return missingIn(field.fields, given as Value, here);

@@ -64,7 +64,7 @@ export type Field = Base &
     | { type: "flag" }
     /** `about` says what each option means. */
     | { type: "choice"; options: string[]; about?: Record<string, string> }
-    | { type: "texts" }
+    | { type: "texts"; needsOne?: boolean }
     /** Texts with one line each, because they may contain spaces and commas. */
     | { type: "lines" }
     | { type: "list"; item: Field }

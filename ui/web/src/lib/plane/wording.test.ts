@@ -19,3 +19,23 @@ it("says what a decision did, and then the value that led to it", () => {
     "fewer were enough for 30 s: avg of `load` is 0.33, and the target for each node is 2; it needed up to 3 in that time";
   expect(reasonText(reason)).toBe("average `load` was 0.33, with a target for each host of 2; 3 were enough for 30 s");
 });
+
+it.each([
+  ["load is 0.4, > 0.2; it has no steps", "load 0.4 is above 0.2"],
+  [
+    "cpu is 75.0512345678, >= 75 and free `/a is 1, > 2` is -1, < 0; run 3",
+    "cpu 75.05 is at least 75 and free `/a is 1, > 2` -1 is below 0; run 3",
+  ],
+  ["load is 2.00001, > 2; run 3", "load 2.00001 is above 2; run 3"],
+  ["up is 0, == 0; maintenance window `w` holds back its steps", "up is 0; mute `w` holds back its steps"],
+])("words a firing: %s", (stored, shown) => {
+  expect(eventText({ type: "trigger-fired", message: `trigger \`t\` fired: ${stored}` })).toBe(
+    `trigger \`t\` fired: ${shown}`,
+  );
+});
+
+it("says all hosts for the pattern that fits them all", () => {
+  expect(eventText({ type: "run-started", message: "run 1 started on nodes `*`: ls" })).toBe(
+    "run 1 started on all hosts: ls",
+  );
+});

@@ -27,7 +27,29 @@ export function inPageWords(text: string): string {
 
 /** The message of an event. What follows its first colon may come from a person or a script, so that stays as it is. */
 export function eventText({ type, message }: { type: string; message: string }): string {
-  return type === "scaled" ? reasonText(message) : message.replace(/^[^:]*/, inPageWords);
+  if (type === "trigger-fired") {
+    return firingText(message);
+  }
+  return type === "scaled"
+    ? reasonText(message)
+    : message.replace(/^[^:]*/, (head) => inPageWords(head).replace(/ on hosts `?\*`?$/, " on all hosts"));
+}
+
+const BEYOND: Record<string, string> = { ">": "above", ">=": "at least", "<": "below", "<=": "at most", "!=": "not" };
+const QUOTE_OR_COMPARISON = /`[^`]*`| is (-?[\d.]+), ([<>]=?|[=!]=) (-?[\d.]+)/g;
+
+/** Such as `load 3 is above 2`. The value is rounded, unless that takes it to the threshold or past it. */
+function firingText(message: string): string {
+  return inPageWords(message)
+    .replace(/; it has no steps$/, "")
+    .replace(QUOTE_OR_COMPARISON, (quote, value, op, threshold) => {
+      if (!op) {
+        return quote;
+      }
+      const round = Math.abs(value) >= 1000 ? Math.round(value) : Number(Number(value).toPrecision(4));
+      const shown = Math.sign(round - threshold) === Math.sign(value - threshold) ? round : value;
+      return op === "==" ? ` is ${value}` : ` ${shown} is ${BEYOND[op]} ${threshold}`;
+    });
 }
 
 /** Why a cluster was scaled, in short. */

@@ -1,12 +1,22 @@
 import { Button } from "@mantine/core";
+import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { useNavigate } from "react-router";
 import { send } from "../../api/client";
 import { KINDS, type Kind } from "../../api/kinds";
-import { client } from "../../api/queries";
+import { client, objects } from "../../api/queries";
 import { say, sayProblem } from "../../app/toast";
 import { Confirm } from "../../components/Confirm";
 import { DONE } from "../../components/editor/Unsaved";
+import { consequences } from "../../components/mutes/EndWindow";
+import { isActive } from "../../lib/triggers/maintenance";
+
+/** Deleting an active mute ends it, and that may start commands. */
+async function whatFollows(kind: Kind, name: string): Promise<string[] | null> {
+  const mutes = kind === "maintenance-window" ? await client.fetchQuery(objects(kind)) : [];
+  const mute = mutes.find((one) => one.name === name && isActive(one, Date.now()));
+  return mute ? ["This ends the mute.", ...(await consequences(mute))] : null;
+}
 
 /** Deletes an object after a question, and leads to the list. */
 export function DeleteButton({
@@ -25,6 +35,11 @@ export function DeleteButton({
   const navigate = useNavigate();
   const [isAsking, setAsking] = useState(false);
   const { path, one } = KINDS[kind];
+  const look = useMutation({
+    mutationFn: () => whatFollows(kind, name),
+    onSuccess: () => setAsking(true),
+    onError: sayProblem,
+  });
   const remove = async () => {
     onDelete(true);
     try {
@@ -40,11 +55,16 @@ export function DeleteButton({
   };
   return (
     <>
-      <Button onClick={() => setAsking(true)}>Delete</Button>
+      <Button loading={look.isPending} onClick={() => look.mutate()}>
+        Delete
+      </Button>
       <Confirm
         open={isAsking}
         title={`Delete ${name}?`}
-        text={`The ${one} is deleted for everybody. If something still uses it, nothing is deleted, and you are told what uses it.`}
+        text={
+          look.data ??
+          `The ${one} is deleted for everybody. If something still uses it, nothing is deleted, and you are told what uses it.`
+        }
         verb="Delete"
         onClose={() => setAsking(false)}
         onYes={remove}

@@ -5,7 +5,7 @@ import { type Document, KINDS, type Kind, kindOfPath } from "../../api/kinds";
 import { objects } from "../../api/queries";
 import { useMay, useRights } from "../../api/rights";
 import { useQueryString } from "../../components/hooks/useQueryString";
-import { Icon } from "../../components/Icon";
+import { NewButton } from "../../components/NewButton";
 import { Empty, Head, Loaded } from "../../components/parts";
 import { Table } from "../../components/Table";
 import { TabLinks } from "../../components/Tabs";
@@ -89,17 +89,4 @@ function ObjectList({ kind }: { kind: Kind }) {
 function isLike(item: Document, typed: string): boolean {
   const texts = [item.name, item.description, item["title"], item["type"], item["cluster"], item["hostname"]];
   return texts.join(" ").toLowerCase().includes(typed.toLowerCase());
-}
-
-function NewButton({ kind }: { kind: Kind }) {
-  return (
-    <Button
-      component={Link}
-      to={`/admin/${KINDS[kind].path}/+new`}
-      variant="filled"
-      leftSection={<Icon name="plus" size={14} />}
-    >
-      New {KINDS[kind].one}
-    </Button>
-  );
 }

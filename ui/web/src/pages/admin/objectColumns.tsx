@@ -5,7 +5,6 @@ import type { Column } from "../../components/Table";
 import { bytesText } from "../../lib/graphs/value";
 import { scalingPath, schedulePath } from "../../lib/navigation/paths";
 import { type Schedule, timesText } from "../../lib/runs/schedules";
-import { heldText, scopeText, type Window } from "../../lib/triggers/maintenance";
 import { Roles } from "./kinds/Roles";
 
 const SCRIPT: Column<Document> = {
@@ -44,13 +43,6 @@ const OWN: Partial<Record<Kind, Column<Document>[]>> = {
     { title: "Enabled", cell: (one) => (one["enabled"] === false ? "no" : "yes") },
   ],
   action: [{ title: "Type", cell: (one) => String(one["type"]) }, SCRIPT],
-  "maintenance-window": [
-    { title: "Mutes", cell: (one) => scopeText(one as Partial<Window>) },
-    { title: "Holds back", cell: (one) => heldText(one as Partial<Window>) },
-    { title: "From", cell: (one) => <When at={one["from"] as string} as="moment" /> },
-    { title: "To", cell: (one) => <When at={one["to"] as string} as="moment" /> },
-    { title: "Why", cell: (one) => String(one["reason"] ?? "") },
-  ],
   "scaling-policy": [
     { title: "Cluster", cell: ({ cluster }) => <Link to={scalingPath(String(cluster))}>{String(cluster)}</Link> },
     { title: "Hosts", cell: (one) => `${one["min"]} to ${one["max"]}` },
