@@ -254,7 +254,7 @@ test("an operator of one cluster sees and does only that, and nothing is refused
   await page.goto(`${peer(0)}/triggers/busy`);
   await page.getByRole("button", { name: "Mute…" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Mute for 2 h" }).click();
-  await page.getByRole("button", { name: "Unmute" }).click();
+  await page.getByRole("button", { name: "Unmute", exact: true }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Unmute" }).click();
   await expect(page.getByRole("button", { name: "Mute…" })).toBeVisible();
   await expect(page.getByRole("link", { name: "Edit" })).toHaveCount(0);

@@ -41,6 +41,8 @@ test("a trigger in PromQL and its receiver are made and tested on one screen", a
   }
   await page.getByLabel("Name", { exact: true }).fill("al-up");
   await page.getByLabel("Threshold").fill("1000");
+  await page.getByLabel("Pending for").fill("1h");
+  await expect(page.getByRole("region", { name: "Preview" })).toContainText("but its condition holds now");
   await page.getByLabel("Pending for").fill("");
   await expect(page.getByRole("region", { name: "Preview" })).toContainText(/fires now on \d+ hosts?/);
 
@@ -77,6 +79,8 @@ test("a trigger in PromQL and its receiver are made and tested on one screen", a
   await expect(page).toHaveURL(`${peer(0)}/triggers/al-up`);
   expect(await read("counters/alert_al_up")).toMatchObject({ unit: "bytes", version: 2 });
 
+  // The address changes before the form has gone.
+  await expect(page.getByRole("heading", { name: "Test against the past" })).toBeVisible();
   await page.keyboard.press("/");
   await page.getByRole("dialog").locator("input").fill("slack");
   await page.getByRole("dialog").getByText("Notifications").click();

@@ -16,7 +16,8 @@ export const EXAMPLES = [
   {
     title: "Disk",
     unit: "%",
-    expr: `100 * max by (node, mountpoint) (1 - node_filesystem_avail_bytes{${REAL_DISKS}} / node_filesystem_size_bytes)`,
+    // As `df` counts: the space that is reserved for root is neither used nor available.
+    expr: `max by (node, mountpoint) (100 / (1 + node_filesystem_avail_bytes{${REAL_DISKS}} / (node_filesystem_size_bytes - node_filesystem_free_bytes)))`,
   },
   { title: "Load", unit: "load", expr: "max by (node) (node_load1)" },
   { title: "Host down", unit: "", expr: "max by (node) (up) == 0" },

@@ -5,16 +5,20 @@ import { plural } from "../../graphs/value";
 export const PASTS = { "7d": "week", "24h": "day", "1h": "hour" };
 
 export interface Verdict {
-  state: "firing" | "ok" | "unknown";
+  state: "firing" | "pending" | "ok" | "unknown";
   text: string;
   /** The hosts on which it fires now. */
   hosts: string[];
 }
 
-type Result = Pick<Schemas["TriggerTest"], "firings" | "truncated" | "samples">;
+type Result = Pick<Schemas["TriggerTest"], "firings" | "truncated" | "samples"> & { isPending?: boolean };
 
 /** The result of a test in one sentence. `past` names the time that was tested. If it `waitsForResult`, having no values is normal. */
-export function verdictOf({ firings, truncated, samples }: Result, past: string, waitsForResult = false): Verdict {
+export function verdictOf(
+  { firings, truncated, samples, isPending }: Result,
+  past: string,
+  waitsForResult = false,
+): Verdict {
   if (samples === 0 && firings.length === 0) {
     return waitsForResult
       ? { state: "ok", text: `It had no result in the last ${past}, so it would not have fired.`, hosts: [] }
@@ -29,6 +33,9 @@ export function verdictOf({ firings, truncated, samples }: Result, past: string,
   }
   const hosts = [...new Set(open.flatMap(({ node }) => node ?? []))].sort();
   const then = firings.length === 0 ? `Would not have fired in the last ${past}` : `Would have fired ${times}`;
+  if (isPending) {
+    return { state: "pending", text: `${then}, but its condition holds now. It fires if that lasts.`, hosts };
+  }
   const where = hosts.length > 0 ? `on ${least}${plural(hosts.length, "host")}` : "for the cluster";
   return open.length > 0
     ? { state: "firing", text: `${then}, and fires now ${where}.`, hosts }
