@@ -30,7 +30,7 @@ export function TestResult({ result, node, onTrusted }: Props) {
             <li key={step.step}>
               <span className={`dot tone-${step.ok ? "ok" : "firing"}`} /> <strong>{stepTitle(step)}</strong>{" "}
               <span className="quiet">
-                <Words text={step.detail} />
+                {step.detail !== stepTitle(step).toLowerCase() && <Words text={step.detail} />}
               </span>
             </li>
           ))}

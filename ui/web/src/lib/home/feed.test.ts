@@ -13,3 +13,20 @@ it("keeps failures, what people started and the last change of size", () => {
   ].map(([type, message, actor = "system"]) => ({ type, message, actor, name: "shop" }));
   expect(notable(events as never).map(({ message }) => message)).toEqual(["run 8 failed: exit 1", "run 8", "3 hosts"]);
 });
+
+it("lists the adding of a host once, and a later change of its key", () => {
+  const event = (type: string, at: string) => ({
+    type,
+    at: `2026-01-02T${at}Z`,
+    object: "node",
+    name: "a",
+    actor: "user/ann",
+  });
+  const events = [
+    event("host-key", "13:00:00"),
+    event("updated", "12:00:02"),
+    event("host-key", "12:00:01"),
+    event("created", "12:00:00"),
+  ];
+  expect(notable(events as never)).toEqual([events[0], events[3]]);
+});

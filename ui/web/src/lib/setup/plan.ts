@@ -10,6 +10,8 @@ export interface HostsForm {
   cluster: string;
   /** An SSH profile that exists; `null` to make one of the user and the key. */
   profile: string | null;
+  /** The profile that was chosen before the form was switched to a key. */
+  lastProfile?: string;
   user: string;
   key: string;
   passphrase: string;
@@ -63,6 +65,15 @@ export function errorsOf(form: HostsForm, hosts: readonly Listed[], profiles: Ex
     errors.passphrase = "This key is encrypted. Enter its passphrase.";
   }
   return errors;
+}
+
+/** Puts the reason why a peer can't use the log-in at its field. Advice about secrets does not apply to a pasted key. */
+export function refusedLogin({ profile, key }: HostsForm, why: string): FormErrors {
+  if (profile !== null) {
+    return { profile: why };
+  }
+  const field = needsPassphrase(key) && why.includes("passphrase") ? "passphrase" : "key";
+  return { [field]: why.replace(/;[^;]*`rscaler secret .*/, "") };
 }
 
 function nameOf(text: string): string {

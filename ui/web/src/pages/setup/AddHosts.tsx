@@ -8,7 +8,7 @@ import { DONE, Unsaved } from "../../components/editor/Unsaved";
 import { Empty, Head, Loaded, Trouble } from "../../components/parts";
 import type { Listed } from "../../lib/setup/address";
 import { watchPath } from "../../lib/setup/paths";
-import type { Existing, HostsForm } from "../../lib/setup/plan";
+import { type Existing, type HostsForm, refusedLogin } from "../../lib/setup/plan";
 import { useStore } from "../../lib/store";
 import { Adding } from "./adding";
 import { Form } from "./Form";
@@ -57,8 +57,13 @@ function Guide({ profiles }: Pick<Existing, "profiles">) {
   useEffect(() => () => void adding.end(), [adding]);
   const rows = useStore(adding.rows);
   const collect = useMutation({ mutationFn: () => acceptSuggestions(form.cluster, ["linux"]) });
+  const [unusable, setUnusable] = useState<{ form: HostsForm; why: string }>();
   const begin = useMutation({
-    mutationFn: (hosts: Listed[]) => adding.begin(form, hosts, () => form.collects && collect.mutate()),
+    mutationFn: (hosts: Listed[]) =>
+      adding.begin(form, hosts, {
+        onFirst: () => form.collects && collect.mutate(),
+        onUnusable: (why) => setUnusable({ form, why }),
+      }),
   });
   const added = rows.filter(({ stage }) => stage === "added");
   const isOpen = rows.some(({ stage }) => stage !== "added" && stage !== "exists");
@@ -73,6 +78,7 @@ function Guide({ profiles }: Pick<Existing, "profiles">) {
           onChange={(change) => setForm((old) => ({ ...old, ...change }))}
           profiles={profiles}
           begin={begin}
+          refused={unusable?.form === form ? refusedLogin(form, unusable.why) : {}}
         />
       ) : (
         <Progress adding={adding} rows={rows} next={next} />

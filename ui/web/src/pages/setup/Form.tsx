@@ -10,7 +10,7 @@ import { isReadOn } from "../../lib/fleet/fleet";
 import { plural } from "../../lib/graphs/value";
 import type { Listed } from "../../lib/setup/address";
 import { readInventory } from "../../lib/setup/inventory";
-import { type Existing, errorsOf, type HostsForm, planOf } from "../../lib/setup/plan";
+import { type Existing, errorsOf, type FormErrors, type HostsForm, planOf } from "../../lib/setup/plan";
 import { LoginFields } from "./LoginFields";
 import { Preview } from "./Preview";
 
@@ -18,11 +18,13 @@ interface Props {
   form: HostsForm;
   onChange: (change: Partial<HostsForm>) => void;
   profiles: Existing["profiles"];
+  /** What a peer has found wrong. */
+  refused: FormErrors;
   begin: UseMutationResult<void, Error, Listed[]>;
 }
 
 /** Which hosts to add and how to log in, beside what was understood. */
-export function Form({ form, onChange, profiles, begin }: Props) {
+export function Form({ form, onChange, profiles, refused, begin }: Props) {
   const nodes = useQuery(objects("node")).data ?? [];
   const clusters = useNames("cluster");
   const collector = useQuery(objects("counter")).data?.find(
@@ -36,7 +38,7 @@ export function Form({ form, onChange, profiles, begin }: Props) {
   if (hosts.length > 0 && count === 0) {
     found.text = "These hosts exist already.";
   }
-  const errors = wasSent ? found : {};
+  const errors = wasSent ? found : refused;
   return (
     <form
       className="add-hosts"

@@ -1,5 +1,5 @@
 import { Button, FileButton, PasswordInput, SegmentedControl, Select, TextInput } from "@mantine/core";
-import { useRef, useState } from "react";
+import { useRef } from "react";
 import { say, sayProblem } from "../../app/toast";
 import { Masked } from "../../components/form/Masked";
 import { KEY_BYTES_MAX, needsPassphrase } from "../../lib/setup/key";
@@ -19,7 +19,6 @@ const WAYS = [
 /** How peers log in to the new hosts. */
 export function LoginFields({ profiles, ...props }: Props & Pick<Existing, "profiles">) {
   const { form, onChange, errors } = props;
-  const [lastProfile, setLastProfile] = useState("");
   return (
     <>
       {(profiles.length > 0 || form.profile !== null) && (
@@ -28,10 +27,11 @@ export function LoginFields({ profiles, ...props }: Props & Pick<Existing, "prof
           aria-label="How to log in"
           data={WAYS}
           value={form.profile === null ? "key" : "profile"}
-          onChange={(way) => {
-            setLastProfile(form.profile ?? lastProfile);
-            onChange({ profile: way === "key" ? null : lastProfile });
-          }}
+          onChange={(way) =>
+            onChange(
+              way === "key" ? { profile: null, lastProfile: form.profile ?? "" } : { profile: form.lastProfile ?? "" },
+            )
+          }
         />
       )}
       {form.profile === null ? (

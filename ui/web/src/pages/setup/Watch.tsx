@@ -8,6 +8,7 @@ import { RangeBar } from "../../components/graph/RangeBar";
 import { useView } from "../../components/graph/view";
 import { HostCauses } from "../../components/hosts/HostCauses";
 import { Head, Loaded } from "../../components/parts";
+import { searchOf } from "../../lib/graphs/range";
 import { clusterPath } from "../../lib/navigation/paths";
 import { addHostsPath } from "../../lib/setup/paths";
 import { Steps } from "./Steps";
@@ -29,7 +30,10 @@ export function Watch() {
           Add more hosts
         </Button>
       )}
-      <Button component={Link} to={node ? `/hosts/${encodeURIComponent(node)}` : clusterPath(cluster)}>
+      <Button
+        component={Link}
+        to={{ pathname: node ? `/hosts/${encodeURIComponent(node)}` : clusterPath(cluster), search: searchOf(range) }}
+      >
         Open the {node ? "host" : "cluster"}
       </Button>
     </>

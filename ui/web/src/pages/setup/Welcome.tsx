@@ -16,7 +16,7 @@ export default function Welcome() {
   const needsUser = data?.no_users && data.providers.length === 0;
   return (
     <section className="card welcome" aria-label="Get started">
-      <Steps at={0} first={needsUser ? "Create a user" : undefined} />
+      {!needsUser && <Steps at={0} />}
       {needsUser ? (
         <FirstUser />
       ) : (

@@ -25,6 +25,14 @@ export interface Row extends Planned {
   problem?: string;
 }
 
+/** It hears only of what happens first. */
+interface Listener {
+  /** A host was added. */
+  onFirst?: () => void;
+  /** The key or its passphrase can't be used. That holds for all hosts, so the work ends. */
+  onUnusable?: (why: string) => void;
+}
+
 /** Browsers open six connections to a peer, and the rest of the page needs some. */
 const AT_ONCE = 4;
 
@@ -38,12 +46,12 @@ export class Adding {
   readonly #unused = new Set<string>();
   readonly #working = new Set<Promise<void>>();
   #stop = new AbortController();
-  #onFirst: (() => void) | undefined;
+  #listener: Listener = {};
 
-  /** Makes the SSH profiles and the cluster, and begins to connect. `onFirst` is called once a host is added. */
-  async begin(form: HostsForm, listed: readonly Listed[], onFirst: () => void): Promise<void> {
+  /** Makes the SSH profiles and the cluster, and begins to connect. */
+  async begin(form: HostsForm, listed: readonly Listed[], listener: Listener): Promise<void> {
     this.#stop = new AbortController();
-    this.#onFirst = onFirst;
+    this.#listener = listener;
     const [nodes, profiles, clusters] = await Promise.all([fresh("node"), fresh("ssh-profile"), fresh("cluster")]);
     const plan = planOf(form, listed, { nodes, profiles });
     try {
@@ -111,6 +119,12 @@ export class Adding {
 
   async #connect(node: Schemas["Node"]): Promise<Partial<Row>> {
     const test = await testDocument(node, this.#stop.signal);
+    const unusable = test.steps.find(({ step, ok }) => step === "credentials" && !ok);
+    if (unusable && this.#listener.onUnusable) {
+      this.#listener.onUnusable(unusable.detail);
+      this.#listener = {};
+      void this.end();
+    }
     const offered = offeredKey(test);
     if (!offered || offered.changed) {
       check(test);
@@ -120,8 +134,8 @@ export class Adding {
     await this.#save(node, offered);
     this.#unused.delete(`clusters/${node.cluster}`);
     this.#unused.delete(`ssh-profiles/${node.ssh_profile}`);
-    this.#onFirst?.();
-    this.#onFirst = undefined;
+    this.#listener.onFirst?.();
+    this.#listener = {};
     return { stage: "added", offered };
   }
 
