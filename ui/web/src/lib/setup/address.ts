@@ -72,11 +72,11 @@ export function expand(word: string): string[] {
   if (word.length > 400) {
     throw new Unreadable("this is too long for an address");
   }
-  const range = /\[(\d{1,9}:\d{1,9}|[a-z]:[a-z])(?::([1-9]\d*))?\]/.exec(word);
+  const range = /\[(\d{0,9}:\d{1,9}|[a-z]:[a-z]|[A-Z]:[A-Z])(?::([1-9]\d*))?\]/.exec(word);
   if (!range) {
     return [word];
   }
-  const [first = "", last = ""] = range[1]?.split(":") ?? [];
+  const [first = "", last = ""] = range[1]?.replace(/^:/, "0:").split(":") ?? [];
   const radix = /\d/.test(first) ? 10 : 36;
   const [from, step] = [Number.parseInt(first, radix), Number(range[2] ?? 1)];
   const length = Math.floor((Number.parseInt(last, radix) - from) / step) + 1;
@@ -85,7 +85,8 @@ export function expand(word: string): string[] {
     throw new Unreadable(length < 1 ? "the range ends before it begins" : `the range has more than ${HOSTS_MAX} hosts`);
   }
   const values = Array.from({ length }, (_, at) => (from + at * step).toString(radix).padStart(first.length, "0"));
-  return values.flatMap((value) => tails.map((tail) => word.slice(0, range.index) + value + tail));
+  const cased = /[A-Z]/.test(first) ? values.map((value) => value.toUpperCase()) : values;
+  return cased.flatMap((value) => tails.map((tail) => word.slice(0, range.index) + value + tail));
 }
 
 export function addressText(address: { hostname: string; port?: number | null; user?: string }): string {

@@ -2,7 +2,7 @@
 
 import { parseDocument } from "yaml";
 import { listText } from "../graphs/value";
-import { expand, type Listed, readAddress, readHostname, readPort, readUser, Unreadable } from "./address";
+import { expand, isIp, type Listed, readAddress, readHostname, readPort, readUser, Unreadable } from "./address";
 import { attempt, checkCount, linesOf, type Reading, Refused, withoutComment } from "./reading";
 
 type Variables = [name: string, value: unknown][];
@@ -23,7 +23,7 @@ const DEPTH_MAX = 32;
 const READ = /^ansible_((ssh_)?(host|port|user)|connection|group_priority)$/;
 /** Options of ssh that don't change which machine is reached, or as whom. */
 const HARMLESS =
-  /-o\s*(StrictHostKeyChecking|UserKnownHostsFile|IdentitiesOnly|ForwardAgent|Control\w+|ServerAlive\w+)=\S+|-C\b/gi;
+  /-o\s*(StrictHostKeyChecking|UserKnownHostsFile|IdentitiesOnly|ForwardAgent|ConnectTimeout|ConnectionAttempts|LogLevel|Control\w+|ServerAlive\w+)=\S+|-C\b/gi;
 
 function newInventory(): Inventory {
   return { hosts: new Map(), groups: new Map(), reading: { hosts: [], leftOut: [] } };
@@ -37,15 +37,23 @@ function member(all: Map<string, Member>, name: string): Member {
 
 function addHosts({ hosts }: Inventory, pattern: string, group: string, variables: Variables): void {
   for (const { hostname, port, user } of expand(pattern).map(readAddress)) {
+    // Ansible takes the port after a name only where it first meets the host.
+    const first = hosts.has(hostname) ? undefined : port;
     const host = member(hosts, hostname);
-    const written = Object.entries({ ansible_port: port?.toString(), ansible_user: user });
+    const written = Object.entries({ ansible_port: first?.toString(), ansible_user: user });
     host.variables.push(...written.filter(([, value]) => value), ...variables);
     host.parents.add(group);
     checkCount(hosts.size);
   }
 }
 
-export const SECTION = /^\[([\w.-]+)(?::([a-z]+))?\]$/;
+export const SECTION = /^\[([^\s:\]]+)(?::([a-z]+))?\]$/;
+
+/** IPv6 addresses and ranges also begin with a bracket. */
+function isMeantAsSection(line: string): boolean {
+  const [, inside = ""] = /^\[([^\]]*)/.exec(line) ?? [];
+  return line.startsWith("[") && !isIp(inside) && !/^(\d*:\d+|[a-z]:[a-z])(:\d+)?$/i.test(inside);
+}
 
 export function readIni(text: string): Reading {
   const inventory = newInventory();
@@ -56,6 +64,9 @@ export function readIni(text: string): Reading {
     attempt(inventory.reading, place, () => {
       if (section) {
         [, group = "", part = "hosts"] = section;
+      } else if (isMeantAsSection(bare)) {
+        // The hosts below it would get the user and the port of the group above.
+        throw new Refused(`${place}: a group is written as [name], without spaces`);
       } else if (part === "vars") {
         member(inventory.groups, group).variables.push(variable(bare));
       } else if (part === "children") {
@@ -88,28 +99,39 @@ export function readYaml(text: string): Reading {
       throw new Refused(`${name} is no group of an Ansible inventory, with only hosts, vars and children`);
     }
     member(inventory.groups, name).variables.push(...entries(vars));
-    for (const [pattern, own] of entries(hosts)) {
+    for (const [pattern, own] of members(hosts)) {
       attempt(inventory.reading, pattern, () => addHosts(inventory, pattern, name, entries(own)));
     }
-    for (const [child, below] of entries(children)) {
+    for (const [child, below] of members(children)) {
       member(inventory.groups, child).parents.add(name);
       walk(child, below, depth + 1);
     }
   };
-  // With this schema all values stay as they are written: `010` does not become a number.
-  const document = parseDocument(text, { schema: "failsafe", merge: true, logLevel: "error" });
+  // With this schema all values but null stay as they are written: `010` does not become a number.
+  const document = parseDocument(text, { schema: "failsafe", customTags: ["null"], merge: true, logLevel: "error" });
   const [error] = document.errors;
   if (error) {
     throw new Refused(`Line ${error.linePos?.[0].line ?? 1}: this is not valid YAML of one inventory`);
   }
-  for (const [name, body] of entries(document.toJS())) {
+  // `ansible-inventory --list` prints the variables of all hosts in one place.
+  const { _meta: meta, ...groups } = Object.fromEntries(entries(document.toJS()));
+  for (const [name, body] of Object.entries(groups)) {
     walk(name, body, 0);
+  }
+  for (const [name, own] of entries(new Map(entries(meta)).get("hostvars"))) {
+    inventory.hosts.get(name)?.variables.push(...entries(own));
   }
   return resolve(inventory);
 }
 
+/** The hosts or children of a group: keys in a written inventory, a list of names in a printed one. */
+function members(value: unknown): Variables {
+  const areNames = Array.isArray(value) && value.every((name) => typeof name === "string");
+  return areNames ? value.map((name) => [name, null]) : entries(value);
+}
+
 function entries(value: unknown): Variables {
-  if (!value || value === "~" || value === "null") {
+  if (!value) {
     return [];
   }
   if (typeof value !== "object" || Array.isArray(value)) {

@@ -66,3 +66,22 @@ it("reads an inventory in YAML, with merged variables", () => {
         db3: {<<: *odd, ansible_host: "2001:db8::3"}`;
   expect(hosts(text)).toEqual(["ops@db1 db", "ops@db2:2200 db", "db3 ops@[2001:db8::3]:2200 db"]);
 });
+
+it.each([
+  ["[a:vars]\nansible_user=ops\n[a]\nw1\n[büro]\nw2", ["ops@w1 a", "w2 büro"]],
+  ["[a]\nw1:2222\nw1:2223", ["w1:2222 a"]],
+  ["[a]\n[2001:db8::1]\n[2001:db8::2]:22\n[a:b].org", ["2001:db8::1 a", "[2001:db8::2]:22 a", "a.org a", "b.org a"]],
+  ["all:\n  hosts:\n    w1: {ansible_host: null, ansible_user: ~}\n    w2: {ansible_user: 'null'}", ["w1", "null@w2"]],
+  ["w1 ansible_ssh_common_args='-o ConnectTimeout=10'", ["w1"]],
+  ["db-[A:B]\nw[:1]", ["db-A", "db-B", "w0", "w1"]],
+  [
+    '{"_meta": {"hostvars": {"w1": {"ansible_port": 2200}}}, "all": {"children": ["a"]}, "a": {"hosts": ["w1", "w2"]}}',
+    ["w1:2200 a", "w2 a"],
+  ],
+])("reads the inventory %j", (text, expected) => {
+  expect(hosts(text)).toEqual(expected);
+});
+
+it.each(["[my group]", "[b", "[b:Vars]"])("does not put the hosts after %s into the group before it", (header) => {
+  expect(readInventory(`[a]\nw1\n${header}\nw2`)).toEqual({ hosts: [], leftOut: [expect.stringContaining("Line 3")] });
+});
