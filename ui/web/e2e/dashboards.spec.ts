@@ -1,6 +1,7 @@
 import type { Page } from "@playwright/test";
 import { BUILT_IN } from "../src/lib/dashboards/builtIn";
-import { accessible, ask, expect, logIn, peer, plan, test } from "./fixture";
+import { diskUsed } from "../src/lib/dashboards/builtIn/linux";
+import { accessible, ask, expect, logIn, PASSWORD, peer, plan, test } from "./fixture";
 
 const panel = (page: Page, name: string) => page.getByRole("region", { name, exact: true });
 const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
@@ -89,7 +90,7 @@ test("variables follow each other and the address, and only panels in sight are 
 
 test("a panel of the host's dashboard is shown large, and added to another", async ({ page }) => {
   await ask("POST", "dashboards", { name: "pinned" });
-  await logIn(page, "ada", 0, "/dashboards/built-in/host");
+  await logIn(page, "ada", 0, "/dashboards/built-in/host?from=-5m&var-node=web00");
   await expect(panel(page, "Memory used")).toContainText("%");
   await accessible(page);
   await button(page, "Menu of Memory").click();
@@ -105,7 +106,39 @@ test("a panel of the host's dashboard is shown large, and added to another", asy
   await button(page, "Add").click();
   await page.getByRole("link", { name: "Open the dashboard" }).click();
   await expect(page.getByRole("heading", { level: 1 })).toContainText("pinned");
-  await expect(panel(page, "Memory")).toContainText("total");
+  await expect(panel(page, "Memory · web00")).toContainText("total");
+  await expect(page).toHaveURL(/from=-5m/);
+});
+
+test("the admin of one cluster makes a trigger of a panel, and is told which clusters are not theirs", async ({
+  page,
+}) => {
+  await ask("POST", "users", { name: "wanda", password: PASSWORD, grants: [{ role: "admin", clusters: ["web"] }] }, 0);
+  await logIn(page, "wanda", 0, "/hosts/web00");
+  await button(page, "Menu of Fullest disk").click();
+  await page.getByRole("menuitem", { name: "Alert on this" }).click();
+  await page.getByRole("textbox", { name: "Name", exact: true }).fill("of-a-panel");
+  await page.getByRole("textbox", { name: "Threshold" }).fill("100");
+  await button(page, "Create trigger").click();
+  await expect(page).toHaveURL(/triggers\/of-a-panel/);
+  await page.goto(`${peer(0)}/dashboards/built-in/cluster?var-cluster=theirs`);
+  await expect(page.getByText("your role does not cover it")).toBeVisible();
+  expect((await ask("DELETE", "triggers/of-a-panel")).ok).toBe(true);
+});
+
+test("a disk is as full as df says, and left out if it is read-only or has no size", async () => {
+  const percent = async (disk: Record<string, number>) => {
+    const query = diskUsed("").replace(/node_filesystem_([a-z]+)\w*\{.*?\}/g, (_, name) => `vector(${disk[name]})`);
+    const answer = await fetch(`${peer(0)}/prometheus/api/v1/query?${new URLSearchParams({ query })}`, {
+      headers: { authorization: `Bearer ${plan.token}` },
+    });
+    return (await answer.json()).data.result[0]?.value[1];
+  };
+  expect(await percent({ size: 100, free: 60, avail: 40, readonly: 0 })).toBe("50");
+  expect(await percent({ size: 100, free: 100, avail: 95, readonly: 0 })).toBe("0");
+  expect(await percent({ size: 100, free: 5, avail: 0, readonly: 0 })).toBe("100");
+  expect(await percent({ size: 100, free: 0, avail: 0, readonly: 1 })).toBeUndefined();
+  expect(await percent({ size: 0, free: 0, avail: 0, readonly: 0 })).toBeUndefined();
 });
 
 test("a peer accepts each built-in dashboard, and each of its queries", async () => {

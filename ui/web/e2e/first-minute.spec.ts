@@ -45,6 +45,7 @@ test("from the log-in to graphs it takes at most 8 clicks and 4 fields", async (
     await expect(panel.locator("canvas")).toBeVisible({ timeout: 60_000 });
     await expect(panel.locator(".legend")).toContainText(/\d/, { timeout: 60_000 });
   }
+  await expect(page.getByRole("button", { name: /^lo in/ })).toHaveCount(0);
   expect(effort).toEqual({ click: 4, input: 4 });
   await shot(page, "first-graphs");
 
@@ -74,7 +75,11 @@ test("a key that the host refuses leaves nothing behind, and can be corrected", 
   await page
     .locator("input[type=file]")
     .setInputFiles({ name: "key", mimeType: "text/plain", buffer: Buffer.from(wrong) });
-  await page.getByRole("textbox", { name: "Passphrase" }).fill(PASSWORD);
+  const passphrase = page.getByRole("textbox", { name: "Passphrase" });
+  await passphrase.fill("mistyped");
+  await page.getByRole("button", { name: "Connect to 1 host" }).click();
+  await expect(page.getByRole("form", { name: "Add hosts" })).toContainText("passphrase");
+  await passphrase.fill(PASSWORD);
   await page.getByRole("button", { name: "Connect to 1 host" }).click();
   await page.getByRole("button", { name: "Trust this key" }).click();
   await expect(page.getByRole("list", { name: "Hosts" })).toContainText("The host refuses the log-in");
@@ -88,7 +93,8 @@ test("a key that the host refuses leaves nothing behind, and can be corrected", 
 });
 
 test("a host without a recorded key is new, and its failed run can be dismissed", async ({ page }) => {
-  const { hostname, port, user } = host;
+  // At the address of the first host, its recorded key would count.
+  const { hostname, port, user } = { ...host, hostname: "localhost" };
   await ask("POST", "nodes", { name: "other", cluster: "default", hostname, port, ssh_profile: user }, 0);
   await logIn(page, "admin", 0, "/hosts/other");
   await page.getByRole("button", { name: "Test connection" }).click();
@@ -98,7 +104,7 @@ test("a host without a recorded key is new, and its failed run can be dismissed"
   await result.getByRole("button", { name: "Trust this key" }).click();
   await expect(result).toContainText("It runs scripts");
 
-  const fail = () => ask("POST", "nodes/box/run", { command: { script: "exit 3" } }, 0);
+  const fail = () => ask("POST", "nodes/box/run", { command: "exit 3" }, 0);
   expect((await fail()).status).toBe(202);
   await page.goto(peer(0));
   const dismiss = page.getByRole("button", { name: /^Dismiss/ });

@@ -8,6 +8,7 @@ import { useMay, useRights } from "../../api/rights";
 import { patched, titleOf, withNewPanel } from "../../lib/dashboards/edit";
 import { dashboardPath } from "../../lib/dashboards/paths";
 import type { Dashboard, Panel } from "../../lib/dashboards/types";
+import { type Range, searchOf } from "../../lib/graphs/range";
 import { needToChange } from "../../lib/plane/rights";
 import { Empty, Loaded, Trouble } from "../parts";
 
@@ -15,6 +16,8 @@ const NEW = "+new";
 
 interface Props {
   panel: Panel;
+  /** The dashboard is opened with it, so that the panel looks as it did. */
+  range: Range;
   onClose: () => void;
 }
 
@@ -33,7 +36,7 @@ export function AddToDashboard({ opened, ...props }: Props & { opened: boolean }
   );
 }
 
-function Form({ panel, onClose, all }: Props & { all: (Dashboard & { updated?: string | null })[] }) {
+function Form({ panel, range, onClose, all }: Props & { all: (Dashboard & { updated?: string | null })[] }) {
   const may = useRights();
   const clusters = useOwnClusters();
   // People usually add several graphs to the same dashboard.
@@ -58,7 +61,13 @@ function Form({ panel, onClose, all }: Props & { all: (Dashboard & { updated?: s
       <div className="stack">
         <p role="status">The panel is now on {titleOf(add.data)}.</p>
         <div className="row">
-          <Button component={Link} to={dashboardPath(add.data.name)} variant="filled" autoFocus onClick={onClose}>
+          <Button
+            component={Link}
+            to={`${dashboardPath(add.data.name)}?${searchOf(range)}`}
+            variant="filled"
+            autoFocus
+            onClick={onClose}
+          >
             Open the dashboard
           </Button>
           <Button onClick={onClose}>Stay here</Button>

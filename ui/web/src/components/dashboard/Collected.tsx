@@ -82,16 +82,20 @@ export function Collected({ name, subject, range, children }: Props) {
     placeholderData: keepPreviousData,
     refetchInterval: ({ state }) => (state.data?.length || !isRelative(range) ? false : counter ? 2000 : 30_000),
   });
+  const clusters = useQuery(objects("cluster")).data;
   const seesPeers = useMay("viewer");
   if (name === "control-plane" && !seesPeers) {
-    return <Empty title="The metrics of the peers take a role for the whole control plane." />;
+    return <Empty title="Your role is limited to some hosts, so you can't see the metrics of the peers." />;
   }
   if (!probe.data?.length) {
-    const why = counter ? (
-      <Awaited source={source} counter={counter.name} range={range} />
-    ) : (
-      <Offer source={source} cluster={cluster} />
-    );
+    const why =
+      cluster && clusters?.every((one) => one.name !== cluster) ? (
+        <Empty title={`There is no cluster ${cluster}, or your role does not cover it.`} />
+      ) : counter ? (
+        <Awaited source={source} counter={counter.name} range={range} />
+      ) : (
+        <Offer source={source} cluster={cluster} />
+      );
     return (
       <Loaded query={probe} lines={2}>
         {() => (
@@ -107,11 +111,11 @@ export function Collected({ name, subject, range, children }: Props) {
 
 function Awaited({ source, counter, range }: { source: Source; counter: string; range: Range }) {
   return (
-    <Empty title={`${source.what} have no readings in this time range.`}>
+    <Empty title={isRelative(range) ? "Waiting for readings." : `${source.what} have no readings in this time range.`}>
       {isRelative(range) && `The graphs appear with the next reading of the counter ${counter}. `}
       {source.suggestion !== "peers" && (
         <>
-          <Link to="/outputs?failing=true">Last readings</Link> tells why one fails.
+          If there are none, <Link to="/outputs?failing=true">Last readings</Link> tells why.
         </>
       )}
     </Empty>

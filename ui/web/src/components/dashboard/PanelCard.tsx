@@ -1,7 +1,7 @@
 import { Tooltip } from "@mantine/core";
 import { useIntersection } from "@mantine/hooks";
 import { lazy, type ReactNode, Suspense, useMemo, useState } from "react";
-import { type Expanded, expandPanel } from "../../lib/dashboards/expand";
+import { type Expanded, expandPanel, titleAlone } from "../../lib/dashboards/expand";
 import { PANEL_TYPES } from "../../lib/dashboards/shape";
 import type { Panel } from "../../lib/dashboards/types";
 import { GraphMenu } from "../graph/GraphMenu";
@@ -59,7 +59,7 @@ export function PanelCard({ panel: written, board, isCovered, tools, children }:
               unit={panel.unit ?? ""}
               range={board.view.range}
               cluster={board.cluster}
-              panel={panel}
+              panel={{ ...panel, title: titleAlone(written, board.variables) }}
             >
               {children}
             </GraphMenu>

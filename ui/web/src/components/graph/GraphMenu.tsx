@@ -102,7 +102,7 @@ export function GraphButtons(props: Props) {
 
 function AlertItems({ alerts }: { alerts: { name: string; to: string }[] }) {
   return alerts.map(({ name, to }) => (
-    <Menu.Item key={name} component={Link} to={to} leftSection={<Icon name="bell" size={14} />}>
+    <Menu.Item key={name + to} component={Link} to={to} leftSection={<Icon name="bell" size={14} />}>
       <div className="cut">Alert on {alerts.length > 1 ? name : "this"}</div>
     </Menu.Item>
   ));
@@ -113,7 +113,8 @@ function useActions({ title, queries, unit, range, stack, cluster, counter, pane
   const [isAdding, setAdding] = useState(false);
   const alerts = queries.flatMap(({ expr, legend }, at) => {
     const to = alertPath(counter ? { counter, cluster } : { query: resolvedQuery(expr, range), unit, cluster });
-    const name = `${letterOf(at)}: ${legend?.replace(/\{\{[^{}]*\}\}/g, "").trim() || expr}`;
+    const words = legend?.replace(/\{\{[^{}]*\}\}/g, "").trim();
+    const name = words ? `“${words}”` : `${letterOf(at)}: ${expr}`;
     return expr.trim() ? [{ name, to }] : [];
   });
   const graph: Panel = {
@@ -127,7 +128,7 @@ function useActions({ title, queries, unit, range, stack, cluster, counter, pane
   };
   const dialog = isAdding && (
     <Suspense>
-      <AddToDashboard opened panel={panel ?? graph} onClose={() => setAdding(false)} />
+      <AddToDashboard opened panel={panel ?? graph} range={range} onClose={() => setAdding(false)} />
     </Suspense>
   );
   return { mayChange, alerts, add: () => setAdding(true), dialog };

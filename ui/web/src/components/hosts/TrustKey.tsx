@@ -1,6 +1,7 @@
 import { Button } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
+import { client } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { Confirm } from "../Confirm";
 import { Trouble } from "../parts";
@@ -17,7 +18,13 @@ interface Props {
 export function TrustKey({ offered, node, onTrusted }: Props) {
   const may = useMay("admin");
   const [isAsking, setAsking] = useState(false);
-  const record = useMutation({ mutationFn: (name: string) => trust(name, offered), onSuccess: () => onTrusted?.() });
+  const record = useMutation({
+    mutationFn: (name: string) => trust(name, offered),
+    onSuccess: () => {
+      void client.invalidateQueries({ queryKey: ["host-keys"] });
+      onTrusted?.();
+    },
+  });
   return (
     <div className="stack" style={{ gap: 8, overflowWrap: "anywhere" }}>
       <p>

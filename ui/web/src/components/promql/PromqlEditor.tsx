@@ -1,4 +1,11 @@
-import { acceptCompletion, autocompletion, closeBrackets, closeBracketsKeymap } from "@codemirror/autocomplete";
+import {
+  acceptCompletion,
+  autocompletion,
+  closeBrackets,
+  closeBracketsKeymap,
+  closeCompletion,
+  completionStatus,
+} from "@codemirror/autocomplete";
 import { defaultKeymap, history, historyKeymap, insertNewlineAndIndent } from "@codemirror/commands";
 import { bracketMatching } from "@codemirror/language";
 import { Annotation } from "@codemirror/state";
@@ -33,6 +40,14 @@ export default function PromqlEditor(props: PromqlProps) {
         closeBrackets(),
         bracketMatching(),
         autocompletion({ icons: false }),
+        // CodeMirror closes only a list that is open. One that is still being fetched would open later, and stay.
+        EditorView.domEventObservers({
+          blur: (_, editor) => {
+            if (completionStatus(editor.state) === "pending") {
+              queueMicrotask(() => closeCompletion(editor));
+            }
+          },
+        }),
         keymap.of([
           { key: "Enter", run, shift: insertNewlineAndIndent },
           { key: "Mod-Enter", run },

@@ -12,6 +12,18 @@ export interface Expanded {
   problem: string | undefined;
 }
 
+/** The title of a panel away from its dashboard, where no variable tells which host it shows: `CPU · web01`. */
+export function titleAlone({ title = "", queries = [] }: Panel, { bindings }: Resolved): string {
+  const used = new Set(queries.flatMap(({ expr }) => namesIn(expr)));
+  const values = [...used]
+    .filter((name) => !namesIn(title).includes(name))
+    .flatMap((name) => {
+      const binding = bindings.get(name);
+      return binding?.values.length === 1 && !binding.isAll ? binding.values : [];
+    });
+  return [expandText(title, bindings), ...values].filter(Boolean).join(" · ");
+}
+
 /** A panel with the values of the variables in it, and without empty queries. */
 export function expandPanel(panel: Panel, { states, bindings }: Resolved): Expanded {
   const written = (panel.queries ?? []).filter(({ expr }) => expr.trim() !== "");

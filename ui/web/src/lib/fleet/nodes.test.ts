@@ -54,3 +54,14 @@ it("calls no host ok before it is known whether a trigger fires on it", () => {
   expect([health("ok"), healthOf(undefined, [])]).toEqual(Array(2).fill({ states: [], why: "not known yet" }));
   expect(health("failing")?.states).toEqual(["failing"]);
 });
+
+it("puts a host with a critical plugin before one with a warning", () => {
+  const nodes = ["a", "b"].map((name) => ({ name, cluster: "web", hostname: name }));
+  const stands = nodes.map(({ name }) => stand("failing", { node: name, plugin_alerts: 1 }));
+  const check = (node: string, state: string) => ({ node, counter: "disk", plugin: { state } }) as Schemas["Check"];
+  const hosts = worstFirst(hostsOf(nodes, stands, [], [check("a", "warning"), check("b", "critical")]));
+  expect(hosts.map(({ health }) => health)).toEqual([
+    { states: ["critical", "failing"], why: "disk: critical" },
+    { states: ["failing"], why: "1 plugin reports a problem" },
+  ]);
+});

@@ -6,7 +6,17 @@ import { failureText, type Objection, troublesByNode } from "../triggers/trigger
 type NodeState = Schemas["NodeState"];
 
 /** The states of nodes, the most urgent first. */
-export const STATES = ["unreachable", "firing", "failing", "no-data", "recovering", "pending", "not-read", "ok"];
+export const STATES = [
+  "unreachable",
+  "firing",
+  "critical",
+  "failing",
+  "no-data",
+  "recovering",
+  "pending",
+  "not-read",
+  "ok",
+];
 
 /** The place of a node's worst state in `STATES`; `null` until it is known. */
 export function severity({ states: [worst = ""] }: Health): number | null {
@@ -41,10 +51,17 @@ export interface Health {
 }
 
 /** The health of a host: whether its counters can be read, and which triggers are not ok on it. It is ok only once both are known. */
-export function healthOf(stand: NodeState | undefined, troubles: readonly Objection[] | undefined): Health {
+export function healthOf(
+  stand: NodeState | undefined,
+  troubles: readonly Objection[] | undefined,
+  criticalPlugin?: string,
+): Health {
   const all = (troubles ?? []).map(({ trigger, state }) => ({ state, why: `${trigger}: ${state.replace("-", " ")}` }));
   if (stand && (troubles || stand.state !== "ok")) {
     all.push({ state: stand.state, why: standText(stand) });
+  }
+  if (criticalPlugin && stand?.plugin_alerts) {
+    all.push({ state: "critical", why: `${criticalPlugin}: critical` });
   }
   all.sort((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
   const states = [...new Set(all.map(({ state }) => state))];
@@ -65,12 +82,20 @@ export function hostsOf(
   nodes: readonly Schemas["Node"][],
   stands: readonly NodeState[] | undefined,
   states: readonly Schemas["TriggerState"][] | undefined,
+  checks: readonly Schemas["Check"][] = [],
 ): Host[] {
+  const critical = new Map(
+    checks.filter(({ plugin }) => plugin?.state === "critical").map(({ node, counter }) => [node, counter]),
+  );
   const known = new Map(stands?.map((stand) => [stand.node, stand]));
   const troubles = states && troublesByNode(states);
   return nodes.map((node) => {
     const stand = known.get(node.name);
-    return { node, stand, health: healthOf(stand, troubles && (troubles.get(node.name) ?? [])) };
+    return {
+      node,
+      stand,
+      health: healthOf(stand, troubles && (troubles.get(node.name) ?? []), critical.get(node.name)),
+    };
   });
 }
 

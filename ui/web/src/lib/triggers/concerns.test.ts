@@ -289,3 +289,9 @@ it("says who has acknowledged a trigger that fires", () => {
   const states = [{ ...trigger("busy", "firing", "web01"), acknowledged }, trigger("full", "firing", "web02")];
   expect(concernsOf({ ...NOTHING, states }).map((one) => one.acknowledged?.by)).toEqual(["user/ada", undefined]);
 });
+
+it("names a counter once for all hosts on which it fires", () => {
+  const state = trigger("busy", "firing", "web01");
+  state.subjects.push(...trigger("busy", "firing", "web02", 7).subjects);
+  expect(texts({ states: [state] })).toEqual(["busy firing: load 9 on web01, 7 on web02"]);
+});

@@ -142,7 +142,7 @@ function inState(known: Known, state: string, isTold: (subject: Subject) => bool
   });
 }
 
-/** `load 9 on web02, load 7 on web03 and 2 more`. `watched` names all counters of the trigger. */
+/** `load 9 on web02, 7 on web03 and 2 more`. `watched` names all counters of the trigger. */
 function seenText(subjects: TriggerState["subjects"], watched: string, units: Record<string, string>): string {
   const isMissing = (one: TriggerState["subjects"][number]) => one.no_data || one.state === "no-data";
   const placeOf = ({ node }: { node?: string | null }) => node ?? "the cluster";
@@ -159,9 +159,10 @@ function seenText(subjects: TriggerState["subjects"], watched: string, units: Re
     return `${watched} on ${listText(places)}`;
   }
   return listText(
-    subjects.map((one) => {
+    subjects.map((one, at) => {
+      const isNamed = one.counter === subjects[at - 1]?.counter && !isMissing(one);
       const measured = isMissing(one) ? "has no data" : valueText(one.value, units[one.counter ?? ""]);
-      return [one.counter, measured, `on ${placeOf(one)}`].filter(Boolean).join(" ");
+      return [!isNamed && one.counter, measured, `on ${placeOf(one)}`].filter(Boolean).join(" ");
     }),
   );
 }

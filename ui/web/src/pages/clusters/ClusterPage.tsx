@@ -2,7 +2,7 @@ import { Button } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
 import type { Schemas } from "../../api/client";
-import { nodeStates, objects, triggerStates } from "../../api/queries";
+import { objects } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { BuiltIn } from "../../components/dashboard/BuiltIn";
 import { PlaceGraphs } from "../../components/graph/PlaceGraphs";
@@ -12,11 +12,11 @@ import { HistoryButton } from "../../components/HistoryButton";
 import { useFilter } from "../../components/hooks/useQueryString";
 import { HostCauses } from "../../components/hosts/HostCauses";
 import { HostSquares } from "../../components/hosts/HostSquares";
+import { useHosts } from "../../components/hosts/useHosts";
 import { Icon } from "../../components/Icon";
 import { Empty, Head, Loaded } from "../../components/parts";
 import { LastRuns } from "../../components/runs/LastRuns";
 import { Tabs } from "../../components/Tabs";
-import { hostsOf } from "../../lib/fleet/nodes";
 import { plural } from "../../lib/graphs/value";
 import { Scaling } from "./Scaling";
 
@@ -90,7 +90,7 @@ function Graphs({ name }: { name: string }) {
 
 function Hosts({ cluster }: { cluster: string }) {
   const nodes = useQuery(objects("node")).data?.filter((node) => node.cluster === cluster) ?? [];
-  const hosts = hostsOf(nodes, useQuery(nodeStates).data, useQuery(triggerStates).data);
+  const hosts = useHosts(nodes);
   return (
     <div className="row wide">
       <Link className="link" to={`/hosts?cluster=${encodeURIComponent(cluster)}`}>

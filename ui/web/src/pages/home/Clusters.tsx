@@ -1,11 +1,13 @@
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import type { Schemas } from "../../api/client";
-import { nodeStates, objects, triggerStates } from "../../api/queries";
+import { labelValues } from "../../api/promql";
+import { objects } from "../../api/queries";
 import { HostSquares } from "../../components/hosts/HostSquares";
+import { useHosts } from "../../components/hosts/useHosts";
 import { Empty, Section } from "../../components/parts";
 import { isReadOn, mainCounter } from "../../lib/fleet/fleet";
-import { hostsOf } from "../../lib/fleet/nodes";
+import { DEFAULT_RANGE } from "../../lib/graphs/range";
 import { plural } from "../../lib/graphs/value";
 import { clusterPath } from "../../lib/navigation/paths";
 import { Cpu, Load } from "./Load";
@@ -15,7 +17,11 @@ import "./Clusters.css";
 export function Clusters({ clusters, nodes }: { clusters: Schemas["Cluster"][]; nodes: Schemas["Node"][] }) {
   const counters = useQuery(objects("counter")).data ?? [];
   const triggers = useQuery(objects("trigger")).data ?? [];
-  const hosts = hostsOf(nodes, useQuery(nodeStates).data, useQuery(triggerStates).data);
+  const hosts = useHosts(nodes);
+  // Exporters and agents bring the same metrics as a counter of type linux.
+  const withCpu = useQuery(
+    labelValues("cluster", { match: 'node_cpu_seconds_total{cpu="0", mode="idle"}', range: DEFAULT_RANGE }),
+  ).data;
   return (
     <Section
       title="Clusters"
@@ -46,7 +52,7 @@ export function Clusters({ clusters, nodes }: { clusters: Schemas["Cluster"][]; 
                 <HostSquares cluster={name} hosts={own} />
                 {isPreferred ? (
                   <Load cluster={name} counter={counter} />
-                ) : hasCpu ? (
+                ) : hasCpu || withCpu?.includes(name) ? (
                   <Cpu cluster={name} />
                 ) : (
                   <span className="quiet">No graph yet</span>

@@ -3,7 +3,7 @@ import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link, useParams } from "react-router";
 import type { Schemas } from "../../api/client";
-import { nodeState, oneNode, triggerStates } from "../../api/queries";
+import { checks, nodeState, oneNode, triggerStates } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { HistoryButton } from "../../components/HistoryButton";
 import { useFilter } from "../../components/hooks/useQueryString";
@@ -16,10 +16,9 @@ import { Muted } from "../../components/mutes/Muted";
 import { useWindows } from "../../components/mutes/useWindows";
 import { Badge, Empty, Head, Loaded } from "../../components/parts";
 import { Tabs } from "../../components/Tabs";
-import { healthOf } from "../../lib/fleet/nodes";
+import { hostsOf } from "../../lib/fleet/nodes";
 import { terminalPath } from "../../lib/navigation/paths";
 import { covering } from "../../lib/triggers/maintenance";
-import { troublesOn } from "../../lib/triggers/triggers";
 import { Configuration } from "./Configuration";
 import { Health } from "./Health";
 import { Graphs, Jvms, LastReadings, RunsHere, SessionsHere } from "./lists";
@@ -62,7 +61,8 @@ function One({ node }: { node: Schemas["Node"] }) {
   const shown = Object.hasOwn(VIEWS, asked) ? (asked as keyof typeof VIEWS) : "graphs";
   const stand = useQuery(nodeState(node.name)).data ?? undefined;
   const states = useQuery(triggerStates).data;
-  const [worst] = states ? healthOf(stand, troublesOn(states, node.name)).states : [];
+  const failing = useQuery(checks({ node: node.name, failing: "true" })).data;
+  const worst = states && hostsOf([node], stand && [stand], states, failing)[0]?.health.states[0];
   const windows = covering(useWindows(), node.cluster, [node]);
   const seesTriggers = useMay("viewer", { cluster: node.cluster });
   const [tests, setTests] = useState(0);
@@ -72,7 +72,9 @@ function One({ node }: { node: Schemas["Node"] }) {
   return (
     <>
       <Head title={node.name} crumbs={CRUMBS} actions={<Actions node={node} onTest={() => setTests(tests + 1)} />}>
-        {stand && worst && (seesTriggers || worst !== "ok") && <Badge state={worst} />}
+        {stand && worst && (seesTriggers || worst !== "ok") && (
+          <Badge state={worst} text={stand.failure?.code === "host-key" ? "key not trusted" : undefined} />
+        )}
         {windows[0] && <Muted by={windows[0]} />}
       </Head>
       <Health node={node} stand={stand} seesTriggers={seesTriggers} />

@@ -2,16 +2,17 @@ import { Button, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import { useMemo } from "react";
 import { Link } from "react-router";
-import { nodeStates, objects, triggerStates } from "../../api/queries";
+import { objects, triggerStates } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { useNames } from "../../components/hooks/useNames";
 import { useFilter } from "../../components/hooks/useQueryString";
 import { useUnseenTriggers } from "../../components/hooks/useUnseenTriggers";
+import { useHosts } from "../../components/hosts/useHosts";
 import { Icon } from "../../components/Icon";
 import { Mute } from "../../components/mutes/Mute";
 import { Pick } from "../../components/Pick";
 import { Empty, Head, Loaded } from "../../components/parts";
-import { hostsOf, isLike, STATES, worstFirst } from "../../lib/fleet/nodes";
+import { isLike, STATES, worstFirst } from "../../lib/fleet/nodes";
 import { plural } from "../../lib/graphs/value";
 import { needToChange } from "../../lib/plane/rights";
 import { addHostsPath } from "../../lib/setup/paths";
@@ -21,8 +22,7 @@ import { HostTable } from "./HostTable";
 /** All hosts, the most urgent first. */
 export function Hosts() {
   const query = useQuery(objects("node"));
-  const stands = useQuery(nodeStates).data;
-  const { data: states, isError: lacksStates } = useQuery(triggerStates);
+  const { isError: lacksStates } = useQuery(triggerStates);
   const clusters = useNames("cluster");
   const { filter, set } = useFilter(["filter", "cluster", "state"], true);
   const mayConfigure = useMay(...needToChange("node"));
@@ -32,7 +32,8 @@ export function Hosts() {
   // A window knows only labels, so with a further filter it would mute hosts that are not listed.
   const selector = filter["cluster"] || filter["state"] ? null : selectorIn(typed, query.data ?? []);
   const mayMute = useMay(...needToChange("maintenance-window", { name: "", node_labels: selector }));
-  const all = useMemo(() => worstFirst(hostsOf(query.data ?? [], stands, states)), [query.data, stands, states]);
+  const hosts = useHosts(query.data);
+  const all = useMemo(() => worstFirst(hosts), [hosts]);
   const shown = all.filter(
     (host) =>
       isLike(host, typed) &&

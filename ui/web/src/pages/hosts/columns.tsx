@@ -6,6 +6,7 @@ import { type Host, labelsOf, severity, standText } from "../../lib/fleet/nodes"
 import { clusterPath } from "../../lib/navigation/paths";
 import { addressText } from "../../lib/setup/address";
 import { covering, type Window } from "../../lib/triggers/maintenance";
+import "./usage.css";
 
 /** The columns of the list of hosts. A click on a label shows all hosts with that label. `windows` are those in force. */
 export function hostColumns(
@@ -71,7 +72,7 @@ function State({ host: { stand, health }, muted }: { host: Host; muted: Window |
     <>
       <Badge bare state={worst} text={health.why} /> {muted && <Muted by={muted} />}
       {stand?.failure && (
-        <div className="desc">
+        <div className="desc cut host-failure" title={stand.failure.detail}>
           <Words text={`${worst === stand.state ? "" : `${standText(stand)}: `}${stand.failure.detail}`} />
         </div>
       )}

@@ -3,24 +3,19 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { labelValues } from "../../api/promql";
 import { Empty } from "../../components/parts";
+import { cpuUsed, diskUsed, memoryUsed, NETWORK_DEVICES } from "../../lib/dashboards/builtIn/linux";
 import type { Range } from "../../lib/graphs/range";
 import { explorePath } from "../../lib/promql/address";
 
+const HOSTS = 'node!=""';
+
 const EXAMPLES = [
-  {
-    text: "CPU in use",
-    unit: "%",
-    expr: '100 * (1 - avg by (node) (rate(node_cpu_seconds_total{mode="idle"}[$__rate_interval])))',
-  },
-  { text: "Memory in use", unit: "%", expr: "100 * (1 - node_memory_MemAvailable_bytes / node_memory_MemTotal_bytes)" },
-  {
-    text: "Fullest disk",
-    unit: "%",
-    expr: "100 * max by (node) (1 - node_filesystem_avail_bytes / node_filesystem_size_bytes)",
-  },
+  { text: "CPU in use", unit: "%", expr: cpuUsed(HOSTS) },
+  { text: "Memory in use", unit: "%", expr: memoryUsed(HOSTS) },
+  { text: "Fullest disk", unit: "%", expr: diskUsed(HOSTS) },
   {
     text: "Network received",
-    expr: 'sum by (node) (rate(node_network_receive_bytes_total{device!="lo"}[$__rate_interval]))',
+    expr: `sum by (node) (rate(node_network_receive_bytes_total{${NETWORK_DEVICES}}[$__rate_interval]))`,
   },
   { text: "Five highest loads", expr: "node_load1 and topk(5, node_load1 @ end())" },
 ];

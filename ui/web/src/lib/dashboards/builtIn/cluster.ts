@@ -1,5 +1,5 @@
 import type { Dashboard } from "../types";
-import { diskUsed, memoryUsed } from "./linux";
+import { diskUsed, memoryUsed, NETWORK_DEVICES } from "./linux";
 import { bars, graph, HOW_FULL, NONE_IS_GOOD, number, PERCENT, rate, row } from "./panels";
 
 const CLUSTER = 'cluster="$cluster"';
@@ -17,7 +17,7 @@ const spread = (each: string) => ({
 });
 const top = (each: string) => ({ "{{node}}": `sort_desc(topk(10, ${each}))` });
 const total = (name: string, more = "") => `sum by (cluster) (${rate(`node_${name}_bytes_total{${CLUSTER}${more}}`)})`;
-const NETWORK = ', device!~"lo|veth.*"';
+const NETWORK = `, ${NETWORK_DEVICES}`;
 
 /** No panel has a series for each host, so it stays readable with thousands of them. */
 export const cluster: Dashboard = {
@@ -33,7 +33,7 @@ export const cluster: Dashboard = {
         `count by (cluster) (count by (cluster, node) (node_memory_MemTotal_bytes{${CLUSTER}}))`,
       ),
       number(
-        "Hosts failing",
+        "Hosts down",
         "",
         `sum by (cluster) (1 - max by (cluster, node) (up{${CLUSTER}, node!=""}))`,
         NONE_IS_GOOD,

@@ -1,9 +1,8 @@
 import type { Dashboard } from "../types";
-import { cpuUsed, diskUsed, memoryUsed, REAL_DISKS } from "./linux";
+import { cpuUsed, diskUsed, memoryUsed, NETWORK_DEVICES, REAL_DISKS } from "./linux";
 import { graph, HOW_FULL, number, PERCENT, rate, row } from "./panels";
 
 const HOST = 'node="$node"';
-const DEVICES = 'device!~"veth.*"';
 
 const metric = (name: string, ...matchers: string[]) => `node_${name}{${[HOST, ...matchers].join(", ")}}`;
 const perSecond = (name: string, ...matchers: string[]) => rate(metric(`${name}_total`, ...matchers));
@@ -13,7 +12,7 @@ const cpu = (modes: string) =>
 const below = (word: string) => ({ styles: [{ pattern: `.* ${word}$`, negative: true }] });
 /** Many hosts have network devices that were never used. */
 const traffic = (way: string) =>
-  `8 * ${perSecond(`network_${way}_bytes`, DEVICES)} and ${metric(`network_${way}_bytes_total`)} > 0`;
+  `8 * ${perSecond(`network_${way}_bytes`, NETWORK_DEVICES)} and ${metric(`network_${way}_bytes_total`)} > 0`;
 const PROCESSORS = `count by (node) (count by (node, cpu) (${metric("cpu_seconds_total", 'mode="idle"')}))`;
 
 export const host: Dashboard = {
@@ -120,8 +119,8 @@ export const host: Dashboard = {
         "Packets",
         "/s",
         {
-          "{{device}} in": perSecond("network_receive_packets", DEVICES),
-          "{{device}} out": perSecond("network_transmit_packets", DEVICES),
+          "{{device}} in": perSecond("network_receive_packets", NETWORK_DEVICES),
+          "{{device}} out": perSecond("network_transmit_packets", NETWORK_DEVICES),
         },
         below("out"),
       ),
@@ -129,8 +128,8 @@ export const host: Dashboard = {
         "Errors and drops",
         "/s",
         {
-          "{{device}} errors": `${perSecond("network_receive_errs", DEVICES)} + ${perSecond("network_transmit_errs")}`,
-          "{{device}} drops": `${perSecond("network_receive_drop", DEVICES)} + ${perSecond("network_transmit_drop")}`,
+          "{{device}} errors": `${perSecond("network_receive_errs", NETWORK_DEVICES)} + ${perSecond("network_transmit_errs")}`,
+          "{{device}} drops": `${perSecond("network_receive_drop", NETWORK_DEVICES)} + ${perSecond("network_transmit_drop")}`,
         },
         { min: 0 },
       ),

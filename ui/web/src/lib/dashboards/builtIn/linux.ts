@@ -2,6 +2,9 @@
 
 import { rate } from "./panels";
 
+/** Traffic over loopback and to containers does not leave the host. */
+export const NETWORK_DEVICES = 'device!~"lo|veth.*"';
+
 export const REAL_DISKS = 'fstype!~"tmpfs|ramfs|squashfs|iso9660|erofs"';
 
 /**
@@ -18,8 +21,11 @@ export function memoryUsed(hosts: string, by = "node"): string {
   return `100 * (1 - ${sum("MemAvailable")} / ${sum("MemTotal")})`;
 }
 
-/** Space that only root may use counts as used. */
+/**
+ * As in `df` and the suggested trigger: used / (used + available), so space that only root may use is neither. It is written so
+ * that each series is read once, for the sake of large fleets. What can't be written to is left out.
+ */
 export function diskUsed(hosts: string, by = "node"): string {
-  const bytes = (what: string) => `node_filesystem_${what}_bytes{${hosts}, ${REAL_DISKS}}`;
-  return `100 * max by (${by}) (1 - ${bytes("avail")} / (${bytes("size")} > 0))`;
+  const [size, free, avail] = ["size", "free", "avail"].map((what) => `node_filesystem_${what}_bytes{${hosts}}`);
+  return `max by (${by}) (100 / (1 + ${avail} / (${size} - ${free})) >= 0 unless node_filesystem_readonly{${hosts}} == 1)`;
 }
