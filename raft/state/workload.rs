@@ -124,6 +124,7 @@ pub fn apply_all<'a>(fleet: Fleet, measure: &'a mut Measure<'a>) {
     work.change_peers();
     work.change_little();
     work.push_project();
+    work.run_schedule_by_hand();
     work.put_files();
     work.change_all();
     work.delete_all();
@@ -399,14 +400,17 @@ impl Workload<'_> {
         for run in scheduled.map(|run| run.id).collect::<Vec<_>>() {
             self.apply("a run is cancelled", Command::CancelRun(run)).unwrap();
         }
-        self.configure("a schedule", vec![schedule(DueTimes::SCHEDULES_MAX)]);
-        let by_hand = Command::ExecuteSchedule(name(&format!("s{}", DueTimes::SCHEDULES_MAX)));
-        let Ok(Reply::Run(run)) = self.apply("a schedule is run by hand", by_hand) else {
-            panic!("it has no run")
-        };
-        self.apply("a run is cancelled", Command::CancelRun(run)).unwrap();
-        let all = (0..=DueTimes::SCHEDULES_MAX).map(|number| delete(Kind::Schedule, &format!("s{number}")));
+        let all = (0..DueTimes::SCHEDULES_MAX).map(|number| delete(Kind::Schedule, &format!("s{number}")));
         self.configure("schedules are deleted", all.collect());
+    }
+
+    fn run_schedule_by_hand(&mut self) {
+        let steps = vec![step("tidy", Target::Cluster, |_| ())];
+        self.configure("a schedule", vec![put("by-hand", schedule(|schedule| schedule.steps = steps))]);
+        let started = self.apply("a schedule is run by hand", Command::ExecuteSchedule(name("by-hand")));
+        let Ok(Reply::Run(run)) = started else { panic!("{started:?}") };
+        self.apply("a run is cancelled", Command::CancelRun(run)).unwrap();
+        self.configure("a schedule is deleted", vec![delete(Kind::Schedule, "by-hand")]);
     }
 
     /// Commands about a large cluster with a scaling policy. Each reads all of its nodes. People have made them, so none is removed.

@@ -251,7 +251,7 @@ fn fields_that_cannot_be_are_refused_with_their_pointer() {
     let of = |change: fn(&mut Trigger)| trigger(change);
     let table = [
         (of(|t| t.conditions.clear()), "/when"),
-        (of(|t| t.steps.clear()), "/steps"),
+        (of(|t| t.steps = vec![t.steps[0].clone(); 65]), "/steps"),
         (of(|t| t.conditions[0].threshold = f64::NAN), "/when/0/threshold"),
         (of(|t| t.conditions[0].recover = Some(5.0)), "/when/0/recover"),
         (of(|t| t.conditions[0].counter = name("nothing")), "/when/0/counter"),

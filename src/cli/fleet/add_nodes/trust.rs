@@ -20,7 +20,8 @@ pub(super) async fn log_in(client: &Client, args: &AddArgs, hosts: &mut [Host]) 
         return;
     }
     eprintln!("New hosts. On each, `ssh-keyscan localhost | ssh-keygen -lf -` shows its true fingerprints:");
-    for (host, key) in &new {
+    for (host, key) in &mut new {
+        host.failure = Some("its key was not trusted".to_string());
         eprintln!("  {}  {}", host.name, cell(&key.fingerprint));
     }
     let trusts_all = args.fingerprints.is_empty() && is_confirmed(args.yes).await;
