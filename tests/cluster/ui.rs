@@ -177,7 +177,9 @@ async fn people_log_in_at_a_provider_and_have_limited_rights_in_a_browser() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn people_add_their_first_host_in_a_browser() {
-    play(&Plane::start(1).await, &["first-minute.spec"], &Host::start()).await;
+    // As `localhost`, it is also a second host whose key is not recorded.
+    let host = Host::start_at("127.0.0.1".to_string());
+    play(&Plane::start(1).await, &["first-minute.spec"], &host).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
