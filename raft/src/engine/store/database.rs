@@ -18,6 +18,7 @@ use super::deletions::{Deletions, Pins};
 use super::layers::Layers;
 use super::segments::{Catalog, Segments};
 use super::volume::{Jobs, Volume};
+use super::watchdog::Watchdog;
 use super::{Error, Fatal, StoreConfig};
 
 /// The maximum number of waiting jobs.
@@ -32,6 +33,7 @@ type Job = Box<dyn FnOnce(&mut Worker) + Send>;
 pub(crate) struct Database {
     shared: Arc<Shared>,
     thread: Option<std::thread::JoinHandle<()>>,
+    watchdog: Mutex<Watchdog>,
 }
 
 struct Shared {
@@ -120,7 +122,7 @@ impl Database {
             .map(spawn)
             .transpose()
             .map_err(|error| Error::io("starting the storage thread", error))?;
-        Ok(Database { shared, thread })
+        Ok(Database { shared, thread, watchdog: Mutex::new(Watchdog::new(Duration::from_secs(1))) })
     }
 
     /// Waits for room for a job.
@@ -202,9 +204,9 @@ impl Database {
         &self.shared.pins
     }
 
-    /// How long ago the current job last made progress. `None` if no job runs.
-    pub(crate) fn stuck_for(&self) -> Option<Duration> {
-        self.shared.pulse.0.lock().map(|moved| moved.elapsed())
+    /// For how long the current job has made no progress. Must be called every second.
+    pub(crate) fn stuck_for(&self) -> Duration {
+        self.watchdog.lock().stuck_for(*self.shared.pulse.0.lock(), Instant::now())
     }
 
     pub(crate) fn fatal(&self) -> &Fatal {

@@ -310,12 +310,11 @@ impl Store {
         self.database.blocking(work).await
     }
 
-    /// Reports a job of the storage thread that has made no progress for too long. Must be called regularly by another
+    /// Reports a job of the storage thread that has made no progress for too long. Must be called every second by another
     /// thread.
     pub fn check_alive(&self) {
-        if let Some(stuck) = self.database.stuck_for()
-            && stuck > STUCK_MAX
-        {
+        let stuck = self.database.stuck_for();
+        if stuck > STUCK_MAX {
             self.fatal().report(format!("the storage has made no progress for {} s", stuck.as_secs()));
         }
     }

@@ -32,6 +32,7 @@ mod snapshot;
 mod space;
 pub mod volume;
 pub mod wal;
+mod watchdog;
 
 pub use block_format::{BlockInfo, BlockKey, NewBlock};
 pub use blocks::{Blocks, Damage};

@@ -13,6 +13,7 @@ use raft_log::api::raft_log_writer::RaftLogWriter;
 
 use super::{Completion, Log, Shared};
 use crate::engine::priority::raise_priority;
+use crate::engine::store::watchdog::Watchdog;
 use crate::engine::store::{Error, Fatal};
 
 /// Decides when to sync. Its lock is never held while the log is used. Code that needs both locks takes the log's lock
@@ -93,13 +94,15 @@ impl Turns {
 
     /// Waits for the next batch. Returns `None` if the thread must end.
     fn next(self: &Arc<Self>) -> Option<Flushed> {
+        let interval = self.timeout / 8;
+        let mut watchdog = Watchdog::new(interval);
         let mut queue = self.queue.lock();
         loop {
             if queue.failed {
                 return None;
             }
             match queue.under_way {
-                Some(since) if since.elapsed() > self.timeout => {
+                since if watchdog.stuck_for(since, Instant::now()) >= self.timeout => {
                     queue.failed = true;
                     drop(queue);
                     self.fatal.report(format!(
@@ -108,11 +111,10 @@ impl Turns {
                     ));
                     return None;
                 }
-                // Check regularly, since a hanging sync gives no other sign.
-                Some(_) => drop(self.wake.wait_for(&mut queue, self.timeout / 4)),
                 None if !queue.is_idle() => return Some(queue.take(self)),
                 None if queue.closing => return None,
-                None => self.wake.wait(&mut queue),
+                // A writer begins its own sync without waking this thread, and a sync that hangs gives no sign.
+                _ => drop(self.wake.wait_for(&mut queue, interval)),
             }
         }
     }
