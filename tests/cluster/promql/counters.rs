@@ -125,8 +125,13 @@ async fn hosts_without_an_agent_feed_queries_and_triggers_also_after_a_peer_has_
     standing(&plane, "few", "ok").await;
     standing(&plane, "down", "ok").await;
 
-    let past = plane.post("triggers/few/test", json!({"since": "1h"})).await.unwrap();
-    assert!(past["firings"].as_array().unwrap().last().unwrap()["recovered"].is_string(), "{past}");
+    // A test ends at the replicated time, which can be a tick behind the newest sample.
+    until("the test of the trigger to see the recovery", SOON, || async {
+        let past = plane.post("triggers/few/test", json!({"since": "1h"})).await.unwrap();
+        let last = past["firings"].as_array().unwrap().last();
+        if last.is_some_and(|last| last["recovered"].is_string()) { Ok(()) } else { Err(past) }
+    })
+    .await;
     let samples = plane.get("clusters/web/counters/answering/samples").await.unwrap();
     assert!(samples["series"][0]["node"].is_null() && samples["series"][0]["points"].is_array(), "{samples}");
 }
