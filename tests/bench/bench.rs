@@ -19,6 +19,7 @@ mod reaction;
 mod rivals;
 mod sample_load;
 mod scaling;
+mod series;
 mod size;
 mod steady;
 mod stream;
@@ -32,11 +33,15 @@ mod writes;
 use table::Table;
 
 /// All measurements, in the order of the table.
-const ROWS: [(&str, &str); 18] = [
+const ROWS: [(&str, &str); 22] = [
     ("A", "small replicated writes"),
     ("failover", "kill -9 of the leader to the next acknowledged write"),
     ("steady", "elections while every core is busy: 10 minutes"),
     ("B", "samples: ingest, disk, queries"),
+    ("agents", "remote write with an exporter's labels, a trigger and a policy"),
+    ("history", "the memory of a series with 15 days of samples"),
+    ("million", "a million series through their first seal: 10 minutes at the pace of agents"),
+    ("linux", "the counter `linux` on many hosts, 10 minutes"),
     ("promql", "a dashboard for one host, and a sum of rates over 1,000"),
     ("D", "attributes of JVMs"),
     ("E", "a command on many hosts"),
@@ -67,9 +72,11 @@ pub(crate) struct Asked {
     pub(crate) hours: u64,
     /// The number of hosts for row `promql`.
     pub(crate) exporters: usize,
-    /// The sizes of the fleet for row W.
+    /// The sizes of the fleet for row W. Row `linux` takes the first.
     pub(crate) hosts: Vec<usize>,
-    /// How many minutes the rows `steady` and W last.
+    /// Replaces the number of series in the rows `agents`, `history` and `million`.
+    pub(crate) series: Option<usize>,
+    /// How many minutes the rows `steady`, `million`, `linux` and W last.
     pub(crate) minutes: u64,
 }
 
@@ -83,6 +90,7 @@ impl Asked {
             hours: 6,
             exporters: 1000,
             hosts: vec![2000, 10_000],
+            series: None,
             minutes: 10,
         };
         let mut arguments = arguments;
@@ -98,6 +106,7 @@ impl Asked {
                 }
                 "--hosts" => asked.hosts = value()?.split(',').map(number).collect::<Result<_, _>>()?,
                 "--minutes" => asked.minutes = number(&value()?)? as u64,
+                "--series" => asked.series = Some(number(&value()?)?),
                 "--hours" => asked.hours = number(&value()?)? as u64,
                 "--exporters" => asked.exporters = number(&value()?)?,
                 row if ROWS.iter().any(|(name, _)| name.eq_ignore_ascii_case(row)) => {
@@ -107,7 +116,7 @@ impl Asked {
                     let rows: Vec<String> =
                         ROWS.iter().map(|(name, what)| format!("  {name:<9} {what}")).collect();
                     return Err(format!(
-                        "`{other}` is no row. Rows:\n{}\nOptions: --runs N, --compare, --clients N,N, --hours N, --exporters N, --hosts N,N, --minutes N",
+                        "`{other}` is no row. Rows:\n{}\nOptions: --runs N, --compare, --clients N,N, --hours N, --exporters N, --hosts N,N, --series N, --minutes N",
                         rows.join("\n")
                     ));
                 }
@@ -150,6 +159,18 @@ async fn main() {
     }
     if asked.wants("B") {
         ingest::measure(&asked, &mut table).await;
+    }
+    if asked.wants("agents") {
+        series::agents::measure(&asked, &mut table).await;
+    }
+    if asked.wants("history") {
+        series::history::measure(&asked, &mut table).await;
+    }
+    if asked.wants("million") {
+        series::million::measure(&asked, &mut table).await;
+    }
+    if asked.wants("linux") {
+        series::linux::measure(&asked, &mut table).await;
     }
     if asked.wants("promql") {
         promql::measure(&asked, &mut table).await;

@@ -76,7 +76,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
 
 /// The times until the commands began, and the CPU time for each, in ms.
 async fn our_run(plane: &Plane) -> (Vec<f64>, f64) {
-    let pids: Vec<u32> = plane.peers.iter().filter_map(|peer| peer.pid()).collect();
+    let pids = plane.pids();
     let mut http = Http1::connect(&plane.peers[plane.leader().await].api, &plane.token).await.unwrap();
     let body = json!({"command": SCRIPT}).to_string();
     let (before, began, mut runs) = (Usage::of(&pids), Instant::now(), Vec::new());

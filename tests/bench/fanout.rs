@@ -31,7 +31,7 @@ pub(crate) async fn measure(_: &Asked, table: &mut Table) {
         plane.ready(place).await;
     }
     plane.voters(3).await;
-    let pids: Vec<u32> = plane.peers.iter().filter_map(|peer| peer.pid()).collect();
+    let pids = plane.pids();
     let hosts_cpu = || {
         Usage::of(
             &hosts.iter().flat_map(|host| host.pid().into_iter().chain(host.processes())).collect::<Vec<_>>(),

@@ -35,7 +35,7 @@ pub(crate) async fn measure(_: &Asked, table: &mut Table) {
     fleet(&plane, &hosts, HOSTS).await;
     let warm = plane.post("clusters/fleet/run", json!({"command": "true"})).await.unwrap();
     run_over(&plane, warm["run"].as_u64().unwrap()).await;
-    let pids: Vec<u32> = plane.peers.iter().filter_map(|peer| peer.pid()).collect();
+    let pids = plane.pids();
     let largest = || pids.iter().map(|pid| Usage::of(&[*pid]).rss_mb).fold(0.0, f64::max);
     table.note("flood", "memory of the largest peer before", &[largest()], "MB");
 

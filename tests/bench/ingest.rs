@@ -110,7 +110,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
 impl Filled {
     async fn with(format: Format, load: &Load) -> (Filled, Run) {
         let plane = Plane::start(3).await;
-        let pids: Vec<u32> = plane.peers.iter().filter_map(|peer| peer.pid()).collect();
+        let pids = plane.pids();
         define(&plane).await;
         let addr = plane.peers[plane.leader().await].api.clone();
         let path = if format == Format::Json { "/api/v1/samples" } else { "/prometheus/api/v1/write" };

@@ -8,19 +8,21 @@ use russh::keys::PrivateKey;
 use russh::keys::ssh_key::private::Ed25519Keypair;
 use russh::server::{self, Auth, ChannelOpenHandle, Msg, Session};
 use russh::{Channel, ChannelId};
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpSocket};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use rscaler_test_support::fleet_data::{HOST, Source};
 
-pub(crate) const PORT: u16 = 2299;
 /// The script whose value is the time at which it was read, in ms since the Unix epoch. The others are indexes into [`HOST`].
 pub(crate) const CLOCK: &str = "clock";
 
 /// They end when this is dropped.
 pub(crate) struct LightHosts {
     listener: JoinSet<()>,
+    pub(crate) port: u16,
+    /// Once this is set, it is the answer to every script.
+    pub(crate) linux_output: watch::Sender<String>,
     /// The host on which [`CLOCK`] was read last, and its value.
     pub(crate) last_clock: watch::Receiver<(usize, i64)>,
 }
@@ -36,6 +38,14 @@ pub(crate) fn address(host: usize) -> Ipv4Addr {
     Ipv4Addr::new(127, 77, (host / 250) as u8, (host % 250 + 1) as u8)
 }
 
+/// Listens at all addresses of the loopback device, because a process may have only so many sockets.
+pub(crate) fn listen() -> TcpListener {
+    let socket = TcpSocket::new_v4().unwrap();
+    socket.bind_device(Some(b"lo")).unwrap();
+    socket.bind((Ipv4Addr::UNSPECIFIED, 0).into()).unwrap();
+    socket.listen(1024).unwrap()
+}
+
 pub(crate) async fn start(count: usize) -> LightHosts {
     let files = rustix::process::getrlimit(rustix::process::Resource::Nofile);
     let most = rustix::process::Rlimit { current: files.maximum, ..files };
@@ -44,9 +54,9 @@ pub(crate) async fn start(count: usize) -> LightHosts {
     let config =
         Arc::new(server::Config { keys: vec![key], inactivity_timeout: None, ..server::Config::default() });
     let (clock, last_clock) = watch::channel((0, 0));
-    // One listener for all, because a process may have only so many sockets.
-    let (listener, mut task) =
-        (TcpListener::bind((Ipv4Addr::UNSPECIFIED, PORT)).await.unwrap(), JoinSet::new());
+    let (listener, mut task) = (listen(), JoinSet::new());
+    let (port, (linux_output, linux)) =
+        (listener.local_addr().unwrap().port(), watch::channel(String::new()));
     let hosts: HashMap<IpAddr, usize> = (0..count).map(|host| (address(host).into(), host)).collect();
     task.spawn(async move {
         while let Ok((socket, _)) = listener.accept().await {
@@ -54,17 +64,18 @@ pub(crate) async fn start(count: usize) -> LightHosts {
                 continue;
             };
             socket.set_nodelay(true).unwrap();
-            let shell = Shell { host, clock: clock.clone(), sources: HashMap::new() };
+            let shell = Shell { host, clock: clock.clone(), linux: linux.clone(), sources: HashMap::new() };
             let config = Arc::clone(&config);
             tokio::spawn(async move { server::run_stream(config, socket, shell).await?.await });
         }
     });
-    LightHosts { listener: task, last_clock }
+    LightHosts { listener: task, port, linux_output, last_clock }
 }
 
 struct Shell {
     host: usize,
     clock: watch::Sender<(usize, i64)>,
+    linux: watch::Receiver<String>,
     sources: HashMap<usize, Source>,
 }
 
@@ -127,8 +138,11 @@ impl server::Handler for Shell {
         match text.lines().last().unwrap_or_default().split(' ').collect::<Vec<_>>()[..] {
             ["printf", _, nonce, ..] => session.data(channel, format!("\x1e{nonce}:p:4242:1\n")),
             ["_e", nonce] => {
-                let value = self.value(text.lines().next().unwrap_or_default());
-                session.data(channel, format!("{value}\n\x1e{nonce}:0\n"))?;
+                let mut output = self.linux.borrow().clone();
+                if output.is_empty() {
+                    output = format!("{}\n", self.value(text.lines().next().unwrap_or_default()));
+                }
+                session.data(channel, format!("{output}\x1e{nonce}:0\n"))?;
                 session.extended_data(channel, 1, format!("\x1e{nonce}:0\n"))
             }
             _ => Ok(()),

@@ -3,6 +3,7 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
+use crate::http::Http1;
 use rscaler_test_support::plane::Plane;
 use rscaler_test_support::wait::until;
 
@@ -20,6 +21,8 @@ pub(crate) struct Usage {
     pub(crate) rss_mb: f64,
     /// The part of it that is not mapped from files.
     pub(crate) anonymous_mb: f64,
+    /// The most resident memory that each has had.
+    pub(crate) peak_mb: f64,
 }
 
 impl Usage {
@@ -29,6 +32,7 @@ impl Usage {
             cpu: sum.cpu + cpu(*pid),
             written: sum.written + field(&format!("/proc/{pid}/io"), "write_bytes:"),
             rss_mb: sum.rss_mb + field(&format!("/proc/{pid}/status"), "VmRSS:") as f64 / 1024.0,
+            peak_mb: sum.peak_mb + field(&format!("/proc/{pid}/status"), "VmHWM:") as f64 / 1024.0,
             anonymous_mb: sum.anonymous_mb
                 + field(&format!("/proc/{pid}/status"), "RssAnon:") as f64 / 1024.0,
         })
@@ -100,4 +104,21 @@ pub(crate) async fn settle(pids: &[u32]) {
         if last.get() < IDLE_CPU || began.elapsed() > SETTLED_MAX { Ok(()) } else { Err(last.get()) }
     })
     .await;
+}
+
+/// What a peer shows at `/metrics`.
+pub(crate) async fn metrics(plane: &Plane, place: usize) -> String {
+    let mut http = Http1::connect(&plane.peers[place].api, &plane.token).await.unwrap();
+    String::from_utf8(http.call("GET", "/metrics", "", &[]).await.unwrap().body).unwrap()
+}
+
+/// The value of `rscaler_NAME` at a peer.
+pub(crate) async fn metric(plane: &Plane, place: usize, name: &str) -> f64 {
+    value_in(&metrics(plane, place).await, &format!("rscaler_{name}"))
+}
+
+/// The value of a series in Prometheus's text format.
+pub(crate) fn value_in(metrics: &str, series: &str) -> f64 {
+    let value = metrics.lines().find_map(|line| line.strip_prefix(series)?.strip_prefix(' '));
+    value.unwrap_or_else(|| panic!("there is no {series}")).parse().unwrap()
 }

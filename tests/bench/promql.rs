@@ -94,7 +94,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     for (product, server) in &others {
         product.compact(server).await;
     }
-    let mut pids: Vec<u32> = plane.peers.iter().filter_map(|peer| peer.pid()).collect();
+    let mut pids = plane.pids();
     pids.extend(others.iter().map(|(_, server)| server.pid()));
     // As many steps as in row B.
     for _ in 0..4 {

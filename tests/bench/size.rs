@@ -46,7 +46,7 @@ async fn snapshot(table: &mut Table) {
     for writer in writers {
         writer.await.unwrap();
     }
-    let pids: Vec<u32> = plane.peers.iter().filter_map(|peer| peer.pid()).collect();
+    let pids = plane.pids();
     // The peer is still compacting the written data.
     settle(&pids).await;
     let (before, began) = (Usage::of(&pids), Instant::now());
@@ -66,7 +66,7 @@ async fn snapshot(table: &mut Table) {
 
 async fn start(_: &Asked, table: &mut Table) {
     let mut plane = Plane::start(3).await;
-    let pids: Vec<u32> = plane.peers.iter().filter_map(|peer| peer.pid()).collect();
+    let pids = plane.pids();
     table.note("I", "memory of an empty peer", &[Usage::of(&pids).rss_mb / 3.0], "MB");
 
     let leader = plane.leader().await;

@@ -84,7 +84,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
 async fn many(plane: &Plane, asked: &Asked, at_once: usize, work: &str, is_the_aim: bool, table: &mut Table) {
     let addr = &plane.peers[plane.leader().await].api;
     let http = Http2::connect(addr, &plane.token).await.unwrap();
-    let pids: Vec<u32> = plane.peers.iter().filter_map(|peer| peer.pid()).collect();
+    let pids = plane.pids();
     let (mut rates, mut cpus) = (Vec::new(), Vec::new());
     for _ in 0..asked.runs {
         let (before, began) = (Usage::of(&pids), Instant::now());
@@ -212,7 +212,7 @@ async fn single(plane: &Plane, table: &mut Table) {
 async fn on_hosts(plane: &Plane, table: &mut Table) {
     let addr = &plane.peers[plane.leader().await].api;
     let mut http = Http1::connect(addr, &plane.token).await.unwrap();
-    let pids: Vec<u32> = plane.peers.iter().filter_map(|peer| peer.pid()).collect();
+    let pids = plane.pids();
     let (before, began) = (Usage::of(&pids), Instant::now());
     let mut last = 0;
     for task in 0..ON_HOSTS {

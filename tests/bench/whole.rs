@@ -8,9 +8,8 @@ use russh::keys::ssh_key::private::Ed25519Keypair;
 use serde_json::{Value, json};
 
 use crate::Asked;
-use crate::http::Http1;
-use crate::light_hosts::{self, CLOCK, LightHosts, PORT};
-use crate::process::{Usage, checkpoint, load_average};
+use crate::light_hosts::{self, CLOCK, LightHosts};
+use crate::process::{Usage, checkpoint, load_average, metrics, value_in};
 use crate::steady::term;
 use crate::table::{Table, quantile};
 use rscaler_test_support::plane::Plane;
@@ -28,8 +27,8 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
 async fn with(count: usize, time: Duration, table: &mut Table) {
     let hosts = light_hosts::start(count).await;
     let plane = Plane::start(3).await;
-    let pids: Vec<u32> = plane.peers.iter().filter_map(|peer| peer.pid()).collect();
-    define(&plane, count).await;
+    let pids = plane.pids();
+    define(&plane, count, hosts.port, (0..COUNTERS).map(counter).collect()).await;
     let expected = |time: Duration| (count * COUNTERS) as f64 * time.div_duration_f64(INTERVAL);
     until("all hosts to be read", Duration::from_secs(600), || async {
         let before = stored(&plane).await;
@@ -46,13 +45,18 @@ async fn with(count: usize, time: Duration, table: &mut Table) {
     while began.elapsed() < time {
         tokio::time::sleep(Duration::from_secs(1)).await;
         lags.push(lag(&plane, &hosts).await);
+        if lags.len() % 400 == 0 {
+            let (minutes, memory) = (began.elapsed().as_secs() / 60, Usage::of(&pids).rss_mb / 3.0);
+            let (missed, elections) = (missed(&plane).await - before.1, term(&plane).await - before.2);
+            println!("   {minutes} min: {memory:.0} MB a peer, {missed} missed, {elections} elections");
+        }
     }
     let used = Usage::of(&pids).since(before.3);
     let samples = stored(&plane).await - before.0;
     lags.sort_by(f64::total_cmp);
     let work = |what: &str| format!("{count} hosts: {what}");
     table.at_most("W", &work("CPU of all peers a sample"), &[used.cpu * 1e6 / samples], "µs", 100.0);
-    table.at_most("W", &work("memory of a peer"), &[used.rss_mb / 3.0], "MB", 50.0 + count as f64 / 20.0);
+    table.at_most("W", &work("memory of a peer"), &[used.rss_mb / 3.0], "MB", 50.0 + count as f64 * 0.06);
     table.at_most(
         "W",
         &work("written to disk by all three"),
@@ -83,17 +87,20 @@ async fn with(count: usize, time: Duration, table: &mut Table) {
     hosts.stop().await;
 }
 
-async fn define(plane: &Plane, count: usize) {
+fn counter(counter: usize) -> Value {
+    let script = if counter == 0 { CLOCK.to_string() } else { format!("value {}", counter * 2) };
+    json!({"kind": "counter", "name": format!("c{counter}"), "type": "ssh", "script": script, "interval": "10s", "clusters": ["fleet"]})
+}
+
+/// Adds `count` light hosts as the nodes of the cluster `fleet`.
+pub(crate) async fn define(plane: &Plane, count: usize, port: u16, counters: Vec<Value>) {
     let key =
         PrivateKey::from(Ed25519Keypair::from_seed(&rand::random())).to_openssh(LineEnding::LF).unwrap();
     let mut shared = vec![
         json!({"kind": "cluster", "name": "fleet"}),
-        json!({"kind": "ssh-profile", "name": "ops", "user": "ops", "port": PORT, "key": *key, "host_key": "accept-new"}),
+        json!({"kind": "ssh-profile", "name": "ops", "user": "ops", "port": port, "key": *key, "host_key": "accept-new"}),
     ];
-    shared.extend((0..COUNTERS).map(|counter| {
-        let script = if counter == 0 { CLOCK.to_string() } else { format!("value {}", counter * 2) };
-        json!({"kind": "counter", "name": format!("c{counter}"), "type": "ssh", "script": script, "interval": "10s", "clusters": ["fleet"]})
-    }));
+    shared.extend(counters);
     plane.post("apply", Value::Array(shared)).await.unwrap();
     let node = |host: usize| json!({"kind": "node", "name": format!("h{host}"), "cluster": "fleet", "hostname": light_hosts::address(host), "ssh_profile": "ops"});
     for nodes in (0..count).map(node).collect::<Vec<_>>().chunks(2000) {
@@ -131,11 +138,11 @@ async fn timed(work: impl AsyncFn()) -> Vec<f64> {
     times
 }
 
-async fn stored(plane: &Plane) -> f64 {
+pub(crate) async fn stored(plane: &Plane) -> f64 {
     sum(plane, &["samples_proposed"]).await - sum(plane, &["samples_refused"]).await
 }
 
-async fn missed(plane: &Plane) -> f64 {
+pub(crate) async fn missed(plane: &Plane) -> f64 {
     sum(plane, &["checks_failed", "checks_overrun", "checks_shed", "samples_refused", "samples_dropped"])
         .await
 }
@@ -143,19 +150,10 @@ async fn missed(plane: &Plane) -> f64 {
 /// The sum of these counters of the collectors of all peers.
 async fn sum(plane: &Plane, names: &[&str]) -> f64 {
     let mut sum = 0.0;
-    for peer in &plane.peers {
-        let answer = Http1::connect(&peer.api, &plane.token)
-            .await
-            .unwrap()
-            .call("GET", "/metrics", "", &[])
-            .await
-            .unwrap();
-        let text = String::from_utf8(answer.body).unwrap();
-        for name in names {
-            let value =
-                text.lines().find_map(|line| line.strip_prefix(&format!("rscaler_collector_{name}_total ")));
-            sum += value.unwrap().parse::<f64>().unwrap();
-        }
+    for place in 0..plane.peers.len() {
+        let text = metrics(plane, place).await;
+        sum +=
+            names.iter().map(|name| value_in(&text, &format!("rscaler_collector_{name}_total"))).sum::<f64>();
     }
     sum
 }

@@ -121,7 +121,7 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
 async fn our_run(door: Door, clients: usize) -> Run {
     let plane = Plane::start(3).await;
     let leader = plane.leader().await;
-    let pids: Vec<u32> = plane.peers.iter().filter_map(|peer| peer.pid()).collect();
+    let pids = plane.pids();
     let (run, written) = load(door, &plane.peers[leader].api, &plane.token, clients, &pids).await;
     for peer in &plane.peers {
         let mut http = Http1::connect(&peer.api, &plane.token).await.unwrap();

@@ -173,6 +173,11 @@ impl Plane {
         );
     }
 
+    /// The process ids of the peers that run.
+    pub fn pids(&self) -> Vec<u32> {
+        self.peers.iter().filter_map(Peer::pid).collect()
+    }
+
     /// Waits until there are `count` voters.
     pub async fn voters(&self, count: usize) {
         until("all peers to vote", STARTING, || async {

@@ -344,6 +344,28 @@ impl Series {
         (at, (self.value * per_unit).floor() / per_unit)
     }
 
+    /// Appends the series to a request, with the samples of the scrapes whose intervals begin at these times.
+    pub fn write(&mut self, scrapes: impl Iterator<Item = i64>, request: &mut Vec<u8>) {
+        let samples: Vec<_> = scrapes.map(|from_ms| self.scrape(from_ms)).collect();
+        self.encode(&samples, request);
+    }
+
+    fn encode(&self, samples: &[(i64, f64)], request: &mut Vec<u8>) {
+        let length =
+            |(at, value): &_| encoding::double::encoded_len(1, value) + encoding::int64::encoded_len(2, at);
+        let begin = |field, length: usize, request: &mut Vec<u8>| {
+            encoding::encode_key(field, encoding::WireType::LengthDelimited, request);
+            encoding::encode_varint(length as u64, request);
+        };
+        begin(1, self.labels.len() + samples.iter().map(|sample| 2 + length(sample)).sum::<usize>(), request);
+        request.extend_from_slice(&self.labels);
+        for sample in samples {
+            begin(2, length(sample), request);
+            encoding::double::encode(1, &sample.1, request);
+            encoding::int64::encode(2, &sample.0, request);
+        }
+    }
+
     /// Lets a counter begin at zero again.
     pub fn reset(&mut self) {
         if matches!(self.shape, Shape::Counter { .. }) {
@@ -377,18 +399,12 @@ pub fn remote_write(
     all: &mut [Series],
     mut samples: impl FnMut(&mut Series) -> Vec<(i64, f64)>,
 ) -> Vec<Vec<u8>> {
-    let (mut bodies, mut request, mut sample, mut count) = (Vec::new(), Vec::new(), Vec::new(), 0);
+    let (mut bodies, mut request, mut count) = (Vec::new(), Vec::new(), 0);
     let mut rest = all.iter_mut().peekable();
     while let Some(series) = rest.next() {
-        let mut fields = series.labels.clone();
-        for (at, value) in samples(series) {
-            sample.clear();
-            encoding::double::encode(1, &value, &mut sample);
-            encoding::int64::encode(2, &at, &mut sample);
-            encoding::bytes::encode(2, &sample, &mut fields);
-            count += 1;
-        }
-        encoding::bytes::encode(1, &fields, &mut request);
+        let samples = samples(series);
+        series.encode(&samples, &mut request);
+        count += samples.len();
         if count >= SAMPLES_A_REQUEST || rest.peek().is_none() {
             bodies.push(snap::raw::Encoder::new().compress_vec(&request).unwrap());
             request.clear();

@@ -1,0 +1,7 @@
+//! The rows about many series with labels.
+
+pub(crate) mod agents;
+mod fleet;
+pub(crate) mod history;
+pub(crate) mod linux;
+pub(crate) mod million;
