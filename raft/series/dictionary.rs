@@ -8,7 +8,7 @@ use std::sync::Arc;
 use foldhash::fast::RandomState;
 
 use super::labelled::index::LabelIndex;
-use super::{KeyRef, SeriesId, SeriesKey, split_former};
+use super::{IdMap, KeyRef, SeriesId, SeriesKey, split_former};
 
 /// Allows lookups with a [`KeyRef`] in a map whose keys are shared [`SeriesKey`]s.
 trait Parts {
@@ -98,7 +98,7 @@ impl OfNode {
 #[derive(Debug, Default)]
 pub(super) struct Dictionary {
     next: u32,
-    entries: BTreeMap<SeriesId, Entry>,
+    entries: IdMap<Entry>,
     by_counter: BTreeMap<Arc<str>, OfCounter>,
     /// Each pushed sample is looked up here. Like the maps in it, it is never iterated.
     by_node: HashMap<Arc<str>, Box<OfNode>, RandomState>,
@@ -152,17 +152,17 @@ impl Dictionary {
     }
 
     pub(super) fn entry(&self, id: SeriesId) -> Option<&Entry> {
-        self.entries.get(&id)
+        self.entries.get(id)
     }
 
     /// All ids, ascending.
     pub(super) fn ids(&self) -> impl Iterator<Item = SeriesId> {
-        self.entries.keys().copied()
+        self.ids_from(SeriesId(0))
     }
 
     /// All ids from `from` on, ascending.
     pub(super) fn ids_from(&self, from: SeriesId) -> impl Iterator<Item = SeriesId> {
-        self.entries.range(from..).map(|(id, _)| *id)
+        self.entries.iter_from(from).map(|(id, _)| id)
     }
 
     /// Adds a series, which `client` pushes if it is given. The caller must have checked that the key is free, and the
@@ -234,7 +234,7 @@ impl Dictionary {
     }
 
     pub(super) fn remove(&mut self, id: SeriesId) -> bool {
-        let Some(entry) = self.entries.remove(&id) else { return false };
+        let Some(entry) = self.entries.remove(id) else { return false };
         self.digest =
             self.digest.wrapping_sub(entry_hash(id, &entry.key, entry.born_ms, entry.client.as_deref()));
         self.text_bytes -= own_text(&entry.key);

@@ -26,14 +26,33 @@ pub struct DiskUse {
     now: i64,
     /// The bytes of blocks, by how many periods ago their last sample was measured.
     by_age: Vec<u64>,
+    wants_ages: bool,
     bytes: u64,
+    index_bytes: u64,
     next_group: usize,
 }
 
 impl DiskUse {
     /// A measurement that [`SeriesStore::measure`] has yet to fill.
     pub fn new(now_ms: i64) -> DiskUse {
-        DiskUse { now: now_ms.div_euclid(PERIOD_MS), by_age: Vec::new(), bytes: 0, next_group: 0 }
+        DiskUse {
+            now: now_ms.div_euclid(PERIOD_MS),
+            by_age: Vec::new(),
+            wants_ages: true,
+            bytes: 0,
+            index_bytes: 0,
+            next_group: 0,
+        }
+    }
+
+    /// The same for the sums alone, which is much quicker. It can't tell [`DiskUse::cut_to`].
+    pub fn without_ages(now_ms: i64) -> DiskUse {
+        DiskUse { wants_ages: false, ..DiskUse::new(now_ms) }
+    }
+
+    /// The memory in which the series list their blocks, in bytes.
+    pub fn index_bytes(&self) -> u64 {
+        self.index_bytes
     }
 
     /// The bytes of all blocks, open samples and names of series.
@@ -72,16 +91,23 @@ impl SeriesStore {
     pub fn measure(&self, used: &mut DiskUse) -> bool {
         let groups = self.groups.iter().skip(used.next_group).take(GROUPS_MAX);
         for series in groups.flatten().flat_map(|group| group.slots.iter().flatten()) {
-            let rows = SERIES_BYTES + (series.head.stream().len() + series.tail.bytes.len()) as u64;
+            let rows = SERIES_BYTES + (series.head.stream().len() + series.tail.heap_bytes()) as u64;
             if !series.is_former {
                 used.bytes += rows;
             } else if series.last >= self.kept_since() {
                 // The series is removed with its last sample.
                 used.add_block(series.last, rows);
             }
+            used.index_bytes += series.blocks.heap_bytes() as u64;
             for resolution in Resolution::ALL {
                 let floor = self.floors.of(resolution);
-                for block in series.blocks[resolution.index()].iter().filter(|block| block.end >= floor) {
+                if !used.wants_ages && series.blocks.first(resolution).is_none_or(|first| first.end >= floor)
+                {
+                    let summary = series.blocks.summary(resolution);
+                    used.bytes += summary.bytes + summary.blocks as u64 * INDEX_BYTES;
+                    continue;
+                }
+                for block in series.blocks.of(resolution).filter(|block| block.end >= floor) {
                     used.add_block(block.end, u64::from(block.bytes) + INDEX_BYTES);
                 }
             }

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
+use super::block_index::Stored;
 use super::jobs::{Job, MergeJob};
-use super::record::{GROUP, Sealed, Series, Stored};
+use super::record::{GROUP, Sealed, Series};
 use super::store::SeriesStore;
 use super::{BlockId, BlockMeta, DELETIONS_MAX, Resolution, SeriesId};
 
@@ -115,10 +116,9 @@ impl SeriesStore {
             && let Some(series) = self.series_mut(id)
         {
             if merge.tier.is_some() {
-                let list = &mut series.blocks[merge.resolution.index()];
-                list.retain(|block| {
-                    !merge.inputs.iter().any(|input| input.id == block.id(id, merge.resolution))
-                });
+                let is_input =
+                    |block: &Stored| merge.inputs().any(|input| input == block.id(id, merge.resolution));
+                series.blocks.change(merge.resolution, |list| list.retain(|block| !is_input(block)));
             }
             let overlaps = blocks.iter().any(|block| {
                 block.id.resolution > merge.resolution
@@ -142,7 +142,9 @@ impl SeriesStore {
     /// as the finer samples are still there.
     pub fn forget(&mut self, id: &BlockId) {
         if let Some(series) = self.series_mut(id.series) {
-            series.blocks[id.resolution.index()].retain(|block| block.id(id.series, id.resolution) != *id);
+            series
+                .blocks
+                .change(id.resolution, |list| list.retain(|block| block.id(id.series, id.resolution) != *id));
             self.candidates.insert(id.series);
         }
     }
@@ -150,7 +152,7 @@ impl SeriesStore {
     /// Whether queries read this block.
     pub fn is_in_use(&self, id: &BlockId) -> bool {
         self.series(id.series).is_some_and(|series| {
-            series.blocks[id.resolution.index()].iter().any(|block| block.id(id.series, id.resolution) == *id)
+            series.blocks.of(id.resolution).any(|block| block.id(id.series, id.resolution) == *id)
         })
     }
 
@@ -165,8 +167,8 @@ impl SeriesStore {
         let still =
             self.sealing.get(&id).and_then(|sealing| sealing.first()).map(|(sealed, _)| sealed.id.start);
         if let Some(series) = self.series_mut(id) {
-            let ends = series.blocks[Resolution::Raw.index()].iter().rev().map(|block| block.end);
-            let stored = ends.into_iter().find(|&end| still.is_none_or(|start| end < start));
+            let ends = series.blocks.of(Resolution::Raw).map(|block| block.end);
+            let stored = ends.filter(|&end| still.is_none_or(|start| end < start)).last();
             series.stored_to = series.stored_to.max(stored.unwrap_or(i64::MIN));
         }
         self.touch(id);
@@ -198,7 +200,7 @@ impl SeriesStore {
         let unstored =
             self.sealing.get(&id).and_then(|sealing| sealing.first()).map(|(sealed, _)| sealed.id.start);
         Resolution::ALL.into_iter().find_map(|resolution| {
-            let blocks = &series.blocks[resolution.index()];
+            let blocks: Vec<Stored> = series.blocks.of(resolution).collect();
             // Only blocks before the first head that is not stored yet, and only those that a crash can't take back.
             let ready = blocks.partition_point(|block| {
                 block.sealed_at <= self.durable && unstored.is_none_or(|start| block.end < start)
@@ -214,7 +216,16 @@ impl SeriesStore {
             if series.is_labelled {
                 // Without rollups, only the tier tells which blocks were merged.
                 let fresh = &blocks[blocks.iter().rposition(|block| block.tier > 0).map_or(0, |at| at + 1)..];
-                full_run(fresh, resolution).map(|run| job(&fresh[..run], Some(1), false))
+                // The first merge of each series is cut short by its own amount, like its first head. Otherwise all would have the
+                // most blocks at the same time, and then delete them together.
+                let early =
+                    (fresh.len() == blocks.len()).then(|| 2 + id.0 as usize % (fan(resolution).blocks - 1));
+                let run = early
+                    .filter(|run| *run <= fresh.len())
+                    .into_iter()
+                    .chain(full_run(fresh, resolution))
+                    .min();
+                run.map(|run| job(&fresh[..run], Some(1), false))
             } else if let Some(coarser) = resolution.coarser() {
                 let rolled = blocks.partition_point(|block| block.end <= series.rolled_to(coarser));
                 let fresh = &blocks[rolled..];
@@ -295,14 +306,18 @@ fn mergeable(blocks: &[Stored], resolution: Resolution) -> Option<&[Stored]> {
 impl Series {
     /// Whether it has blocks that were sealed after the log index `index`.
     fn is_sealed_after(&self, index: u64) -> bool {
-        self.blocks.iter().any(|blocks| blocks.last().is_some_and(|block| block.sealed_at > index))
+        Resolution::ALL
+            .iter()
+            .any(|it| self.blocks.of(*it).last().is_some_and(|block| block.sealed_at > index))
     }
 
     pub(super) fn insert_blocks(&mut self, blocks: &[BlockMeta]) {
-        for meta in blocks {
-            let list = &mut self.blocks[meta.id.resolution.index()];
-            let at = list.partition_point(|block| block.start < meta.id.start);
-            list.insert(at, Stored::of(meta));
+        for some in blocks.chunk_by(|one, next| one.id.resolution == next.id.resolution) {
+            self.blocks.change(some[0].id.resolution, |list| {
+                for meta in some {
+                    list.insert(list.partition_point(|block| block.start < meta.id.start), Stored::of(meta));
+                }
+            });
         }
     }
 }

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
+use super::block_index::Stored;
 use super::dictionary::Entry;
-use super::record::{SEAL_SPAN_MS, Stored};
+use super::record::SEAL_SPAN_MS;
 use super::sample::At;
 use super::store::{FUTURE_MS, SEAL_SAMPLES, SeriesStore};
 use super::{MEMORY_MAX, Resolution, Retention, SILENT_MS, SeriesId, SeriesKey};
@@ -140,7 +141,7 @@ impl SeriesStore {
         let is_old = |resolution: Resolution, block: &Stored| block.end < floors.of(resolution);
         let any_old = self.series(id).is_some_and(|series| {
             Resolution::ALL.iter().any(|resolution| {
-                series.blocks[resolution.index()].first().is_some_and(|block| is_old(*resolution, block))
+                series.blocks.first(*resolution).is_some_and(|block| is_old(*resolution, &block))
             })
         });
         // The inputs of a merge are needed until it is confirmed.
@@ -158,10 +159,11 @@ impl SeriesStore {
         for resolution in Resolution::ALL {
             let at = resolution.index();
             let old = |block: &Stored| is_old(resolution, block);
-            let count =
-                series.blocks[at].iter().take_while(|block| old(block) && block.end <= rolled[at]).count();
-            gone.extend(series.blocks[at].drain(..count).map(|block| block.id(id, resolution)));
-            due |= series.blocks[at].first().is_some_and(old);
+            series.blocks.change(resolution, |list| {
+                let count = list.iter().take_while(|block| old(block) && block.end <= rolled[at]).count();
+                gone.extend(list.drain(..count).map(|block| block.id(id, resolution)));
+                due |= list.first().is_some_and(old);
+            });
         }
         if due {
             self.candidates.insert(id);

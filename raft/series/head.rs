@@ -1,15 +1,15 @@
 //! The head of a series: its newest samples, which are not sealed yet.
 //!
-//! New samples wait uncompressed. When there are [`CHUNK`] of them, they are appended to a packed stream (see
-//! [`super::encoding::pack`]). So adding a sample rarely allocates memory, and the heads of ten thousand series take about ten
-//! megabytes.
+//! New samples wait in a form that is quick to append to ([`super::encoding::waiting`]). When there are [`CHUNK`] of them, they
+//! are appended to a packed stream ([`super::encoding::pack`]).
 
 use super::block::sample_hash;
-use super::encoding::codec::Bad;
+use super::encoding::codec::{Bad, Reader, put_bytes, put_signed, put_varint};
 use super::encoding::column::CHUNK;
 use super::encoding::columns::{Samples, pack, unpack};
 use super::encoding::pack::Packer;
 use super::encoding::unpack::{PADDING, Take, Unpacker};
+use super::encoding::waiting::{SAMPLE_BYTES_MAX, Waiting};
 
 /// A packed stream, with what is needed to decode it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -29,6 +29,40 @@ impl Packed {
     pub(super) fn unpack(&self, scratch: &mut Vec<u8>, out: &mut impl Take) -> Result<(), Bad> {
         unpack(self.base, &self.bytes, scratch, out)
     }
+
+    /// Appends it as rows have it.
+    pub(super) fn put(&self, out: &mut Vec<u8>) {
+        put_signed(out, self.base);
+        put_varint(out, u64::from(self.count));
+        put_bytes(out, &self.bytes);
+    }
+
+    pub(super) fn read(reader: &mut Reader<'_>) -> Result<Self, Bad> {
+        let (base, count) = (reader.signed()?, reader.at_most(super::BLOCK_SAMPLES_MAX)? as u32);
+        Ok(Self { base, count, bytes: reader.bytes()?.to_vec() })
+    }
+}
+
+/// Copies of the newest sealed samples: a [`Packed`] in one allocation.
+#[derive(Debug, Default)]
+pub(super) struct Tail(Box<[u8]>);
+
+impl Tail {
+    pub(super) fn of(packed: &Packed) -> Self {
+        let mut bytes = Vec::new();
+        if packed.count > 0 {
+            packed.put(&mut bytes);
+        }
+        Self(bytes.as_slice().into())
+    }
+
+    pub(super) fn packed(&self) -> Packed {
+        Packed::read(&mut Reader::new(&self.0)).unwrap_or_default()
+    }
+
+    pub(super) fn heap_bytes(&self) -> usize {
+        self.0.len()
+    }
 }
 
 /// The head of a series. Samples are ordered by time, and each time occurs once. The fields are ordered like those of a series.
@@ -39,12 +73,13 @@ pub(super) struct Head {
     base: i64,
     /// Sum of the hashes of all samples.
     hash: u64,
-    packed_count: u32,
+    /// The packed stream, then the waiting samples. Their times are in ms after `base`, which fits into 32 bits because the time
+    /// span of a head is limited.
+    bytes: Vec<u8>,
+    last_waiting: Waiting,
     waiting: u8,
-    /// Times of the waiting samples, in ms after `base`. They fit into 32 bits because the time span of a head is limited.
-    times: [u32; CHUNK],
-    values: [f64; CHUNK],
-    packed: Vec<u8>,
+    packed_count: u32,
+    stream_bytes: usize,
     packer: Packer,
 }
 
@@ -63,11 +98,11 @@ impl Head {
     pub(super) fn new() -> Self {
         Self {
             base: 0,
-            packed: Vec::new(),
+            bytes: Vec::new(),
+            stream_bytes: 0,
             packed_count: 0,
             packer: Packer::new(0),
-            times: [0; CHUNK],
-            values: [0.0; CHUNK],
+            last_waiting: Waiting::default(),
             waiting: 0,
             hash: 0,
         }
@@ -89,11 +124,11 @@ impl Head {
 
     /// The packed stream, without the waiting samples.
     pub(super) fn stream(&self) -> &[u8] {
-        &self.packed
+        &self.bytes[..self.stream_bytes]
     }
 
     pub(super) fn heap_bytes(&self) -> usize {
-        self.packed.capacity()
+        self.bytes.capacity()
     }
 
     /// Appends a sample that is newer than all others.
@@ -103,49 +138,68 @@ impl Head {
             self.base = time;
             self.packer = Packer::new(time);
         }
-        let at = usize::from(self.waiting) % CHUNK;
-        self.times[at] = (time - self.base) as u32;
-        self.values[at] = value;
-        self.waiting = at as u8 + 1;
         self.hash = self.hash.wrapping_add(sample_hash(time, value.to_bits()));
-        if at + 1 == CHUNK {
+        self.add_waiting(time, value);
+    }
+
+    #[inline]
+    fn add_waiting(&mut self, time: i64, value: f64) {
+        self.make_room(SAMPLE_BYTES_MAX);
+        self.last_waiting.put((time - self.base) as u32, value, &mut self.bytes);
+        self.waiting += 1;
+        if usize::from(self.waiting) == CHUNK {
             self.pack_waiting();
         }
     }
 
-    fn waiting_times(&self) -> [i64; CHUNK] {
-        self.times.map(|after| self.base + i64::from(after))
+    /// Grows to the next size that allocators have, which are four for each doubling. Doubling would waste a quarter of the
+    /// memory that heads take.
+    #[inline]
+    fn make_room(&mut self, more: usize) {
+        let needed = self.bytes.len() + more;
+        if needed > self.bytes.capacity() {
+            let size = needed.next_multiple_of((needed.next_power_of_two() / 8).max(64));
+            self.bytes.reserve_exact(size - self.bytes.len());
+        }
+    }
+
+    /// The times and the values of the waiting samples, and their number.
+    fn waiting(&self) -> ([i64; CHUNK], [f64; CHUNK], usize) {
+        let (mut times, mut values, count) = ([0; CHUNK], [0.0; CHUNK], usize::from(self.waiting));
+        let (mut last, mut reader) = (Waiting::default(), Reader::new(&self.bytes[self.stream_bytes..]));
+        for (time, value) in times.iter_mut().zip(&mut values).take(count) {
+            let (after, read) = last.take(&mut reader).unwrap_or_default();
+            (*time, *value) = (self.base + i64::from(after), read);
+        }
+        (times, values, count)
+    }
+
+    fn clear_waiting(&mut self) {
+        self.bytes.truncate(self.stream_bytes);
+        (self.waiting, self.last_waiting) = (0, Waiting::default());
     }
 
     fn pack_waiting(&mut self) {
-        let n = usize::from(self.waiting);
+        let (times, values, n) = self.waiting();
         if n > 0 {
-            // Grows by a fixed amount. Doubling would waste a quarter of the memory that heads take.
-            self.packed.reserve_exact(if self.packed.capacity() - self.packed.len() < 48 { 96 } else { 0 });
-            self.packer.pack(&self.waiting_times()[..n], &self.values[..n], &mut self.packed);
-            self.packed_count += u32::from(self.waiting);
-            self.waiting = 0;
+            self.clear_waiting();
+            self.packer.pack(&times[..n], &values[..n], &mut self.bytes);
+            self.packed_count += n as u32;
+            self.stream_bytes = self.bytes.len();
         }
     }
 
     /// Inserts a sample that is older than the newest one.
     pub(super) fn insert(&mut self, time: i64, value: f64) -> Inserted {
-        let waiting = usize::from(self.waiting);
-        let from_waiting = waiting > 0 && time >= self.base + i64::from(self.times[0]);
-        if from_waiting {
-            let after = (time - self.base) as u32;
-            let at = self.times[..waiting].partition_point(|&other| other < after);
-            if self.times.get(at) == Some(&after) && at < waiting {
-                return Inserted::Duplicate;
+        let (times, values, n) = self.waiting();
+        if n > 0 && time >= times[0] {
+            let Err(at) = times[..n].binary_search(&time) else { return Inserted::Duplicate };
+            self.clear_waiting();
+            let old = |at: usize| (times[at], values[at]);
+            for (time, value) in (0..at).map(old).chain([(time, value)]).chain((at..n).map(old)) {
+                self.add_waiting(time, value);
             }
-            self.times.copy_within(at..waiting, at + 1);
-            self.values.copy_within(at..waiting, at + 1);
-            (self.times[at], self.values[at]) = (after, value);
-            self.waiting += 1;
             self.hash = self.hash.wrapping_add(sample_hash(time, value.to_bits()));
-            if waiting + 1 == CHUNK {
-                self.pack_waiting();
-            }
             return Inserted::Waiting;
         }
         let mut samples = self.samples();
@@ -172,27 +226,39 @@ impl Head {
     pub(super) fn samples(&self) -> Samples {
         let mut samples = Samples::default();
         // Can't fail, since this process has packed the stream itself.
-        let _ = unpack(self.base, &self.packed, &mut Vec::new(), &mut samples);
-        let n = usize::from(self.waiting);
-        samples.times.extend_from_slice(&self.waiting_times()[..n]);
-        samples.values.extend_from_slice(&self.values[..n]);
+        let _ = unpack(self.base, self.stream(), &mut Vec::new(), &mut samples);
+        let (times, values, n) = self.waiting();
+        samples.times.extend_from_slice(&times[..n]);
+        samples.values.extend_from_slice(&values[..n]);
         samples
+    }
+
+    /// Decodes the newest samples, at most `max`.
+    pub(super) fn newest(&self, max: usize) -> Samples {
+        let (times, values, n) = self.waiting();
+        let mut all = if n >= max {
+            Samples { times: times[..n].into(), values: values[..n].into() }
+        } else {
+            self.samples()
+        };
+        let from = all.times.len().saturating_sub(max);
+        Samples { times: all.times.split_off(from), values: all.values.split_off(from) }
     }
 
     /// Encodes the waiting samples as one chunk that continues the stream, and appends it to `out`. Appends nothing if there
     /// are none.
     pub(super) fn waiting_chunk(&self, out: &mut Vec<u8>) {
-        let n = usize::from(self.waiting);
+        let (times, values, n) = self.waiting();
         if n > 0 {
             let mut packer = self.packer;
-            packer.pack(&self.waiting_times()[..n], &self.values[..n], out);
+            packer.pack(&times[..n], &values[..n], out);
         }
     }
 
     /// Copies the packed samples and appends the waiting ones in packed form.
     pub(super) fn copy(&self) -> Packed {
-        let mut bytes = Vec::with_capacity(self.packed.len() + CHUNK * 4);
-        bytes.extend_from_slice(&self.packed);
+        let mut bytes = Vec::with_capacity(self.stream_bytes + CHUNK * 4);
+        bytes.extend_from_slice(self.stream());
         self.waiting_chunk(&mut bytes);
         Packed { base: self.base, count: self.count(), bytes }
     }
@@ -201,7 +267,7 @@ impl Head {
     pub(super) fn take(&mut self) -> Packed {
         self.pack_waiting();
         let taken =
-            Packed { base: self.base, count: self.packed_count, bytes: std::mem::take(&mut self.packed) };
+            Packed { base: self.base, count: self.packed_count, bytes: std::mem::take(&mut self.bytes) };
         *self = Self::new();
         taken
     }
@@ -229,12 +295,18 @@ impl Head {
         if waiting >= CHUNK || !ordered || !in_span || !begins {
             return Err(Bad("its open samples are impossible"));
         }
-        let mut head = Self { base, packed, packed_count: packed_count as u32, packer, ..Self::new() };
-        for i in 0..waiting {
-            head.times[i] = (samples.times[packed_count + i] - base) as u32;
-            head.values[i] = samples.values[packed_count + i];
+        let mut head = Self {
+            base,
+            stream_bytes: packed.len(),
+            packed_count: packed_count as u32,
+            packer,
+            ..Self::new()
+        };
+        head.make_room(packed.len());
+        head.bytes.extend(packed);
+        for (time, value) in samples.times.iter().zip(&samples.values).skip(packed_count) {
+            head.add_waiting(*time, *value);
         }
-        head.waiting = waiting as u8;
         head.hash = samples.hash();
         Ok(head)
     }

@@ -18,6 +18,7 @@ pub mod encoding;
 mod error;
 
 mod block;
+mod block_index;
 mod dictionary;
 mod disk;
 mod due;
@@ -29,6 +30,7 @@ pub mod fuzz;
 #[cfg(test)]
 mod golden;
 mod head;
+mod id_map;
 mod jobs;
 mod key;
 pub mod labelled;
@@ -55,6 +57,7 @@ pub use disk::DiskUse;
 pub use error::Error;
 pub use expire::{EXPIRE_MAX, Expired, LOOKED_AT_MAX, SetAside};
 pub use former::{former_place, split_former};
+pub use id_map::IdMap;
 pub use jobs::{Job, MergeJob, SealJob, encode, is_block};
 pub use key::{KeyRef, SeriesId, SeriesKey, cluster_of_place, cluster_place};
 pub use persist::{

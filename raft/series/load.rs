@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use super::encoding::codec::{Bad, Reader, open_row};
-use super::head::{Head, Packed};
+use super::head::{Head, Packed, Tail};
 use super::jobs::{Job, SealJob};
 use super::persist::{DICTIONARY_PREFIX, GONE, HEAD_PREFIX, INFO_PREFIX, REFUSED, RESET, SEALED};
 use super::record::{GROUP, Group, Sealed, Series};
@@ -86,7 +86,8 @@ impl SeriesStore {
         let groups_max = self.dictionary.next().div_ceil(GROUP as u32);
         let mut sealing = Vec::new();
         let mut previous = None;
-        for ((group, row), payload) in rows {
+        let (mut rows, mut heads) = (rows.into_iter().peekable(), BTreeMap::new());
+        while let Some(((group, row), payload)) = rows.next() {
             let corrupt = |why| Error::corrupt(format_args!("row {row} of the heads of group {group}"), why);
             if group >= groups_max {
                 return Err(corrupt("its series were never made"));
@@ -104,7 +105,10 @@ impl SeriesStore {
             }
             previous = Some(group);
             place.rows.push_back(payload.len() as u32);
-            place.load(group, &payload, &mut sealing).map_err(|bad| corrupt(bad.0))?;
+            place.load(group, &payload, &mut heads, &mut sealing).map_err(|bad| corrupt(bad.0))?;
+            if rows.peek().is_none_or(|((next, _), _)| *next != group) {
+                place.restore_heads(std::mem::take(&mut heads)).map_err(|bad| corrupt(bad.0))?;
+            }
         }
         // A series in the dictionary that has no rows yet has no samples.
         for id in self.dictionary.ids().collect::<Vec<_>>() {
@@ -135,14 +139,19 @@ impl SeriesStore {
     }
 
     fn load_blocks(&mut self, blocks: impl IntoIterator<Item = BlockMeta>, applied: u64) {
-        for meta in blocks {
+        let (mut blocks, mut of_series) = (blocks.into_iter().peekable(), Vec::new());
+        while let Some(meta) = blocks.next() {
             if meta.sealed_at > applied {
                 self.ahead.push((meta.sealed_at, meta.id));
-                continue;
+            } else {
+                of_series.push(meta);
             }
-            match self.series_mut(meta.id.series) {
-                Some(series) => series.insert_blocks(&[meta]),
-                None => self.deletions.push_back(meta.id),
+            if blocks.peek().is_none_or(|next| next.id.series != meta.id.series) {
+                match self.series_mut(meta.id.series) {
+                    Some(series) => series.insert_blocks(&of_series),
+                    None => self.deletions.extend(of_series.iter().map(|meta| meta.id)),
+                }
+                of_series.clear();
             }
         }
         for id in self.dictionary.ids().collect::<Vec<_>>() {
@@ -156,8 +165,9 @@ impl SeriesStore {
     fn resume_sealing(&mut self) {
         for (id, mut sealing) in std::mem::take(&mut self.sealing) {
             sealing.retain(|(sealed, _)| {
-                let blocks = self.series(id).map_or(&[][..], |series| &series.blocks[0]);
-                !blocks.iter().any(|block| block.start <= sealed.id.start && sealed.end <= block.end)
+                let mut blocks =
+                    self.series(id).into_iter().flat_map(|series| series.blocks.of(Resolution::Raw));
+                !blocks.any(|block| block.start <= sealed.id.start && sealed.end <= block.end)
             });
             sealing.sort_by_key(|(sealed, _)| sealed.id.start);
             // If the rows contained a head several times, the copies are equal.
@@ -172,8 +182,32 @@ impl SeriesStore {
     }
 }
 
+/// A head as far as the rows so far tell. It is decoded only after the last one.
+#[derive(Default)]
+struct StoredHead {
+    base: i64,
+    stream: Vec<u8>,
+    waiting: Vec<u8>,
+}
+
 impl Group {
-    fn load(&mut self, number: u32, payload: &[u8], sealing: &mut Vec<Sealed>) -> Result<(), Bad> {
+    fn restore_heads(&mut self, heads: BTreeMap<u8, StoredHead>) -> Result<(), Bad> {
+        for (slot, StoredHead { base, stream, waiting }) in heads {
+            if let Some(series) = &mut self.slots[usize::from(slot)] {
+                series.persisted = Some(stream.len() as u32);
+                series.head = Head::restore(base, stream, &waiting)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn load(
+        &mut self,
+        number: u32,
+        payload: &[u8],
+        heads: &mut BTreeMap<u8, StoredHead>,
+        sealing: &mut Vec<Sealed>,
+    ) -> Result<(), Bad> {
         let mut reader = Reader::new(payload);
         while !reader.is_empty() {
             let (slot, flags) = (reader.u8()?, reader.u8()?);
@@ -187,8 +221,8 @@ impl Group {
             } else if flags & SEALED != 0 {
                 sealing.push(Sealed::read(id, &mut reader)?);
             } else {
-                let series = place.get_or_insert_with(Series::new);
-                series.read(flags, &mut reader)?;
+                let series = place.get_or_insert_with(|| Box::new(Series::new()));
+                series.read(flags, heads.entry(slot).or_default(), &mut reader)?;
             }
         }
         Ok(())
@@ -198,36 +232,33 @@ impl Group {
 impl Sealed {
     fn read(series: SeriesId, reader: &mut Reader<'_>) -> Result<Self, Bad> {
         let (end, sealed_at, digest) = (reader.signed()?, reader.varint()?, reader.u32()?);
-        let packed = read_packed(reader)?;
+        let packed = Packed::read(reader)?;
         let id = BlockId { resolution: Resolution::Raw, tier: 0, series, start: packed.base };
         Ok(Self { id, end, sealed_at, digest, packed })
     }
 }
 
 impl Series {
-    fn read(&mut self, flags: u8, reader: &mut Reader<'_>) -> Result<(), Bad> {
-        let mut stream = Vec::new();
+    fn read(&mut self, flags: u8, head: &mut StoredHead, reader: &mut Reader<'_>) -> Result<(), Bad> {
         if flags & RESET != 0 {
             self.sealed_to = reader.signed()?;
-            self.tail = read_packed(reader)?;
-        } else {
-            stream.extend_from_slice(self.head.stream());
+            self.tail = Tail::of(&Packed::read(reader)?);
+            head.stream.clear();
         }
         self.stored_to = self.sealed_to.wrapping_sub(reader.varint()? as i64);
-        let base = reader.signed()?;
-        stream.extend_from_slice(reader.bytes()?);
-        self.head = Head::restore(base, stream, reader.bytes()?)?;
+        head.base = reader.signed()?;
+        head.stream.extend_from_slice(reader.bytes()?);
+        reader.bytes()?.clone_into(&mut head.waiting);
         self.refused = if flags & REFUSED != 0 { Some(Box::new(refused(reader)?)) } else { None };
-        self.persisted = Some(self.head.stream().len() as u32);
         self.changed = false;
         Ok(())
     }
 
     /// Computes the fields that are not in rows because they follow from others.
     fn finish_load(&mut self) -> Result<(), Bad> {
-        let mut samples = self.head.samples();
+        let mut samples = self.head.newest(1);
         if samples.times.is_empty() {
-            self.tail.unpack(&mut Vec::new(), &mut samples)?;
+            self.tail.packed().unpack(&mut Vec::new(), &mut samples)?;
         }
         if let (Some(&time), Some(&value)) = (samples.times.last(), samples.values.last()) {
             (self.last, self.last_value) = (time, value);
@@ -252,9 +283,4 @@ fn refused(reader: &mut Reader<'_>) -> Result<Refused, Bad> {
         *count = reader.varint()?;
     }
     Ok(refused)
-}
-
-fn read_packed(reader: &mut Reader<'_>) -> Result<Packed, Bad> {
-    let (base, count) = (reader.signed()?, reader.at_most(super::BLOCK_SAMPLES_MAX)? as u32);
-    Ok(Packed { base, count, bytes: reader.bytes()?.to_vec() })
 }

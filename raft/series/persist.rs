@@ -7,7 +7,7 @@
 //! ```
 //! A checkpoint writes only what has changed since the previous one. The rows of a group are a log of changes: for each
 //! changed series, a row contains what was appended to the packed stream of its head and the waiting samples, or the whole
-//! head if it was sealed or encoded again. When a group has too many rows, or they are more than twice as long as its
+//! head if it was sealed or encoded again. When a group has too many rows, or they are two to three times as long as its
 //! present heads, the whole group is written again and the old rows are deleted.
 
 use std::collections::BTreeMap;
@@ -15,7 +15,6 @@ use std::sync::Arc;
 
 use super::dictionary::Entry;
 use super::encoding::codec::{put_bytes, put_signed, put_varint, seal_row};
-use super::head::Packed;
 use super::record::{GROUP, Group, Sealed, Series};
 use super::store::SeriesStore;
 use super::{BlockId, KeyRef, SeriesId};
@@ -67,7 +66,8 @@ fn key(prefix: u8, numbers: &[u32]) -> Vec<u8> {
     key
 }
 
-fn sealed_row(key: Vec<u8>, payload: Vec<u8>) -> RowChange {
+fn sealed_row(key: Vec<u8>, mut payload: Vec<u8>) -> RowChange {
+    payload.shrink_to_fit();
     RowChange { key, value: Some(Box::new(move || seal_row(&payload))) }
 }
 
@@ -117,12 +117,6 @@ fn put_key(out: &mut Vec<u8>, key: KeyRef<'_>, client: Option<&str>) {
     }
 }
 
-fn put_packed(out: &mut Vec<u8>, packed: &Packed) {
-    put_signed(out, packed.base);
-    put_varint(out, u64::from(packed.count));
-    put_bytes(out, &packed.bytes);
-}
-
 /// Collects additions to the log of a group and splits them into rows.
 #[derive(Default)]
 struct Log {
@@ -153,7 +147,9 @@ impl Group {
         }
         let told: u32 = self.rows.iter().sum();
         let live: usize = self.slots.iter().flatten().map(|series| 64 + series.head.stream().len()).sum();
-        let afresh = self.rows.len() >= ROWS_MAX || told as usize > 2 * live + 4096;
+        // Groups take turns, or one checkpoint would hold a copy of all heads.
+        let turn = number as usize % 4;
+        let afresh = self.rows.len() + turn >= ROWS_MAX || told as usize > 2 * live + live * turn / 4 + 4096;
         let mut log = Log::default();
         let mut part = Vec::new();
         for slot in self.gone.drain(..).filter(|_| !afresh) {
@@ -207,7 +203,7 @@ impl Sealed {
         put_signed(out, self.end);
         put_varint(out, self.sealed_at);
         out.extend_from_slice(&self.digest.to_le_bytes());
-        put_packed(out, &self.packed);
+        self.packed.put(out);
     }
 }
 
@@ -219,14 +215,14 @@ impl Series {
         out.extend([slot, reset | refused]);
         if from.is_none() {
             put_signed(out, self.sealed_to);
-            put_packed(out, &self.tail);
+            self.tail.packed().put(out);
         }
         // Stored as the difference, which is mostly zero.
         put_varint(out, self.sealed_to.wrapping_sub(self.stored_to) as u64);
         put_signed(out, self.head.first());
         let stream = self.head.stream();
         put_bytes(out, &stream[(from.unwrap_or_default() as usize).min(stream.len())..]);
-        let mut waiting = Vec::new();
+        let mut waiting = Vec::with_capacity(256);
         self.head.waiting_chunk(&mut waiting);
         put_bytes(out, &waiting);
         if let Some(refused) = &self.refused {

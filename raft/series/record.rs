@@ -4,9 +4,10 @@ use std::cmp::Reverse;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use super::head::{Head, Inserted, Packed};
+use super::block_index::BlockIndex;
+use super::head::{Head, Inserted, Packed, Tail};
 use super::sample::{Refusal, Refused};
-use super::{BlockId, BlockMeta, Resolution, SEAL_SAMPLES, SeriesId};
+use super::{BlockId, Resolution, SEAL_SAMPLES, SeriesId};
 
 /// A head is sealed when a new sample is this much newer than its first one, so that series with few samples are sealed,
 /// too.
@@ -22,47 +23,6 @@ pub(super) struct Sealed {
     pub(super) sealed_at: u64,
     pub(super) digest: u32,
     pub(super) packed: Packed,
-}
-
-/// Metadata of a stored block.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Stored {
-    pub(super) start: i64,
-    pub(super) end: i64,
-    pub(super) sealed_at: u64,
-    pub(super) digest: u32,
-    pub(super) count: u16,
-    pub(super) bytes: u16,
-    pub(super) tier: u8,
-}
-
-impl Stored {
-    pub(super) fn of(meta: &BlockMeta) -> Self {
-        Self {
-            start: meta.id.start,
-            end: meta.end,
-            sealed_at: meta.sealed_at,
-            digest: meta.digest,
-            count: meta.count.min(u32::from(u16::MAX)) as u16,
-            bytes: meta.bytes.min(u32::from(u16::MAX)) as u16,
-            tier: meta.id.tier,
-        }
-    }
-
-    pub(super) fn id(&self, series: SeriesId, resolution: Resolution) -> BlockId {
-        BlockId { resolution, tier: self.tier, series, start: self.start }
-    }
-
-    pub(super) fn meta(&self, series: SeriesId, resolution: Resolution) -> BlockMeta {
-        BlockMeta {
-            id: self.id(series, resolution),
-            end: self.end,
-            count: u32::from(self.count),
-            sealed_at: self.sealed_at,
-            digest: self.digest,
-            bytes: u32::from(self.bytes),
-        }
-    }
 }
 
 /// The data of a series, without its key. The fields that each sample needs come first, so that they share cache lines.
@@ -84,14 +44,16 @@ pub(super) struct Series {
     pub(super) sealed_to: i64,
     /// All samples up to this time are in stored blocks; `i64::MIN` if there are none. Differs between peers.
     pub(super) stored_to: i64,
-    /// Copies of the newest sealed samples, at most [`super::TAIL_SAMPLES`].
-    pub(super) tail: Packed,
-    /// Stored blocks by resolution. Their starts and their ends ascend. They seldom overlap: see [`Resolution::cut`].
-    pub(super) blocks: [Vec<Stored>; 3],
+    /// At most [`super::TAIL_SAMPLES`].
+    pub(super) tail: Tail,
+    pub(super) blocks: BlockIndex,
     pub(super) refused: Option<Box<Refused>>,
     /// How many bytes of the head's stream are already in persisted rows. `None` if those rows have to be replaced.
     pub(super) persisted: Option<u32>,
 }
+
+// The allocator's next size is 320 bytes.
+const _: () = assert!(size_of::<Series>() <= 256);
 
 impl Series {
     pub(super) fn new() -> Self {
@@ -102,7 +64,7 @@ impl Series {
             last_value: 0.0,
             sealed_to: i64::MIN,
             stored_to: i64::MIN,
-            tail: Packed::default(),
+            tail: Tail::default(),
             blocks: Default::default(),
             refused: None,
             persisted: None,
@@ -134,29 +96,38 @@ impl Series {
     pub(super) fn take_covered(&mut self, id: SeriesId) -> Vec<BlockId> {
         let mut covered = Vec::new();
         for resolution in Resolution::ALL {
-            let list = &mut self.blocks[resolution.index()];
-            list.sort_by_key(|block| (block.start, Reverse(block.end), Reverse(block.tier)));
-            let mut end = i64::MIN;
-            let within = list.extract_if(.., |block| {
-                let is_within = block.end <= end;
-                end = end.max(block.end);
-                is_within
+            if self
+                .blocks
+                .of(resolution)
+                .is_sorted_by(|one, next| one.start < next.start && one.end < next.end)
+            {
+                continue;
+            }
+            self.blocks.change(resolution, |list| {
+                list.sort_by_key(|block| (block.start, Reverse(block.end), Reverse(block.tier)));
+                let mut end = i64::MIN;
+                let within = list.extract_if(.., |block| {
+                    let is_within = block.end <= end;
+                    end = end.max(block.end);
+                    is_within
+                });
+                covered.extend(within.map(|block| block.id(id, resolution)));
             });
-            covered.extend(within.map(|block| block.id(id, resolution)));
         }
         covered
     }
 
     /// Time of the newest sample in the rollups of `resolution`; `i64::MIN` if there are none.
     pub(super) fn rolled_to(&self, resolution: Resolution) -> i64 {
-        self.blocks[resolution.index()].last().map_or(i64::MIN, |block| block.end)
+        self.blocks.summary(resolution).end
     }
 }
 
 /// The series whose ids have the same quotient when divided by [`GROUP`].
 #[derive(Debug)]
 pub(super) struct Group {
-    pub(super) slots: Box<[Option<Series>]>,
+    /// Boxed, so that one series that lasts does not keep the memory of 63 that are gone.
+    pub(super) slots: [Option<Box<Series>>; GROUP],
     /// Whether it has changed since the last checkpoint read it.
     pub(super) changed: bool,
     /// The last view for a checkpoint that has read it; see `views`.
@@ -177,7 +148,7 @@ pub(super) struct Group {
 impl Group {
     pub(super) fn new() -> Self {
         Self {
-            slots: (0..GROUP).map(|_| None).collect(),
+            slots: [const { None }; GROUP],
             changed: false,
             drain: 0,
             unhashed: true,

@@ -7,7 +7,7 @@ use super::block::{TIME_MAX, fold, sample_hash};
 use super::dictionary::Dictionary;
 use super::encoding::columns::Samples;
 use super::former::{FormerChanges, Leaving};
-use super::head::Packed;
+use super::head::{Packed, Tail};
 use super::jobs::{Job, SealJob};
 use super::quota::memory_bytes;
 use super::record::{GROUP, Group, Sealed, Series};
@@ -27,6 +27,8 @@ pub const VALUE_MAX: f64 = 1e300;
 /// How many of the newest sealed samples [`SeriesStore::window`] can always return, independent of when their blocks are
 /// stored.
 pub const TAIL_SAMPLES: usize = 60;
+/// No command reads the past of a series with labels. These tell its last value and its interval.
+const LABELLED_TAIL_SAMPLES: usize = 3;
 /// How many groups of series one call of [`SeriesStore::add_status`] looks at.
 const STATUS_GROUPS: usize = 256;
 
@@ -95,12 +97,12 @@ impl SeriesStore {
 
     #[inline]
     pub(super) fn series(&self, id: SeriesId) -> Option<&Series> {
-        self.groups.get(id.0 as usize / GROUP)?.as_ref()?.slots[id.0 as usize % GROUP].as_ref()
+        self.groups.get(id.0 as usize / GROUP)?.as_ref()?.slots[id.0 as usize % GROUP].as_deref()
     }
 
     pub(super) fn series_mut(&mut self, id: SeriesId) -> Option<&mut Series> {
         self.keep_for_views(id.0 as usize / GROUP);
-        self.groups.get_mut(id.0 as usize / GROUP)?.as_mut()?.slots[id.0 as usize % GROUP].as_mut()
+        self.groups.get_mut(id.0 as usize / GROUP)?.as_mut()?.slots[id.0 as usize % GROUP].as_deref_mut()
     }
 
     /// Marks a series as changed since it was persisted.
@@ -128,7 +130,7 @@ impl SeriesStore {
         let new = || Box::new(Group { drain, hashes, ..Group::new() });
         let group = self.groups[at].get_or_insert_with(new);
         (group.changed, group.unhashed) = (true, true);
-        group.slots[id.0 as usize % GROUP] = Some(series);
+        group.slots[id.0 as usize % GROUP] = Some(Box::new(series));
     }
 
     /// Returns the id of the series with this key, and creates the series if it is new. For series that peers collect.
@@ -264,7 +266,7 @@ impl SeriesStore {
         let group = groups.get_mut(id.0 as usize / GROUP).and_then(Option::as_mut);
         let Some((changed, Some(series))) = group.map(|group| {
             let Group { slots, changed, unhashed, .. } = &mut **group;
-            ((changed, unhashed), slots[id.0 as usize % GROUP].as_mut())
+            ((changed, unhashed), slots[id.0 as usize % GROUP].as_deref_mut())
         }) else {
             self.refused.add(Refusal::UnknownSeries);
             return Err(Refusal::UnknownSeries);
@@ -316,12 +318,8 @@ impl SeriesStore {
     /// Seals the head of a series, which must not be empty, and creates the job that makes its block.
     pub(super) fn seal(&mut self, index: u64, id: SeriesId) {
         let Some(series) = self.series_mut(id) else { return };
-        let samples = series.head.samples();
-        let from = samples.times.len().saturating_sub(TAIL_SAMPLES);
-        series.tail = Packed::of(&Samples {
-            times: samples.times[from..].to_vec(),
-            values: samples.values[from..].to_vec(),
-        });
+        let kept = if series.is_labelled { LABELLED_TAIL_SAMPLES } else { TAIL_SAMPLES };
+        series.tail = Tail::of(&Packed::of(&series.head.newest(kept)));
         let hash = series.head.hash();
         let packed = series.head.take();
         let sealed = Arc::new(Sealed {
@@ -353,13 +351,13 @@ impl SeriesStore {
 
     /// The recent samples of a series with `from <= time < to`, the oldest first. These are the samples of the head and the
     /// last [`TAIL_SAMPLES`] sealed ones. They are the same on every peer at the same log index, so commands may depend on
-    /// them when they are applied.
+    /// them when they are applied. Neither holds for the sealed samples of series with labels.
     pub fn window(&self, id: SeriesId, from: i64, to: i64) -> Vec<(i64, f64)> {
         let Some(series) = self.series(id) else { return Vec::new() };
         let mut samples = Samples::default();
-        if series.tail.count > 0 && from <= series.sealed_to {
+        if from <= series.sealed_to {
             // Can't fail, since this process has packed the stream itself.
-            let _ = series.tail.unpack(&mut Vec::new(), &mut samples);
+            let _ = series.tail.packed().unpack(&mut Vec::new(), &mut samples);
         }
         if series.head.count() > 0 && to > series.head.first() {
             let head = series.head.samples();
@@ -383,8 +381,7 @@ impl SeriesStore {
             if let Some(series) = group.slots[slot].take() {
                 self.open_samples -= u64::from(series.head.count());
                 for resolution in Resolution::ALL {
-                    let blocks = &series.blocks[resolution.index()];
-                    self.deletions.extend(blocks.iter().map(|block| block.id(id, resolution)));
+                    self.deletions.extend(series.blocks.of(resolution).map(|block| block.id(id, resolution)));
                 }
             }
             group.gone.push(slot as u8);
@@ -428,7 +425,7 @@ impl SeriesStore {
         Some(SeriesStatus {
             latest: self.latest(id),
             open: series.head.count(),
-            blocks: series.blocks.iter().map(Vec::len).sum(),
+            blocks: Resolution::ALL.iter().map(|it| series.blocks.summary(*it).blocks).sum(),
             refused: series.refused.as_deref().copied().unwrap_or_default(),
         })
     }
@@ -465,12 +462,13 @@ impl SeriesStore {
     pub fn add_status(&self, from: usize, status: &mut StoreStatus) -> Option<usize> {
         let groups = self.groups.get(from..)?;
         for group in groups.iter().take(STATUS_GROUPS).flatten() {
-            status.head_bytes += GROUP * size_of::<Option<Series>>();
+            status.head_bytes += size_of::<Group>();
             for series in group.slots.iter().flatten() {
-                status.head_bytes += series.head.heap_bytes() + series.tail.bytes.capacity();
-                for block in series.blocks.iter().flatten() {
-                    status.blocks += 1;
-                    status.block_bytes += u64::from(block.bytes);
+                status.head_bytes +=
+                    size_of::<Series>() + series.head.heap_bytes() + series.tail.heap_bytes();
+                for summary in Resolution::ALL.map(|it| series.blocks.summary(it)) {
+                    status.blocks += summary.blocks;
+                    status.block_bytes += summary.bytes;
                 }
             }
         }

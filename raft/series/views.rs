@@ -164,7 +164,7 @@ impl SeriesStore {
         for (slot, series) in (0u32..).zip(group.slots.iter()) {
             let known = group.hashed & 1 << slot != 0;
             if series.is_some() || known {
-                out.push((SeriesId((number * GROUP) as u32 + slot), series.as_ref().map(series_hash)));
+                out.push((SeriesId((number * GROUP) as u32 + slot), series.as_deref().map(series_hash)));
             }
             group.hashed = group.hashed & !(1 << slot) | u64::from(series.is_some()) << slot;
         }

@@ -21,6 +21,7 @@ pub(crate) fn put_varint(out: &mut Vec<u8>, mut value: u64) {
 }
 
 /// Appends a signed `value`. Values near zero take few bytes, whatever their sign.
+#[inline]
 pub(crate) fn put_signed(out: &mut Vec<u8>, value: i64) {
     put_varint(out, zigzag(value));
 }
@@ -49,10 +50,12 @@ pub(crate) struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
+    #[inline]
     pub(crate) fn new(bytes: &'a [u8]) -> Self {
         Self { rest: bytes }
     }
 
+    #[inline]
     pub(crate) fn u8(&mut self) -> Result<u8, Bad> {
         let (&first, rest) = self.rest.split_first().ok_or(Bad("it ends early"))?;
         self.rest = rest;
@@ -86,6 +89,17 @@ impl<'a> Reader<'a> {
         Err(Bad("a number is too long"))
     }
 
+    /// Reads a little-endian number of up to 8 bytes.
+    #[inline]
+    pub(crate) fn low_bytes(&mut self, len: usize) -> Result<u64, Bad> {
+        let eight = self.rest.first_chunk().map(|bytes| u64::from_le_bytes(*bytes));
+        let bytes = self.take(len)?;
+        Ok(match eight {
+            Some(eight) => eight & ((1_u128 << (8 * len)) - 1) as u64,
+            None => bytes.iter().rev().fold(0, |number, byte| number << 8 | u64::from(*byte)),
+        })
+    }
+
     /// Reads a number, and fails if it is greater than `max`.
     pub(crate) fn at_most(&mut self, max: usize) -> Result<usize, Bad> {
         let value = self.varint()?;
@@ -97,6 +111,7 @@ impl<'a> Reader<'a> {
         Ok(unzigzag(self.varint()?))
     }
 
+    #[inline]
     pub(crate) fn take(&mut self, len: usize) -> Result<&'a [u8], Bad> {
         if len > self.rest.len() {
             return Err(Bad("it ends early"));
@@ -115,6 +130,7 @@ impl<'a> Reader<'a> {
         std::str::from_utf8(self.bytes()?).map_err(|_| Bad("a name is not UTF-8"))
     }
 
+    #[inline]
     pub(crate) fn take_rest(&mut self) -> &'a [u8] {
         std::mem::take(&mut self.rest)
     }

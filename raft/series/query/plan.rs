@@ -142,8 +142,7 @@ impl SeriesStore {
     fn span_if_former(&self, id: SeriesId) -> Option<(i64, i64)> {
         let series = self.series(id).filter(|_| self.is_former(id))?;
         // A rollup belongs to its start time, which may be before its first sample.
-        let blocks =
-            Resolution::ALL.map(|it| series.blocks[it.index()].first().map(|block| it.cut(block.start)));
+        let blocks = Resolution::ALL.map(|it| series.blocks.first(it).map(|block| it.cut(block.start)));
         let sealed = self.sealing.get(&id).and_then(|all| all.first()).map(|(sealed, _)| sealed.id.start);
         let head = (series.head.count() > 0).then(|| series.head.first());
         Some((blocks.into_iter().chain([sealed, head]).flatten().min().unwrap_or(i64::MAX), series.last))
@@ -228,7 +227,7 @@ impl SeriesStore {
             let to = to.min(until);
             // A rollup belongs to its start time, which may be before its first sample.
             let slack = resolution.width_ms() - 1;
-            for block in &series.blocks[resolution.index()] {
+            for block in series.blocks.of(resolution) {
                 if block.end > newer_than.max(last.1) && block.start - slack < to && block.end >= from {
                     let mut from = from;
                     if block.start <= last.1 {

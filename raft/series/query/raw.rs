@@ -23,7 +23,7 @@ impl SeriesStore {
             return false;
         };
         series.head.count() > 0 && series.head.first() <= to
-            || series.blocks[Resolution::Raw.index()].first().is_some_and(|block| block.start <= to)
+            || series.blocks.first(Resolution::Raw).is_some_and(|block| block.start <= to)
             || self.sealing.get(&id).into_iter().flatten().any(|(sealed, _)| sealed.id.start <= to)
     }
 
@@ -32,8 +32,7 @@ impl SeriesStore {
         let Some(series) = self.series(id) else { return RawPlan::default() };
         // Peers delete expired blocks at their own pace, and must answer the same meanwhile.
         let (from, to) = (from.max(self.raw_since()), to.saturating_add(1));
-        let blocks =
-            series.blocks[Resolution::Raw.index()].iter().filter(|it| it.start < to && it.end >= from);
+        let blocks = series.blocks.of(Resolution::Raw).filter(|it| it.start < to && it.end >= from);
         let mut parts: Vec<_> = blocks.map(|it| (What::Block(it.id(id, Resolution::Raw)), it.end)).collect();
         let sealing = self.sealing.get(&id).into_iter().flatten().map(|(sealed, _)| sealed);
         let sealing = sealing.filter(|it| it.id.start < to && it.end >= from);

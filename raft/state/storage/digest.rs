@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
-use rscaler_series::{RowChange, SeriesId};
+use rscaler_series::{IdMap, RowChange, SeriesId};
 
 /// The version of the digest's format, which is its first byte. Digests of different versions can't be compared.
 const SCHEME: u8 = 3;
@@ -23,10 +23,11 @@ pub struct Undigested {
     pub(crate) samples: u64,
 }
 
-/// The digest of a state, with the hash of each row. Takes about 100 bytes a row.
+/// The digest of a state, with the hash of each row. Takes about 100 bytes a row, and 17 a series.
 #[derive(Default)]
 pub struct StateDigest {
     rows: BTreeMap<Vec<u8>, u128>,
+    series: IdMap<u128>,
     sum: u128,
     samples: u64,
 }
@@ -36,22 +37,24 @@ impl StateDigest {
     pub fn absorb(&mut self, changes: Undigested) {
         for RowChange { key, value } in changes.rows {
             let hash = value.map(|make| row_hash(&key, &make()));
-            self.put(key, hash);
+            let before = match hash {
+                Some(hash) => self.rows.insert(key, hash),
+                None => self.rows.remove(&key),
+            };
+            self.replace(before, hash);
         }
         for (id, hash) in changes.series {
-            let mut key = vec![SERIES_PREFIX];
-            key.extend_from_slice(&id.0.to_be_bytes());
-            let hash = hash.map(|hash| row_hash(&key, &hash.to_be_bytes()));
-            self.put(key, hash);
+            let hash = hash.map(|hash| row_hash(&series_key(id), &hash.to_be_bytes()));
+            let before = match hash {
+                Some(hash) => self.series.insert(id, hash),
+                None => self.series.remove(id),
+            };
+            self.replace(before, hash);
         }
         self.samples = changes.samples;
     }
 
-    fn put(&mut self, key: Vec<u8>, hash: Option<u128>) {
-        let before = match hash {
-            Some(hash) => self.rows.insert(key, hash),
-            None => self.rows.remove(&key),
-        };
+    fn replace(&mut self, before: Option<u128>, hash: Option<u128>) {
         self.sum = self.sum.wrapping_sub(before.unwrap_or(0)).wrapping_add(hash.unwrap_or(0));
     }
 
@@ -59,7 +62,7 @@ impl StateDigest {
     pub fn finish(&self) -> [u8; 32] {
         let mut context = ring::digest::Context::new(&ring::digest::SHA256);
         context.update(&self.sum.to_be_bytes());
-        context.update(&(self.rows.len() as u64).to_be_bytes());
+        context.update(&((self.rows.len() + self.series.len()) as u64).to_be_bytes());
         context.update(&self.samples.to_be_bytes());
         let mut digest = [0; 32];
         digest.copy_from_slice(context.finish().as_ref());
@@ -70,8 +73,23 @@ impl StateDigest {
     /// Keys and hashes of the next rows after the key `after`, in key order; at most `max`.
     pub fn page(&self, after: &[u8], max: usize) -> Vec<(Vec<u8>, u128)> {
         let behind = (Bound::Excluded(after), Bound::Unbounded);
-        self.rows.range::<[u8], _>(behind).take(max).map(|(key, hash)| (key.clone(), *hash)).collect()
+        let rows = self.rows.range::<[u8], _>(behind).take(max).map(|(key, hash)| (key.clone(), *hash));
+        let from = match *after {
+            [SERIES_PREFIX, a, b, c, d] => u32::from_be_bytes([a, b, c, d]),
+            [first, ..] if first > SERIES_PREFIX => u32::MAX,
+            _ => 0,
+        };
+        let series = self.series.iter_from(SeriesId(from)).map(|(id, hash)| (series_key(id).to_vec(), *hash));
+        let mut page: Vec<_> = rows.chain(series.skip_while(|(key, _)| **key <= *after).take(max)).collect();
+        page.sort();
+        page.truncate(max);
+        page
     }
+}
+
+fn series_key(id: SeriesId) -> [u8; 5] {
+    let [a, b, c, d] = id.0.to_be_bytes();
+    [SERIES_PREFIX, a, b, c, d]
 }
 
 /// Whether two digests, taken at the same index, show that the states differ.

@@ -150,6 +150,11 @@ impl Blocks {
         Ok(is_lost)
     }
 
+    /// The memory that the list of all blocks takes, in bytes.
+    pub fn catalog_bytes(&self) -> usize {
+        self.database.catalog().heap_bytes()
+    }
+
     /// The damage so far.
     pub fn damage_found(&self) -> Damage {
         let Damaged { reads, replaced, lost, .. } = &*self.damaged;

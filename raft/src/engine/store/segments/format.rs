@@ -44,14 +44,14 @@ pub(super) struct Index {
 /// A [`BlockInfo`] as differences of its numbers, most of which take one byte, and its two checksums.
 type Entry = ([i64; 7], [u8; 4], [u8; 4]);
 
-fn numbers(info: &BlockInfo) -> [i64; 7] {
+pub(super) fn numbers(info: &BlockInfo) -> [i64; 7] {
     let [kind, a, b, c, d, e, f, g, h, i, j] = info.key.0;
     let (series, start) = (u32::from_be_bytes([a, b, c, d]), i64::from_be_bytes([0, 0, e, f, g, h, i, j]));
     let span = info.end.wrapping_sub(start);
     [kind.into(), series.into(), start, span, info.count.into(), info.sealed_at as i64, info.bytes.into()]
 }
 
-fn info(
+pub(super) fn info(
     [kind, series, start, span, count, sealed_at, bytes]: [i64; 7],
     digest: [u8; 4],
     crc: [u8; 4],

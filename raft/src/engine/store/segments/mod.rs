@@ -10,6 +10,7 @@ mod catalog;
 mod format;
 #[cfg(test)]
 mod segments_test;
+mod slots;
 mod upgrade;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,12 +18,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 pub(super) use self::catalog::Catalog;
-use self::catalog::{Slot, UNWRITTEN};
+use self::catalog::UNWRITTEN;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use self::format::fuzz_segments;
 #[cfg(test)]
 pub(super) use self::format::golden;
 use self::format::{HEAD_BYTES, Index, List};
+use self::slots::Slot;
 pub(super) use self::upgrade::are_in_sled;
 use super::volume::{File, Mode, Volume};
 use super::{BlockInfo, BlockKey, Error, NewBlock};
@@ -145,9 +147,9 @@ impl Segments {
         }
         segment.live_bytes = blocks.values().map(|info| u64::from(info.bytes)).sum();
         let mut entries = self.catalog.0.write();
-        entries
-            .slots
-            .extend(blocks.iter().map(|(offset, info)| (info.key, Slot::new(info, number, *offset))));
+        for (offset, info) in blocks {
+            entries.slots.insert(Slot { info, segment: number, offset });
+        }
         entries.files.insert(number, Arc::clone(&segment.file));
         self.segments.insert(number, segment);
         self.last_number = self.last_number.max(number);
@@ -172,7 +174,7 @@ impl Segments {
         self.unwritten_bytes += bytes.len();
         let mut entries = self.catalog.0.write();
         entries.unwritten.insert(info.key, bytes);
-        let replaced = entries.slots.insert(info.key, Slot::new(info, UNWRITTEN, 0));
+        let replaced = entries.slots.insert(Slot { info: *info, segment: UNWRITTEN, offset: 0 });
         drop(entries);
         self.retire(replaced);
         if self.unwritten_bytes >= FRAME_BYTES { self.write() } else { Ok(()) }
@@ -190,8 +192,8 @@ impl Segments {
         if let Some(slot) = slot
             && let Some(segment) = self.segments.get_mut(&slot.segment)
         {
-            segment.live_bytes -= u64::from(slot.bytes);
-            segment.dead_bytes += u64::from(slot.bytes);
+            segment.live_bytes -= u64::from(slot.info.bytes);
+            segment.dead_bytes += u64::from(slot.info.bytes);
             segment.deleted.push(slot.offset);
         }
     }
@@ -201,7 +203,7 @@ impl Segments {
         let unwritten: Vec<(BlockInfo, Arc<[u8]>)> = {
             let entries = self.catalog.0.read();
             let described = |(key, bytes): (&BlockKey, &Arc<[u8]>)| {
-                Some((entries.slots.get(key)?.info(*key), Arc::clone(bytes)))
+                Some((entries.slots.get(key)?.info, Arc::clone(bytes)))
             };
             entries.unwritten.iter().filter_map(described).collect()
         };
@@ -215,7 +217,7 @@ impl Segments {
             segment.append(&frame)?;
             let mut entries = self.catalog.0.write();
             for (info, _) in blocks {
-                entries.slots.insert(info.key, Slot::new(info, number, offset));
+                entries.slots.insert(Slot { info: *info, segment: number, offset });
                 entries.unwritten.remove(&info.key);
                 offset += info.bytes;
                 segment.live_bytes += u64::from(info.bytes);
@@ -287,8 +289,8 @@ impl Segments {
                 return Ok(());
             }
             self.growing.retain(|_, growing| *growing != number);
-            let is_there = |(key, slot): (&BlockKey, &Slot)| (slot.segment == number).then_some(*key);
-            let keys: Vec<BlockKey> = self.catalog.0.read().slots.iter().filter_map(is_there).collect();
+            let is_there = |slot: Slot| (slot.segment == number).then_some(slot.info.key);
+            let keys: Vec<BlockKey> = self.catalog.0.read().slots.after(None).filter_map(is_there).collect();
             for key in keys {
                 moved();
                 // A damaged block keeps its checksum, so that it is still noticed, and fetched from another peer.

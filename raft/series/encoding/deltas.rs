@@ -1,0 +1,28 @@
+//! Records of a few numbers, each written as its differences to the record before. This is only for memory, and never stored.
+//!
+//! A record is a byte with a bit for each number that has changed, and then these differences.
+
+use super::codec::{Reader, put_signed};
+
+/// Appends the record `now`, which follows `before`.
+pub fn put<const N: usize>(out: &mut Vec<u8>, before: &[i64; N], now: &[i64; N]) {
+    const { assert!(N <= 8) };
+    let changed = out.len();
+    out.push(0);
+    for at in (0..N).filter(|at| now[*at] != before[*at]) {
+        out[changed] |= 1 << at;
+        put_signed(out, now[at].wrapping_sub(before[at]));
+    }
+}
+
+/// Takes a record from `bytes`, and changes the record before it into that one. `None` at the end.
+#[inline]
+pub fn take<const N: usize>(bytes: &mut &[u8], record: &mut [i64; N]) -> Option<()> {
+    let mut reader = Reader::new(bytes);
+    let changed = reader.u8().ok()?;
+    for at in (0..N).filter(|at| changed & 1 << at != 0) {
+        record[at] = record[at].wrapping_add(reader.signed().ok()?);
+    }
+    *bytes = reader.take_rest();
+    Some(())
+}

@@ -1,0 +1,196 @@
+//! The descriptions and places of all blocks, sorted by key. A peer has tens of millions, so they are kept in pages, each
+//! as its differences to the one before. That takes about 28 bytes for each.
+
+use std::collections::BTreeMap;
+use std::ops::Bound;
+
+use rscaler_series::encoding::deltas;
+
+use super::format;
+use crate::engine::store::{BlockInfo, BlockKey};
+
+/// A longer page is split. A lookup reads half a page on average.
+const PAGE_BYTES_MAX: usize = 1024;
+/// A shorter page is added to the one before it.
+const PAGE_BYTES_MIN: usize = PAGE_BYTES_MAX / 4;
+/// What the tree and the allocator need for a page, on average.
+const PAGE_OVERHEAD_BYTES: usize = 112;
+const LOWEST: BlockKey = BlockKey([0; BlockKey::BYTES]);
+
+/// A block's description and its place.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct Slot {
+    pub(super) info: BlockInfo,
+    pub(super) segment: u32,
+    pub(super) offset: u32,
+}
+
+/// The numbers of a slot. The first two are ordered like its key.
+type Numbers = [i64; 8];
+
+fn order(key: &BlockKey) -> [i64; 2] {
+    let [a, b, c, d, e, f, g, h, i, j, k] = key.0;
+    [i64::from_be_bytes([0, 0, 0, a, b, c, d, e]), i64::from_be_bytes([0, 0, f, g, h, i, j, k])]
+}
+
+/// Appends slots to a page whose last one has the numbers `before`.
+fn put(page: &mut Vec<u8>, mut before: Numbers, slots: impl IntoIterator<Item = Slot>) {
+    for Slot { info, segment, offset } in slots {
+        let ([owner, start], [.., span, count, sealed_at, bytes]) =
+            (order(&info.key), format::numbers(&info));
+        let numbers = [owner, start, span, count, sealed_at, bytes, segment.into(), offset.into()];
+        deltas::put(page, &before, &numbers);
+        page.extend_from_slice([info.digest.to_be_bytes(), info.crc.to_be_bytes()].as_flattened());
+        before = numbers;
+    }
+}
+
+/// The rest of a page.
+#[derive(Clone, Copy)]
+struct Cursor<'a> {
+    rest: &'a [u8],
+    before: Numbers,
+}
+
+impl<'a> Cursor<'a> {
+    fn new(page: &'a [u8]) -> Cursor<'a> {
+        Cursor { rest: page, before: Numbers::default() }
+    }
+
+    /// Begins at the first slot whose key is not lower.
+    fn at(page: &'a [u8], key: &BlockKey) -> Cursor<'a> {
+        let (mut cursor, wanted) = (Cursor::new(page), order(key));
+        let mut ahead = cursor;
+        while ahead.step().is_some() && [ahead.before[0], ahead.before[1]] < wanted {
+            cursor = ahead;
+        }
+        cursor
+    }
+
+    /// Passes a slot, and returns its checksums.
+    #[inline]
+    fn step(&mut self) -> Option<[u8; 8]> {
+        deltas::take(&mut self.rest, &mut self.before)?;
+        self.rest.split_off(..8)?.try_into().ok()
+    }
+
+    fn take(&mut self) -> Option<Slot> {
+        let [a, b, c, d, crc @ ..] = self.step()?;
+        let [owner, start, span, count, sealed_at, bytes, segment, offset] = self.before;
+        let info =
+            format::info([owner >> 32, owner, start, span, count, sealed_at, bytes], [a, b, c, d], crc);
+        Some(Slot { info, segment: segment as u32, offset: offset as u32 })
+    }
+
+    fn slots(mut self) -> impl Iterator<Item = Slot> + use<'a> {
+        std::iter::from_fn(move || self.take())
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Slots {
+    /// By the lowest key that each may have. That of the first is [`LOWEST`].
+    pages: BTreeMap<BlockKey, Box<[u8]>>,
+    page_bytes: usize,
+}
+
+impl Slots {
+    fn page_of(&self, key: &BlockKey) -> (BlockKey, &[u8]) {
+        self.pages.range(..=key).next_back().map_or((LOWEST, &[]), |(lowest, page)| (*lowest, page))
+    }
+
+    pub(super) fn get(&self, key: &BlockKey) -> Option<Slot> {
+        Cursor::at(self.page_of(key).1, key).take().filter(|slot| slot.info.key == *key)
+    }
+
+    /// The slots after a key, or all.
+    pub(super) fn after(&self, key: Option<BlockKey>) -> impl Iterator<Item = Slot> + '_ {
+        let from = key.map_or(Bound::Unbounded, |key| Bound::Included(self.page_of(&key).0));
+        let slots =
+            self.pages.range((from, Bound::Unbounded)).flat_map(|(_, page)| Cursor::new(page).slots());
+        slots.skip_while(move |slot| Some(slot.info.key) <= key)
+    }
+
+    /// Returns the slot that its key had.
+    pub(super) fn insert(&mut self, slot: Slot) -> Option<Slot> {
+        self.replace(&slot.info.key, Some(slot))
+    }
+
+    pub(super) fn remove(&mut self, key: &BlockKey) -> Option<Slot> {
+        self.get(key).and_then(|_| self.replace(key, None))
+    }
+
+    fn replace(&mut self, key: &BlockKey, new: Option<Slot>) -> Option<Slot> {
+        let (lowest, old) = self.page_of(key);
+        let (mut cursor, mut page) = (Cursor::at(old, key), Vec::with_capacity(old.len() + 128));
+        page.extend_from_slice(&old[..old.len() - cursor.rest.len()]);
+        let (before, mut next) = (cursor.before, cursor.take());
+        let replaced = next.take_if(|slot| slot.info.key == *key);
+        // Of the later slots, only the first has other differences now.
+        put(&mut page, before, new.into_iter().chain(next.or_else(|| cursor.take())));
+        page.extend_from_slice(cursor.rest);
+        if page.len() > PAGE_BYTES_MAX {
+            self.split(lowest, &page);
+        } else if new.is_none() && page.len() < PAGE_BYTES_MIN && lowest != LOWEST {
+            self.page_bytes -= self.pages.remove(&lowest).map_or(0, |old| old.len());
+            for slot in Cursor::new(&page).slots() {
+                self.insert(slot);
+            }
+        } else {
+            self.store(lowest, &page);
+        }
+        replaced
+    }
+
+    fn split(&mut self, lowest: BlockKey, page: &[u8]) {
+        let slots: Vec<Slot> = Cursor::new(page).slots().collect();
+        let (lower, upper) = slots.split_at(slots.len() / 2);
+        for (lowest, slots) in [(lowest, lower), (upper[0].info.key, upper)] {
+            let mut half = Vec::with_capacity(PAGE_BYTES_MAX);
+            put(&mut half, Numbers::default(), slots.iter().copied());
+            self.store(lowest, &half);
+        }
+    }
+
+    fn store(&mut self, lowest: BlockKey, page: &[u8]) {
+        self.page_bytes += page.len();
+        self.page_bytes -= self.pages.insert(lowest, page.into()).map_or(0, |old| old.len());
+    }
+
+    pub(super) fn heap_bytes(&self) -> usize {
+        self.page_bytes + self.pages.len() * PAGE_OVERHEAD_BYTES
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rscaler_test_support::fleet_data::Random;
+
+    use super::*;
+
+    #[test]
+    fn it_behaves_like_a_b_tree_while_it_grows_and_shrinks() {
+        let (mut random, mut slots, mut tree) = (Random(1), Slots::default(), BTreeMap::new());
+        let mut keys: Vec<_> =
+            (0..400).map(|_| BlockKey([(); 11].map(|()| [0, 255][random.next() as usize % 2]))).collect();
+        keys.push(LOWEST);
+        for share_inserted in [0.9, 0.1, 0.6, 0.0] {
+            for _ in 0..4000 {
+                let key = keys[random.next() as usize % keys.len()];
+                let info =
+                    BlockInfo { key, ..BlockInfo::decode(&std::array::from_fn(|_| random.next() as u8)) };
+                let slot = Slot { info, segment: random.next() as u32, offset: random.next() as u32 };
+                assert_eq!(slots.get(&key), tree.get(&key).copied());
+                if random.even() < share_inserted {
+                    assert_eq!(slots.insert(slot), tree.insert(key, slot));
+                } else {
+                    assert_eq!(slots.remove(&key), tree.remove(&key));
+                }
+                let next = tree.range((Bound::Excluded(key), Bound::Unbounded)).next();
+                assert_eq!(slots.after(Some(key)).next(), next.map(|(_, slot)| *slot));
+            }
+            assert!(slots.after(None).eq(tree.values().copied()));
+        }
+        assert_eq!(slots.heap_bytes(), PAGE_OVERHEAD_BYTES);
+    }
+}
