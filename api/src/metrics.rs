@@ -14,7 +14,7 @@ use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
 use rscaler_handle::Handle;
 use rscaler_model::Kind;
-use rscaler_series::{MEMORY_MAX, SERIES_MAX};
+use rscaler_series::{INDEX_MAX, MEMORY_MAX};
 
 /// Labels of an answered request. `route` is the template of the path, so there are few different values.
 #[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
@@ -67,6 +67,10 @@ struct Inner {
     series_max: Level,
     series_memory: Level,
     series_memory_max: Level,
+    series_heads: Level,
+    series_index: Level,
+    series_index_reserved: Level,
+    series_index_max: Level,
     series_blocks: Level,
     series_block_bytes: Level,
     series_open_samples: Level,
@@ -139,6 +143,16 @@ impl Metrics {
             series_max: level("series_max", "Maximum number of series"),
             series_memory: level("series_memory_bytes", "Memory used by series, as counted for its limit"),
             series_memory_max: level("series_memory_max_bytes", "Maximum memory for all series"),
+            series_heads: level("series_head_bytes", "Memory that the newest samples take on this peer"),
+            series_index: level("series_index_bytes", "Memory in which the series list their blocks"),
+            series_index_reserved: level(
+                "series_index_reserved_bytes",
+                "Memory that both lists of blocks will take once the retention is full",
+            ),
+            series_index_max: level(
+                "series_index_max_bytes",
+                "Maximum of rscaler_series_index_reserved_bytes",
+            ),
             series_blocks: level("series_blocks", "Stored blocks of samples"),
             series_block_bytes: level("series_block_bytes", "Bytes of the stored blocks of samples"),
             series_open_samples: level("series_open_samples", "Samples that are not in a stored block yet"),
@@ -200,6 +214,7 @@ impl Metrics {
     pub fn render(&self, handle: &Handle) -> String {
         let inner = &self.inner;
         let level = |number: usize| i64::try_from(number).unwrap_or(i64::MAX);
+        let count = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
         let leadership = *handle.leadership().borrow();
         inner.is_leader.set(i64::from(leadership.is_local()));
         inner.has_leader.set(i64::from(leadership.leader.is_some()));
@@ -225,6 +240,8 @@ impl Metrics {
                         && state.assignment(name).is_none()
                 })
                 .count();
+            inner.series_max.set(level(state.series().quotas().all));
+            inner.series_index_reserved.set(count(state.series().index_reserved_bytes()));
             inner.nodes_unassigned.set(level(unassigned));
             let missing = state.objects_of(Kind::Cluster).filter_map(|(cluster, _)| {
                 Some(state.scaling(cluster)?.desired.saturating_sub(state.size_of(cluster).serving))
@@ -238,15 +255,17 @@ impl Metrics {
             // million series.
             next = handle.read(|state| state.series().add_status(from, &mut series));
         }
-        let count = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
         inner.series.set(level(series.series));
-        inner.series_max.set(level(SERIES_MAX));
         inner.series_memory.set(count(series.memory_bytes));
         inner.series_memory_max.set(count(MEMORY_MAX));
         inner.series_blocks.set(level(series.blocks));
         inner.series_block_bytes.set(count(series.block_bytes));
         inner.series_open_samples.set(count(series.open_samples));
-        let usage = crate::sample_usage::sample_usage(handle);
+        let used = crate::sample_usage::measure(handle);
+        inner.series_heads.set(level(series.head_bytes));
+        inner.series_index.set(count(used.index_bytes()));
+        inner.series_index_max.set(count(INDEX_MAX));
+        let usage = crate::sample_usage::sample_usage(handle, &used);
         inner.series_former.set(level(usage.former_series));
         inner.series_given_way.set(count(usage.given_way));
         inner.samples_bytes.set(count(usage.bytes));

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use parking_lot::RwLock;
@@ -34,6 +34,7 @@ pub struct SharedState {
     /// Only the batches that may change which work peers have.
     work: broadcast::Sender<Committed>,
     storage_behind: AtomicBool,
+    series: AtomicUsize,
 }
 
 impl SharedState {
@@ -45,6 +46,7 @@ impl SharedState {
             committed: broadcast::Sender::new(NOTICES_BEHIND_MAX),
             work: broadcast::Sender::new(NOTICES_BEHIND_MAX),
             storage_behind: AtomicBool::new(false),
+            series: AtomicUsize::new(0),
         })
     }
 
@@ -54,6 +56,7 @@ impl SharedState {
         let (outcomes, notices) = {
             let mut state = self.state.write();
             let outcomes = entries.iter().map(|(index, proposal)| state.apply(*index, proposal)).collect();
+            self.series.store(state.series().count(), Ordering::Relaxed);
             (outcomes, state.take_notices())
         };
         self.publish(*last, notices);
@@ -115,6 +118,11 @@ impl SharedState {
     /// Records whether the storage lags behind the state.
     pub fn set_storage_behind(&self, is: bool) {
         self.storage_behind.store(is, Ordering::Relaxed);
+    }
+
+    /// The number of series after the last applied entry. Does not lock the state.
+    pub fn series(&self) -> usize {
+        self.series.load(Ordering::Relaxed)
     }
 
     /// The index of the last applied entry.

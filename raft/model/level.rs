@@ -5,7 +5,7 @@
 //! (`rscaler_state::State::check_level`).
 
 /// The highest level that this version supports. Increase it by one in each release that puts something new into the log.
-pub const FEATURE_LEVEL: u16 = REMOTE_STORES;
+pub const FEATURE_LEVEL: u16 = MANY_SERIES;
 /// The level that every version supports.
 pub const FIRST: u16 = 1;
 /// Samples may be compressed, and proposals may wait at the leader for its next write.
@@ -46,3 +46,5 @@ pub const SCHEDULES_BY_HAND: u16 = 7;
 pub const BARE_TRIGGERS: u16 = 7;
 /// Series can be forwarded to other stores.
 pub const REMOTE_STORES: u16 = 8;
+/// Series have the quotas of `rscaler_series::Rules::Large`.
+pub const MANY_SERIES: u16 = 9;

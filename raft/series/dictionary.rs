@@ -105,6 +105,8 @@ pub(super) struct Dictionary {
     labelled: LabelIndex,
     /// How many series each client has pushed.
     by_client: BTreeMap<Arc<str>, usize>,
+    /// How many clients have each number of series.
+    client_sizes: BTreeMap<usize, usize>,
     pushed: usize,
     /// How many were set aside, or are of former nodes.
     aside: usize,
@@ -197,8 +199,7 @@ impl Dictionary {
     fn put(&mut self, id: SeriesId, key: KeyRef<'_>, born_ms: i64, client: Option<&str>) {
         let client = client.map(|client| shared(self.by_client.get_key_value(client), client));
         if let Some(client) = &client {
-            *self.by_client.entry(Arc::clone(client)).or_default() += 1;
-            self.pushed += 1;
+            self.count_for(client, 1);
         }
         let counter = shared(self.by_counter.get_key_value(key.counter), key.counter);
         let node = shared(self.by_node.get_key_value(key.node), key.node);
@@ -240,8 +241,7 @@ impl Dictionary {
         self.text_bytes -= own_text(&entry.key);
         self.labelled.remove(&entry.key);
         if let Some(client) = &entry.client {
-            self.pushed -= 1;
-            count_down(&mut self.by_client, client);
+            self.count_for(client, -1);
         }
         let departure = split_former(&entry.key.node).map(|(_, number)| number);
         self.former_count -= usize::from(departure.is_some());
@@ -341,9 +341,22 @@ impl Dictionary {
         self.by_node.get(node).and_then(|of_node| of_node.shares.get(sharer)).copied().unwrap_or(0)
     }
 
-    /// How many series clients have pushed.
-    pub(super) fn pushed(&self) -> usize {
-        self.pushed
+    /// How many series clients have pushed, of each at most `max`.
+    pub(super) fn pushed(&self, max: usize) -> usize {
+        let borrowed = self.client_sizes.range(max..).map(|(series, clients)| (series - max) * clients);
+        self.pushed - borrowed.sum::<usize>()
+    }
+
+    /// Counts a series more or less for a client.
+    fn count_for(&mut self, client: &Arc<str>, change: isize) {
+        let before = self.by_client.remove(client).unwrap_or(0);
+        let after = before.saturating_add_signed(change);
+        count_down(&mut self.client_sizes, &before);
+        if after > 0 {
+            self.by_client.insert(Arc::clone(client), after);
+            *self.client_sizes.entry(after).or_default() += 1;
+        }
+        self.pushed = self.pushed.saturating_add_signed(change);
     }
 
     pub(super) fn text_bytes(&self) -> u64 {
@@ -356,11 +369,11 @@ impl Dictionary {
     }
 }
 
-fn count_down(counts: &mut BTreeMap<Arc<str>, usize>, name: &str) {
-    if let Some(count) = counts.get_mut(name) {
+fn count_down<K: Ord>(counts: &mut BTreeMap<K, usize>, key: &K) {
+    if let Some(count) = counts.get_mut(key) {
         *count -= 1;
         if *count == 0 {
-            counts.remove(name);
+            counts.remove(key);
         }
     }
 }

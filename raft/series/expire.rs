@@ -71,7 +71,7 @@ impl SeriesStore {
             let heard = series.last.max(born);
             let makes_room = || {
                 let is_full = memory > MEMORY_MAX / 16 * 15;
-                is_full || self.quotas.is_crowded(&self.dictionary, id)
+                is_full || self.is_crowded(id)
             };
             if heard < self.floors.of(series.coarsest())
                 || heard.saturating_add(SILENT_MS) < at.now_ms && makes_room()

@@ -126,9 +126,12 @@ impl SeriesStore {
         self.dictionary.rename(id, key.parts());
         self.renamed.insert(id);
         let place = self.dictionary.entry(id).map(|entry| Arc::clone(&entry.key.node)).unwrap_or_default();
+        let mut reserved = self.reserved;
         if let Some(series) = self.series_mut(id) {
+            reserved.remove(series);
             (series.node, series.is_former) = (place, true);
         }
+        self.reserved = reserved;
         self.former_changes.renamed.push(id);
     }
 
@@ -165,7 +168,7 @@ impl SeriesStore {
     /// Removes former series if there is no room for a new one. They only use what present nodes leave free.
     pub(super) fn make_room(&mut self) {
         for _ in 0..GIVE_WAY_MAX {
-            let is_full = self.dictionary.len() >= self.quotas.all || self.memory_bytes() >= MEMORY_MAX;
+            let is_full = self.dictionary.len() >= self.quotas().all || self.memory_bytes() >= MEMORY_MAX;
             if !is_full || !self.give_way() {
                 break;
             }

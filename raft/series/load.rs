@@ -7,6 +7,7 @@ use super::encoding::codec::{Bad, Reader, open_row};
 use super::head::{Head, Packed, Tail};
 use super::jobs::{Job, SealJob};
 use super::persist::{DICTIONARY_PREFIX, GONE, HEAD_PREFIX, INFO_PREFIX, REFUSED, RESET, SEALED};
+use super::quota::index::Reserved;
 use super::record::{GROUP, Group, Sealed, Series};
 use super::sample::{REFUSALS, Refused};
 use super::store::SeriesStore;
@@ -116,6 +117,7 @@ impl SeriesStore {
                 self.add_series(id);
             }
         }
+        self.reserved = Reserved::default();
         let dictionary = &self.dictionary;
         for (number, group) in (0u32..).zip(&mut self.groups) {
             for (slot, place) in (0u32..).zip(group.iter_mut().flat_map(|group| &mut group.slots)) {
@@ -126,6 +128,7 @@ impl SeriesStore {
                 series.node = Arc::clone(&entry.key.node);
                 (series.is_former, series.is_labelled) = (entry.key.is_former(), entry.key.is_labelled());
                 series.finish_load().map_err(|bad| corrupt(bad.0))?;
+                self.reserved.add(series);
             }
         }
         for sealed in sealing {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::block_index::BlockIndex;
 use super::head::{Head, Inserted, Packed, Tail};
 use super::sample::{Refusal, Refused};
-use super::{BlockId, Resolution, SEAL_SAMPLES, SeriesId};
+use super::{BlockId, Resolution, Rules, SEAL_SAMPLES, SeriesId};
 
 /// A head is sealed when a new sample is this much newer than its first one, so that series with few samples are sealed,
 /// too.
@@ -76,11 +76,11 @@ impl Series {
 
     /// At how many samples, and at which age in ms, its head is sealed.
     ///
-    /// The thousands of series of an exporter begin together. If they were sealed together too, that would stall the peer every
+    /// The series of a fleet begin together. If they were sealed together too, that would stall the peer every
     /// few hours. So the first head of each is cut short by its own amount, and they stay apart from then on.
     #[inline]
-    pub(super) fn seals_at(&self, id: SeriesId) -> (u32, i64) {
-        if !self.is_labelled || self.sealed_to > i64::MIN {
+    pub(super) fn seals_at(&self, id: SeriesId, rules: &Rules) -> (u32, i64) {
+        if !self.is_labelled && *rules == Rules::First || self.sealed_to > i64::MIN {
             return (SEAL_SAMPLES, SEAL_SPAN_MS);
         }
         let samples = SEAL_SAMPLES - id.0 % (SEAL_SAMPLES / 2);

@@ -9,12 +9,12 @@ use super::encoding::columns::Samples;
 use super::former::{FormerChanges, Leaving};
 use super::head::{Packed, Tail};
 use super::jobs::{Job, SealJob};
-use super::quota::memory_bytes;
+use super::quota::index::Reserved;
 use super::record::{GROUP, Group, Sealed, Series};
 use super::retention::Floors;
 use super::sample::{AppendOutcome, At, Refusal, Refused, Sample, SeriesStatus, StoreStatus};
 use super::views::Views;
-use super::{BlockId, KeyRef, MEMORY_MAX, QuotaExceeded, Quotas, Resolution, SeriesId, SeriesKey};
+use super::{BlockId, KeyRef, MEMORY_MAX, QuotaExceeded, Quotas, Resolution, Rules, SeriesId, SeriesKey};
 use rscaler_util::work::rows_touched;
 
 /// A head is sealed when it has this many samples. With a sample every 10 s that is after two hours. Blocks of this size
@@ -81,7 +81,10 @@ pub struct SeriesStore {
     /// The payload of the global row, as it was last persisted.
     pub(super) persisted_global: Vec<u8>,
     pub(super) views: Views,
-    pub(super) quotas: Quotas,
+    pub(super) rules: Rules,
+    /// Replace those of the rules, in tests.
+    pub(super) quotas: Option<Quotas>,
+    pub(super) reserved: Reserved,
     /// The number of samples in all heads.
     pub(super) open_samples: u64,
     /// The departures of each name whose series are not all renamed, the oldest first. The state stores them.
@@ -121,6 +124,7 @@ impl SeriesStore {
         let key = self.dictionary.entry(id).map(|entry| &entry.key);
         let node = key.map(|key| Arc::clone(&key.node)).unwrap_or_default();
         let series = Series { node, is_labelled: key.is_some_and(|key| key.is_labelled()), ..Series::new() };
+        self.reserved.add(&series);
         let at = id.0 as usize / GROUP;
         if self.groups.len() <= at {
             self.groups.resize_with(at + 1, || None);
@@ -153,7 +157,7 @@ impl SeriesStore {
             }
             self.rename_former(id);
         }
-        self.quotas.check(&self.dictionary, key.counter, key.node, client)?;
+        self.check_quotas(key.counter, key.node, client)?;
         self.add_new(at, key, client)
     }
 
@@ -174,15 +178,9 @@ impl SeriesStore {
         Ok(id)
     }
 
-    /// Estimated memory of all series in bytes, for comparison with [`MEMORY_MAX`].
-    pub fn memory_bytes(&self) -> u64 {
-        memory_bytes(&self.dictionary, self.open_samples)
-    }
-
-    /// Sets smaller quotas, for tests.
-    #[cfg(any(test, feature = "testing"))]
-    pub fn set_quotas(&mut self, quotas: Quotas) {
-        self.quotas = quotas;
+    /// The number of series.
+    pub fn count(&self) -> usize {
+        self.dictionary.len()
     }
 
     /// The id of the series with this key, if there is one.
@@ -283,7 +281,7 @@ impl SeriesStore {
         } else {
             // Turns negative zero into zero, because it can't be stored as an integer.
             let value = if series.is_labelled { value } else { value + 0.0 };
-            let (samples_max, span_max) = series.seals_at(id);
+            let (samples_max, span_max) = series.seals_at(id, &self.rules);
             if t_ms > series.last {
                 if series.head.count() > 0 && t_ms - series.head.first() >= span_max {
                     self.seal(at.index, id);
@@ -317,9 +315,12 @@ impl SeriesStore {
 
     /// Seals the head of a series, which must not be empty, and creates the job that makes its block.
     pub(super) fn seal(&mut self, index: u64, id: SeriesId) {
+        let mut reserved = self.reserved;
         let Some(series) = self.series_mut(id) else { return };
         let kept = if series.is_labelled { LABELLED_TAIL_SAMPLES } else { TAIL_SAMPLES };
+        reserved.remove(series);
         series.tail = Tail::of(&Packed::of(&series.head.newest(kept)));
+        reserved.add(series);
         let hash = series.head.hash();
         let packed = series.head.take();
         let sealed = Arc::new(Sealed {
@@ -331,6 +332,7 @@ impl SeriesStore {
         });
         series.sealed_to = series.last;
         series.persisted = None;
+        self.reserved = reserved;
         self.open_samples -= u64::from(sealed.packed.count);
         self.sealed_hash = self.sealed_hash.wrapping_add(sample_hash(i64::from(id.0), hash));
         self.sealing.entry(id).or_default().push((sealed.clone(), false));
@@ -379,6 +381,7 @@ impl SeriesStore {
         if let Some(Some(group)) = self.groups.get_mut(id.0 as usize / GROUP) {
             let slot = id.0 as usize % GROUP;
             if let Some(series) = group.slots[slot].take() {
+                self.reserved.remove(&series);
                 self.open_samples -= u64::from(series.head.count());
                 for resolution in Resolution::ALL {
                     self.deletions.extend(series.blocks.of(resolution).map(|block| block.id(id, resolution)));

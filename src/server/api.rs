@@ -301,7 +301,13 @@ impl Collector for OwnMetrics {
             kind: MetricKind::Gauge,
             value: self.damaged_states as u64,
         };
-        for metric in self.metrics.read().into_iter().chain(of_blocks).chain([set_aside]) {
+        let catalog = Metric {
+            name: "storage_catalog_bytes",
+            help: "Memory in which the storage lists its blocks.",
+            kind: MetricKind::Gauge,
+            value: self.blocks.catalog_bytes() as u64,
+        };
+        for metric in self.metrics.read().into_iter().chain(of_blocks).chain([set_aside, catalog]) {
             // The registry adds `rscaler_`, and the encoder adds `_total` to counters.
             let name = metric.name.trim_start_matches("rscaler_").trim_end_matches("_total");
             match metric.kind {

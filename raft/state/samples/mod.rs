@@ -373,13 +373,22 @@ mod tests {
     use super::super::testing::*;
     use super::*;
     use rscaler_command::{Command, Proposal};
-    use rscaler_series::Quotas;
+    use rscaler_series::{KeyRef, Quotas};
 
     #[test]
     fn a_full_quota_is_told_to_the_client_and_at_the_counter() {
         let mut driver = Driver::with_peers(1);
         driver.fleet(&["web01", "web02", "web03"]);
-        driver.state.series_mut().set_quotas(Quotas { client: 2, ..Quotas::default() });
+        driver.state.series_mut().set_quotas(Quotas { all: 8, client: 2, ..Quotas::default() });
+        // With these, the store is too full to let a client borrow.
+        let at = driver.state.at(1);
+        for counter in ["a", "b", "c", "d"] {
+            driver
+                .state
+                .series_mut()
+                .intern(at, KeyRef { counter, node: "", jvm: None, instance: None })
+                .unwrap();
+        }
         let push = |driver: &mut Driver, at| {
             let command = pushed(&[("web01", at, 1.0), ("web02", at, 1.0), ("web03", at, 1.0)]);
             driver.propose(Proposal { request: None, origin: Actor::Token(name("ci")).into(), command })

@@ -7,12 +7,12 @@ use crate::State;
 use crate::tasks::shorten;
 use rscaler_command::{Outcome, Reply};
 use rscaler_model::{EventKind, Name, NoData, Origin, SeriesId, SeriesKey, Subject};
-use rscaler_series::{At, SERIES_MAX};
+use rscaler_series::At;
 
 /// The most series in a row, which one entry deletes. Takes about 5 ms.
 const PART: usize = if cfg!(test) { 16 } else { 1_024 };
-/// The most rows that wait: enough for all series, twice.
-const PARTS_MAX: usize = 2 * SERIES_MAX / PART;
+/// The most rows that wait: enough for all series.
+const PARTS_MAX: usize = (2 << 20) / PART;
 /// How many bytes of the description the event keeps.
 const WHAT_BYTES_MAX: usize = 512;
 

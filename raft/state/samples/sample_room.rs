@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use crate::State;
 use crate::clock::in_words;
 use rscaler_command::{Outcome, Rejection, Reply};
-use rscaler_model::{Actor, DAY, EventKind, Timestamp};
+use rscaler_model::{Actor, DAY, EventKind, Timestamp, level};
+use rscaler_series::{Retention, Rules};
 
 /// The limit never deletes samples that are younger than this.
 const ALWAYS_KEPT: Duration = Duration::from_secs(3600);
@@ -49,6 +50,21 @@ impl State {
         let settings = self.settings();
         let longest = settings.keep_hours.max(settings.keep_five_minutes).max(settings.keep_raw);
         self.sample_room().cut_before.filter(|before| *before > self.globals.clock.expiry - longest)
+    }
+
+    pub(crate) fn series_rules(&self) -> Rules {
+        if self.level_in_log() < level::MANY_SERIES {
+            return Rules::First;
+        }
+        // Blocks that the limit deletes need no index.
+        let longest =
+            self.samples_cut_before().map_or(Duration::MAX, |cut| self.globals.clock.expiry.since(cut));
+        let Retention { raw, five_minutes, hour } = self.retention();
+        Rules::Large(Retention {
+            raw: raw.min(longest),
+            five_minutes: five_minutes.min(longest),
+            hour: hour.min(longest),
+        })
     }
 
     /// What [`rscaler_command::Command::CutSamples`] would make of this time. `None` if it would delete nothing more.

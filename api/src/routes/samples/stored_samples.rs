@@ -11,7 +11,7 @@ use crate::request::{Request, missing};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::cursor;
-use crate::sample_usage::sample_usage;
+use crate::sample_usage::{measure, sample_usage};
 use rscaler_access::caller::Caller;
 use rscaler_access::{ADMINISTER, Access, VIEW};
 use rscaler_types::Problem;
@@ -94,7 +94,7 @@ async fn usage(request: Request) -> Answer {
     let handle = request.ctx.handle().clone();
     let measured = tokio::task::spawn_blocking(move || {
         let _place = place;
-        sample_usage(&handle)
+        sample_usage(&handle, &measure(&handle))
     });
     reply::ok(&measured.await.map_err(|error| Problem::internal(&error))?)
 }

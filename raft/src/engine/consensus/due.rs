@@ -5,6 +5,8 @@ use std::time::Duration;
 use crate::engine::store::Space;
 
 const SMALL_SNAPSHOT_BYTES: u64 = 8 << 20;
+/// A checkpoint writes about 100 bytes for each series. So it is due later by `checkpoint_bytes` for each so many.
+const SERIES_A_CHECKPOINT: usize = 1 << 17;
 
 /// When checkpoints, snapshots and digests are due.
 #[derive(Clone, Debug)]
@@ -12,7 +14,7 @@ pub struct UpkeepConfig {
     /// A checkpoint is due after this long, if anything was applied. Each one rewrites the open samples of all series, which the
     /// log has anyway. `checkpoint_bytes` bounds how much a start has to apply again.
     pub checkpoint_every: Duration,
-    /// A checkpoint is due after this much was applied, in bytes of the log.
+    /// A checkpoint is due after this much was applied, in bytes of the log. With many series it is a multiple of this.
     pub checkpoint_bytes: u64,
     /// A snapshot is due after this much was applied, in bytes of the log, but at least as much as the size of the last
     /// snapshot, since writing one costs as much.
@@ -44,6 +46,8 @@ impl Default for UpkeepConfig {
 pub(super) struct Since {
     pub(super) entries: u64,
     pub(super) bytes: u64,
+    /// The number of series after the last of them.
+    pub(super) series: usize,
 }
 
 impl Since {
@@ -58,19 +62,23 @@ impl UpkeepConfig {
         self.digest_every > 0 && index > 0 && index.is_multiple_of(self.digest_every)
     }
 
+    fn checkpoint_bytes_for(&self, since: &Since) -> u64 {
+        self.checkpoint_bytes * (since.series / SERIES_A_CHECKPOINT).max(1) as u64
+    }
+
     pub(super) fn is_checkpoint_due_by_size(&self, since: &Since) -> bool {
-        since.bytes >= self.checkpoint_bytes
+        since.bytes >= self.checkpoint_bytes_for(since)
     }
 
     /// Whether so much is not in a checkpoint yet that less urgent proposals should wait. This comes well before
     /// [`UpkeepConfig::must_wait_for_storage`], which stops everything.
     pub(super) fn is_storage_behind(&self, since: &Since) -> bool {
-        since.bytes >= self.checkpoint_bytes + self.checkpoint_bytes / 2
+        since.bytes >= self.checkpoint_bytes_for(since) + self.checkpoint_bytes_for(since) / 2
     }
 
     /// Whether so much is not in a checkpoint yet that no more entries may be applied until the storage has caught up.
     pub(super) fn must_wait_for_storage(&self, since: &Since) -> bool {
-        since.bytes >= self.checkpoint_bytes * 3
+        since.bytes >= self.checkpoint_bytes_for(since) * 3
     }
 
     pub(super) fn is_checkpoint_due(&self, since: &Since, elapsed: Duration) -> bool {
@@ -106,13 +114,20 @@ mod tests {
     #[test]
     fn things_are_due_by_size_or_by_time() {
         let config = UpkeepConfig::default();
-        let since = |entries, bytes| Since { entries, bytes };
+        let since = |entries, bytes| Since { entries, bytes, series: 0 };
         let (second, half, ten) = (Duration::from_secs(1), Duration::from_secs(30), Duration::from_secs(600));
         for (name, since, elapsed, checkpoint, snapshot) in [
             ("nothing was applied", since(0, 0), ten, false, false),
             ("little, just now", since(5, 500), second, false, false),
             ("little, half a minute ago", since(5, 500), half, false, false),
             ("a checkpoint's worth", since(5, 16 << 20), second, true, false),
+            (
+                "the same with many series",
+                Since { series: 1 << 20, ..since(5, 16 << 20) },
+                second,
+                false,
+                false,
+            ),
             ("a snapshot's worth", since(5, 64 << 20), second, true, true),
             ("too few for a snapshot", since(999, 1 << 20), ten, true, false),
             ("enough, ten minutes ago", since(1000, 1 << 20), ten, true, true),
@@ -136,7 +151,7 @@ mod tests {
             ("it would fill the disk", 70, 360, false),
             ("it gives little", 60, 400, false),
         ] {
-            let since = Since { entries: 5, bytes: mebibytes << 20 };
+            let since = Since { entries: 5, bytes: mebibytes << 20, series: 0 };
             let space = Space::Low { free_bytes: free << 20, needed_bytes: 500 << 20 };
             assert_eq!(config.is_snapshot_due(&since, Duration::ZERO, 300 << 20, space), due, "{name}");
         }
@@ -148,7 +163,7 @@ mod tests {
         for (mebibytes, bulk_waits, all_wait) in
             [(16, false, false), (23, false, false), (24, true, false), (47, true, false), (48, true, true)]
         {
-            let since = Since { entries: 5, bytes: mebibytes << 20 };
+            let since = Since { entries: 5, bytes: mebibytes << 20, series: 0 };
             assert_eq!(config.is_storage_behind(&since), bulk_waits, "{mebibytes} MiB");
             assert_eq!(config.must_wait_for_storage(&since), all_wait, "{mebibytes} MiB");
         }

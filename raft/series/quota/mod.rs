@@ -1,0 +1,245 @@
+//! Quotas: how many series there may be, and how many of them a node, a counter or a client may have.
+//!
+//! The first sample of a series creates it, from any sender. The quotas make sure that one client or counter can't use up
+//! all series. A full quota only prevents new series; the existing ones still get samples.
+
+pub(super) mod index;
+#[cfg(test)]
+mod quota_test;
+
+use serde::{Deserialize, Serialize};
+
+use super::dictionary::Dictionary;
+use super::{Retention, SEAL_SAMPLES, SeriesId, SeriesStore};
+use index::INDEX_MAX;
+
+/// The most series at a time.
+pub const SERIES_MAX: usize = 3 << 19;
+/// The most memory that the names and heads of all series may take, in bytes. It is estimated by `memory_bytes`, so that it is the same on all
+/// peers.
+pub const MEMORY_MAX: u64 = 2 << 30;
+/// When a quota is nearly full, series without a sample for this long are removed.
+pub const SILENT_MS: i64 = 24 * 3_600_000;
+
+/// Memory of a series without its names and the samples in its head. Measured and rounded up.
+const SERIES_BYTES: u64 = 640;
+/// The same under [`Rules::First`].
+const FIRST_SERIES_BYTES: u64 = 1024;
+/// Memory of a sample in a head. Up to 1.93 bytes were measured for typical monitoring data.
+const SAMPLE_BYTES: u64 = 2;
+
+/// Which rules the store follows. All peers must change them at the same entry.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Rules {
+    /// [`Quotas::default`] holds strictly.
+    #[default]
+    First,
+    /// There may be [`SERIES_MAX`] series. Counters and clients may exceed their quotas while the store is less than three quarters
+    /// full. Series reserve their index for this retention, and are all sealed apart.
+    Large(Retention),
+}
+
+/// The most series, by what they belong to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Quotas {
+    /// The most series in the whole control plane.
+    pub all: usize,
+    /// The most series of one node, over all counters.
+    pub node: usize,
+    /// The most series of one counter, over all nodes.
+    pub counter: usize,
+    /// Created by all clients that push. The rest is for series that peers collect.
+    pub pushed: usize,
+    /// Created by one client. A client can also never have more series than are left for other clients.
+    pub client: usize,
+}
+
+impl Default for Quotas {
+    fn default() -> Self {
+        Quotas { all: 1 << 20, node: 1 << 14, counter: 1 << 18, pushed: 1 << 19, client: 1 << 17 }
+    }
+}
+
+/// The quota that kept a new series from being created.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, thiserror::Error,
+)]
+pub enum QuotaExceeded {
+    /// [`Quotas::all`] is reached.
+    #[error(
+        "the control plane has reached its limit of 1572864 series: delete counters or nodes, or read fewer instances"
+    )]
+    All,
+    /// The series together have reached [`MEMORY_MAX`] or [`INDEX_MAX`].
+    #[error(
+        "all series together have reached their memory limit of 2 GiB, or that of 3 GiB for the index of their blocks: delete counters \
+         or nodes, read fewer instances, or shorten `keep_raw`"
+    )]
+    Memory,
+    /// [`Quotas::node`], or the share of it that one client or counter may have.
+    #[error(
+        "the node has reached a limit of its series, which are 16384 in all, half of that for clients that push, and for one counter \
+         or client no more than are left for the others: read or push fewer instances on it"
+    )]
+    Node,
+    /// [`Quotas::counter`] is reached.
+    #[error(
+        "the counter has reached its limit of 262144 series, and there is no room to spare: read fewer instances, or on fewer clusters"
+    )]
+    Counter,
+    /// [`Quotas::pushed`] is reached.
+    #[error(
+        "clients that push have reached their common limit of 524288 series, or the rest is kept for series that peers collect: \
+         delete unused counters"
+    )]
+    Pushed,
+    /// [`Quotas::client`] is reached.
+    #[error(
+        "this client has reached its limit of series, which is 131072 or as many as are left for other clients, and there is no room \
+         to spare: push fewer instances"
+    )]
+    Client,
+}
+
+impl Quotas {
+    /// How many series of a node belong to the client or, without a client, to the counter, and how many the node has left.
+    /// No client or counter may have more than are left for the others.
+    fn share_of_node(
+        &self,
+        dictionary: &Dictionary,
+        counter: &str,
+        node: &str,
+        client: Option<&str>,
+    ) -> (usize, usize) {
+        // Series without a node are limited by their counter and their client alone.
+        if node.is_empty() {
+            return (0, usize::MAX);
+        }
+        let has = dictionary.share_of_node(node, client.unwrap_or(counter));
+        (has, self.of_node(client.is_some()).saturating_sub(dictionary.counted_of_node(node)))
+    }
+
+    /// Clients may create series until a node has half of its quota. The rest is for series that peers collect.
+    fn of_node(&self, is_pushed: bool) -> usize {
+        if is_pushed { self.node / 2 } else { self.node }
+    }
+}
+
+impl SeriesStore {
+    /// Sets the rules. They are not stored, so this comes before each entry.
+    pub fn follow(&mut self, rules: Rules) {
+        self.rules = rules;
+    }
+
+    /// Sets smaller quotas, for tests.
+    #[cfg(any(test, feature = "testing"))]
+    pub fn set_quotas(&mut self, quotas: Quotas) {
+        self.quotas = Some(quotas);
+    }
+
+    /// The quotas that hold now.
+    pub fn quotas(&self) -> Quotas {
+        self.quotas.unwrap_or_else(|| match self.rules {
+            Rules::First => Quotas::default(),
+            Rules::Large(_) => Quotas { all: SERIES_MAX, ..Quotas::default() },
+        })
+    }
+
+    /// Estimated memory of all names and heads in bytes, for comparison with [`MEMORY_MAX`]. The same on all peers.
+    pub fn memory_bytes(&self) -> u64 {
+        self.memory_with(self.open_samples)
+    }
+
+    fn memory_with(&self, open_samples: u64) -> u64 {
+        let each = if self.rules == Rules::First { FIRST_SERIES_BYTES } else { SERIES_BYTES };
+        self.dictionary.len() as u64 * each + self.dictionary.text_bytes() + open_samples * SAMPLE_BYTES
+    }
+
+    /// The memory that the index of blocks will take in bytes, for comparison with [`INDEX_MAX`]. The same on all peers.
+    pub fn index_reserved_bytes(&self) -> u64 {
+        match &self.rules {
+            Rules::First => 0,
+            Rules::Large(retention) => self.reserved.bytes(retention),
+        }
+    }
+
+    /// Whether counters and clients may exceed their quotas, if that ends at so many 64ths of each limit. Heads count as half full,
+    /// which they will be.
+    fn lends(&self, sixty_fourths: u64) -> bool {
+        let open_samples = self.dictionary.counted() as u64 * u64::from(SEAL_SAMPLES / 2);
+        let limits = [
+            (self.dictionary.counted() as u64, self.quotas().all as u64),
+            (self.memory_with(open_samples), MEMORY_MAX),
+        ];
+        self.rules != Rules::First && limits.iter().all(|(used, max)| used * 64 < max * sixty_fourths)
+    }
+
+    /// What limits a series beside its node and its client: the quota, how many series count for it, and how many may.
+    fn common_share(&self, counter: &str, client: Option<&str>) -> (QuotaExceeded, usize, usize) {
+        let quotas = self.quotas();
+        // Agents share one counter, and what one of them has borrowed must not count against the others.
+        if client.is_some() && self.rules != Rules::First {
+            return (QuotaExceeded::Pushed, self.dictionary.counted(), quotas.all - quotas.all / 8);
+        }
+        (QuotaExceeded::Counter, self.dictionary.counted_of_counter(counter), quotas.counter)
+    }
+
+    /// Checks whether another series may be created.
+    ///
+    /// # Errors
+    /// The quota that is full.
+    pub(super) fn check_quotas(
+        &self,
+        counter: &str,
+        node: &str,
+        client: Option<&str>,
+    ) -> Result<(), QuotaExceeded> {
+        let (dictionary, quotas) = (&self.dictionary, self.quotas());
+        if dictionary.counted() >= quotas.all || dictionary.next() == u32::MAX {
+            return Err(QuotaExceeded::All);
+        }
+        if self.index_reserved_bytes() >= INDEX_MAX {
+            return Err(QuotaExceeded::Memory);
+        }
+        let (has, left) = quotas.share_of_node(dictionary, counter, node, client);
+        if has >= left {
+            return Err(QuotaExceeded::Node);
+        }
+        // The index is left out of `lends`, because a longer retention must not make series give way.
+        if self.lends(48) && self.index_reserved_bytes() < INDEX_MAX / 4 * 3 {
+            return Ok(());
+        }
+        let (common, has, max) = self.common_share(counter, client);
+        if has >= max {
+            return Err(common);
+        }
+        let Some(client) = client else { return Ok(()) };
+        let left = quotas.pushed.saturating_sub(dictionary.pushed(quotas.client));
+        if left == 0 {
+            return Err(QuotaExceeded::Pushed);
+        }
+        let has = dictionary.count_of_client(client);
+        if has >= quotas.client || has >= left { Err(QuotaExceeded::Client) } else { Ok(()) }
+    }
+
+    /// Whether one of the quotas that a series counts for is nearly full. Series without recent samples are removed then.
+    pub(super) fn is_crowded(&self, id: SeriesId) -> bool {
+        let (dictionary, quotas) = (&self.dictionary, self.quotas());
+        let Some(entry) = dictionary.entry(id).filter(|entry| entry.key.is_counted()) else {
+            return false;
+        };
+        let crowded = |count: usize, max: usize| count >= max - max / 16;
+        let client = entry.client.as_deref();
+        let (has, left) = quotas.share_of_node(dictionary, &entry.key.counter, &entry.key.node, client);
+        if crowded(dictionary.counted(), quotas.all) || has + has / 16 >= left {
+            return true;
+        }
+        let (_, common, common_max) = self.common_share(&entry.key.counter, client);
+        let is_client_crowded = |client| {
+            let (has, pushed) = (dictionary.count_of_client(client), dictionary.pushed(quotas.client));
+            let left = quotas.pushed.saturating_sub(pushed);
+            crowded(pushed, quotas.pushed) || crowded(has, quotas.client.min(has + left))
+        };
+        !self.lends(45) && (crowded(common, common_max) || client.is_some_and(is_client_crowded))
+    }
+}
