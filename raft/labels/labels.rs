@@ -34,6 +34,7 @@ impl Labels {
     /// Like [`Labels::new`], but appends the packed text to `out`, so that buffers can be used again.
     pub fn pack(pairs: &mut [(&str, &str)], out: &mut String) {
         pairs.sort_by_key(|(name, _)| *name);
+        out.reserve(pairs.iter().map(|(name, value)| name.len() + value.len() + 2).sum());
         for (at, (name, value)) in pairs.iter().enumerate() {
             if !value.is_empty() && pairs.get(at + 1).is_none_or(|(next, _)| next != name) {
                 push(out, name);
@@ -72,6 +73,12 @@ impl Labels {
         Iter(&self.0)
     }
 
+    /// The name of the metric and the other labels, if the name comes first. It does unless a label begins with a capital.
+    pub fn split_name(&self) -> Option<(&str, LabelsRef<'_>)> {
+        let mut iter = self.iter();
+        iter.next().filter(|(name, _)| *name == NAME).map(|(_, metric)| (metric, LabelsRef(iter.0)))
+    }
+
     /// Whether there are no labels.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
@@ -92,6 +99,11 @@ impl<'a> LabelsRef<'a> {
     /// The labels in a packed text. A damaged text ends early; see [`LabelsRef::is_well_formed`].
     pub fn of_packed(packed: &'a str) -> LabelsRef<'a> {
         LabelsRef(packed)
+    }
+
+    /// The packed text.
+    pub fn packed(self) -> &'a str {
+        self.0
     }
 
     /// Whether the text is what [`Labels::pack`] writes.
@@ -117,6 +129,7 @@ impl<'a> LabelsRef<'a> {
     }
 }
 
+#[inline]
 fn push(out: &mut String, text: &str) {
     let text = &text[..text.floor_char_boundary(Labels::TEXT_BYTES_MAX)];
     let number = if text.len() < SURROGATES.start { text.len() } else { text.len() + SURROGATES.len() };

@@ -47,8 +47,18 @@ impl Stored {
 
 /// A list for each resolution, with its length. The starts and the ends in a list ascend. They seldom overlap: see
 /// [`Resolution::cut`].
-#[derive(Debug, Default)]
-pub(super) struct BlockIndex(Box<[u8]>);
+#[derive(Debug)]
+pub(super) struct BlockIndex {
+    lists: Box<[u8]>,
+    /// The earliest end of a block. Expiry looks at each series every few seconds, and mostly needs no more than this.
+    oldest_end: i64,
+}
+
+impl Default for BlockIndex {
+    fn default() -> Self {
+        BlockIndex { lists: Box::default(), oldest_end: i64::MAX }
+    }
+}
 
 /// What is known of a list without reading it.
 pub(super) struct Summary {
@@ -61,7 +71,10 @@ pub(super) struct Summary {
 impl BlockIndex {
     #[inline]
     fn open(&self, resolution: Resolution) -> (Summary, &[u8]) {
-        let mut lists = Reader::new(&self.0);
+        if self.lists.is_empty() {
+            return (Summary { blocks: 0, bytes: 0, end: i64::MIN }, &[]);
+        }
+        let mut lists = Reader::new(&self.lists);
         let mut list = std::iter::from_fn(|| lists.bytes().ok()).nth(resolution.index()).unwrap_or_default();
         let mut numbers = [0; 3];
         let end = deltas::take(&mut list, &mut numbers).map_or(i64::MIN, |()| numbers[2]);
@@ -90,6 +103,12 @@ impl BlockIndex {
         self.of(resolution).next()
     }
 
+    /// Whether a block of this resolution ends before `time`.
+    #[inline]
+    pub(super) fn has_before(&self, resolution: Resolution, time: i64) -> bool {
+        self.oldest_end < time && self.first(resolution).is_some_and(|first| first.end < time)
+    }
+
     /// Changes the list of a resolution.
     pub(super) fn change<T>(
         &mut self,
@@ -99,18 +118,20 @@ impl BlockIndex {
         let mut blocks = Vec::with_capacity(self.summary(resolution).blocks + 1);
         blocks.extend(self.of(resolution));
         let result = change(&mut blocks);
-        let (new, mut old) = (encode(&blocks), Reader::new(&self.0));
-        let mut all = Vec::with_capacity(self.0.len() + new.len() + 8);
+        let (new, mut old) = (encode(&blocks), Reader::new(&self.lists));
+        let mut all = Vec::with_capacity(self.lists.len() + new.len() + 8);
         for other in Resolution::ALL {
             let list = old.bytes().unwrap_or_default();
             put_bytes(&mut all, if other == resolution { &new } else { list });
         }
-        self.0 = all.as_slice().into();
+        self.lists = all.as_slice().into();
+        self.oldest_end =
+            Resolution::ALL.iter().filter_map(|it| self.first(*it)).fold(i64::MAX, |end, it| end.min(it.end));
         result
     }
 
     pub(super) fn heap_bytes(&self) -> usize {
-        self.0.len()
+        self.lists.len()
     }
 }
 

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use foldhash::fast::RandomState;
 
 use super::labelled::index::LabelIndex;
+use super::labelled::is_target;
 use super::{IdMap, KeyRef, SeriesId, SeriesKey, split_former};
 
 /// Allows lookups with a [`KeyRef`] in a map whose keys are shared [`SeriesKey`]s.
@@ -69,12 +70,22 @@ struct OfCounter {
     aside: usize,
 }
 
+/// The series of a target by their label sets. Equal exporters share these texts, so a lookup finds them in the processor's cache.
+pub(super) type Sets = HashMap<Arc<str>, SeriesId, RandomState>;
+
+/// For a series with labels, the key of its target and its label set.
+fn split_set(key: KeyRef<'_>) -> Option<(KeyRef<'_>, &str)> {
+    Some((KeyRef { instance: None, ..key }, key.instance.filter(|_| key.jvm.is_some_and(is_target))?))
+}
+
 /// The series of a node. Each node has its own map of keys, because a single map of all keys would take most of a second to
 /// grow. The map is never iterated, since its order differs between peers.
 #[derive(Debug, Default)]
 struct OfNode {
     ids: BTreeSet<SeriesId>,
     keys: HashMap<Shared, SeriesId, RandomState>,
+    /// Series with labels are here instead, by their key without its label set.
+    targets: HashMap<Shared, Sets, RandomState>,
     /// How many series count for each client that pushes them or, if peers collect them, for each counter. Without those
     /// that were set aside.
     shares: BTreeMap<Arc<str>, usize>,
@@ -83,6 +94,33 @@ struct OfNode {
 }
 
 impl OfNode {
+    fn add_key(&mut self, key: Arc<SeriesKey>, id: SeriesId) {
+        let Some(((target, _), set)) = split_set(key.parts()).zip(key.instance.clone()) else {
+            self.make_room(&key.node);
+            self.keys.insert(Shared(key), id);
+            return;
+        };
+        if let Some(sets) = self.targets.get_mut(&target as &dyn Parts) {
+            sets.insert(set, id);
+        } else {
+            let target = SeriesKey { instance: None, ..SeriesKey::clone(&key) };
+            self.targets.insert(Shared(Arc::new(target)), Sets::from_iter([(set, id)]));
+        }
+    }
+
+    fn remove_key(&mut self, key: KeyRef<'_>) {
+        let Some((target, set)) = split_set(key) else {
+            self.keys.remove(&key as &dyn Parts);
+            return;
+        };
+        let Some(sets) = self.targets.get_mut(&target as &dyn Parts) else { return };
+        sets.remove(set);
+        sets.shrink_to(sets.len() * 4);
+        if sets.is_empty() {
+            self.targets.remove(&target as &dyn Parts);
+        }
+    }
+
     /// Makes the maps of different nodes grow at different sizes. Otherwise the maps of all nodes with the same counters
     /// would grow at the same time.
     fn make_room(&mut self, node: &str) {
@@ -141,7 +179,14 @@ impl Dictionary {
     }
 
     pub(super) fn id(&self, key: KeyRef<'_>) -> Option<SeriesId> {
-        self.by_node.get(key.node)?.keys.get(&key as &dyn Parts).copied()
+        match split_set(key) {
+            Some((target, set)) => self.sets(target)?.get(set).copied(),
+            None => self.by_node.get(key.node)?.keys.get(&key as &dyn Parts).copied(),
+        }
+    }
+
+    pub(super) fn sets(&self, target: KeyRef<'_>) -> Option<&Sets> {
+        self.by_node.get(target.node)?.targets.get(&target as &dyn Parts)
     }
 
     pub(super) fn labelled(&self) -> &LabelIndex {
@@ -230,8 +275,7 @@ impl Dictionary {
         if aside == 0 {
             *of_node.shares.entry(sharer).or_default() += 1;
         }
-        of_node.make_room(&key.node);
-        of_node.keys.insert(Shared(key), id);
+        of_node.add_key(key, id);
     }
 
     pub(super) fn remove(&mut self, id: SeriesId) -> bool {
@@ -268,7 +312,7 @@ impl Dictionary {
             if was_aside == 0 {
                 count_down(&mut of_node.shares, entry.client.as_ref().unwrap_or(&entry.key.counter));
             }
-            of_node.keys.remove(&entry.key.parts() as &dyn Parts);
+            of_node.remove_key(entry.key.parts());
             if of_node.ids.is_empty() {
                 self.by_node.remove(&entry.key.node);
                 self.emptied.extend(departure.and_then(|number| self.former.remove(&number)));

@@ -101,8 +101,7 @@ impl SeriesStore {
             used.index_bytes += series.blocks.heap_bytes() as u64;
             for resolution in Resolution::ALL {
                 let floor = self.floors.of(resolution);
-                if !used.wants_ages && series.blocks.first(resolution).is_none_or(|first| first.end >= floor)
-                {
+                if !used.wants_ages && !series.blocks.has_before(resolution, floor) {
                     let summary = series.blocks.summary(resolution);
                     used.bytes += summary.bytes + summary.blocks as u64 * INDEX_BYTES;
                     continue;

@@ -67,14 +67,16 @@ impl SeriesStore {
                 break;
             }
             let Some(series) = self.series(id) else { continue };
-            let born = self.dictionary.entry(id).map_or(i64::MAX, |entry| entry.born_ms);
-            let heard = series.last.max(born);
+            // The dictionary is asked last, since most series have a recent sample.
+            let is_unheard_since = |time| {
+                series.last < time && self.dictionary.entry(id).is_some_and(|entry| entry.born_ms < time)
+            };
             let makes_room = || {
                 let is_full = memory > MEMORY_MAX / 16 * 15;
                 is_full || self.is_crowded(id)
             };
-            if heard < self.floors.of(series.coarsest())
-                || heard.saturating_add(SILENT_MS) < at.now_ms && makes_room()
+            if is_unheard_since(self.floors.of(series.coarsest()))
+                || is_unheard_since(at.now_ms.saturating_sub(SILENT_MS)) && makes_room()
             {
                 expired.series.extend(self.key(id).map(|key| (id, Arc::clone(key))));
                 self.remove(id);
@@ -140,9 +142,9 @@ impl SeriesStore {
         let floors = self.floors;
         let is_old = |resolution: Resolution, block: &Stored| block.end < floors.of(resolution);
         let any_old = self.series(id).is_some_and(|series| {
-            Resolution::ALL.iter().any(|resolution| {
-                series.blocks.first(*resolution).is_some_and(|block| is_old(*resolution, &block))
-            })
+            Resolution::ALL
+                .iter()
+                .any(|resolution| series.blocks.has_before(*resolution, floors.of(*resolution)))
         });
         // The inputs of a merge are needed until it is confirmed.
         if !any_old || self.merging.contains(&id) {

@@ -71,6 +71,7 @@ impl SeriesStore {
     }
 
     /// The lowest id that a series of the present node of this name can have.
+    #[inline]
     pub(super) fn first_present(&self, node: &str) -> SeriesId {
         self.leaving.get(node).and_then(|all| all.last()).map_or(SeriesId(0), |leaving| leaving.below)
     }

@@ -127,6 +127,12 @@ impl Head {
         &self.bytes[..self.stream_bytes]
     }
 
+    /// The byte after which the next sample is written.
+    #[inline]
+    pub(super) fn last_byte(&self) -> u8 {
+        self.bytes.last().copied().unwrap_or_default()
+    }
+
     pub(super) fn heap_bytes(&self) -> usize {
         self.bytes.capacity()
     }

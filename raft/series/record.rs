@@ -39,9 +39,9 @@ pub(super) struct Series {
     /// Time and value of the newest sample. The time is `i64::MIN` if there never was one.
     pub(super) last: i64,
     pub(super) last_value: f64,
-    pub(super) head: Head,
     /// Time of the newest sealed sample, or `i64::MIN` if there is none.
     pub(super) sealed_to: i64,
+    pub(super) head: Head,
     /// All samples up to this time are in stored blocks; `i64::MIN` if there are none. Differs between peers.
     pub(super) stored_to: i64,
     /// At most [`super::TAIL_SAMPLES`].

@@ -1,6 +1,7 @@
 //! The series store, which contains all series and their newest samples.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::hint::black_box;
 use std::sync::Arc;
 
 use super::block::{TIME_MAX, fold, sample_hash};
@@ -195,6 +196,7 @@ impl SeriesStore {
     }
 
     /// The node of a series. Much faster than [`Self::key`].
+    #[inline]
     pub fn node(&self, id: SeriesId) -> Option<&Arc<str>> {
         self.series(id).map(|series| &series.node)
     }
@@ -250,6 +252,14 @@ impl SeriesStore {
             }
         }
         outcome
+    }
+
+    /// Brings series into the processor's cache. These short loops wait for many of them at once, while [`Self::push`] would wait
+    /// for one after the other.
+    pub fn prefetch(&self, ids: impl Iterator<Item = SeriesId> + Clone) {
+        let all = ids.filter_map(|id| self.series(id));
+        black_box(all.clone().fold(0, |any, series| any ^ series.last ^ i64::from(series.head.count())));
+        black_box(all.fold(0, |any, series| any ^ series.head.last_byte()));
     }
 
     /// Adds a sample.

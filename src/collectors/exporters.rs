@@ -1,7 +1,7 @@
 //! Reads counters whose series have labels, and gives those what Prometheus would: `job`, `instance`, `up`, and a stale marker
 //! when they end.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -13,7 +13,9 @@ use rscaler_model::{
     Value, Via,
 };
 use rscaler_scrape::{Credentials, Dial, Direct, Format, Probed, Scraped, Stream, Target, Trust};
-use rscaler_series::labelled::{SET_BYTES_MAX, TARGET_LABELS, read_set, write_set, write_target};
+use rscaler_series::labelled::{
+    SET_BYTES_MAX, TARGET_LABELS, read_set, write_packed_set, write_set, write_target,
+};
 use rscaler_series::{FUTURE_MS, KeyRef};
 use rscaler_ssh::mask::Secrets;
 use rscaler_ssh::{CheckEnd, Connection};
@@ -265,6 +267,11 @@ fn result(
 /// An exporter's own `job`, `instance`, `node` and `cluster` get the prefix `exported_`, as in Prometheus. So no host can pass
 /// its series off as another's.
 fn write_label_set(labels: &Labels, out: &mut String) {
+    if let Some((metric, others)) = labels.split_name()
+        && others.iter().all(|(name, _)| !TARGET_LABELS.contains(&name))
+    {
+        return write_packed_set(metric, others, out);
+    }
     let others = || labels.iter().filter(|(name, _)| *name != NAME);
     let free = |name: &str| {
         let mut names =
@@ -320,17 +327,21 @@ fn find_series(state: &State, place: &str, job: &Job, tick: Timestamp, read: &mu
             "samples are left out whose own time is older than `keep_raw`, or more than 5 minutes ahead";
         read.warning.get_or_insert_with(|| why.to_string());
     }
-    let (mut present, mut has_new) = (HashSet::new(), false);
+    // A reading has one target.
+    let jvm =
+        read.report.first().into_iter().chain(read.result.iter().flatten()).find_map(|it| it.jvm.as_deref());
+    let of_target = store.target_series(KeyRef { counter, node: place, jvm, instance: None });
+    let (mut present, mut has_new) = (Vec::new(), false);
     for measured in read.result.iter_mut().flatten().chain(&mut read.report) {
-        let (jvm, instance) = (measured.jvm.as_deref(), measured.instance.as_deref());
-        measured.id = store.id(KeyRef { counter, node: place, jvm, instance });
+        measured.id = measured.instance.as_deref().and_then(|set| of_target.id(set));
         present.extend(measured.id);
         has_new |= measured.id.is_none();
     }
+    present.sort_unstable();
     let has_ended = |id: &rscaler_model::SeriesId| {
         // Samples with their own times get no marker, because the next one may be older than it.
         let is_of_reading = |at: i64| at < tick.0 && (tick.0 - at) % interval_ms(job) == 0;
-        !present.contains(id)
+        present.binary_search(id).is_err()
             && store.is_labelled(*id)
             && store.latest(*id).is_some_and(|(at, value)| is_of_reading(at) && !is_stale(value))
     };

@@ -128,9 +128,10 @@ pub fn parse(output: &[u8], collect: &[&str]) -> Result<Reading, Error> {
     if output.len() > OUTPUT_BYTES_MAX {
         return Err(Error::TooLarge);
     }
-    let text = String::from_utf8_lossy(output);
+    // The strict check is several times quicker.
+    let text = str::from_utf8(output).map_or_else(|_| String::from_utf8_lossy(output), Into::into);
     let output = Output::split(&text)?;
-    let mut samples = Samples::default();
+    let mut samples = Samples::new();
     for group in groups::chosen(collect) {
         samples.group(group.name, |samples| (group.parse)(&output, samples));
     }

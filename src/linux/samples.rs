@@ -2,12 +2,14 @@
 
 use std::collections::HashSet;
 
+use foldhash::fast::RandomState;
 use rscaler_labels::{Labels, NAME};
 
 use crate::Reading;
 
 /// The most samples of a reading, apart from one for the success of each group.
 pub(crate) const SAMPLES_MAX: usize = 20_000;
+const USUAL_SAMPLES: usize = 224;
 /// The most bytes in the labels of all samples.
 const BYTES_MAX: usize = 4 << 20;
 const NAME_BYTES_MAX: usize = 128;
@@ -17,7 +19,7 @@ const VALUE_BYTES_MAX: usize = 4096;
 #[derive(Default)]
 pub(crate) struct Samples {
     list: Vec<(Labels, f64)>,
-    seen: HashSet<Labels>,
+    seen: HashSet<Labels, RandomState>,
     /// These two include duplicates, so that they also limit the work.
     offered: usize,
     bytes: usize,
@@ -29,6 +31,12 @@ pub(crate) struct Samples {
 }
 
 impl Samples {
+    /// Has room for the samples of a small host.
+    pub(crate) fn new() -> Samples {
+        let seen = HashSet::with_capacity_and_hasher(USUAL_SAMPLES, RandomState::default());
+        Samples { list: Vec::with_capacity(USUAL_SAMPLES), seen, ..Samples::default() }
+    }
+
     /// Adds a sample of the metric `node_NAME`, if there is a value. Of samples with equal labels the first counts.
     pub(crate) fn add(&mut self, name: &str, labels: &[(&str, &str)], value: impl Into<Option<f64>>) {
         let Some(value) = value.into().filter(|value| value.is_finite()) else { return };
@@ -43,8 +51,8 @@ impl Samples {
             self.is_cut = true;
             return;
         }
-        let name = format!("node_{name}");
-        let labels = Labels::new(labels.iter().copied().chain([(NAME, name.as_str())]));
+        let name = ["node_", name].concat();
+        let labels = Labels::new([(NAME, name.as_str())].into_iter().chain(labels.iter().copied()));
         self.offered += 1;
         self.bytes += labels.packed().len();
         if self.seen.insert(labels.clone()) {

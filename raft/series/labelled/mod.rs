@@ -15,8 +15,9 @@ use std::sync::Arc;
 
 use rscaler_labels::{Labels, LabelsRef, NAME};
 
+use super::dictionary::Sets;
 use super::store::SeriesStore;
-use super::{SeriesId, SeriesKey};
+use super::{KeyRef, SeriesId, SeriesKey};
 pub use index::Target;
 
 /// The labels of a target. `node` and `cluster` are only stored for series without a node: others have those of their node.
@@ -45,6 +46,13 @@ pub fn write_set(metric: &str, others: &mut [(&str, &str)], out: &mut String) {
     out.push_str(metric);
     out.push(MARK);
     Labels::pack(others, out);
+}
+
+/// The same for labels that are packed already.
+pub fn write_packed_set(metric: &str, others: LabelsRef<'_>, out: &mut String) {
+    out.push_str(metric);
+    out.push(MARK);
+    out.push_str(others.packed());
 }
 
 /// The labels in the text of a target.
@@ -76,7 +84,27 @@ pub fn is_well_formed(key: &SeriesKey) -> bool {
         && others.iter().all(|(name, _)| name != NAME && !TARGET_LABELS.contains(&name))
 }
 
+/// Finds the series of one target.
+#[derive(Clone, Copy)]
+pub struct TargetSeries<'a> {
+    sets: Option<&'a Sets>,
+    first_present: SeriesId,
+}
+
+impl TargetSeries<'_> {
+    /// The id of the series with this label set.
+    pub fn id(&self, set: &str) -> Option<SeriesId> {
+        self.sets?.get(set).copied().filter(|id| *id >= self.first_present)
+    }
+}
+
 impl SeriesStore {
+    /// Does what [`SeriesStore::id`] does, much quicker for many keys that differ from this one only in their label sets.
+    pub fn target_series(&self, key: KeyRef<'_>) -> TargetSeries<'_> {
+        let sets = self.dictionary.sets(KeyRef { instance: None, ..key });
+        TargetSeries { sets, first_present: self.first_present(key.node) }
+    }
+
     /// Whether a series has labels.
     #[inline]
     pub fn is_labelled(&self, id: SeriesId) -> bool {

@@ -36,6 +36,8 @@ use rscaler_series::{At, QuotaExceeded, SeriesId, SeriesKey, SetAside, labelled}
 const REASON_BYTES_MAX: usize = 512;
 /// The longest name of an instance, in bytes.
 const INSTANCE_BYTES_MAX: usize = 200;
+/// The series of so many rows fit into the first cache of a processor.
+const PREFETCHED_ROWS: usize = 64;
 /// How often the status of a counter notes again that a quota is full.
 const FULL_SAID_EVERY: Duration = Duration::from_secs(60);
 /// How often the control plane begins to look for old samples to delete.
@@ -77,7 +79,15 @@ impl State {
         let known: Vec<Option<SeriesId>> =
             batch.keys.iter().map(|key| self.known_series(at, key, client.as_deref(), &mut full)).collect();
         let (mut accepted, mut ended) = (Vec::with_capacity(batch.rows.len()), Vec::new());
-        for row in &batch.rows {
+        for (position, row) in batch.rows.iter().enumerate() {
+            if position % PREFETCHED_ROWS == 0 {
+                self.series.prefetch(batch.rows[position..].iter().take(PREFETCHED_ROWS).filter_map(|row| {
+                    match row.series {
+                        RowSeries::Known(id) => Some(id),
+                        RowSeries::New(_) => None,
+                    }
+                }));
+            }
             let id = match row.series {
                 RowSeries::Known(id) if self.series.is_former(id) => self
                     .original_key(id)

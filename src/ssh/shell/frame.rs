@@ -48,7 +48,7 @@ impl Frame {
             joined = bytes;
             &joined
         };
-        while let Some(at) = rest.iter().position(|byte| *byte == MARK) {
+        while let Some(at) = memchr::memchr(MARK, rest) {
             let (before, candidate) = rest.split_at(at);
             match self.compare(candidate) {
                 Match::End { value, len } => {

@@ -77,3 +77,19 @@ proptest! {
         let _ = (decode(&plain), decode(&compressed(&plain)));
     }
 }
+
+proptest! {
+    #[test]
+    fn the_short_cuts_read_labels_and_samples_like_the_long_way(
+        texts in prop::collection::vec(prop_oneof![".{0,70}".prop_map(String::into_bytes), any::<Vec<u8>>()], 0..4),
+        (bits, at): (u64, i64),
+    ) {
+        let label = |text: &Vec<u8>| field(LABEL_FIELD, &[field(NAME_FIELD, b"a"), field(VALUE_FIELD, text)].concat());
+        let sample = field(SAMPLE_FIELD, &prost::Message::encode_to_vec(&Sample { value: f64::from_bits(bits), at }));
+        let plain = field(SERIES_FIELD, &texts.iter().flat_map(label).chain(sample).collect::<Vec<_>>());
+        let mut values = Vec::new();
+        let rest = read(&plain, |labels, _| values.extend(labels.iter().map(|label| Utf8::of(&plain, labels).text(label.1)))).unwrap();
+        prop_assert!(values.into_iter().eq(texts.iter().map(|text| str::from_utf8(text).ok())));
+        prop_assert_eq!((rest.samples[0].value.to_bits(), rest.samples[0].at), (bits, at));
+    }
+}

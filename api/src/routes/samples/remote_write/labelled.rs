@@ -10,24 +10,25 @@ use rscaler_forward::{Batch, Route, Source};
 use rscaler_labels::NAME;
 use rscaler_model::{ClusterSelector, Counter, Kind, MetricMetadata, Name};
 use rscaler_series::KeyRef;
-use rscaler_series::labelled::{SET_BYTES_MAX, TARGET_BYTES_MAX, read_set, write_set, write_target};
+use rscaler_series::labelled::{
+    SET_BYTES_MAX, TARGET_BYTES_MAX, TargetSeries, read_set, write_set, write_target,
+};
 use rscaler_state::State;
 
-use super::wire::{self, Label, Rest};
+use super::wire::{self, Label, Rest, Utf8};
 use super::{NOTHING, Numbered, Stored, add, look_up, own_node, split_port};
 use crate::request::Request;
 use rscaler_access::OPERATE;
 use rscaler_access::caller::Caller;
 use rscaler_types::{Problem, SamplesPushed};
 
-/// The labels that tell where a series comes from, in the order of [`Origin`].
-const ORIGIN_LABELS: [&str; 5] = ["cluster", "instance", "job", "node", "host"];
 /// Tells the commands here from those of push counters in the same request.
 const FIRST_PART: u32 = 1 << 16;
 /// Samples of an agent that is neither catching up nor has a wrong clock are younger than this.
 const AGENT_DELAY_MS: u64 = 600_000;
 const AHEAD: &str = "samples are more than 5 minutes ahead of the control plane's clock: set the clock of the machine that measures";
 
+/// The labels that tell where a series comes from: `cluster`, `instance`, `job`, `node` and `host`.
 type Origin<T> = [T; 5];
 
 /// A request in our words. Each metric and origin is listed, and looked up, only once.
@@ -63,10 +64,17 @@ impl Sent {
 pub(super) fn decode(plain: &[u8], counters: Vec<(Name, Arc<Counter>)>) -> Result<Sent, Problem> {
     let (mut metrics, mut origins) =
         (Numbered::default(), HashMap::<Origin<&str>, usize, RandomState>::default());
-    let (mut series, mut sets, mut others, mut malformed) = (Vec::new(), String::new(), Vec::new(), NOTHING);
+    let (mut series, mut sets, mut others, mut malformed) = (
+        Vec::with_capacity(SampleBatch::ROWS_MAX),
+        String::with_capacity(plain.len() / 2),
+        Vec::new(),
+        NOTHING,
+    );
+    // The series of a scrape follow each other.
+    let mut last_origin: Option<(Origin<&str>, usize)> = None;
     let rest = wire::read(plain, |labels, samples| {
         let from = sets.len();
-        let written = split(labels, &mut others).and_then(|(metric, origin)| {
+        let written = split(labels, &Utf8::of(plain, labels), &mut others).and_then(|(metric, origin)| {
             write_set(metric, &mut others, &mut sets);
             let fits = sets.len() - from <= SET_BYTES_MAX
                 && origin.iter().map(|value| value.len() + 12).sum::<usize>() <= TARGET_BYTES_MAX;
@@ -75,8 +83,11 @@ pub(super) fn decode(plain: &[u8], counters: Vec<(Name, Arc<Counter>)>) -> Resul
         match written {
             Ok((metric, origin)) => {
                 let next = origins.len();
-                let (metric, origin) =
-                    (metrics.number(metric.as_bytes()), *origins.entry(origin).or_insert(next));
+                let (_, origin) = match last_origin {
+                    Some(last @ (same, _)) if same == origin => last,
+                    _ => *last_origin.insert((origin, *origins.entry(origin).or_insert(next))),
+                };
+                let metric = metrics.number(metric.as_bytes());
                 series.push(Series { metric, origin, set: from..sets.len(), samples });
             }
             Err(why) => {
@@ -109,12 +120,13 @@ fn keeps(counter: &Counter, metric: &str) -> bool {
 /// Returns the metric and the origin of a series, and puts the labels of its label set into `others`.
 fn split<'a>(
     labels: &[Label<'a>],
+    utf8: &Utf8<'a>,
     others: &mut Vec<(&'a str, &'a str)>,
 ) -> Result<(&'a str, Origin<&'a str>), String> {
     let (mut metric, mut origin, mut is_sorted) = ("", Origin::default(), true);
     others.clear();
     for (position, (name, value)) in labels.iter().enumerate() {
-        let (Ok(name), Ok(value)) = (str::from_utf8(name), str::from_utf8(value)) else {
+        let (Some(name), Some(value)) = (utf8.text(name), utf8.text(value)) else {
             return Err(format!("a label of `{metric:.80}` is not UTF-8"));
         };
         // Senders sort the labels, so that the search is seldom needed.
@@ -124,13 +136,18 @@ fn split<'a>(
         {
             return Err(format!("`{metric:.80}` has a label without a name, or two with the same"));
         }
-        match ORIGIN_LABELS.iter().position(|known| *known == name) {
-            None if name == NAME => metric = value,
-            None => others.push((name, value)),
-            Some(at) => {
-                origin[at] = value;
-                others.extend((name == "host").then_some((name, value)));
+        let [cluster, instance, job, node, host] = &mut origin;
+        match name {
+            NAME => metric = value,
+            "cluster" => *cluster = value,
+            "instance" => *instance = value,
+            "job" => *job = value,
+            "node" => *node = value,
+            "host" => {
+                *host = value;
+                others.push((name, value));
             }
+            _ => others.push((name, value)),
         }
     }
     if metric.is_empty() || metric.contains('\0') {
@@ -324,14 +341,21 @@ async fn forward(now_ms: i64, routes: &[Option<Arc<Route>>], all: &[(Placed<'_>,
 
 /// As many of the rows as fit into one command.
 fn batch(state: &State, placed: &[Placed<'_>], rows: &[(usize, &wire::Sample)]) -> SampleBatch {
-    let mut batch = SampleBatch { source: SampleSource::Push, keys: Vec::new(), rows: Vec::new() };
+    let mut batch = SampleBatch {
+        source: SampleSource::Push,
+        keys: Vec::new(),
+        rows: Vec::with_capacity(rows.len().min(SampleBatch::ROWS_MAX)),
+    };
+    let mut last: Option<(&Placed<'_>, TargetSeries<'_>)> = None;
     let (mut new, mut key_bytes) = (HashMap::<usize, u32, RandomState>::default(), 0);
     for (at, sample) in rows.iter().take(SampleBatch::ROWS_MAX) {
-        let key = placed[*at].key();
-        let series = state.series().id(key).map(RowSeries::Known).unwrap_or_else(|| {
+        let place = &placed[*at];
+        last.take_if(|(last, _)| !std::ptr::eq(last.home, place.home) || last.taker != place.taker);
+        let (_, of_target) = last.get_or_insert_with(|| (place, state.series().target_series(place.key())));
+        let series = of_target.id(&place.set).map(RowSeries::Known).unwrap_or_else(|| {
             RowSeries::New(*new.entry(*at).or_insert_with(|| {
-                key_bytes += placed[*at].home.target.len() + placed[*at].set.len();
-                batch.keys.push(key.to_key());
+                key_bytes += place.home.target.len() + place.set.len();
+                batch.keys.push(place.key().to_key());
                 batch.keys.len() as u32 - 1
             }))
         });

@@ -97,7 +97,7 @@ pub(super) fn read<'a>(
         while let Some((field, bytes)) = next_field(&mut fields)? {
             match field {
                 LABEL_FIELD => labels.push(label(bytes)?),
-                SAMPLE_FIELD => rest.samples.push(Sample::decode(bytes).map_err(malformed)?),
+                SAMPLE_FIELD => rest.samples.push(sample(bytes)?),
                 HISTOGRAM_FIELD => rest.histograms += 1,
                 _ => {}
             }
@@ -156,4 +156,45 @@ fn label(mut fields: &[u8]) -> Result<Label<'_>, Problem> {
         }
     }
     Ok(label)
+}
+
+#[inline(always)]
+fn sample(bytes: &[u8]) -> Result<Sample, Problem> {
+    // Nearly all have just their two fields, in order.
+    if let [0x09, a, b, c, d, e, f, g, h, 0x10, ref rest @ ..] = *bytes
+        && let mut rest = rest
+        && let Ok(at) = encoding::decode_varint(&mut rest)
+        && rest.is_empty()
+    {
+        return Ok(Sample { value: f64::from_le_bytes([a, b, c, d, e, f, g, h]), at: at as i64 });
+    }
+    Sample::decode(bytes).map_err(malformed)
+}
+
+/// Turns the names and values of a series' labels into text. The bytes between them are mostly ASCII, so one check is enough for all.
+pub(super) struct Utf8<'a>(&'a str);
+
+impl<'a> Utf8<'a> {
+    /// `plain` is the request that has the labels.
+    pub(super) fn of(plain: &'a [u8], labels: &[Label<'a>]) -> Utf8<'a> {
+        let whole = || {
+            let (first, last) = (labels.first()?.0, labels.last()?.1);
+            str::from_utf8(plain.get(range_in(plain, first)?.start..range_in(plain, last)?.end)?).ok()
+        };
+        Utf8(whole().unwrap_or_default())
+    }
+
+    #[inline(always)]
+    pub(super) fn text(&self, part: &'a [u8]) -> Option<&'a str> {
+        range_in(self.0.as_bytes(), part)
+            .and_then(|range| self.0.get(range))
+            .or_else(|| str::from_utf8(part).ok())
+    }
+}
+
+/// The indexes of `part`, if it is a slice of `whole`. Otherwise they are out of its bounds.
+#[inline(always)]
+fn range_in(whole: &[u8], part: &[u8]) -> Option<std::ops::Range<usize>> {
+    let start = part.as_ptr().addr().checked_sub(whole.as_ptr().addr())?;
+    Some(start..start + part.len())
 }
