@@ -216,16 +216,7 @@ impl SeriesStore {
             if series.is_labelled {
                 // Without rollups, only the tier tells which blocks were merged.
                 let fresh = &blocks[blocks.iter().rposition(|block| block.tier > 0).map_or(0, |at| at + 1)..];
-                // The first merge of each series is cut short by its own amount, like its first head. Otherwise all would have the
-                // most blocks at the same time, and then delete them together.
-                let early =
-                    (fresh.len() == blocks.len()).then(|| 2 + id.0 as usize % (fan(resolution).blocks - 1));
-                let run = early
-                    .filter(|run| *run <= fresh.len())
-                    .into_iter()
-                    .chain(full_run(fresh, resolution))
-                    .min();
-                run.map(|run| job(&fresh[..run], Some(1), false))
+                full_run(fresh, resolution).map(|run| job(&fresh[..run], Some(1), false))
             } else if let Some(coarser) = resolution.coarser() {
                 let rolled = blocks.partition_point(|block| block.end <= series.rolled_to(coarser));
                 let fresh = &blocks[rolled..];

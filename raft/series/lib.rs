@@ -73,4 +73,4 @@ pub use record::SEAL_SPAN_MS;
 pub use retention::Retention;
 pub use rollup::Rollup;
 pub use sample::{AppendOutcome, At, REFUSALS, Refusal, Refused, Sample, SeriesStatus, StoreStatus};
-pub use store::{FUTURE_MS, SEAL_SAMPLES, SeriesStore, TAIL_SAMPLES, VALUE_MAX};
+pub use store::{FUTURE_MS, PREFETCHED, SEAL_SAMPLES, SeriesStore, TAIL_SAMPLES, VALUE_MAX};

@@ -28,8 +28,10 @@ pub const VALUE_MAX: f64 = 1e300;
 /// How many of the newest sealed samples [`SeriesStore::window`] can always return, independent of when their blocks are
 /// stored.
 pub const TAIL_SAMPLES: usize = 60;
+/// How many series [`SeriesStore::prefetch`] should get at once. They fit into the first cache of a processor.
+pub const PREFETCHED: usize = 64;
 /// No command reads the past of a series with labels. These tell its last value and its interval.
-const LABELLED_TAIL_SAMPLES: usize = 3;
+pub(super) const LABELLED_TAIL_SAMPLES: usize = 3;
 /// How many groups of series one call of [`SeriesStore::add_status`] looks at.
 const STATUS_GROUPS: usize = 256;
 

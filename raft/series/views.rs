@@ -82,7 +82,12 @@ impl SeriesStore {
             self.views.rows.push(global_row(global));
         }
         let count = DELETIONS_MAX.min(self.deletions.len());
-        self.deletions.drain(..count).collect()
+        let taken = self.deletions.drain(..count).collect();
+        // Series that began together are merged together, which leaves millions here for some hours.
+        if self.deletions.is_empty() {
+            self.deletions.shrink_to_fit();
+        }
+        taken
     }
 
     /// Appends the next rows of the view to `out`. Takes about as long as reading `max` rows of other tables. Returns the

@@ -9,7 +9,7 @@ impl State {
     /// Applies the entry at `index`. Pure: the same state and the same entry give the same state and outcome.
     pub fn apply(&mut self, index: u64, proposal: &Proposal) -> Outcome {
         self.remember_level(proposal.command.level());
-        self.series.follow(self.series_rules());
+        self.follow_series_rules();
         if let Some(request) = proposal.request
             && let Some(remembered) = self.requests.by_id().get(&request)
             && !is_planted(Bug::NotDeduplicated)

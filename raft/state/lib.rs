@@ -248,6 +248,7 @@ impl State {
         }
         state.series = SeriesStore::load(of_series, blocks, applied)?;
         state.globals_changed = GlobalsChanged::LOADED;
+        state.follow_series_rules();
         state.build_indexes();
         Ok(state)
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::{Agg, Limits, Query};
 use crate::head::Packed;
 use crate::record::{Sealed, Series};
-use crate::store::SeriesStore;
+use crate::store::{PREFETCHED, SeriesStore};
 use crate::{BlockId, Error, Resolution, SeriesId, SeriesKey};
 
 /// A block or head to read. Only its samples in `from..to` are used.
@@ -122,7 +122,10 @@ impl SeriesStore {
             resolution: fitting(query),
             samples: 0,
         };
-        for id in ids {
+        for (position, &id) in ids.iter().enumerate() {
+            if position % PREFETCHED == 0 {
+                self.prefetch(ids[position..].iter().take(PREFETCHED).copied());
+            }
             if let Some(series) = self.series(id) {
                 let sources = self.sources(id, series, &mut plan);
                 let key = if query.across.is_none() { self.final_key(id) } else { None };

@@ -2,12 +2,16 @@
 //!
 //! Peers merge and delete blocks at their own pace, so a quota can't count them. And they come long after their series, when it is
 //! too late to refuse it. So each series reserves what it will need once its retention is full.
+//!
+//! Raw samples count for a year at most. Earlier releases had no such quota, and a small fleet that keeps them for ten years must
+//! still get new series.
 
 use std::time::Duration;
 
 use crate::Retention;
 use crate::encoding::columns::Samples;
 use crate::record::Series;
+use crate::store::LABELLED_TAIL_SAMPLES;
 
 /// The most memory that series may reserve for the index of their blocks, in bytes.
 pub const INDEX_MAX: u64 = 3 << 30;
@@ -45,14 +49,14 @@ impl Reserved {
         }
     }
 
-    /// The numbers follow the merges in `due`: on average 6 raw blocks and 12 of rollups wait for one, and merged rollups cover
+    /// The numbers follow the merges in `due`: up to 12 raw blocks and about 12 of rollups wait for one, and merged rollups cover
     /// 7 and 84 days. They decide which series are created, so they are a format.
     pub(crate) fn bytes(&self, kept: &Retention) -> u64 {
         let seconds = |kept: Duration| kept.as_secs().min(100 * YEAR_S);
         let (raw, five_minutes) = (seconds(kept.raw), seconds(kept.five_minutes.max(kept.raw)));
         let rollups = 12 + five_minutes / (7 * DAY_S) + seconds(kept.hour).max(five_minutes) / (84 * DAY_S);
-        let merged = self.raw_blocks_a_year.saturating_mul(raw) / YEAR_S;
-        (6 * self.series + merged + rollups * self.with_rollups) * BLOCK_BYTES
+        let merged = self.raw_blocks_a_year * raw.min(YEAR_S) / YEAR_S;
+        (12 * self.series + merged + rollups * self.with_rollups) * BLOCK_BYTES
     }
 }
 
@@ -60,7 +64,9 @@ impl Reserved {
 fn raw_blocks_a_year(series: &Series) -> u64 {
     let mut tail = Samples::default();
     let _ = series.tail.packed().unpack(&mut Vec::new(), &mut tail);
-    let interval_ms =
-        tail.times.last_chunk().map_or(USUAL_INTERVAL_MS, |[first, _, last]| last.saturating_sub(*first) / 2);
+    let interval_ms = tail
+        .times
+        .last_chunk::<LABELLED_TAIL_SAMPLES>()
+        .map_or(USUAL_INTERVAL_MS, |[first, _, last]| last.saturating_sub(*first) / 2);
     YEAR_S * 1000 / (8_640 * interval_ms.clamp(1_000, 30_000) as u64)
 }

@@ -21,13 +21,6 @@ pub const MEMORY_MAX: u64 = 2 << 30;
 /// When a quota is nearly full, series without a sample for this long are removed.
 pub const SILENT_MS: i64 = 24 * 3_600_000;
 
-/// Memory of a series without its names and the samples in its head. Measured and rounded up.
-const SERIES_BYTES: u64 = 640;
-/// The same under [`Rules::First`].
-const FIRST_SERIES_BYTES: u64 = 1024;
-/// Memory of a sample in a head. Up to 1.93 bytes were measured for typical monitoring data.
-const SAMPLE_BYTES: u64 = 2;
-
 /// Which rules the store follows. All peers must change them at the same entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Rules {
@@ -37,6 +30,16 @@ pub enum Rules {
     /// There may be [`SERIES_MAX`] series. Counters and clients may exceed their quotas while the store is less than three quarters
     /// full. Series reserve their index for this retention, and are all sealed apart.
     Large(Retention),
+}
+
+impl Rules {
+    /// The memory of a series without its names and samples, and of two samples in a head. Measured and rounded up.
+    fn bytes(&self) -> (u64, u64) {
+        match self {
+            Rules::First => (1024, 4),
+            Rules::Large(_) => (640, 3),
+        }
+    }
 }
 
 /// The most series, by what they belong to.
@@ -67,7 +70,8 @@ impl Default for Quotas {
 pub enum QuotaExceeded {
     /// [`Quotas::all`] is reached.
     #[error(
-        "the control plane has reached its limit of 1572864 series: delete counters or nodes, or read fewer instances"
+        "the control plane has reached its limit of 1572864 series, or 1048576 until all peers are upgraded: delete counters or \
+         nodes, or read fewer instances"
     )]
     All,
     /// The series together have reached [`MEMORY_MAX`] or [`INDEX_MAX`].
@@ -151,25 +155,31 @@ impl SeriesStore {
     }
 
     fn memory_with(&self, open_samples: u64) -> u64 {
-        let each = if self.rules == Rules::First { FIRST_SERIES_BYTES } else { SERIES_BYTES };
-        self.dictionary.len() as u64 * each + self.dictionary.text_bytes() + open_samples * SAMPLE_BYTES
+        let (each, two_samples) = self.rules.bytes();
+        self.dictionary.len() as u64 * each + self.dictionary.text_bytes() + open_samples * two_samples / 2
     }
 
     /// The memory that the index of blocks will take in bytes, for comparison with [`INDEX_MAX`]. The same on all peers.
     pub fn index_reserved_bytes(&self) -> u64 {
-        match &self.rules {
+        self.index_bytes_under(&self.rules)
+    }
+
+    /// The same if the store followed other rules.
+    pub fn index_bytes_under(&self, rules: &Rules) -> u64 {
+        match rules {
             Rules::First => 0,
             Rules::Large(retention) => self.reserved.bytes(retention),
         }
     }
 
-    /// Whether counters and clients may exceed their quotas, if that ends at so many 64ths of each limit. Heads count as half full,
-    /// which they will be.
+    /// Whether counters and clients may exceed their quotas, if that ends at so many 64ths of each limit. Heads count as three
+    /// quarters full, the most for series that began together. So borrowed series never grow until others have to give way.
     fn lends(&self, sixty_fourths: u64) -> bool {
-        let open_samples = self.dictionary.counted() as u64 * u64::from(SEAL_SAMPLES / 2);
+        let open_samples = self.dictionary.counted() as u64 * u64::from(SEAL_SAMPLES / 4 * 3);
         let limits = [
             (self.dictionary.counted() as u64, self.quotas().all as u64),
             (self.memory_with(open_samples), MEMORY_MAX),
+            (self.index_reserved_bytes(), INDEX_MAX),
         ];
         self.rules != Rules::First && limits.iter().all(|(used, max)| used * 64 < max * sixty_fourths)
     }
@@ -198,15 +208,14 @@ impl SeriesStore {
         if dictionary.counted() >= quotas.all || dictionary.next() == u32::MAX {
             return Err(QuotaExceeded::All);
         }
-        if self.index_reserved_bytes() >= INDEX_MAX {
+        if self.index_reserved_bytes() >= INDEX_MAX / 8 * if client.is_some() { 7 } else { 8 } {
             return Err(QuotaExceeded::Memory);
         }
         let (has, left) = quotas.share_of_node(dictionary, counter, node, client);
         if has >= left {
             return Err(QuotaExceeded::Node);
         }
-        // The index is left out of `lends`, because a longer retention must not make series give way.
-        if self.lends(48) && self.index_reserved_bytes() < INDEX_MAX / 4 * 3 {
+        if self.lends(48) {
             return Ok(());
         }
         let (common, has, max) = self.common_share(counter, client);

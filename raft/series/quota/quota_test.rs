@@ -145,12 +145,13 @@ fn silent_series_above_a_share_stay_while_there_is_room() {
 }
 
 #[test]
-fn a_full_index_refuses_new_series_and_deletes_none() {
+fn a_full_index_refuses_clients_first_and_deletes_nothing() {
     let (mut store, century) = (SeriesStore::new(), std::time::Duration::from_secs(100 * 365 * 86_400));
     let retention = Retention { raw: century, ..Retention::default() };
     store.follow(Rules::Large(retention));
-    let (count, full) = fill(&mut store, "a", "", None);
-    assert!(full == QuotaExceeded::Memory && (2000..3000).contains(&count), "{count}");
+    let [pushed, collected] = [Some("token/ci"), None].map(|client| fill(&mut store, "a", "", client));
+    assert_eq!((pushed.1, collected.1), (QuotaExceeded::Memory, QuotaExceeded::Memory));
+    assert!(pushed.0.abs_diff(7 * collected.0) < 8, "{pushed:?} {collected:?}");
     let later = At { index: 2, now_ms: NOW + SILENT_MS + 1 };
     assert_eq!(store.expire(later, &retention, SeriesId(0)).series, []);
     store.follow(Rules::Large(Retention::default()));

@@ -7,7 +7,7 @@ use super::validate::receivers;
 use crate::{SampleRoom, State};
 use rscaler_command::{FieldError, Outcome, Rejection, RejectionKind, Reply};
 use rscaler_model::{DAY, EventKind, Kind, Origin, Revision, Settings, ValidationErrors};
-use rscaler_series::Retention;
+use rscaler_series::{INDEX_MAX, Retention};
 
 const KEEP_LEAST: Duration = Duration::from_secs(3600);
 const KEEP_MOST: Duration = Duration::from_secs(3660 * 24 * 3600);
@@ -39,6 +39,13 @@ impl State {
                 pointer,
                 "samples are kept for an hour to ten years",
             );
+        }
+        let index = self.series.index_bytes_under(&self.series_rules(retention(settings)));
+        if index > INDEX_MAX.max(self.series.index_reserved_bytes()) {
+            let Retention { raw, five_minutes, hour } = self.retention();
+            let longer = kept.iter().zip([raw, five_minutes, hour]).find(|((_, new), old)| new > old);
+            let (needed, max) = (index >> 20, INDEX_MAX >> 20);
+            errors.fail(longer.map_or("/keep_raw", |((pointer, _), _)| pointer), format!("the index of the present series would take {needed} MiB of memory, and may take {max}: choose less"));
         }
         errors.duration("/keep_audit", settings.keep_audit, DAY, KEEP_MOST);
         errors.require(
@@ -92,11 +99,10 @@ impl State {
     }
 
     pub(crate) fn retention(&self) -> Retention {
-        let settings = &self.globals.settings;
-        Retention {
-            raw: settings.keep_raw,
-            five_minutes: settings.keep_five_minutes,
-            hour: settings.keep_hours,
-        }
+        retention(&self.globals.settings)
     }
+}
+
+fn retention(settings: &Settings) -> Retention {
+    Retention { raw: settings.keep_raw, five_minutes: settings.keep_five_minutes, hour: settings.keep_hours }
 }

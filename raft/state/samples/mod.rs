@@ -30,14 +30,12 @@ use rscaler_model::{
     Actor, CheckOutput, CheckStatus, ClusterSelector, Counter, CounterSource, EventKind, FailureKind, Kind,
     Name, cluster_of_place,
 };
-use rscaler_series::{At, QuotaExceeded, SeriesId, SeriesKey, SetAside, labelled};
+use rscaler_series::{At, PREFETCHED, QuotaExceeded, SeriesId, SeriesKey, SetAside, labelled};
 
 /// How many bytes are kept of a failure's reason.
 const REASON_BYTES_MAX: usize = 512;
 /// The longest name of an instance, in bytes.
 const INSTANCE_BYTES_MAX: usize = 200;
-/// The series of so many rows fit into the first cache of a processor.
-const PREFETCHED_ROWS: usize = 64;
 /// How often the status of a counter notes again that a quota is full.
 const FULL_SAID_EVERY: Duration = Duration::from_secs(60);
 /// How often the control plane begins to look for old samples to delete.
@@ -80,8 +78,8 @@ impl State {
             batch.keys.iter().map(|key| self.known_series(at, key, client.as_deref(), &mut full)).collect();
         let (mut accepted, mut ended) = (Vec::with_capacity(batch.rows.len()), Vec::new());
         for (position, row) in batch.rows.iter().enumerate() {
-            if position % PREFETCHED_ROWS == 0 {
-                self.series.prefetch(batch.rows[position..].iter().take(PREFETCHED_ROWS).filter_map(|row| {
+            if position % PREFETCHED == 0 {
+                self.series.prefetch(batch.rows[position..].iter().take(PREFETCHED).filter_map(|row| {
                     match row.series {
                         RowSeries::Known(id) => Some(id),
                         RowSeries::New(_) => None,
@@ -383,22 +381,14 @@ mod tests {
     use super::super::testing::*;
     use super::*;
     use rscaler_command::{Command, Proposal};
+    use rscaler_model::{DAY, Settings, level};
     use rscaler_series::{KeyRef, Quotas};
 
     #[test]
     fn a_full_quota_is_told_to_the_client_and_at_the_counter() {
         let mut driver = Driver::with_peers(1);
         driver.fleet(&["web01", "web02", "web03"]);
-        driver.state.series_mut().set_quotas(Quotas { all: 8, client: 2, ..Quotas::default() });
-        // With these, the store is too full to let a client borrow.
-        let at = driver.state.at(1);
-        for counter in ["a", "b", "c", "d"] {
-            driver
-                .state
-                .series_mut()
-                .intern(at, KeyRef { counter, node: "", jvm: None, instance: None })
-                .unwrap();
-        }
+        driver.state.series_mut().set_quotas(Quotas { client: 2, ..Quotas::default() });
         let push = |driver: &mut Driver, at| {
             let command = pushed(&[("web01", at, 1.0), ("web02", at, 1.0), ("web03", at, 1.0)]);
             driver.propose(Proposal { request: None, origin: Actor::Token(name("ci")).into(), command })
@@ -415,6 +405,52 @@ mod tests {
         // The quota is that of one client. It does not apply to others, nor to what peers collect.
         assert_eq!(driver.push(&[("web03", 10, 1.0)]), 1);
     }
+
+    #[test]
+    fn a_client_borrows_only_once_all_peers_know_that_and_also_after_a_start() {
+        let mut driver = Driver::with_peers(1);
+        driver.fleet(&["web01", "web02", "web03"]);
+        driver.apply(Command::UseLevel(level::MANY_SERIES - 1)).unwrap();
+        let push = |driver: &mut Driver, node| {
+            driver.state.series_mut().set_quotas(Quotas { client: 1, ..Quotas::default() });
+            let (origin, command) = (Actor::Token(name("ci")).into(), pushed(&[(node, 0, 1.0)]));
+            matches!(
+                driver.propose(Proposal { request: None, origin, command }),
+                Ok(Reply::Samples { accepted: 1, .. })
+            )
+        };
+        assert_eq!([push(&mut driver, "web01"), push(&mut driver, "web02")], [true, false]);
+        driver.use_level();
+        assert!(push(&mut driver, "web02"));
+        let reserved = driver.state.series().index_reserved_bytes();
+        driver.restart();
+        assert_eq!(driver.state.series().index_reserved_bytes(), reserved);
+        assert!(reserved > 0 && push(&mut driver, "web03"));
+    }
+
+    #[test]
+    fn a_retention_for_whose_index_there_is_no_room_is_refused() {
+        let mut driver = Driver::new();
+        driver.use_level();
+        let (mut state, origin) = (driver.state, Actor::System.into());
+        for instance in (0..90_000).map(|number: u32| number.to_string()) {
+            let (at, key) =
+                (state.at(1), KeyRef { counter: "a", node: "", jvm: None, instance: Some(&instance) });
+            state.series.intern(at, key).unwrap();
+        }
+        let mut keep = |days| {
+            let settings = Settings { keep_raw: DAY * days, ..state.settings().clone() };
+            state.change_settings(&origin, &settings, None, None)
+        };
+        assert!(
+            keep(3650)
+                .unwrap_err()
+                .message
+                .starts_with("/keep_raw: the index of the present series would take 3")
+        );
+        assert!(keep(365).is_ok());
+    }
+
     #[test]
     fn nobody_names_a_series_like_one_that_was_set_aside() {
         let mut driver = Driver::with_peers(1);

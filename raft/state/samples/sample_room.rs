@@ -52,14 +52,17 @@ impl State {
         self.sample_room().cut_before.filter(|before| *before > self.globals.clock.expiry - longest)
     }
 
-    pub(crate) fn series_rules(&self) -> Rules {
+    pub(crate) fn follow_series_rules(&mut self) {
+        self.series.follow(self.series_rules(self.retention()));
+    }
+
+    pub(crate) fn series_rules(&self, Retention { raw, five_minutes, hour }: Retention) -> Rules {
         if self.level_in_log() < level::MANY_SERIES {
             return Rules::First;
         }
         // Blocks that the limit deletes need no index.
         let longest =
             self.samples_cut_before().map_or(Duration::MAX, |cut| self.globals.clock.expiry.since(cut));
-        let Retention { raw, five_minutes, hour } = self.retention();
         Rules::Large(Retention {
             raw: raw.min(longest),
             five_minutes: five_minutes.min(longest),

@@ -48,14 +48,16 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     let Counts { clusters, nodes } = counts(client).await?;
     let events = telling(client.events(&EventFilter::default(), EVENTS_READ).await?);
     let failing = CheckFilter { failing: true, ..CheckFilter::default() };
-    let failing = client.search_checks(&failing, FAILING_MAX).await?.len();
+    // In a large fleet these two take the longest.
+    let (failing, samples) = tokio::join!(client.search_checks(&failing, FAILING_MAX), client.sample_usage());
+    let failing = failing?.len();
     let failing = (failing + client.cluster_failures().await.map_or(0, |all| all.len())).min(FAILING_MAX);
     let running = RunFilter { state: Some("running".to_string()), ..RunFilter::default() };
     let running = client.runs(&running, RUNNING_MAX).await?;
     let usage = client.usage().await?;
     // An older peer does not know it, and the rest is still worth showing.
     let steadiness = client.steadiness().await.ok();
-    let samples = client.sample_usage().await.ok();
+    let samples = samples.ok();
     let troubles = client.delivery_troubles().await.ok();
     let triggers = client.trigger_states().await?;
     let failed: Vec<String> = triggers.iter().filter_map(last_run_failed).collect();

@@ -12,7 +12,8 @@ use rscaler_test_support::prometheus::Api;
 
 const ROW: &str = "history";
 const SERIES: usize = 10_000;
-const ROUNDS: i64 = 15 * 24 * 240;
+/// Just short of 15 days. Then the heads are at their fullest, and 11 blocks wait to be merged.
+const ROUNDS: i64 = 15 * 24 * 240 - 360;
 
 pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
     let mut fleet = match Fleet::new(asked.series.unwrap_or(SERIES), ROUNDS) {
@@ -29,6 +30,12 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
         checkpoint(&plane).await;
         settle(&plane.pids()).await;
     }
+    table.note(
+        ROW,
+        "memory of the peer before it is started anew",
+        &[Usage::of(&plane.pids()).anonymous_mb],
+        "MB",
+    );
     let (full, series) = (bytes_after_start(&mut plane).await, fleet.series() as f64);
     table.at_most(ROW, "memory of a series", &[(full - empty) / series], "B", 1800.0);
     table.note(ROW, "blocks of a series", &[metric(&plane, 0, "series_blocks").await / series], "");

@@ -51,11 +51,11 @@ pub(crate) async fn measure(asked: &Asked, table: &mut Table) {
 
     fleet.backfill(&to, paced.end..ROUNDS, BACKFILLED_AT_ONCE).await;
     settle(&pids).await;
-    let peaks: Vec<f64> = pids.iter().map(|pid| Usage::of(&[*pid]).peak_mb).collect();
+    let peak = pids.iter().map(|pid| Usage::of(&[*pid]).peak_mb).fold(0.0, f64::max);
     let written = Usage::of(&pids).written as f64 / (fleet.series() as f64 * ROUNDS as f64);
     table.at_most(ROW, "whole run: elections", &[(term(&plane).await - first_term) as f64], "", 0.0);
     table.at_most(ROW, "whole run: samples refused", &[metric(&plane, 0, "samples_refused").await], "", 0.0);
-    table.at_most(ROW, "whole run: the most memory of a peer", &peaks, "MB", 2000.0);
+    table.at_most(ROW, "whole run: the most memory of a peer", &[peak], "MB", 2000.0);
     table.note(ROW, "whole run: written to disk by all three", &[written], "B a sample");
 
     let follower = (plane.leader().await + 1) % 3;

@@ -103,7 +103,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             "Send 1 to 2048 samples. Their counters must have type `push` and cover the cluster of the node. Triggers use the \
              samples of a request in the order of their times, but only those that are newer than all earlier ones of their \
              series. Older samples are stored as well, if they are at most 6 hours late and their series has not been \
-             compressed beyond that time, which happens after every 720 samples. Duplicates, and samples more than 10 s ahead of \
+             compressed beyond that time, which happens after every 361 to 720 samples. Duplicates, and samples more than 10 s ahead of \
              the control plane's clock, are dropped. The answer says how many samples were dropped, and why.",
         )
         .body::<Pushed>()

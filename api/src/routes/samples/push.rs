@@ -164,7 +164,7 @@ fn why_late(state: &State, series: SeriesId, t: i64, looked_up: &mut u32) -> Opt
         Some("has the time of a sample that its series has already")
     } else if t < state.series().takes_from(series) {
         Some(
-            "is too late: its series is already compressed beyond that time, as it is after every 720 samples",
+            "is too late: its series is already compressed beyond that time, as it is after every 361 to 720 samples",
         )
     } else {
         None

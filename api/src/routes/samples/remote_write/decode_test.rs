@@ -82,7 +82,7 @@ proptest! {
     #[test]
     fn the_short_cuts_read_labels_and_samples_like_the_long_way(
         texts in prop::collection::vec(prop_oneof![".{0,70}".prop_map(String::into_bytes), any::<Vec<u8>>()], 0..4),
-        (bits, at): (u64, i64),
+        (bits, at) in any::<(u64, i64)>(),
     ) {
         let label = |text: &Vec<u8>| field(LABEL_FIELD, &[field(NAME_FIELD, b"a"), field(VALUE_FIELD, text)].concat());
         let sample = field(SAMPLE_FIELD, &prost::Message::encode_to_vec(&Sample { value: f64::from_bits(bits), at }));

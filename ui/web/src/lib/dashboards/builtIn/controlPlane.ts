@@ -64,6 +64,7 @@ export const controlPlane: Dashboard = {
         {
           series: "100 * max(rscaler_series / rscaler_series_max)",
           "memory of series": "100 * max(rscaler_series_memory_bytes / rscaler_series_memory_max_bytes)",
+          "index of series": "100 * max(rscaler_series_index_reserved_bytes / rscaler_series_index_max_bytes)",
           samples: "100 * max(rscaler_samples_bytes / (rscaler_samples_bytes_max > 0))",
           "{{what}}": "100 * max by (what) (rscaler_kept_bytes / (rscaler_kept_bytes_max > 0))",
         },
