@@ -18,8 +18,19 @@ pub struct Source<'a> {
     pub target: &'a str,
 }
 
+/// Which samples may share a request. Prometheus refuses a whole request for one sample, and a client may send anything.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Lane {
+    Readings,
+    /// Clients share a few lanes, so that many of them don't cause many small requests.
+    Clients(u8),
+}
+
+const CLIENT_LANES: u8 = 8;
+
 /// Samples on their way to a queue.
 pub struct Batch {
+    pub(crate) lane: Lane,
     pub(crate) now_ms: i64,
     slack_ms: u64,
     pub(crate) bytes: Vec<u8>,
@@ -44,7 +55,13 @@ impl Batch {
     /// For samples that are expected within `slack_ms` of `now_ms`.
     pub fn new(now_ms: i64, slack_ms: u64) -> Batch {
         let (bytes, series, invalid, labels, samples) = Default::default();
-        Batch { now_ms, slack_ms, bytes, series, invalid, labels, samples }
+        Batch { lane: Lane::Readings, now_ms, slack_ms, bytes, series, invalid, labels, samples }
+    }
+
+    /// Marks it as what this client has sent.
+    #[must_use]
+    pub fn sent_by(self, client: &str) -> Batch {
+        Batch { lane: Lane::Clients(client.bytes().fold(0, u8::wrapping_add) % CLIENT_LANES), ..self }
     }
 
     /// Adds a series with the labels that PromQL would show here. `set` is as `rscaler_series::labelled` writes it.
@@ -53,7 +70,7 @@ impl Batch {
         let own = [(NAME, metric), ("node", source.node), ("cluster", source.cluster)];
         let all = own.into_iter().chain(read_target(source.target).iter()).chain(others.iter());
         let mut all: Vec<_> = all.filter(|(_, value)| !value.is_empty()).collect();
-        if !is_name(metric, b"_:") || !all.iter().all(|(name, _)| is_name(name, b"_")) {
+        if !has_valid_names(set) {
             self.invalid += samples.into_iter().count() as u64;
             return;
         }
@@ -101,6 +118,12 @@ impl Batch {
             is_timely,
         });
     }
+}
+
+/// Whether the protocol allows the names in a label set.
+pub fn has_valid_names(set: &str) -> bool {
+    let (metric, others) = read_set(set);
+    is_name(metric, b"_:") && others.iter().all(|(name, _)| is_name(name, b"_"))
 }
 
 fn is_name(name: &str, also: &[u8]) -> bool {

@@ -29,7 +29,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
 
-pub use self::batch::{Batch, Source};
+pub use self::batch::{Batch, Source, has_valid_names};
 use self::endings::Endings;
 use self::queue::Queue;
 pub use self::routes::Route;

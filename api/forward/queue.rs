@@ -1,6 +1,6 @@
 //! The requests that wait for one store, oldest first.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use rscaler_model::RemoteStore;
 use tokio::sync::Notify;
 
-use crate::Batch;
+use crate::batch::{Batch, Lane};
 
 /// The most compressed bytes in a queue. Beyond that the oldest requests are dropped.
 pub(crate) const BYTES_MAX: usize = if cfg!(test) { 256 << 10 } else { 256 << 20 };
@@ -32,8 +32,8 @@ struct Open {
 
 #[derive(Default)]
 struct Inner {
-    /// The untimely samples, and the others. They travel apart, because a store may refuse a whole request for one sample.
-    open: [Open; 2],
+    /// The requests that are being filled: for each lane the untimely samples, and the others.
+    open: BTreeMap<(Lane, bool), Open>,
     requests: VecDeque<Request>,
     status: Status,
 }
@@ -52,7 +52,7 @@ pub(crate) struct Status {
     pub(crate) refused: u64,
     pub(crate) invalid: u64,
     pub(crate) retries: u64,
-    /// Of the complete requests that wait.
+    /// Of the complete requests that wait, and of the one that is being sent.
     pub(crate) bytes: usize,
     /// Why the last request has failed, if it has.
     pub(crate) failure: Option<String>,
@@ -75,11 +75,11 @@ impl Queue {
         }
         for series in &batch.series {
             inner.status.waiting += series.samples;
-            let open = &mut inner.open[usize::from(series.is_timely)];
+            let open = inner.open.entry((batch.lane, series.is_timely)).or_default();
             open.bytes.extend_from_slice(&batch.bytes[series.whole.clone()]);
             open.samples += series.samples;
             if open.bytes.len() >= REQUEST_BYTES {
-                inner.seal();
+                inner.seal(|lane| lane == batch.lane);
                 self.filled.notify_one();
             }
         }
@@ -87,12 +87,17 @@ impl Queue {
 
     /// Makes a request of the newest samples, however few they are.
     pub(crate) fn seal(&self) {
-        self.inner.lock().seal();
+        self.inner.lock().seal(|_| true);
+    }
+
+    /// How many complete requests wait.
+    pub(crate) fn complete(&self) -> usize {
+        self.inner.lock().requests.len()
     }
 
     /// The oldest complete request. Its samples count as waiting until it is [settled](Queue::settle).
     pub(crate) fn pop(&self) -> Option<Request> {
-        self.inner.lock().pop()
+        self.inner.lock().requests.pop_front()
     }
 
     pub(crate) fn note_retry(&self, why: String) {
@@ -102,7 +107,7 @@ impl Queue {
 
     pub(crate) fn settle(&self, request: &Request, refusal: Option<String>) {
         let mut inner = self.inner.lock();
-        inner.status.waiting -= request.samples;
+        inner.release(request);
         if let Some(why) = &refusal {
             inner.status.refused += request.samples;
             inner.note_loss(why);
@@ -112,14 +117,20 @@ impl Queue {
         inner.status.failure = refusal;
     }
 
+    /// Drops the request that is being sent, because the queue is full and it is the oldest.
+    pub(crate) fn overflow(&self, request: &Request) {
+        self.inner.lock().overflow(request);
+    }
+
     pub(crate) fn status(&self) -> Status {
         self.inner.lock().status.clone()
     }
 }
 
 impl Inner {
-    fn seal(&mut self) {
-        for open in self.open.iter_mut().filter(|open| open.samples > 0) {
+    fn seal(&mut self, is_meant: impl Fn(Lane) -> bool) {
+        for (_, open) in self.open.iter_mut().filter(|((lane, _), open)| open.samples > 0 && is_meant(*lane))
+        {
             let body = snap::raw::Encoder::new().compress_vec(&open.bytes).expect("Snappy takes up to 4 GiB");
             open.bytes.clear();
             self.status.bytes += body.len();
@@ -130,16 +141,21 @@ impl Inner {
             });
         }
         while self.status.bytes > BYTES_MAX
-            && let Some(oldest) = self.pop()
+            && let Some(oldest) = self.requests.pop_front()
         {
-            self.status.waiting -= oldest.samples;
-            self.status.overflowed += oldest.samples;
-            self.note_loss("the queue was full");
+            self.overflow(&oldest);
         }
     }
 
-    fn pop(&mut self) -> Option<Request> {
-        self.requests.pop_front().inspect(|request| self.status.bytes -= request.body.len())
+    fn overflow(&mut self, request: &Request) {
+        self.release(request);
+        self.status.overflowed += request.samples;
+        self.note_loss("the queue was full");
+    }
+
+    fn release(&mut self, request: &Request) {
+        self.status.waiting -= request.samples;
+        self.status.bytes -= request.body.len();
     }
 
     fn note_loss(&mut self, why: &str) {
@@ -167,6 +183,19 @@ pub(crate) mod tests {
         queue.seal();
         let requests: Vec<_> = std::iter::from_fn(|| queue.pop()).map(|request| request.samples).collect();
         assert_eq!((requests, queue.status().invalid), (vec![1, 2], 1));
+    }
+
+    #[test]
+    fn clients_can_not_take_readings_or_each_other_with_them() {
+        let (queue, of) = (Queue::new(store("").into()), |count| Batch::of(&["m"; 3][..count], 5));
+        for batch in [of(1).sent_by("token/a"), of(2).sent_by("token/b"), of(3), of(3)] {
+            queue.push(&batch);
+        }
+        queue.seal();
+        let mut requests: Vec<_> =
+            std::iter::from_fn(|| queue.pop()).map(|request| request.samples).collect();
+        requests.sort_unstable();
+        assert_eq!(requests, [1, 2, 6]);
     }
 
     #[test]

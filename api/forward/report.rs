@@ -76,7 +76,7 @@ impl Collector for Forwarder {
                 }
             }
         }
-        let help = "Samples that a remote store will never get.";
+        let help = "Samples that were given up. A store may have kept some of a request that it refused.";
         let mut family = encoder.encode_descriptor("forward_samples_dropped", help, None, Counter)?;
         for (store, it) in &all {
             for (reason, count) in

@@ -8,6 +8,7 @@ use rscaler_model::{
     ClusterSelector, Counter, CounterSource, Kind, Name, Object, QueryScope, RemoteStore, Spec,
 };
 use rscaler_state::State;
+use tracing::warn;
 
 use crate::Batch;
 use crate::queue::Queue;
@@ -88,6 +89,11 @@ impl Routes {
             *queue.store.lock() = Arc::clone(store);
             self.queues.insert(name.clone(), Arc::clone(&queue));
             stores.push((Arc::clone(store), queue));
+        }
+        for (store, samples) in queues.iter().map(|(name, queue)| (name, queue.status().waiting)) {
+            if samples > 0 {
+                warn!(%store, samples, "samples are lost, because their remote store was deleted");
+            }
         }
         self.by_counter.clear();
         for (name, counter) in configuration.counters() {

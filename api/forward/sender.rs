@@ -24,6 +24,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(5);
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(60);
 const WARN_EVERY: Duration = Duration::from_secs(60);
 const QUOTE_CHARS_MAX: usize = 200;
+/// Older versions of Prometheus say this with the status 500, although no later try can succeed.
+const TOO_OLD: &str = "too old sample";
 
 pub(crate) struct Sender {
     name: Name,
@@ -32,6 +34,8 @@ pub(crate) struct Sender {
     /// With the certificates that it trusts.
     client: Option<(Option<String>, Client)>,
     warned: Option<Instant>,
+    /// How many tries in a row have to be repeated.
+    failures: u32,
 }
 
 struct Failure {
@@ -48,27 +52,33 @@ impl From<String> for Failure {
 
 impl Sender {
     pub(crate) fn new(name: Name, queue: Arc<Queue>, open: Opener) -> Sender {
-        Sender { name, queue, open, client: None, warned: None }
+        Sender { name, queue, open, client: None, warned: None, failures: 0 }
     }
 
     /// After `stop`, it ends as soon as the queue is empty.
     pub(crate) async fn run(mut self, stop: CancellationToken) {
+        let mut sealed = Instant::now();
         loop {
-            let woken = stop.run_until_cancelled(timeout(LINGER, self.queue.filled.notified())).await;
-            if !matches!(woken, Some(Ok(()))) {
+            let left = LINGER.saturating_sub(sealed.elapsed());
+            let is_stopped =
+                stop.run_until_cancelled(timeout(left, self.queue.filled.notified())).await.is_none();
+            if is_stopped || sealed.elapsed() >= LINGER {
                 self.queue.seal();
+                sealed = Instant::now();
             }
-            while let Some(request) = self.queue.pop() {
+            // Only those that wait now, or a busy lane could keep the samples of the others from being sealed.
+            for _ in 0..self.queue.complete() {
+                let Some(request) = self.queue.pop() else { break };
                 self.deliver(&request).await;
             }
-            if woken.is_none() {
+            if is_stopped && self.queue.status().waiting == 0 {
                 return;
             }
         }
     }
 
     async fn deliver(&mut self, request: &Request) {
-        let mut failures = 0_u32;
+        let overflowed = self.queue.status().overflowed;
         while let Err(Failure { why, retry_after }) = self.post(request.body.clone()).await {
             if self.warned.is_none_or(|at| at.elapsed() >= WARN_EVERY) {
                 self.warned = Some(Instant::now());
@@ -76,9 +86,14 @@ impl Sender {
             }
             let Some(least) = retry_after else { return self.queue.settle(request, Some(why)) };
             self.queue.note_retry(why);
-            failures = failures.saturating_add(1);
-            sleep(varied_pause(failures, PAUSE_MIN, PAUSE_MAX).max(least)).await;
+            self.failures = self.failures.saturating_add(1);
+            sleep(varied_pause(self.failures, PAUSE_MIN, PAUSE_MAX).max(least)).await;
+            // Otherwise a request that the store can never take would cost all newer ones.
+            if self.queue.status().overflowed > overflowed {
+                return self.queue.overflow(request);
+            }
         }
+        self.failures = 0;
         self.queue.settle(request, None);
     }
 
@@ -116,7 +131,8 @@ impl Sender {
             quote(&said, &hidden)
         };
         let seconds = answer.headers().get(RETRY_AFTER).and_then(|it| it.to_str().ok()?.parse().ok());
-        let is_final = status.is_client_error() && status != StatusCode::TOO_MANY_REQUESTS;
+        let is_final =
+            status.is_client_error() && status != StatusCode::TOO_MANY_REQUESTS || said.contains(TOO_OLD);
         let retry_after = (!is_final).then(|| Duration::from_secs(seconds.unwrap_or(0)).min(RETRY_AFTER_MAX));
         Err(Failure { why: format!("it answered {status}: {said}"), retry_after })
     }
@@ -143,7 +159,9 @@ impl Sender {
     }
 }
 
+/// Without the URL, whose query may hold a key.
 fn causes(error: reqwest::Error) -> String {
+    let error = error.without_url();
     let chain = std::iter::successors(Some(&error as &dyn Error), |error| (*error).source());
     chain.map(ToString::to_string).collect::<Vec<_>>().join(": ")
 }
@@ -166,14 +184,14 @@ mod tests {
     use crate::queue::tests::store;
 
     /// Answers one request, and returns its head and its plain body.
-    async fn answer(listener: &TcpListener, status: u16) -> (String, Vec<u8>) {
+    async fn answer(listener: &TcpListener, status: u16, text: &str) -> (String, Vec<u8>) {
         let (mut stream, mut head) = (BufReader::new(listener.accept().await.unwrap().0), String::new());
         while stream.read_line(&mut head).await.unwrap() > 2 {}
         let length = head.lines().find_map(|line| line.strip_prefix("content-length: ")).unwrap();
         let mut body = vec![0; length.parse().unwrap()];
         stream.read_exact(&mut body).await.unwrap();
         stream
-            .write_all(format!("HTTP/1.1 {status} X\r\nconnection: close\r\n\r\nbad s3cret").as_bytes())
+            .write_all(format!("HTTP/1.1 {status} X\r\nconnection: close\r\n\r\n{text}").as_bytes())
             .await
             .unwrap();
         (head, snap::raw::Decoder::new().decompress_vec(&body).unwrap())
@@ -194,7 +212,7 @@ mod tests {
         let sender = Sender::new(Name::first(), Arc::clone(&queue), Arc::new(|_| Ok("s3cret\n".to_string())));
         let serve = async {
             for (at, status) in [(1, 503), (1, 429), (1, 200), (2, 400), (3, 302), (3, 200)] {
-                let (head, body) = answer(&listener, status).await;
+                let (head, body) = answer(&listener, status, "bad s3cret").await;
                 assert_eq!(body, Batch::of(&["m"], at).bytes, "{status}");
                 assert!(head.contains("Bearer s3cret\r\n") && head.contains("x-scope-orgid: shop"), "{head}");
             }
@@ -203,5 +221,30 @@ mod tests {
         let status = queue.status();
         assert_eq!((status.sent, status.refused, status.waiting, status.retries), (2, 1, 0, 3));
         assert_eq!(status.loss.unwrap().1, r#"it answered 400 Bad Request: "bad ***""#);
+    }
+
+    #[tokio::test]
+    async fn a_request_that_can_never_succeed_does_not_hold_up_the_others_for_ever() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let store = store(&format!("http://{}/write", listener.local_addr().unwrap()));
+        let queue = Arc::new(Queue::new(store.into()));
+        for at in 1..=2 {
+            queue.push(&Batch::of(&["m"], at));
+            queue.seal();
+        }
+        let sender = Sender::new(Name::first(), Arc::clone(&queue), Arc::new(|_| Ok(String::new())));
+        let serve = async {
+            answer(&listener, 500, TOO_OLD).await;
+            let second = answer(&listener, 500, "").await.1;
+            assert_eq!(second, Batch::of(&["m"], 2).bytes);
+            (3..50_000).for_each(|at| queue.push(&Batch::of(&[&"m".repeat(200)], at)));
+            while answer(&listener, 500, "").await.1 == second {}
+        };
+        tokio::select! {
+            () = sender.run(CancellationToken::new()) => panic!("it was not stopped"),
+            served = timeout(REQUEST_TIMEOUT, serve) => served.unwrap(),
+        }
+        let status = queue.status();
+        assert_eq!((status.refused, status.waiting + status.overflowed), (1, 49_998));
     }
 }

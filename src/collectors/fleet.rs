@@ -87,6 +87,8 @@ struct Watched {
     cadence: Cadence,
     /// When its next reading is due.
     due_ms: i64,
+    /// The last reading that was due before this peer began to read it.
+    taken_over_ms: i64,
     in_flight: bool,
     priority: ScriptPriority,
     log: CheckLog,
@@ -261,6 +263,7 @@ impl Fleet {
                 job,
                 cadence,
                 due_ms: cadence.first_due(now, newest.get(&counter).copied()),
+                taken_over_ms: cadence.last_due(now),
                 in_flight: false,
                 priority: ScriptPriority::default(),
                 log: CheckLog::default(),
@@ -340,7 +343,8 @@ impl Fleet {
                     self.metrics.lag_ms.add(u64::try_from(late.as_millis()).unwrap_or(0));
                     watched.in_flight = true;
                     let (job, rates) = (Arc::clone(&watched.job), Arc::clone(&watched.rates));
-                    readings.push(Due { id: watched.id, job, rates, tick, priority: watched.priority });
+                    let (priority, is_repeated) = (watched.priority, tick.0 == watched.taken_over_ms);
+                    readings.push(Due { id: watched.id, job, rates, tick, is_repeated, priority });
                 }
             }
             node.schedule(&name, &mut self.timers);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use foldhash::fast::RandomState;
 use rscaler_command::{Command, Reply, RowSeries, SampleBatch, SampleRow, SampleSource};
-use rscaler_forward::{Batch, Route, Source};
+use rscaler_forward::{Batch, Route, Source, has_valid_names};
 use rscaler_labels::NAME;
 use rscaler_model::{ClusterSelector, Counter, Kind, MetricMetadata, Name};
 use rscaler_series::KeyRef;
@@ -285,7 +285,7 @@ pub(super) async fn store(request: &Request, sent: &Sent) -> Result<Stored, Prob
                     let samples = &sent.rest.samples[series.samples.clone()];
                     forwarded.push((place.clone(), samples));
                     if !route.keeps(metric()) {
-                        add(&mut stored.total, only_forwarded(now_ms, samples));
+                        add(&mut stored.total, only_forwarded(now_ms, &place.set, samples));
                         continue;
                     }
                 }
@@ -315,21 +315,33 @@ pub(super) async fn store(request: &Request, sent: &Sent) -> Result<Stored, Prob
     }
     describe(request, sent, part).await?;
     // This comes last: after an error the agent repeats its request, and the stores would get it twice.
-    forward(now_ms, &routes, &forwarded).await;
+    forward(&caller.actor.to_string(), now_ms, &routes, &forwarded).await;
     Ok(stored)
 }
 
-fn only_forwarded(now_ms: i64, samples: &[wire::Sample]) -> SamplesPushed {
+fn only_forwarded(now_ms: i64, set: &str, samples: &[wire::Sample]) -> SamplesPushed {
+    if !has_valid_names(set) {
+        let why = format!(
+            "`{:.80}`: names that are forwarded may have only letters, digits and `_`",
+            read_set(set).0
+        );
+        return SamplesPushed { dropped: samples.len() as u32, not_kept: Some(why), ..NOTHING };
+    }
     let dropped =
         samples.iter().filter(|sample| sample.at > now_ms + rscaler_series::FUTURE_MS).count() as u32;
     let too_far_ahead = (dropped > 0).then(|| AHEAD.to_string());
     SamplesPushed { accepted: samples.len() as u32 - dropped, dropped, too_far_ahead, ..NOTHING }
 }
 
-async fn forward(now_ms: i64, routes: &[Option<Arc<Route>>], all: &[(Placed<'_>, &[wire::Sample])]) {
+async fn forward(
+    client: &str,
+    now_ms: i64,
+    routes: &[Option<Arc<Route>>],
+    all: &[(Placed<'_>, &[wire::Sample])],
+) {
     for some in all.chunks(SampleBatch::ROWS_MAX) {
         for same in some.chunk_by(|(one, _), (next, _)| one.taker == next.taker) {
-            let mut batch = Batch::new(now_ms, AGENT_DELAY_MS);
+            let mut batch = Batch::new(now_ms, AGENT_DELAY_MS).sent_by(client);
             for (place, samples) in same {
                 batch.add(place.source(), &place.set, samples.iter().map(|sample| (sample.at, sample.value)));
             }
