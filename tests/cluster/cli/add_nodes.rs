@@ -3,6 +3,7 @@
 use rscaler_test_support::hosts::Host;
 use rscaler_test_support::plane::Plane;
 use rscaler_test_support::prometheus::Api;
+use rscaler_test_support::sshd::KeyKind;
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -36,9 +37,36 @@ async fn one_command_leads_from_an_address_to_metrics_and_triggers() {
         assert!(plane.cli_ok(&["counters", "try", counter]).contains("box"), "{counter}");
     }
 
+    // Further hosts share the profile with this key, and known ones get triggers in their own cluster.
+    let other = Host::start();
+    plane.apply("{kind: cluster, name: db}");
+    plane.send(reqwest::Method::PATCH, "nodes/box", Some(json!({"cluster": "db"}))).await.unwrap();
+    let (ok, said) = add(&["--triggers"]);
+    assert!(ok && said.contains("trigger `"), "{said}");
+    let address = format!("{}@{}:{}", host.user(), other.address(), other.port());
+    let said = plane.cli(&["nodes", "add", &address, "-i", key.to_str().unwrap()]).stderr;
+    assert!(String::from_utf8_lossy(&said).contains(&format!("with ssh-profile `{}`", host.user())));
+
     host.new_host_keys();
     host.restart();
     let (ok, said) = add(&["--yes"]);
     assert!(!ok && said.contains("has changed"), "{said}");
     assert!(plane.get("nodes/box").await.is_ok());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn commands_that_run_together_keep_their_own_keys() {
+    let (hosts, plane) = ([(); 3].map(|()| Host::start()), Plane::start(1).await);
+    let commands = hosts.each_ref().map(|host| {
+        let key = plane.path(&format!("key-{}-{}", host.address(), host.port()));
+        std::fs::write(&key, host.add_client_key(KeyKind::Ed25519, "")).unwrap();
+        let address = format!("{}@{}:{}", host.user(), host.address(), host.port());
+        plane.cli_command(&["nodes", "add", &address, "--yes", "-i", key.to_str().unwrap()])
+    });
+    for mut running in commands.map(|mut command| command.spawn().unwrap()) {
+        assert!(running.wait().unwrap().success());
+    }
+    let profiles = plane.get("ssh-profiles").await.unwrap();
+    let versions: Vec<_> = profiles["items"].as_array().unwrap().iter().map(|it| &it["version"]).collect();
+    assert_eq!(versions, [1; 3]);
 }

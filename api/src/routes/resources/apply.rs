@@ -31,7 +31,8 @@ pub(super) fn endpoints() -> Vec<Endpoint> {
         Endpoint::post("/api/v1/apply", Access::ADMIN.somewhere(), "Applies many documents at once", apply)
             .describe(
                 "Either all documents are applied or none. Each document needs its `kind`. If a document has a `version` and others \
-                 have changed the object since then, nothing is applied, and the answer is 409 with the fields that differ. With \
+                 have changed the object since then, nothing is applied, and the answer is 409 with the fields that differ. So \
+                 a document with `version` 0 can only create its object. With \
                  `dry_run`, nothing is changed, and the answer has the differences. With `prune`, objects that no document names \
                  are deleted; users, tokens, groups, identity providers and nodes \
                  that the control plane has launched are never deleted, and secrets only if the documents contain secrets.",
@@ -145,7 +146,7 @@ async fn plan(request: &Request, wanted: &[Wanted], prune: Option<LabelSelector>
         }
         let expect = match &existing {
             Some(existing) if prepared.keeps || read_at.is_some() => Expect::Version(existing.meta.version),
-            None if prepared.token.is_some() => Expect::Absent,
+            None if prepared.token.is_some() || read_at == Some(0) => Expect::Absent,
             _ => Expect::Any,
         };
         if let Some(text) = prepared.token {

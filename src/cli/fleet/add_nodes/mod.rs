@@ -5,6 +5,7 @@
 mod plan;
 mod trust;
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use clap::Args;
@@ -12,11 +13,14 @@ use rscaler_client::Client;
 use rscaler_types::{ApplyOptions, Kind, Name};
 use serde::Serialize;
 use serde_json::json;
+use tokio::signal::unix::{SignalKind, signal};
 
 use self::plan::Plan;
 use crate::failure::{Done, Failure};
 use crate::output::{self, Column, Format, cell, field};
 use crate::{complete, values};
+
+const DEFAULT_CLUSTER: &str = "default";
 
 /// Options of `nodes add`.
 #[derive(Args, Debug)]
@@ -31,7 +35,7 @@ pub struct AddArgs {
     #[arg(long, conflicts_with = "identity", value_parser = values::name, add = complete::names(Kind::SshProfile))]
     ssh_profile: Option<Name>,
     /// The cluster of the nodes; it is created if it is missing
-    #[arg(long, default_value = "default", value_parser = values::name, add = complete::names(Kind::Cluster))]
+    #[arg(long, default_value = DEFAULT_CLUSTER, value_parser = values::name, add = complete::names(Kind::Cluster))]
     cluster: Name,
     /// The name of the node, for a single host. Default: its address
     #[arg(long, value_parser = values::name)]
@@ -84,25 +88,37 @@ pub(super) async fn add(client: &Client, format: Format, args: &AddArgs) -> Done
             )));
         }
     }
-    let mut plan = Plan::new(client, args).await?;
-    plan.create(client).await?;
-    if args.identity.is_some() && plan.hosts.iter().any(|host| host.known) {
-        eprintln!("Known hosts keep their SSH profile: -i is only for new ones.");
+    let mut plan = Plan::carry_out(client, args).await?;
+    let differs = |host: &Host| {
+        args.identity.is_some()
+            || args.name.as_ref().is_some_and(|name| name.as_str() != host.name)
+            || ![DEFAULT_CLUSTER, &host.cluster].contains(&args.cluster.as_str())
+    };
+    if plan.hosts.iter().any(|host| host.known && differs(host)) {
+        eprintln!(
+            "Known hosts keep their name, cluster and SSH profile. `rscaler edit node NAME` changes the last two."
+        );
     }
     tokio::select! {
         biased;
         _ = tokio::signal::ctrl_c() => eprintln!(),
+        () = received(SignalKind::hangup()) => {}
+        () = received(SignalKind::terminate()) => {}
         () = trust::log_in(client, args, &mut plan.hosts) => {}
     }
-    plan.delete_unused(client).await?;
+    let created = plan.delete_unused(client).await?;
     output::items(format, &plan.hosts, COLUMNS)?;
-    if let Some(host) =
-        plan.hosts.iter().find(|it| it.failure.is_none() && it.cluster == args.cluster.as_str())
-    {
-        watch(client, args).await?;
-        if let Some(peer) = client.endpoints().first() {
-            eprintln!("Graphs: {peer}/hosts/{}", host.name);
-        }
+    created.iter().for_each(|(kind, name)| eprintln!("{kind} `{name}` created"));
+    let watched = || {
+        plan.hosts
+            .iter()
+            .filter(|it| it.failure.is_none() && (args.triggers || it.cluster == args.cluster.as_str()))
+    };
+    for cluster in watched().filter_map(|host| Name::new(&host.cluster).ok()).collect::<BTreeSet<_>>() {
+        watch(client, args, &cluster).await?;
+    }
+    if let Some((peer, host)) = client.endpoints().first().zip(watched().next()) {
+        eprintln!("Graphs: {peer}/hosts/{}", host.name);
     }
     match plan.hosts.iter().filter(|host| host.failure.is_some()).count() {
         0 => Ok(()),
@@ -112,11 +128,18 @@ pub(super) async fn add(client: &Client, format: Format, args: &AddArgs) -> Done
     }
 }
 
+async fn received(kind: SignalKind) {
+    match signal(kind) {
+        Ok(mut signals) => drop(signals.recv().await),
+        Err(_) => std::future::pending().await,
+    }
+}
+
 /// Creates what the control plane suggests for the cluster.
-async fn watch(client: &Client, args: &AddArgs) -> Done {
+async fn watch(client: &Client, args: &AddArgs, cluster: &Name) -> Done {
     let is_trigger = |document: &serde_json::Value| document["kind"] == Kind::Trigger.as_str();
     let (mut documents, mut offered) = (Vec::new(), Vec::new());
-    for suggestion in client.suggestions(&args.cluster).await? {
+    for suggestion in client.suggestions(cluster).await? {
         let is_alert = suggestion.documents.iter().any(is_trigger);
         if suggestion.id == "linux" || is_alert && args.triggers {
             documents.extend(suggestion.documents);
@@ -136,6 +159,11 @@ async fn watch(client: &Client, args: &AddArgs) -> Done {
     if documents.iter().any(is_trigger) && args.notify.is_empty() {
         eprintln!(
             "The triggers notify only the receivers of the settings, if there are any: see Notifications on the web page."
+        );
+    }
+    if !documents.iter().any(is_trigger) && !args.notify.is_empty() {
+        eprintln!(
+            "Cluster `{cluster}` has its triggers already, so --notify has changed nothing: set `notify` with `rscaler edit trigger NAME`."
         );
     }
     if !offered.is_empty() {

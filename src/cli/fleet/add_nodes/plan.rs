@@ -1,16 +1,16 @@
 //! The cluster, the SSH profiles and the nodes that `nodes add` creates.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{IsTerminal as _, Read as _, stdin};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use rscaler_client::{Client, ITEMS_MAX};
+use rscaler_client::{Client, Error, ITEMS_MAX};
 use rscaler_types::{ApplyOptions, Kind};
 use serde_json::{Value, json};
 
 use super::{AddArgs, Host};
-use crate::failure::{Done, Failure};
+use crate::failure::Failure;
 use crate::fleet::import::documents::Import;
 use crate::fleet::import::hosts::address::{self, Address};
 use crate::fleet::import::hosts::local;
@@ -20,6 +20,8 @@ use crate::{confirm, prompt};
 const HOSTS_MAX: usize = 1000;
 /// More than the control plane takes, so that it refuses a larger file.
 const KEY_BYTES_MAX: u64 = 128 << 10;
+/// How often it is planned again because others have taken the same names meanwhile.
+const TRIES_MAX: u32 = 8;
 
 pub(super) struct Plan {
     pub(super) hosts: Vec<Host>,
@@ -29,20 +31,46 @@ pub(super) struct Plan {
     names: Import,
     /// By name, the existing ones and the new ones.
     profiles: BTreeMap<String, Value>,
+    /// The existing profiles that have the key of `-i`.
+    with_key: BTreeSet<String>,
     /// The profile that was chosen for each user.
     chosen: BTreeMap<String, String>,
 }
 
 impl Plan {
-    pub(super) async fn new(client: &Client, args: &AddArgs) -> Result<Plan, Failure> {
+    /// Plans and creates what is missing.
+    pub(super) async fn carry_out(client: &Client, args: &AddArgs) -> Result<Plan, Failure> {
+        for _ in 0..TRIES_MAX {
+            let mut plan = Plan::new(client, args).await?;
+            if plan.create(client).await? {
+                return Ok(plan);
+            }
+        }
+        Err(Failure::Failed("others keep creating objects with the same names: try again".into()))
+    }
+
+    async fn new(client: &Client, args: &AddArgs) -> Result<Plan, Failure> {
         let addresses = addresses(args)?;
         let mut names = Import::default();
         let mut nodes = existing(client, Kind::Node, &mut names).await?;
         let profiles = existing(client, Kind::SshProfile, &mut names).await?;
         let has_cluster =
             existing(client, Kind::Cluster, &mut names).await?.contains_key(args.cluster.as_str());
-        let mut plan =
-            Plan { hosts: Vec::new(), documents: Vec::new(), names, profiles, chosen: BTreeMap::new() };
+        let is_meant = |profile: &&Value| {
+            addresses.iter().any(|it| it.user.as_deref().is_some_and(|user| fits(profile, user)))
+        };
+        let with_key = match &args.identity {
+            Some(file) => with_key(client, profiles.values().filter(is_meant), &read_key(file)?).await,
+            None => BTreeSet::new(),
+        };
+        let mut plan = Plan {
+            hosts: Vec::new(),
+            documents: Vec::new(),
+            names,
+            profiles,
+            with_key,
+            chosen: BTreeMap::new(),
+        };
         for address in addresses {
             let known = nodes.values().find(|node| plan.is_at(node, &address, args)).cloned();
             let node = known.clone().map_or_else(|| plan.new_node(&address, args), Ok)?;
@@ -61,6 +89,8 @@ impl Plan {
         if !has_cluster && !plan.documents.is_empty() {
             plan.documents.insert(0, json!({"kind": Kind::Cluster.as_str(), "name": args.cluster}));
         }
+        // So they can't replace what others create at the same time.
+        plan.documents.iter_mut().for_each(|document| document["version"] = json!(0));
         Ok(plan)
     }
 
@@ -120,15 +150,12 @@ impl Plan {
     }
 
     fn profile_of(&mut self, user: &str, args: &AddArgs) -> Result<String, Failure> {
-        let is_direct = |profile: &Value| {
-            profile["jump"].is_null() && profile["port"].as_u64().is_none_or(|port| port == 22)
-        };
-        let fitting =
-            self.profiles.iter().filter(|(_, profile)| profile["user"] == user && is_direct(profile));
+        let fitting = self.profiles.iter().filter(|(_, profile)| fits(profile, user));
+        let fitting = fitting.filter(|(name, _)| args.identity.is_none() || self.with_key.contains(*name));
         let file = match (&args.identity, &fitting.map(|(name, _)| name.as_str()).collect::<Vec<_>>()[..]) {
-            (Some(file), _) => file.clone(),
+            (Some(file), []) => file.clone(),
             (None, []) => own_key()?,
-            (None, [only]) => {
+            (None, [only]) | (Some(_), [only, ..]) => {
                 eprintln!("Logging in with ssh-profile `{only}`.");
                 return Ok((*only).to_string());
             }
@@ -139,19 +166,17 @@ impl Plan {
                 )));
             }
         };
-        let mut key = String::new();
-        let read = File::open(&file).and_then(|file| file.take(KEY_BYTES_MAX).read_to_string(&mut key));
-        read.map_err(|why| Failure::Failed(format!("cannot read the key {}: {why}", file.display())))?;
+        let key = read_key(&file)?;
         let name = self.names.reserve(Kind::SshProfile, user).to_string();
         self.documents
             .push(json!({"kind": Kind::SshProfile.as_str(), "name": name, "user": user, "key": key}));
         Ok(name)
     }
 
-    /// Asks for the passphrase of the key, if the control plane says that it needs one.
-    pub(super) async fn create(&mut self, client: &Client) -> Done {
+    /// Asks for the passphrase of the key, if the control plane says that it needs one. Returns false if a name was taken.
+    async fn create(&mut self, client: &Client) -> Result<bool, Failure> {
         if self.documents.is_empty() {
-            return Ok(());
+            return Ok(true);
         }
         match self.apply(client).await {
             Err(failure) if failure.message().is_some_and(|said| said.contains("passphrase")) => {
@@ -171,7 +196,7 @@ impl Plan {
         }
     }
 
-    async fn apply(&self, client: &Client) -> Done {
+    async fn apply(&self, client: &Client) -> Result<bool, Failure> {
         let named = |pointer: &str| {
             let document =
                 pointer.split('/').find_map(|part| self.documents.get(part.parse::<usize>().ok()?));
@@ -182,11 +207,15 @@ impl Plan {
                 .to_string()
         };
         let applied = client.apply_values(&self.documents, &ApplyOptions::default()).await;
-        applied.map(drop).map_err(|error| Failure::from(error).naming(named))
+        match applied {
+            Err(error) if is_conflict(&error) => Ok(false),
+            applied => applied.map(|_| true).map_err(|error| Failure::from(error).naming(named)),
+        }
     }
 
-    /// Deletes what was created only for hosts that have failed.
-    pub(super) async fn delete_unused(&self, client: &Client) -> Done {
+    /// Deletes what was created only for hosts that have failed. Returns the new clusters and profiles that stay.
+    pub(super) async fn delete_unused(&self, client: &Client) -> Result<Vec<(Kind, String)>, Failure> {
+        let mut kept = Vec::new();
         for document in self.documents.iter().rev() {
             let (Some(kind), name) = (Kind::meant_by(&field(document, "kind")), field(document, "name"))
             else {
@@ -198,11 +227,46 @@ impl Plan {
                 _ => host.cluster == name,
             };
             if !self.hosts.iter().any(|host| host.failure.is_none() && uses(host)) {
-                client.delete(kind, &name).await?;
+                match client.delete(kind, &name).await {
+                    // The nodes of others use it by now.
+                    Err(error) if is_conflict(&error) && kind != Kind::Node => {}
+                    deleted => deleted?,
+                }
+            } else if kind != Kind::Node {
+                kept.insert(0, (kind, name));
             }
         }
-        Ok(())
+        Ok(kept)
     }
+}
+
+fn is_conflict(error: &Error) -> bool {
+    matches!(error, Error::Problem(problem) if [409, 412].contains(&problem.status))
+}
+
+/// Whether a profile logs in as this user, directly and at the usual port.
+fn fits(profile: &Value, user: &str) -> bool {
+    profile["user"] == user
+        && profile["jump"].is_null()
+        && profile["port"].as_u64().is_none_or(|port| port == 22)
+}
+
+fn read_key(file: &Path) -> Result<String, Failure> {
+    let mut key = String::new();
+    let read = File::open(file).and_then(|file| file.take(KEY_BYTES_MAX).read_to_string(&mut key));
+    read.map_err(|why| Failure::Failed(format!("cannot read the key {}: {why}", file.display())))?;
+    Ok(key)
+}
+
+/// The strict ones of these profiles that have this key. Keys are never shown, but a dry run tells whether one would change.
+async fn with_key(client: &Client, profiles: impl Iterator<Item = &Value>, key: &str) -> BTreeSet<String> {
+    let (mut found, options) = (BTreeSet::new(), ApplyOptions { dry_run: true, ..ApplyOptions::default() });
+    for mut profile in profiles.filter(|it| it["host_key"] == "strict").cloned() {
+        (profile["kind"], profile["key"]) = (json!(Kind::SshProfile.as_str()), json!(key));
+        let changes = client.apply_values(&[profile], &options).await.into_iter().flat_map(|it| it.changes);
+        found.extend(changes.filter(|change| change.effect == "unchanged").map(|change| change.name));
+    }
+    found
 }
 
 fn addresses(args: &AddArgs) -> Result<Vec<Address>, Failure> {

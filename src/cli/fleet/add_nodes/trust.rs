@@ -8,7 +8,8 @@ use super::{AddArgs, Host};
 use crate::confirm;
 use crate::output::cell;
 
-const OTHER_KEY: &str = "its fingerprint is none of those given";
+const OTHER_KEY: &str =
+    "its fingerprint is none of those given. Of a host with several keys, give that of each type";
 const AT_ONCE: usize = 8;
 /// Progress is told after this many hosts.
 const TELL_EVERY: usize = 25;
