@@ -49,6 +49,7 @@ pub fn convert(file: &Value) -> Result<GrafanaImport, String> {
         range: range(&source["time"], &mut notes),
         variables: variables::convert(source, &mut notes)?,
         rows: rows::convert(source, &mut notes)?,
+        panel_count: None,
     };
     dashboard.check().map_err(|errors| {
         let told: Vec<_> =

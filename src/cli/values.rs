@@ -2,6 +2,8 @@
 
 use std::str::FromStr;
 
+use jiff::civil::Date;
+use jiff::tz::TimeZone;
 use rscaler_types::{Expiry, Name, Percent, Span, Stream};
 
 fn read<T: FromStr>(text: &str, right: &str) -> Result<T, String> {
@@ -33,9 +35,14 @@ pub(crate) fn expiry(text: &str) -> Result<Expiry, String> {
     read(text, "a duration such as 90d, or a time such as 2026-02-03T04:05:06Z")
 }
 
-/// A time, or how long ago it was.
+/// A time, or how long ago it was. A date stands for its beginning on this machine.
 pub(crate) fn past(text: &str) -> Result<Expiry, String> {
-    read(text, "a duration such as 90s, 5m, 1h30m or 7d, or a time such as 2026-02-03T04:05:06Z")
+    let midnight = Date::strptime("%Y-%m-%d", text).and_then(|date| date.to_zoned(TimeZone::system()));
+    let text = midnight.map_or_else(|_| text.to_string(), |it| it.timestamp().to_string());
+    read(
+        &text,
+        "a duration such as 90s, 5m, 1h30m or 7d, or a time such as 2026-02-03T04:05:06Z or 2026-02-03",
+    )
 }
 
 /// A number that is not 0.
@@ -81,6 +88,14 @@ pub(crate) fn percentage(text: &str) -> Result<Percentage, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_date_is_its_midnight_here() {
+        let midnight =
+            Date::constant(2026, 2, 3).to_zoned(TimeZone::system()).map(|it| it.timestamp().to_string());
+        assert_eq!(past("2026-02-03"), Ok(past(&midnight.unwrap_or_default()).expect("it is a time")));
+        assert!(past("2026-02-03T04:05").is_err(), "its hours must not be dropped");
+    }
 
     #[test]
     fn what_would_be_right_is_said_of_each_value() {

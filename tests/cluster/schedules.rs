@@ -38,6 +38,9 @@ async fn a_schedule_runs_its_steps_and_shows_its_next_times() {
     assert_eq!((times.len(), times[0] % 86_400, times[4] - times[0]), (5, 18 * 3600 + 1800, 4 * 86_400));
     assert!(plane.cli_ok(&["schedules", "list"]).contains("disabled"));
     assert!(plane.cli_ok(&["runs", "list", "--schedule", "often"]).contains("schedule often"));
+    plane.apply("{kind: action, name: fail, type: command, script: exit 7}");
+    plane.apply("{kind: schedule, name: bad, every: 1h, steps: [{action: fail, target: {node: web00}}], enabled: false}");
+    assert_eq!(plane.cli(&["schedules", "run", "bad", "--wait"]).status.code(), Some(7));
     let never = json!({"name": "never", "cron": "0 0 31 4 *", "steps": [{"action": "note", "target": {"node": "web00"}}]});
     assert_eq!(plane.post("schedules", never).await.unwrap_err().1["errors"][0]["pointer"], "/cron");
 }

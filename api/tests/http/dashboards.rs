@@ -23,6 +23,24 @@ async fn a_converted_dashboard_is_saved_and_read_back_as_it_was() {
 }
 
 #[tokio::test]
+async fn panels_are_neither_lost_through_a_list_nor_hidden_in_a_difference() {
+    let fixture = start().await;
+    let document = |max| {
+        let panel = json!({"type": "gauge", "max": max, "queries": [{"expr": "up"}]});
+        json!({"kind": "dashboard", "name": "shop", "rows": [{"panels": [panel]}]})
+    };
+    assert_eq!(fixture.post("/api/v1/dashboards", document(8)).await.status, 201);
+    let listed = fixture.get("/api/v1/dashboards").await.json()["items"][0].take();
+    assert_eq!(fixture.put("/api/v1/dashboards/shop", listed).await.pointers(), ["/panel_count"]);
+    let preview = fixture.post("/api/v1/apply?dry_run=true", json!([document(9)])).await.json();
+    assert_eq!(preview["changes"][0]["diff"][0]["pointer"], "/rows/0/panels/0/max");
+
+    let mut new = document(9);
+    new["version"] = json!(0);
+    assert_eq!(fixture.post("/api/v1/apply", json!([new])).await.status, 409, "it exists");
+}
+
+#[tokio::test]
 async fn all_mistakes_of_a_dashboard_are_told_at_once() {
     let fixture = start().await;
     let panel = json!({"type": "gauge", "at": {"x": 20, "y": 0, "w": 5, "h": 4}, "thresholds": [{"color": "url(x)"}]});

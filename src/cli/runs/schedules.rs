@@ -24,6 +24,9 @@ pub enum SchedulesCommand {
         /// The schedule
         #[arg(value_parser = values::name, add = complete::names(Kind::Schedule))]
         name: Name,
+        /// Print the output of the run, and exit with its result
+        #[arg(long)]
+        wait: bool,
     },
 }
 
@@ -39,9 +42,11 @@ const COLUMNS: &[Column<ScheduleState>] = &[
 pub(crate) async fn schedules(client: &Client, format: Format, command: SchedulesCommand) -> Done {
     match command {
         SchedulesCommand::List => output::items(format, &client.schedule_states().await?, COLUMNS),
-        SchedulesCommand::Run { name } => {
+        SchedulesCommand::Run { name, wait } => {
             let started = client.run_schedule(name.as_str()).await?;
-            if format == Format::Table {
+            if wait {
+                super::run::show(client, format, started.run, true).await
+            } else if format == Format::Table {
                 output::say(&format!("run {}", started.run))
             } else {
                 output::object(format, &started)

@@ -110,6 +110,11 @@ fn place(
     let is_meant =
         |cluster: &Name| counter.covers(cluster) && asked.cluster.as_ref().is_none_or(|it| it == cluster);
     let mut clusters = state.objects_of(Kind::Cluster).map(|(cluster, _)| cluster).filter(|it| is_meant(it));
+    if let Some(cluster) =
+        asked.cluster.as_ref().filter(|it| !is_meant(it) || state.object(Kind::Cluster, it).is_none())
+    {
+        return Err(Problem::field("/cluster", format!("counter `{name}` covers no cluster `{cluster}`")));
+    }
     if counter.is_read_on_clusters() {
         if asked.node.is_some() {
             return Err(Problem::field(

@@ -89,17 +89,29 @@ fn compare(pointer: &str, before: &Value, after: &Value, out: &mut Vec<Differenc
     if before == after {
         return;
     }
-    let (Value::Object(old), Value::Object(new)) = (before, after) else {
-        let pointer = pointer.to_string();
-        out.push(Difference { pointer, before: Some(before.clone()), after: Some(after.clone()) });
-        return;
-    };
-    let keys: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
-    for key in keys {
-        let pointer = format!("{pointer}/{}", key.replace('~', "~0").replace('/', "~1"));
-        match (old.get(key), new.get(key)) {
+    let mut compare_part = |part: String, old: Option<&Value>, new: Option<&Value>| {
+        let pointer = format!("{pointer}/{part}");
+        match (old, new) {
             (Some(old), Some(new)) => compare(&pointer, old, new, out),
             (old, new) => out.push(Difference { pointer, before: old.cloned(), after: new.cloned() }),
+        }
+    };
+    match (before, after) {
+        (Value::Object(old), Value::Object(new)) => {
+            for key in old.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
+                compare_part(key.replace('~', "~0").replace('/', "~1"), old.get(key), new.get(key));
+            }
+        }
+        // The lists of a dashboard are too long to show. Programs expect all others whole.
+        (Value::Array(old), Value::Array(new))
+            if ["/rows", "/variables"].iter().any(|it| pointer.starts_with(it)) =>
+        {
+            (0..old.len().max(new.len()))
+                .for_each(|at| compare_part(at.to_string(), old.get(at), new.get(at)));
+        }
+        _ => {
+            let pointer = pointer.to_string();
+            out.push(Difference { pointer, before: Some(before.clone()), after: Some(after.clone()) });
         }
     }
 }

@@ -35,6 +35,10 @@ pub struct Dashboard {
     /// Groups of panels, from top to bottom: at most 100, with 1,000 panels in all. Lists of dashboards leave them out.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rows: Vec<DashboardRow>,
+    /// Only in lists, in the place of `rows`. A document that has it is refused, because it would delete the panels.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(read_only)]
+    pub panel_count: Option<usize>,
 }
 
 /// A choice above a dashboard. With neither `label` nor `values` it takes any text.
@@ -115,6 +119,10 @@ impl Document for Dashboard {
     type Content = rscaler_model::Dashboard;
 
     fn convert(mut self) -> Result<Fields, Vec<FieldError>> {
+        if self.panel_count.is_some() {
+            let detail = "this is an item of a list, which has no `rows`: read the dashboard by its name, and change that";
+            return Err(vec![FieldError::new("/panel_count", detail)]);
+        }
         self.check()?;
         let cluster = self.cluster.take();
         let layout =
@@ -129,7 +137,9 @@ impl Document for Dashboard {
     }
 
     fn summarize(stored: &rscaler_model::Dashboard) -> Self {
-        Dashboard { rows: Vec::new(), ..Self::show(stored) }
+        let whole = Self::show(stored);
+        let panel_count = Some(whole.rows.iter().map(|row| row.panels.len()).sum());
+        Dashboard { rows: Vec::new(), panel_count, ..whole }
     }
 }
 

@@ -25,15 +25,24 @@ pub struct GrafanaArgs {
     /// Only roles for this cluster see the dashboards
     #[arg(long, value_parser = values::name, add = complete::names(Kind::Cluster))]
     cluster: Option<Name>,
+    /// The name of the dashboard, for a single file. Default: made from its title
+    #[arg(long, value_parser = values::name)]
+    name: Option<Name>,
 }
 
 pub(super) fn run(format: Format, args: &GrafanaArgs) -> Done {
+    if args.name.is_some() && args.files.len() > 1 {
+        return Err(Failure::Usage("--name is for a single file".into()));
+    }
     let mut import = Import::default();
     for file in &args.files {
         let failed = |why: String| Failure::Failed(printable(&format!("{}: {why}", file.display())));
         let GrafanaImport { mut dashboard, left_out, .. } =
             convert(file).map_err(|why| failed(format!("{why:#}")))?;
-        let name = import.name(Kind::Dashboard, &field(&dashboard, "name"));
+        let name = import.name(
+            Kind::Dashboard,
+            &args.name.as_ref().map_or_else(|| field(&dashboard, "name"), Name::to_string),
+        );
         dashboard["cluster"] = json!(args.cluster);
         import.add_as::<Dashboard>(&name, dashboard).map_err(failed)?;
         import.left_out.extend(left_out.iter().map(|note| format!("{name}: {} ({})", note.what, note.place)));
