@@ -33,6 +33,12 @@ impl CheckStatus {
         CheckStatus { last, failure: None, failures_in_row: 0, failures_total: 0, output: None, full: None }
     }
 
+    /// Whether there is nothing to tell: no failure, no exit code but 0, and never a full quota.
+    pub fn is_calm(&self) -> bool {
+        let exit_code = self.output.as_ref().and_then(|output| output.exit_code);
+        self.failure.is_none() && self.full.is_none() && exit_code.is_none_or(|code| code == 0)
+    }
+
     /// The quota that keeps some of its series from being created at `now`, if one does.
     pub fn full_at(&self, now: Timestamp) -> Option<QuotaExceeded> {
         self.full.filter(|(_, at)| now.since(*at) < Self::FULL_FOR).map(|(full, _)| full)

@@ -8,7 +8,7 @@ use super::encoding::codec::{Bad, Reader, put_bytes, put_signed, put_varint};
 use super::encoding::column::CHUNK;
 use super::encoding::columns::{Samples, pack, unpack};
 use super::encoding::pack::Packer;
-use super::encoding::unpack::{PADDING, Take, Unpacker};
+use super::encoding::unpack::{PADDING, Take, Times, Unpacker};
 use super::encoding::waiting::{SAMPLE_BYTES_MAX, Waiting};
 
 /// A packed stream, with what is needed to decode it.
@@ -231,12 +231,18 @@ impl Head {
     /// Decodes all samples, both packed and waiting.
     pub(super) fn samples(&self) -> Samples {
         let mut samples = Samples::default();
-        // Can't fail, since this process has packed the stream itself.
-        let _ = unpack(self.base, self.stream(), &mut Vec::new(), &mut samples);
-        let (times, values, n) = self.waiting();
-        samples.times.extend_from_slice(&times[..n]);
-        samples.values.extend_from_slice(&values[..n]);
+        self.unpack(&mut Vec::new(), &mut samples);
         samples
+    }
+
+    /// Passes all samples to `out`. `scratch` is a buffer that can be used again.
+    pub(super) fn unpack(&self, scratch: &mut Vec<u8>, out: &mut impl Take) {
+        // Can't fail, since this process has packed the stream itself.
+        let _ = unpack(self.base, self.stream(), scratch, out);
+        let (times, values, n) = self.waiting();
+        if n > 0 {
+            out.take(Times::Each(&times[..n]), &values[..n]);
+        }
     }
 
     /// Decodes the newest samples, at most `max`.
@@ -259,14 +265,6 @@ impl Head {
             let mut packer = self.packer;
             packer.pack(&times[..n], &values[..n], out);
         }
-    }
-
-    /// Copies the packed samples and appends the waiting ones in packed form.
-    pub(super) fn copy(&self) -> Packed {
-        let mut bytes = Vec::with_capacity(self.stream_bytes + CHUNK * 4);
-        bytes.extend_from_slice(self.stream());
-        self.waiting_chunk(&mut bytes);
-        Packed { base: self.base, count: self.count(), bytes }
     }
 
     /// Takes out all samples and leaves an empty head.

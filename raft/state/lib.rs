@@ -276,6 +276,7 @@ impl State {
         }
         self.index_old_contents();
         self.index_former_nodes();
+        self.samples.index_checks();
         self.index_host_keys();
         self.index_runs();
         self.index_projects();

@@ -297,8 +297,9 @@ proptest! {
         prop_assert_eq!(head.hash(), samples.hash());
         prop_assert_eq!(head.count() as usize, model.len());
         prop_assert_eq!(head.first(), *model.first_key_value().unwrap().0);
-        let mut copied = Samples::default();
-        head.copy().unpack(&mut Vec::new(), &mut copied).unwrap();
+        let mut stored = Vec::new();
+        head.waiting_chunk(&mut stored);
+        let copied = Head::restore(head.first(), head.stream().to_vec(), &stored).unwrap().samples();
         prop_assert_eq!(&copied, &samples);
         let mut taken = Samples::default();
         head.take().unpack(&mut Vec::new(), &mut taken).unwrap();

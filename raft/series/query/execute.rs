@@ -116,10 +116,7 @@ impl Run<'_> {
                 let unpacked = sealed.packed.unpack(scratch, &mut within);
                 unpacked.map_err(|bad| Error::corrupt(sealed.id, bad.0))?;
             }
-            What::Head(packed) => {
-                let unpacked = packed.unpack(scratch, &mut within);
-                unpacked.map_err(|bad| Error::corrupt("an open head", bad.0))?;
-            }
+            What::Head(head) => head.unpack(scratch, &mut within),
         }
         self.result.samples_read += within.count;
         Ok(())

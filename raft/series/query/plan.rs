@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use super::{Agg, Limits, Query};
-use crate::head::Packed;
+use crate::head::Head;
 use crate::record::{Sealed, Series};
 use crate::store::{PREFETCHED, SeriesStore};
 use crate::{BlockId, Error, Resolution, SeriesId, SeriesKey};
@@ -21,7 +21,7 @@ pub(crate) struct Source {
 pub(super) enum What {
     Block(BlockId),
     Sealed(Arc<Sealed>),
-    Head(Packed),
+    Head(Head),
 }
 
 impl What {
@@ -29,7 +29,7 @@ impl What {
         match self {
             Self::Block(id) => id.start,
             Self::Sealed(sealed) => sealed.id.start,
-            Self::Head(packed) => packed.base,
+            Self::Head(head) => head.first(),
         }
     }
 
@@ -172,8 +172,11 @@ impl SeriesStore {
         match &selector.nodes {
             None => take(&mut self.dictionary.of_counter(&selector.counter))?,
             Some(nodes) => {
-                for node in nodes {
-                    take(&mut self.of_counter_on(&selector.counter, node).into_iter())?;
+                for some in nodes.chunks(PREFETCHED) {
+                    let found: Vec<_> =
+                        some.iter().flat_map(|node| self.of_counter_on(&selector.counter, node)).collect();
+                    self.prefetch(found.iter().take(PREFETCHED).copied());
+                    take(&mut found.into_iter())?;
                 }
             }
         }
@@ -259,7 +262,7 @@ impl SeriesStore {
         sources[raw..].sort_by_key(|source| source.what.start());
         if series.head.count() > 0 && series.head.first() < to && series.last >= from {
             plan.samples += u64::from(series.head.count());
-            sources.push(Source { what: What::Head(series.head.copy()), from, to });
+            sources.push(Source { what: What::Head(series.head.clone()), from, to });
         }
         sources
     }

@@ -40,7 +40,7 @@ impl SeriesStore {
         // Blocks may be stored out of order, so a head without a block may be between blocks.
         parts.sort_by_key(|(what, _)| what.start());
         if series.head.count() > 0 && series.head.first() < to && series.last >= from {
-            parts.push((What::Head(series.head.copy()), series.last));
+            parts.push((What::Head(series.head.clone()), series.last));
         }
         // Blocks may overlap, and each sample is to be read once.
         let mut next = from;

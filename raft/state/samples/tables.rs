@@ -1,5 +1,7 @@
 //! The tables and indexes of samples. Only this folder can change them.
 
+use std::collections::BTreeSet;
+
 use rscaler_model::{CheckStatus, FormerNode, MetricMetadata, Name, SeriesId};
 
 use super::former_nodes::ByCluster;
@@ -23,6 +25,8 @@ tables! {
     }
     derived {
         former_by_cluster: ByCluster,
+        /// The checks that are not [calm](CheckStatus::is_calm). In a large fleet they are few among very many.
+        troubled_checks: BTreeSet<(Name, Name)>,
     }
 }
 
@@ -31,7 +35,22 @@ impl Tables {
         &self.checks
     }
 
+    pub(super) fn put_check(&mut self, key: (Name, Name), status: CheckStatus) {
+        if status.is_calm() {
+            self.troubled_checks.remove(&key);
+        } else {
+            self.troubled_checks.insert(key.clone());
+        }
+        self.checks.insert(key, status);
+    }
+
     pub(crate) fn forget_check(&mut self, key: &(Name, Name)) {
+        self.troubled_checks.remove(key);
         self.checks.remove(key);
+    }
+
+    pub(crate) fn index_checks(&mut self) {
+        let troubled = self.checks.iter().filter(|(_, status)| !status.is_calm());
+        self.troubled_checks = troubled.map(|(key, _)| key.clone()).collect();
     }
 }

@@ -218,7 +218,12 @@ async fn search(request: Request) -> Answer {
     loop {
         from = request.ctx.handle().read(|state| {
             let (mut looked_at, mut last) = (0, None::<&(Name, Name)>);
-            for (key, status) in state.checks_after(only.as_ref(), from.as_ref()) {
+            let checks: Box<dyn Iterator<Item = _>> = if failing {
+                Box::new(state.troubled_checks_after(only.as_ref(), from.as_ref()))
+            } else {
+                Box::new(state.checks_after(only.as_ref(), from.as_ref()))
+            };
+            for (key, status) in checks {
                 if looked_at == LOOKED_AT_ONCE || rows.len() > SEARCHED_MAX {
                     return last.cloned();
                 }

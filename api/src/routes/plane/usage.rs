@@ -3,7 +3,7 @@
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
-use rscaler_access::Access;
+use rscaler_access::{Access, VIEW};
 use rscaler_types::ResourceRef;
 use rscaler_types::{Counts, Kind, List, Usage};
 
@@ -33,11 +33,14 @@ async fn show(request: Request) -> Answer {
 async fn count(request: Request) -> Answer {
     request.query()?.finish()?;
     let caller = request.caller()?;
+    let sees_all = caller.has(VIEW);
     reply::ok(&request.ctx.handle().read(|state| {
         let seen = |kind| {
             state
                 .objects_of(kind)
-                .filter(|(name, _)| caller.sees(state, &ResourceRef::Object(kind, (*name).clone())))
+                .filter(|(name, _)| {
+                    sees_all || caller.sees(state, &ResourceRef::Object(kind, (*name).clone()))
+                })
                 .count()
         };
         Counts { clusters: seen(Kind::Cluster), nodes: seen(Kind::Node) }
