@@ -73,6 +73,10 @@ struct Inner {
     series_index_max: Level,
     series_blocks: Level,
     series_block_bytes: Level,
+    series_blocks_obsolete: Level,
+    series_sealing: Level,
+    series_watched: Level,
+    resident_memory: Level,
     series_open_samples: Level,
     series_former: Level,
     series_given_way: Level,
@@ -155,6 +159,10 @@ impl Metrics {
             ),
             series_blocks: level("series_blocks", "Stored blocks of samples"),
             series_block_bytes: level("series_block_bytes", "Bytes of the stored blocks of samples"),
+            series_blocks_obsolete: level("series_blocks_obsolete", "Blocks that wait to be deleted"),
+            series_sealing: level("series_sealing", "Full heads whose blocks are not stored yet"),
+            series_watched: level("series_watched", "Series that triggers read, once for each trigger"),
+            resident_memory: level("resident_memory_bytes", "All memory that this peer takes"),
             series_open_samples: level("series_open_samples", "Samples that are not in a stored block yet"),
             series_former: level("series_former", "Series of nodes that were removed or have moved"),
             series_given_way: level(
@@ -242,6 +250,7 @@ impl Metrics {
                 .count();
             inner.series_max.set(level(state.series().quotas().all));
             inner.series_index_reserved.set(count(state.series().index_reserved_bytes()));
+            inner.series_watched.set(level(state.watched_series()));
             inner.nodes_unassigned.set(level(unassigned));
             let missing = state.objects_of(Kind::Cluster).filter_map(|(cluster, _)| {
                 Some(state.scaling(cluster)?.desired.saturating_sub(state.size_of(cluster).serving))
@@ -260,6 +269,9 @@ impl Metrics {
         inner.series_memory_max.set(count(MEMORY_MAX));
         inner.series_blocks.set(level(series.blocks));
         inner.series_block_bytes.set(count(series.block_bytes));
+        inner.series_blocks_obsolete.set(level(series.deletions));
+        inner.series_sealing.set(level(series.sealing));
+        inner.resident_memory.set(count(rscaler_util::memory::resident().unwrap_or(0)));
         inner.series_open_samples.set(count(series.open_samples));
         let used = crate::sample_usage::measure(handle);
         inner.series_heads.set(level(series.head_bytes));

@@ -35,6 +35,7 @@ pub struct SharedState {
     work: broadcast::Sender<Committed>,
     storage_behind: AtomicBool,
     series: AtomicUsize,
+    deletions: AtomicUsize,
 }
 
 impl SharedState {
@@ -47,6 +48,7 @@ impl SharedState {
             work: broadcast::Sender::new(NOTICES_BEHIND_MAX),
             storage_behind: AtomicBool::new(false),
             series: AtomicUsize::new(0),
+            deletions: AtomicUsize::new(0),
         })
     }
 
@@ -57,6 +59,7 @@ impl SharedState {
             let mut state = self.state.write();
             let outcomes = entries.iter().map(|(index, proposal)| state.apply(*index, proposal)).collect();
             self.series.store(state.series().count(), Ordering::Relaxed);
+            self.deletions.store(state.series().deletions_waiting(), Ordering::Relaxed);
             (outcomes, state.take_notices())
         };
         self.publish(*last, notices);
@@ -123,6 +126,11 @@ impl SharedState {
     /// The number of series after the last applied entry. Does not lock the state.
     pub fn series(&self) -> usize {
         self.series.load(Ordering::Relaxed)
+    }
+
+    /// The number of blocks that waited to be deleted after the last applied entry. Does not lock the state.
+    pub fn deletions(&self) -> usize {
+        self.deletions.load(Ordering::Relaxed)
     }
 
     /// The index of the last applied entry.

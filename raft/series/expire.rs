@@ -124,6 +124,7 @@ impl SeriesStore {
             }
             self.keep_key_for_views(id);
             self.dictionary.set_aside(id);
+            self.release_index(id);
             self.renamed.insert(id);
             let successor = self.add_new(at, key.parts(), client.as_deref()).ok();
             renamed.push(SetAside { id, key, successor });

@@ -127,12 +127,10 @@ impl SeriesStore {
         self.dictionary.rename(id, key.parts());
         self.renamed.insert(id);
         let place = self.dictionary.entry(id).map(|entry| Arc::clone(&entry.key.node)).unwrap_or_default();
-        let mut reserved = self.reserved;
+        self.release_index(id);
         if let Some(series) = self.series_mut(id) {
-            reserved.remove(series);
             (series.node, series.is_former) = (place, true);
         }
-        self.reserved = reserved;
         self.former_changes.renamed.push(id);
     }
 

@@ -127,6 +127,7 @@ impl SeriesStore {
                 let entry = dictionary.entry(id).ok_or_else(|| corrupt("it is not in the dictionary"))?;
                 series.node = Arc::clone(&entry.key.node);
                 (series.is_former, series.is_labelled) = (entry.key.is_former(), entry.key.is_labelled());
+                series.is_counted = entry.key.is_counted();
                 series.finish_load().map_err(|bad| corrupt(bad.0))?;
                 self.reserved.add(series);
             }

@@ -34,6 +34,8 @@ pub(super) struct Series {
     pub(super) changed: bool,
     /// Whether `node` is the place of a former node.
     pub(super) is_former: bool,
+    /// A copy of [`super::SeriesKey::is_counted`].
+    pub(super) is_counted: bool,
     /// Whether it has labels: see [`super::labelled`].
     pub(super) is_labelled: bool,
     /// Time and value of the newest sample. The time is `i64::MIN` if there never was one.
@@ -70,6 +72,7 @@ impl Series {
             persisted: None,
             changed: true,
             is_former: false,
+            is_counted: true,
             is_labelled: false,
         }
     }

@@ -186,6 +186,11 @@ impl SeriesStore {
         self.dictionary.len()
     }
 
+    /// The number of blocks that checkpoints have yet to delete. Differs between peers.
+    pub fn deletions_waiting(&self) -> usize {
+        self.deletions.len()
+    }
+
     /// The id of the series with this key, if there is one.
     pub fn id(&self, key: KeyRef<'_>) -> Option<SeriesId> {
         self.dictionary.id(key).filter(|id| *id >= self.first_present(key.node))

@@ -1,8 +1,9 @@
-//! Small parts that know nothing of rscaler's data: pauses between retries, durable files, and hooks for tests.
+//! Small parts that know nothing of rscaler's data: pauses between retries, durable files, figures of memory, and hooks for tests.
 //!
 //! Of our crates it uses none.
 
 pub mod backoff;
 pub mod durable;
+pub mod memory;
 pub mod planted;
 pub mod work;

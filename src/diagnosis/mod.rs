@@ -1,8 +1,9 @@
-//! Examines the machine of a peer for `rscaler doctor`: its disk, its certificate, Java, Python and the confinement of scripts.
+//! Examines the machine of a peer for `rscaler doctor`: its disk, its memory, its certificate, Java, Python and the confinement of scripts.
 //!
 //! A peer that runs does this itself, because only it has its own user and its own sandbox. If none answers, the command line
 //! does it. Nothing is changed, and no other machine is contacted.
 
+mod memory;
 mod programs;
 mod storage;
 
@@ -12,6 +13,7 @@ use rscaler_api::server::{Certificate, server_config};
 use rscaler_model::Timestamp;
 use rscaler_types::{Diagnosis, DiagnosisFinding as Finding, Time};
 
+pub(crate) use self::memory::Demand as MemoryDemand;
 use crate::config::{Config, TlsFiles};
 use rscaler_jvm::JavaChoice;
 use rscaler_sandbox::python;
@@ -104,4 +106,8 @@ pub(crate) fn check_expiry(what: &str, certificate: &Certificate) -> Finding {
     } else {
         Finding::ok("certificates", format!("{what} is valid until {day}"))
     }
+}
+
+fn size(bytes: u64) -> String {
+    if bytes < 10 << 30 { format!("{} MiB", bytes >> 20) } else { format!("{} GiB", bytes >> 30) }
 }

@@ -6,6 +6,8 @@ use std::path::Path;
 use rscaler_raft::engine::store::{damaged_states, enough_bytes};
 use rscaler_types::DiagnosisFinding as Finding;
 
+use super::size;
+
 const CHECK: &str = "disks";
 /// With less than this above what the peer needs, there is little time left to act.
 const SPARE_BYTES_MIN: u64 = 1 << 30;
@@ -50,10 +52,6 @@ fn judge(data_dir: &Path, free: u64, needed: u64) -> Finding {
     } else {
         Finding::ok(CHECK, message)
     }
-}
-
-fn size(bytes: u64) -> String {
-    if bytes < 10 << 30 { format!("{} MiB", bytes >> 20) } else { format!("{} GiB", bytes >> 30) }
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Confines the programs that a peer runs: they can read the system's files and those that they are given, but not
 //! the peer's own.
 //!
-//! Of our crates it uses none.
+//! Of our crates it uses `util`.
 //!
 //! ```text
 //!  peer ----> rscaler confined --read A --write B -- PROGRAM ----> PROGRAM

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
+use rscaler_util::memory::{self, kilobytes};
 use rustix::fs::statvfs;
 
 /// The disk space of a script if the settings name none.
@@ -33,7 +34,7 @@ pub struct Limits {
 
 impl Limits {
     pub(super) fn memory_bytes(self) -> u64 {
-        self.memory.unwrap_or_else(|| machine_memory().map_or(u64::MAX, |bytes| bytes / 2))
+        self.memory.unwrap_or_else(|| memory::of_machine().map_or(u64::MAX, |bytes| bytes / 2))
     }
 
     pub(super) fn disk_bytes(self) -> u64 {
@@ -210,25 +211,4 @@ fn resident_bytes(process: &Path) -> u64 {
 /// The memory of a process, with its share of the pages that others have, too.
 fn proportional_bytes(process: &Path) -> Option<u64> {
     kilobytes(&process.join("smaps_rollup"), "Pss:")
-}
-
-/// Reads a line such as `MemTotal: 16 kB`, in bytes.
-fn kilobytes(file: &Path, name: &str) -> Option<u64> {
-    let text = fs::read_to_string(file).ok()?;
-    let value = text.lines().find_map(|line| line.strip_prefix(name))?;
-    Some(value.split_whitespace().next()?.parse::<u64>().ok()? << 10)
-}
-
-/// The memory of this machine, or less if the control group of this process has a limit.
-fn machine_memory() -> Option<u64> {
-    let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
-    let own = groups.lines().find_map(|line| line.strip_prefix("0::/")).unwrap_or_default();
-    let limit = |group: &Path| {
-        fs::read_to_string(Path::new("/sys/fs/cgroup").join(group).join("memory.max"))
-            .ok()?
-            .trim()
-            .parse()
-            .ok()
-    };
-    Path::new(own).ancestors().filter_map(limit).chain(kilobytes("/proc/meminfo".as_ref(), "MemTotal:")).min()
 }

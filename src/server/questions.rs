@@ -14,7 +14,7 @@ use rscaler_types::{
 use serde::Deserialize;
 use tokio::runtime::Handle as Runtime;
 
-use crate::diagnosis::Machine;
+use crate::diagnosis::{Machine, MemoryDemand};
 use crate::steadiness::Observer;
 use rscaler_collectors::Trials;
 use rscaler_executors::{Answer, Prompts, fabric};
@@ -201,6 +201,7 @@ impl Inner {
             Subject::Diagnosis => {
                 let mut diagnosis =
                     self.machine.as_ref().ok_or("this peer has no settings")?.diagnose().await;
+                diagnosis.findings.push(self.handle.read(MemoryDemand::of).check());
                 diagnosis.findings.extend(self.forwarder.findings());
                 serde_json::to_vec(&diagnosis)
             }

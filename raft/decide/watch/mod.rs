@@ -358,6 +358,11 @@ impl Watch {
         self.members.keys().copied()
     }
 
+    /// How many series it reads.
+    pub fn series_count(&self) -> usize {
+        self.members.len()
+    }
+
     /// Adds a stored subject, or deletes it if its series or node is gone. Must be called after all series were added.
     pub fn restore(&mut self, subject: Subject, tracked: SubjectState) {
         if !self.belongs(&subject) {

@@ -23,7 +23,7 @@ const YEAR_S: u64 = 365 * DAY_S;
 /// The interval of a series that was not sealed yet.
 const USUAL_INTERVAL_MS: i64 = 15_000;
 
-/// Sums over the series of present nodes.
+/// Sums over the series that count for quotas.
 #[derive(Debug, Default, Clone, Copy)]
 pub(crate) struct Reserved {
     series: u64,
@@ -42,7 +42,7 @@ impl Reserved {
     }
 
     fn change(&mut self, series: &Series, by: fn(u64, u64) -> u64) {
-        if !series.is_former {
+        if series.is_counted {
             self.series = by(self.series, 1);
             self.with_rollups = by(self.with_rollups, u64::from(!series.is_labelled));
             self.raw_blocks_a_year = by(self.raw_blocks_a_year, raw_blocks_a_year(series));

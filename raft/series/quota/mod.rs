@@ -172,6 +172,16 @@ impl SeriesStore {
         }
     }
 
+    /// Gives back what a series has reserved, because it gets no more samples.
+    pub(super) fn release_index(&mut self, id: SeriesId) {
+        let mut reserved = self.reserved;
+        if let Some(series) = self.series_mut(id) {
+            reserved.remove(series);
+            series.is_counted = false;
+        }
+        self.reserved = reserved;
+    }
+
     /// Whether counters and clients may exceed their quotas, if that ends at so many 64ths of each limit. Heads count as three
     /// quarters full, the most for series that began together. So borrowed series never grow until others have to give way.
     fn lends(&self, sixty_fourths: u64) -> bool {

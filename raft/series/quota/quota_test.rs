@@ -171,8 +171,24 @@ fn the_reservation_follows_the_interval_and_is_the_same_after_a_start() {
     store.rename_some(10);
     store.remove(ids[2]);
     assert_eq!(store.index_reserved_bytes() / each, 3);
+    assert_eq!(reserved_after_start(&mut store), store.index_reserved_bytes());
+}
+
+#[test]
+fn a_series_that_was_set_aside_leaves_its_reservation_to_its_successor() {
+    let (mut store, ahead) = (lending(), At { index: 1, now_ms: NOW + 100 * SILENT_MS });
+    let id = store.intern(ahead, KeyRef { counter: "a", node: "n1", jvm: None, instance: None }).unwrap();
+    store.push(ahead, id, ahead.now_ms, 1.0).unwrap();
+    let before = store.index_reserved_bytes();
+    assert_eq!(store.set_future_aside(At { index: 2, now_ms: NOW }, id).0.len(), 1);
+    assert_eq!([store.index_reserved_bytes(), reserved_after_start(&mut store)], [before; 2]);
+    store.remove(id);
+    assert_eq!(store.index_reserved_bytes(), before);
+}
+
+fn reserved_after_start(store: &mut SeriesStore) -> u64 {
     let rows = store.drain().rows.into_iter().filter_map(|row| Some((row.key, row.value?())));
-    let mut loaded = SeriesStore::load(rows, [], 1).unwrap();
+    let mut loaded = SeriesStore::load(rows, [], 2).unwrap();
     loaded.follow(store.rules);
-    assert_eq!(loaded.index_reserved_bytes(), store.index_reserved_bytes());
+    loaded.index_reserved_bytes()
 }

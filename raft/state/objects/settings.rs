@@ -40,12 +40,12 @@ impl State {
                 "samples are kept for an hour to ten years",
             );
         }
-        let index = self.series.index_bytes_under(&self.series_rules(retention(settings)));
+        let index = self.series.index_bytes_under(&self.series_rules(retention(settings), keep_bytes));
         if index > INDEX_MAX.max(self.series.index_reserved_bytes()) {
             let Retention { raw, five_minutes, hour } = self.retention();
             let longer = kept.iter().zip([raw, five_minutes, hour]).find(|((_, new), old)| new > old);
             let (needed, max) = (index >> 20, INDEX_MAX >> 20);
-            errors.fail(longer.map_or("/keep_raw", |((pointer, _), _)| pointer), format!("the index of the present series would take {needed} MiB of memory, and may take {max}: choose less"));
+            errors.fail(longer.map_or("/keep_raw", |((pointer, _), _)| pointer), format!("the index of the present series would take {needed} MiB of memory, and may take {max}: keep samples for a shorter time"));
         }
         errors.duration("/keep_audit", settings.keep_audit, DAY, KEEP_MOST);
         errors.require(

@@ -13,7 +13,7 @@ mod former_nodes_test;
 mod query_counters_test;
 
 use std::collections::BTreeMap;
-use std::ops::Bound;
+use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -198,7 +198,7 @@ impl State {
             let mut status = old.map_or_else(|| CheckStatus::new(now), |old| (**old).clone());
             status.full = Some((reason, now));
             self.notify(Notice::Check(key.0.clone(), key.1.clone()));
-            self.samples.checks.insert(key, status);
+            self.samples.put_check(key, status);
         }
     }
 
@@ -299,7 +299,7 @@ impl State {
             let message = format!("node `{node}` cannot be collected: {why}");
             self.record(Actor::System, EventKind::NodeReachability(node.clone()), message);
         }
-        self.samples.checks.insert(key, status);
+        self.samples.put_check(key, status);
         self.note_reachability(node, report.failure.as_ref().map(|(kind, _)| *kind));
         if was_unreachable && !unreachable && !self.has_unreachable_check(node) {
             let message = format!("node `{node}` is collected again");
@@ -353,13 +353,27 @@ impl State {
         only: Option<&Name>,
         after: Option<&(Name, Name)>,
     ) -> impl Iterator<Item = (&(Name, Name), &Arc<CheckStatus>)> + use<'_> {
-        let only = only.cloned();
-        let first = (only.clone().unwrap_or_else(Name::first), Name::first());
-        let from =
-            after.filter(|after| **after >= first).cloned().map_or(Bound::Included(first), Bound::Excluded);
-        let checks = self.samples.checks.range((from, Bound::Unbounded));
+        let (checks, only) = (self.samples.checks.range(keys_after(only, after)), only.cloned());
         checks.take_while(move |((node, _), _)| only.as_ref().is_none_or(|only| node == only))
     }
+
+    /// The same without the [calm](CheckStatus::is_calm) ones, at which it does not even look.
+    pub fn troubled_checks_after(
+        &self,
+        only: Option<&Name>,
+        after: Option<&(Name, Name)>,
+    ) -> impl Iterator<Item = (&(Name, Name), &Arc<CheckStatus>)> + use<'_> {
+        let (keys, only) = (self.samples.troubled_checks.range(keys_after(only, after)), only.cloned());
+        let keys = keys.take_while(move |(node, _)| only.as_ref().is_none_or(|only| node == only));
+        keys.filter_map(|key| Some((key, self.samples.checks.get(key)?)))
+    }
+}
+
+fn keys_after(only: Option<&Name>, after: Option<&(Name, Name)>) -> impl RangeBounds<(Name, Name)> + use<> {
+    let first = (only.cloned().unwrap_or_else(Name::first), Name::first());
+    let from =
+        after.filter(|after| **after >= first).cloned().map_or(Bound::Included(first), Bound::Excluded);
+    (from, Bound::Unbounded)
 }
 
 fn is_unreachable(failure: Option<&(FailureKind, String)>) -> bool {
@@ -402,6 +416,10 @@ mod tests {
             check.map(|check| [now, now + secs(601)].map(|at| check.full_at(at)))
         };
         assert_eq!((told("web01"), told("web03")), (None, Some([full, None])));
+        driver.restart();
+        let troubled = driver.state.troubled_checks_after(None, None).map(|((node, _), _)| node.clone());
+        assert_eq!(troubled.collect::<Vec<_>>(), [name("web03")]);
+        driver.state.series_mut().set_quotas(Quotas { client: 2, ..Quotas::default() });
         // The quota is that of one client. It does not apply to others, nor to what peers collect.
         assert_eq!(driver.push(&[("web03", 10, 1.0)]), 1);
     }
@@ -449,6 +467,14 @@ mod tests {
                 .starts_with("/keep_raw: the index of the present series would take 3")
         );
         assert!(keep(365).is_ok());
+
+        // While the limit on the disk cuts samples off, they need no index. A higher limit ends that.
+        let long = Settings { keep_raw: DAY * 3650, ..state.settings().clone() };
+        state.set_keep_bytes(Some(1 << 30));
+        state.cut_samples(state.clock().wall - DAY * 20, 1 << 30).unwrap();
+        assert!(state.change_settings(&origin, &long, Some(1 << 30), None).is_ok());
+        state.follow_series_rules();
+        assert!(state.change_settings(&origin, &long, Some(2 << 30), None).is_err());
     }
 
     #[test]

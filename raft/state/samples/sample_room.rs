@@ -37,6 +37,10 @@ const GIVEN_WAY: usize = 1;
 impl SampleRoom {
     /// The lowest limit. A lower number is a mistake, such as `10` for `10GB`.
     pub const KEEP_BYTES_MIN: u64 = 64 << 10;
+
+    fn is_raised_by(&self, keep_bytes: Option<u64>) -> bool {
+        keep_bytes.unwrap_or(u64::MAX) > self.keep_bytes.unwrap_or(u64::MAX)
+    }
 }
 
 impl State {
@@ -53,16 +57,21 @@ impl State {
     }
 
     pub(crate) fn follow_series_rules(&mut self) {
-        self.series.follow(self.series_rules(self.retention()));
+        self.series.follow(self.series_rules(self.retention(), self.sample_room().keep_bytes));
     }
 
-    pub(crate) fn series_rules(&self, Retention { raw, five_minutes, hour }: Retention) -> Rules {
+    /// The rules that hold with these settings.
+    pub(crate) fn series_rules(
+        &self,
+        Retention { raw, five_minutes, hour }: Retention,
+        keep_bytes: Option<u64>,
+    ) -> Rules {
         if self.level_in_log() < level::MANY_SERIES {
             return Rules::First;
         }
         // Blocks that the limit deletes need no index.
-        let longest =
-            self.samples_cut_before().map_or(Duration::MAX, |cut| self.globals.clock.expiry.since(cut));
+        let cut = self.samples_cut_before().filter(|_| !self.sample_room().is_raised_by(keep_bytes));
+        let longest = cut.map_or(Duration::MAX, |cut| self.globals.clock.expiry.since(cut));
         Rules::Large(Retention {
             raw: raw.min(longest),
             five_minutes: five_minutes.min(longest),
@@ -80,7 +89,7 @@ impl State {
 
     pub(crate) fn set_keep_bytes(&mut self, keep_bytes: Option<u64>) {
         let mut room = self.sample_room();
-        if keep_bytes.unwrap_or(u64::MAX) > room.keep_bytes.unwrap_or(u64::MAX) {
+        if room.is_raised_by(keep_bytes) {
             room.cut_before = None;
         }
         (room.keep_bytes, room.told[CUT]) = (keep_bytes, None);

@@ -379,6 +379,11 @@ impl State {
         }
     }
 
+    /// How many series triggers read, each counted once for each trigger.
+    pub fn watched_series(&self) -> usize {
+        self.triggers.watching.watches.values().map(Watch::series_count).sum()
+    }
+
     /// The state of a trigger and of everything that it watches. Has to look at all of it.
     pub fn trigger_state(&self, name: &Name) -> Option<TriggerReport> {
         self.trigger_report(name, |watch, around| watch.report(around))

@@ -63,6 +63,7 @@ async fn each_peer_examines_its_own_machine() {
         ("peers", "warning", "with 2 of at least 3 voters"),
         ("clocks", "ok", "this machine's"),
         ("disks", "warning", "p2/state.damaged-"),
+        ("memory", "ok", "once the retention is full"),
         ("versions", "ok", "on p1, p2"),
         ("certificates", "ok", "plain HTTP"),
         ("java", "ok", "starts"),

@@ -2,11 +2,15 @@
 
 use std::time::Duration;
 
+use rscaler_series::DELETIONS_MAX;
+
 use crate::engine::store::Space;
 
 const SMALL_SNAPSHOT_BYTES: u64 = 8 << 20;
 /// A checkpoint writes about 100 bytes for each series. So it is due later by `checkpoint_bytes` for each so many.
 const SERIES_A_CHECKPOINT: usize = 1 << 17;
+/// Checkpoints come this many times as often while more blocks wait than one deletes. They take memory and disk until then.
+const HURRY: u32 = 10;
 
 /// When checkpoints, snapshots and digests are due.
 #[derive(Clone, Debug)]
@@ -48,6 +52,8 @@ pub(super) struct Since {
     pub(super) bytes: u64,
     /// The number of series after the last of them.
     pub(super) series: usize,
+    /// The number of blocks that waited to be deleted then.
+    pub(super) deletions: usize,
 }
 
 impl Since {
@@ -82,7 +88,8 @@ impl UpkeepConfig {
     }
 
     pub(super) fn is_checkpoint_due(&self, since: &Since, elapsed: Duration) -> bool {
-        self.is_checkpoint_due_by_size(since) || since.entries > 0 && elapsed >= self.checkpoint_every
+        let every = self.checkpoint_every / if since.deletions > DELETIONS_MAX { HURRY } else { 1 };
+        self.is_checkpoint_due_by_size(since) || since.entries > 0 && elapsed >= every
     }
 
     /// If the disk is nearly full, a snapshot is due earlier, because the log before it can then be deleted. But not if
@@ -114,7 +121,7 @@ mod tests {
     #[test]
     fn things_are_due_by_size_or_by_time() {
         let config = UpkeepConfig::default();
-        let since = |entries, bytes| Since { entries, bytes, series: 0 };
+        let since = |entries, bytes| Since { entries, bytes, ..Since::default() };
         let (second, half, ten) = (Duration::from_secs(1), Duration::from_secs(30), Duration::from_secs(600));
         for (name, since, elapsed, checkpoint, snapshot) in [
             ("nothing was applied", since(0, 0), ten, false, false),
@@ -128,6 +135,8 @@ mod tests {
                 false,
                 false,
             ),
+            ("many blocks to delete", Since { deletions: 1 << 20, ..since(5, 500) }, 2 * half, true, false),
+            ("few blocks to delete", Since { deletions: 1000, ..since(5, 500) }, 2 * half, false, false),
             ("a snapshot's worth", since(5, 64 << 20), second, true, true),
             ("too few for a snapshot", since(999, 1 << 20), ten, true, false),
             ("enough, ten minutes ago", since(1000, 1 << 20), ten, true, true),
@@ -151,7 +160,7 @@ mod tests {
             ("it would fill the disk", 70, 360, false),
             ("it gives little", 60, 400, false),
         ] {
-            let since = Since { entries: 5, bytes: mebibytes << 20, series: 0 };
+            let since = Since { entries: 5, bytes: mebibytes << 20, ..Since::default() };
             let space = Space::Low { free_bytes: free << 20, needed_bytes: 500 << 20 };
             assert_eq!(config.is_snapshot_due(&since, Duration::ZERO, 300 << 20, space), due, "{name}");
         }
@@ -163,7 +172,7 @@ mod tests {
         for (mebibytes, bulk_waits, all_wait) in
             [(16, false, false), (23, false, false), (24, true, false), (47, true, false), (48, true, true)]
         {
-            let since = Since { entries: 5, bytes: mebibytes << 20, series: 0 };
+            let since = Since { entries: 5, bytes: mebibytes << 20, ..Since::default() };
             assert_eq!(config.is_storage_behind(&since), bulk_waits, "{mebibytes} MiB");
             assert_eq!(config.must_wait_for_storage(&since), all_wait, "{mebibytes} MiB");
         }

@@ -302,6 +302,7 @@ impl Core {
             let last = progress.applied.position.map_or(0, |position| position.index);
             self.apply_run(&mut run, last, &mut replies);
             progress.since_checkpoint.series = self.replica.series();
+            progress.since_checkpoint.deletions = self.replica.deletions();
             self.replica.set_storage_behind(self.config.is_storage_behind(&progress.since_checkpoint));
             if self.config.is_checkpoint_due_by_size(&progress.since_checkpoint) {
                 self.wake.notify_one();

@@ -1,0 +1,79 @@
+//! The memory of a peer. Series grow for weeks after they are admitted, and all peers hold the same, so they would run out together.
+
+use rscaler_series::{INDEX_MAX, MEMORY_MAX};
+use rscaler_state::State;
+use rscaler_types::DiagnosisFinding as Finding;
+use rscaler_util::memory;
+
+use super::size;
+
+const CHECK: &str = "memory";
+/// What a trigger keeps of each series that it reads.
+const WATCHED_BYTES: u64 = 256;
+
+/// All in bytes.
+#[derive(Clone, Copy)]
+pub(crate) struct Demand {
+    heads: u64,
+    index: u64,
+    triggers: u64,
+}
+
+impl Demand {
+    pub(crate) fn of(state: &State) -> Demand {
+        Demand {
+            heads: state.series().memory_bytes(),
+            index: state.series().index_reserved_bytes(),
+            triggers: state.watched_series() as u64 * WATCHED_BYTES,
+        }
+    }
+
+    pub(crate) fn check(self) -> Finding {
+        match memory::resident().zip(memory::of_machine()) {
+            Some((resident, machine)) => self.judge(resident, machine),
+            None => Finding::skipped(CHECK, "not checked: /proc can't be read"),
+        }
+    }
+
+    fn judge(self, resident: u64, machine: u64) -> Finding {
+        let series = self.heads + self.index + self.triggers;
+        let message = format!(
+            "the peer takes {} of {}; its series will take about {} once the retention is full",
+            size(resident),
+            size(machine),
+            size(series)
+        );
+        let fewer =
+            "drop metrics, lower `keep_raw` with `rscaler settings set`, or forward series to a remote store";
+        if self.index >= INDEX_MAX || self.heads >= MEMORY_MAX {
+            Finding::failed(
+                CHECK,
+                format!("{message}. That is their quota, so new series are refused"),
+                fewer,
+            )
+        } else if resident.max(series) > machine / 4 * 3 {
+            Finding::warning(CHECK, message, format!("give all peers more memory. Otherwise {fewer}"))
+        } else {
+            Finding::ok(CHECK, message)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rscaler_types::DiagnosisStatus::{Failed, Ok, Warning};
+
+    use super::*;
+
+    #[test]
+    fn memory_is_reported_before_the_history_has_filled_it() {
+        let status = |index: u64, resident: u64, machine: u64| {
+            let demand = Demand { heads: 800 << 20, index: index << 20, triggers: 0 };
+            demand.judge(resident << 20, machine << 20).status
+        };
+        assert_eq!(status(1000, 900, 4096), Ok);
+        assert_eq!(status(1000, 900, 2048), Warning, "it fits only for now");
+        assert_eq!(status(1000, 3500, 4096), Warning, "noisy values take more than is estimated");
+        assert_eq!(status(8000, 900, 65_536), Failed, "they are read more often than was assumed");
+    }
+}
