@@ -17,3 +17,19 @@ it.each([
     expect([gap?.text, gap?.act?.text]).toEqual([text, act]);
   },
 );
+
+it.each([
+  [{}, [], "The trigger host-down notifies nobody."],
+  [{}, ["slack"], undefined],
+  [{}, undefined, undefined],
+  [{ notify: ["slack"] }, [], undefined],
+  [{ notify: [] }, [], undefined],
+  [{ steps: [{ action: "restart" }] }, [], undefined],
+  [{ escalate: { to: ["pager"] } }, [], undefined],
+])("warns of a trigger with %j that would do nothing with the default receivers %j", (more, usual, text) => {
+  const triggers = [
+    { name: "host-down", ...more },
+    { name: "off", enabled: false },
+  ];
+  expect(gapOf({ nodes: [], stands: [], counters: [], triggers, usual } as never)?.text).toBe(text);
+});

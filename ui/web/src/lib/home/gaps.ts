@@ -1,8 +1,8 @@
-/** Where silence means nothing, because nobody is looking. */
+/** Where silence means nothing, because nobody is looking or listening. */
 
 import type { Schemas } from "../../api/client";
 import { isReadOn } from "../fleet/fleet";
-import { listText } from "../graphs/value";
+import { listText, plural } from "../graphs/value";
 import { watchPath } from "../setup/paths";
 
 export interface Gap {
@@ -17,10 +17,12 @@ interface Fleet {
   counters: readonly Schemas["Counter"][];
   /** Absent if the person can't see all of them. */
   triggers?: readonly Schemas["Trigger"][] | undefined;
+  /** The default receivers, if they are known. */
+  usual?: readonly string[] | undefined;
 }
 
-/** Hosts of which nothing is read or, if there are none, that there is no trigger at all. */
-export function gapOf({ nodes, stands, counters, triggers }: Fleet): Gap | null {
+/** The first of these: hosts of which nothing is read, that no trigger watches, triggers that reach nobody. */
+export function gapOf({ nodes, stands, counters, triggers, usual }: Fleet): Gap | null {
   const silent = new Map(stands.filter(({ state }) => state === "not-read").map((stand) => [stand.node, stand]));
   const unread = nodes.filter(({ name }) => silent.has(name));
   const who = (some: typeof unread) =>
@@ -48,7 +50,19 @@ export function gapOf({ nodes, stands, counters, triggers }: Fleet): Gap | null 
       act: { text: "See suggested triggers", to: watchPath(nodes[0].cluster) },
     };
   }
-  return triggers?.length && triggers.every(({ enabled }) => enabled === false)
-    ? { text: "All triggers are disabled." }
-    : null;
+  if (triggers?.length && triggers.every(({ enabled }) => enabled === false)) {
+    return { text: "All triggers are disabled." };
+  }
+  return usual?.length === 0 ? unheard(triggers ?? []) : null;
+}
+
+/** Triggers whose only effect is a message to the default receivers. With `notify: []` somebody has chosen silence. */
+function unheard(triggers: readonly Schemas["Trigger"][]): Gap | null {
+  const names = triggers
+    .filter(({ enabled, notify, escalate, steps }) => enabled !== false && !notify && !escalate && !steps?.length)
+    .map(({ name }) => name);
+  const who = names.length === 1 ? `The trigger ${names[0]} notifies` : `${plural(names.length, "trigger")} notify`;
+  return names.length === 0
+    ? null
+    : { text: `${who} nobody.`, act: { text: "Choose a receiver", to: "/notifications" } };
 }

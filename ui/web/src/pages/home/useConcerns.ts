@@ -1,7 +1,17 @@
 import { useQueries, useQuery } from "@tanstack/react-query";
 import { clusterFailures } from "../../api/clusterFailures";
 import { deliveryTroubles } from "../../api/deliveries";
-import { checks, heldRuns, nodeStates, objects, peers, running, runsSince, triggerStates } from "../../api/queries";
+import {
+  checks,
+  heldRuns,
+  nodeStates,
+  objects,
+  peers,
+  running,
+  runsSince,
+  settings,
+  triggerStates,
+} from "../../api/queries";
 import { scaling } from "../../api/scaling";
 import { steadiness } from "../../api/steadiness";
 import { useNow } from "../../app/prefs";
@@ -32,6 +42,7 @@ export function useConcerns() {
   const failing = hosts?.filter((host) => host.state === "failing").length ?? 0;
   const failed = useQuery({ ...checks({ failing: "true" }), enabled: failing > 0 }).data;
   const unseen = useUnseenTriggers();
+  const defaults = useQuery(settings);
   const units = unitsOf(counters ?? []);
   const concerns = concernsOf({
     states: states ?? [],
@@ -51,9 +62,11 @@ export function useConcerns() {
     units,
     now,
   });
-  const isComplete = Boolean(states && hosts && runs && triggers && counters && (failing === 0 || failed));
-  const gap =
-    hosts && counters && gapOf({ nodes: labelled, stands: hosts, counters, triggers: unseen ? undefined : triggers });
+  const isComplete = Boolean(
+    states && hosts && runs && triggers && counters && (failing === 0 || failed) && !defaults.isPending,
+  );
+  const watching = { triggers: unseen ? undefined : triggers, usual: defaults.data?.notify };
+  const gap = hosts && counters && gapOf({ nodes: labelled, stands: hosts, counters, ...watching });
   return { concerns, isComplete, gap, failing, unseen };
 }
 

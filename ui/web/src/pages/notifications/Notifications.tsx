@@ -13,6 +13,10 @@ import { listText } from "../../lib/graphs/value";
 import { MESSAGE_TYPES } from "../../lib/triggers/messages";
 import "./Notifications.css";
 import { RECEIVER_COLUMNS } from "./columns";
+import { useDefault } from "./useDefault";
+
+/** With more receivers than this, the switches in the table are easier to find than a button for each. */
+const OFFERED_MAX = 3;
 
 /** All receivers: whether their messages arrive, and who sends them. */
 export function Notifications() {
@@ -46,7 +50,7 @@ export function Notifications() {
           ) : (
             <>
               <Table label="Receivers" items={all} id={({ name }) => name} columns={RECEIVER_COLUMNS} />
-              <Defaults mayChange={mayChange} />
+              <Defaults mayChange={mayChange} receivers={all.map(({ name }) => name)} />
             </>
           )
         }
@@ -58,7 +62,7 @@ export function Notifications() {
 }
 
 /** Says what default receivers are, and warns if triggers or schedules rely on them although there is none. */
-function Defaults({ mayChange }: { mayChange: boolean }) {
+function Defaults({ mayChange, receivers }: { mayChange: boolean; receivers: string[] }) {
   const usual = useQuery(settings).data;
   const senders = [...(useQuery(objects("trigger")).data ?? []), ...(useQuery(objects("schedule")).data ?? [])];
   const relying = senders.filter((one) => !one.notify && one.enabled !== false).map(({ name }) => name);
@@ -74,8 +78,22 @@ function Defaults({ mayChange }: { mayChange: boolean }) {
         )}
       </p>
       {usual?.notify?.length === 0 && relying.length > 0 && (
-        <p className="no-default">There is no default receiver, so nobody hears from {listText(relying)}.</p>
+        <p className="notice row no-default">
+          There is no default receiver, so nobody hears from {listText(relying)}.
+          {mayChange &&
+            receivers.length <= OFFERED_MAX &&
+            receivers.map((name) => <MakeDefault key={name} name={name} />)}
+        </p>
       )}
     </div>
+  );
+}
+
+function MakeDefault({ name }: { name: string }) {
+  const change = useDefault(name);
+  return (
+    <Button loading={change.isPending} onClick={() => change.mutate(true)}>
+      Make {name} the default
+    </Button>
   );
 }

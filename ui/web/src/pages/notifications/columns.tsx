@@ -1,14 +1,12 @@
 import { Button, Switch } from "@mantine/core";
-import { useMutation, useQuery } from "@tanstack/react-query";
+import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { Link } from "react-router";
 import { actionStates } from "../../api/actions";
-import { send } from "../../api/client";
 import { deliveryTroubles } from "../../api/deliveries";
 import type { Document } from "../../api/kinds";
-import { client, objects, settings, tasks } from "../../api/queries";
+import { objects, settings, tasks } from "../../api/queries";
 import { useMay } from "../../api/rights";
-import { sayProblem } from "../../app/toast";
 import { Badge, When, Words } from "../../components/parts";
 import { Tested } from "../../components/receivers/Delivery";
 import { useTestMessage } from "../../components/receivers/useTestMessage";
@@ -17,6 +15,7 @@ import { countText, plural } from "../../lib/graphs/value";
 import { SERVICES, serviceOf } from "../../lib/receivers/services";
 import { usersOf } from "../../lib/receivers/users";
 import { Change } from "./Change";
+import { useDefault } from "./useDefault";
 
 const USERS_SHOWN = 4;
 
@@ -141,17 +140,7 @@ function Refusal({ run }: { run: number }) {
 function Default({ name }: { name: string }) {
   const mayChange = useMay("admin");
   const isDefault = useQuery(settings).data?.notify?.includes(name) ?? false;
-  const change = useMutation({
-    // All switches change the same list, so they take turns.
-    scope: { id: "default-receivers" },
-    mutationFn: async (isOn: boolean) => {
-      const { notify = [], version } = await client.fetchQuery({ ...settings, staleTime: 0 });
-      const next = [...notify.filter((one) => one !== name), ...(isOn ? [name] : [])];
-      await send("PATCH", "/api/v1/settings", { notify: next }, { "if-match": `"${version}"` });
-    },
-    onSettled: () => client.invalidateQueries(settings),
-    onError: sayProblem,
-  });
+  const change = useDefault(name);
   return (
     <Switch
       aria-label={`Notify ${name} by default`}

@@ -1,0 +1,19 @@
+import { expect, it, vi } from "vitest";
+import { rendered } from "../../components/rendered";
+
+vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
+vi.mock("../../api/rights", () => ({ useMay: () => true, useRights: () => () => true }));
+const { objects, settings } = await import("../../api/queries");
+const { Notifications } = await import("./Notifications");
+
+const page = (notify: string[]) =>
+  rendered(<Notifications />, [
+    [objects("action"), [{ name: "slack", type: "webhook", format: "slack" }]],
+    [objects("trigger"), [{ name: "host-down" }]],
+    [settings, { notify }],
+  ]).text;
+
+it("offers to make a receiver the default while triggers reach nobody", () => {
+  expect(page([])).toMatch(/nobody hears from host-down\..*Make slack the default/);
+  expect(page(["slack"])).not.toContain("Make slack the default");
+});
