@@ -132,6 +132,9 @@ function Offer({ source, cluster: given }: { source: Source; cluster: string | u
   const mayCollect = useMay("admin", cluster ? { cluster } : "everywhere");
   const offered = useQuery({ ...suggestions(cluster ?? ""), enabled: mayCollect && cluster !== undefined }).data;
   const collect = useMutation({ mutationFn: () => acceptSuggestions(cluster ?? "", [source.suggestion]) });
+  const lacking = offered?.find(({ id, present }) => id === source.suggestion && !present);
+  const isOnAll = (lacking?.documents as Schemas["Counter"][] | undefined)?.some((one) => one.clusters?.includes("*"));
+  const where = isOnAll && clusters?.length !== 1 ? "all clusters" : !given && cluster;
   return (
     <div className="card pad row">
       <p>
@@ -141,9 +144,9 @@ function Offer({ source, cluster: given }: { source: Source; cluster: string | u
           {!mayCollect && "An admin can add that."}
         </span>
       </p>
-      {offered?.some(({ id, present }) => id === source.suggestion && !present) && (
+      {lacking && (
         <Button ml="auto" variant="filled" loading={collect.isPending} onClick={() => collect.mutate()}>
-          Collect them{cluster && !given && ` on ${cluster}`}
+          Collect them{!isOfPeers && where && ` on ${where}`}
         </Button>
       )}
       {!isOfPeers && clusters?.length === 0 && mayCollect && (

@@ -5,6 +5,7 @@ import { Empty, Loaded } from "../parts";
 import { GraphCard } from "./GraphCard";
 import { NoGraph } from "./NoGraph";
 import { RangeBar } from "./RangeBar";
+import { useIsMeasured } from "./useIsMeasured";
 import { byWeight, useGraphContext, useView } from "./view";
 
 interface Props {
@@ -19,12 +20,13 @@ export function PlaceGraphs({ cluster, node = null, bare = false }: Props) {
   const view = useView();
   const context = useGraphContext(view, { cluster, node, jvm: null });
   const counters = useQuery(objects("counter"));
+  const isMeasured = useIsMeasured({ cluster, node });
   return (
     <>
       {!bare && <RangeBar range={view.range} refresh={view.refresh} change={view.change} />}
       <Loaded query={counters}>
         {(all) => {
-          const own = all.filter((one) => isReadOn(one, cluster));
+          const own = all.filter((one) => isReadOn(one, cluster) && isMeasured(one));
           if (bare && !own.some(isPlain)) {
             return null;
           }

@@ -7,6 +7,7 @@ import { BuiltIn } from "../../components/dashboard/BuiltIn";
 import { GraphCard } from "../../components/graph/GraphCard";
 import { NoGraph } from "../../components/graph/NoGraph";
 import { RangeBar } from "../../components/graph/RangeBar";
+import { useIsMeasured } from "../../components/graph/useIsMeasured";
 import { byWeight, type Context, useGraphContext, useView } from "../../components/graph/view";
 import { HostCauses } from "../../components/hosts/HostCauses";
 import { Empty, Head, Wait } from "../../components/parts";
@@ -93,7 +94,10 @@ function NoClusters() {
 
 function Graphs({ counters, filter, context }: { counters: Schemas["Counter"][]; filter: string; context: Context }) {
   const mayConfigure = useMay("admin", { cluster: context.cluster });
-  const named = counters.filter((one) => one.name.toLowerCase().includes(filter.toLowerCase()));
+  const isMeasured = useIsMeasured(context);
+  const named = counters.filter((one) =>
+    filter ? one.name.toLowerCase().includes(filter.toLowerCase()) : isMeasured(one),
+  );
   const shown = byWeight(named.filter(isPlain), context);
   if (named.length === 0) {
     return (

@@ -1,0 +1,29 @@
+import { expect, it, vi } from "vitest";
+import { rendered } from "../rendered";
+
+vi.stubGlobal("location", { hash: "", origin: "http://here", hostname: "here", pathname: "/", search: "" });
+vi.mock("../../api/rights", () => ({ useMay: () => true, useRights: () => () => true }));
+const { labelValues } = await import("../../api/promql");
+const { objects } = await import("../../api/queries");
+const { suggestions } = await import("../../api/suggestions");
+const { Collected } = await import("./Collected");
+
+it.each([
+  [["*"], "Collect them on all clusters"],
+  [["web"], "Collect them on web"],
+])("says where the counters that it offers are read: %j", (clusters, button) => {
+  const range = { from: "-1h", to: "now" };
+  const { text } = rendered(
+    <Collected name="jvm" subject={{}} range={range}>
+      graphs
+    </Collected>,
+    [
+      [labelValues("__name__", { match: '{"jvm-heap-used"}', range }), []],
+      [objects("counter"), []],
+      [objects("cluster"), [{ name: "shop" }, { name: "web" }]],
+      [objects("node"), [{ name: "web01", cluster: "web", jvms: [{}] }]],
+      [suggestions("web"), [{ id: "jvm", present: false, documents: [{ kind: "counter", clusters }] }]],
+    ],
+  );
+  expect(text).toContain(button);
+});
