@@ -4,8 +4,10 @@ import { useState } from "react";
 import { api, must, type Schemas } from "../../../api/client";
 import { objects } from "../../../api/queries";
 import { OFFERED_MAX } from "../../../components/form/NameField";
+import { useNames } from "../../../components/hooks/useNames";
 import { Badge, Trouble, Words } from "../../../components/parts";
 import { Table } from "../../../components/Table";
+import { clustersOf, trialOf } from "../../../lib/fleet/trial";
 import { countText } from "../../../lib/graphs/value";
 import { spanText } from "../../../lib/time";
 import "./TryCounter.css";
@@ -18,15 +20,19 @@ const SHOWN_MAX = 10;
 
 /** Reads the counter of a form once, as it is typed, and shows what would be stored. */
 export function TryCounter({ counter }: { counter: Value }) {
-  const { type, clusters } = counter;
-  const isOn = (cluster: string) => [clusters].flat().some((one) => one === "*" || one === cluster);
+  const { type } = counter;
+  const clusters = clustersOf(counter);
+  const known = useNames("cluster");
+  const isOn = (cluster: string) => clusters.length === 0 || clusters.some((one) => one === "*" || one === cluster);
   const hosts = (useQuery(objects("node")).data ?? []).filter(({ cluster }) => type !== "query" && isOn(cluster));
   const [chosen, setChosen] = useState<string | null>(null);
   const host = hosts.find(({ name }) => name === chosen);
   const trial = useMutation({
     mutationFn: (tried: Value) => {
-      const place = host && { node: host.name, cluster: host.cluster };
-      return must(api.POST("/api/v1/counters/try", { body: { counter: { name: "unnamed", ...tried }, ...place } }));
+      const body = trialOf(tried, host, known);
+      return body
+        ? must(api.POST("/api/v1/counters/try", { body }))
+        : Promise.reject(new Error(`Choose ${hosts.length > 1 ? "a host to try it on" : "its clusters"} first.`));
     },
   });
   if (!READ_TYPES.has(type)) {
@@ -43,13 +49,18 @@ export function TryCounter({ counter }: { counter: Value }) {
             size="xs"
             w={170}
             aria-label="Host to try it on"
-            placeholder="On the first host"
+            placeholder={trialOf(counter, undefined, known) ? "On the first host" : "Choose a host"}
             searchable
             allowDeselect
             limit={OFFERED_MAX}
             data={hosts.map(({ name }) => name)}
             value={host?.name ?? null}
-            onChange={setChosen}
+            onChange={(name) => {
+              setChosen(name);
+              if (trial.isError) {
+                trial.reset();
+              }
+            }}
           />
         )}
         <span className="hint">
