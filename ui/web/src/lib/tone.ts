@@ -9,6 +9,7 @@ const TONES: Record<string, Tone> = {
   recovering: "recovering",
   failing: "pending",
   unreachable: "firing",
+  "key-not-trusted": "firing",
   critical: "firing",
   warning: "pending",
   unsteady: "pending",

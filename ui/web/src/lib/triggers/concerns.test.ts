@@ -103,6 +103,11 @@ it("tells of many hosts that are unreachable for one reason in one row", () => {
   expect(rows[0]?.cause).toBe("a, b, c and 2 more: the host refuses the log-in");
 });
 
+it("does not call a host unreachable if only its key is not trusted", () => {
+  const hosts = [{ node: "web01", state: "unreachable", failure: { code: "host-key" } }] as never;
+  expect(concernsOf({ ...NOTHING, hosts })).toMatchObject([{ state: "key-not-trusted", act: "See its key" }]);
+});
+
 it("says what is missing where a trigger fires for want of data", () => {
   const missing = { node: "api01", state: "firing", counter: null, value: null, no_data: true };
   const state = { ...trigger("queue-full", "firing", "api01"), subjects: [missing] } as never;

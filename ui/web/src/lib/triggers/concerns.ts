@@ -179,7 +179,7 @@ function ofHosts(away: readonly NodeState[]): Concern[] {
           id: JSON.stringify(["hosts", cause]),
           what: plural(hosts.length, "host"),
           to: "/hosts?state=unreachable",
-          state: "unreachable",
+          state: hosts.every(isUntrusted) ? "key-not-trusted" : "unreachable",
           cause: `${listText(hosts.map(({ node }) => node))}: ${cause}`,
           since: null,
           act: "See hosts",
@@ -187,15 +187,17 @@ function ofHosts(away: readonly NodeState[]): Concern[] {
   });
 }
 
+const isUntrusted = ({ failure }: NodeState) => failure?.code === "host-key";
+
 function ofHost(host: NodeState): Concern {
   return {
     id: JSON.stringify(["host", host.node]),
     what: host.node,
     to: `/hosts/${encodeURIComponent(host.node)}`,
-    state: host.state,
+    state: isUntrusted(host) ? "key-not-trusted" : host.state,
     cause: standText(host),
     since: host.last_contact ?? null,
-    act: "Open",
+    act: isUntrusted(host) ? "See its key" : "Open",
   };
 }
 
