@@ -10,7 +10,7 @@ import { dashboardPath } from "../../lib/dashboards/paths";
 import type { Dashboard, Panel } from "../../lib/dashboards/types";
 import { type Range, searchOf } from "../../lib/graphs/range";
 import { needToChange } from "../../lib/plane/rights";
-import { Empty, Loaded, Trouble } from "../parts";
+import { Empty, Loaded, Trouble, Wait } from "../parts";
 
 const NEW = "+new";
 
@@ -23,16 +23,25 @@ interface Props {
 
 /** Adds a panel to a stored dashboard, or to a new one. */
 export function AddToDashboard({ opened, ...props }: Props & { opened: boolean }) {
-  const query = useQuery({ ...objects("dashboard"), enabled: opened });
   const mayChange = useMay("admin", "somewhere");
   return (
     <Modal opened={opened} onClose={props.onClose} title="Add to a dashboard">
       {mayChange ? (
-        <Loaded query={query}>{(all) => <Form {...props} all={all} />}</Loaded>
+        <WithList {...props} />
       ) : (
         <Empty title="You can see dashboards, but not change them.">That takes the role of an admin.</Empty>
       )}
     </Modal>
+  );
+}
+
+/** The form keeps its first choice, so it waits for a new list: the one in the cache may lack a dashboard that was just made. */
+function WithList(props: Props) {
+  const query = useQuery({ ...objects("dashboard"), refetchOnMount: "always" });
+  return query.isFetchedAfterMount ? (
+    <Loaded query={query}>{(all) => <Form {...props} all={all} />}</Loaded>
+  ) : (
+    <Wait lines={3} />
   );
 }
 
