@@ -12,6 +12,10 @@ test("a dashboard is made, arranged, saved against another change, and deleted",
   await page.getByRole("link", { name: "New dashboard" }).click();
   await page.getByLabel("Title of the dashboard").fill("Made here");
   await button(page, "Add a panel").click();
+  await page.getByRole("combobox", { name: "Metric" }).fill("node_load5");
+  await page.getByRole("option", { name: "node_load5" }).click();
+  await expect(panel(page, "node_load5").locator("canvas")).toBeVisible();
+  await page.getByRole("radiogroup", { name: "How to write it" }).getByText("PromQL").click();
   await page.getByLabel("Title", { exact: true }).fill("Answer");
   await page.getByRole("radiogroup", { name: "Type" }).getByText("Number").click();
   await page.getByRole("textbox", { name: "Query 1" }).fill("6 * 7");
@@ -86,6 +90,7 @@ test("variables follow each other and the address, and only panels in sight are 
   expect(sent.join()).not.toContain("7654");
   await panel(page, "Far").scrollIntoViewIfNeeded();
   await expect(panel(page, "Far")).toContainText("54");
+  await expect(page.getByRole("combobox", { name: "metric" })).toBeInViewport();
 });
 
 test("a panel of the host's dashboard is shown large, and added to another", async ({ page }) => {

@@ -113,6 +113,12 @@ export function likelyUnit(exprs: readonly string[], counterUnits: Record<string
   return new Set(units).size === 1 ? (units[0] ?? "") : "";
 }
 
+/** A title for a graph of these expressions: their metrics, if the builder could have written them. */
+export function likelyTitle(exprs: readonly string[]): string {
+  const names = exprs.filter((expr) => expr.trim()).map((expr) => builtFrom(expr)?.metric ?? expr);
+  return [...new Set(names)].join(", ").slice(0, 80);
+}
+
 const ENDINGS: [RegExp, string][] = [
   [/_bytes(_total)?$/, "bytes"],
   [/_time(stamp)?_seconds$/, ""],

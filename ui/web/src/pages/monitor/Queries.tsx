@@ -13,7 +13,7 @@ import { unitsOf } from "../../lib/fleet/fleet";
 import type { Range } from "../../lib/graphs/range";
 import { UNITS } from "../../lib/graphs/value";
 import { QUERIES_MAX, queriesIn } from "../../lib/promql/address";
-import { builtFrom, likelyUnit } from "../../lib/promql/builder";
+import { likelyTitle, likelyUnit } from "../../lib/promql/builder";
 import { letterOf } from "../../lib/promql/names";
 import { parseSpan, spanText } from "../../lib/time";
 import { Examples } from "./Examples";
@@ -51,7 +51,7 @@ export function Queries() {
   const moves = movesOf(view);
   const read = useQueryLines({ ...moves, queries, ago, enabled: exprs.length > 0 });
   const hiding = useHiddenInAddress(read.lines.labels);
-  const title = [...new Set(exprs.map((expr) => builtFrom(expr)?.metric ?? expr))].join(", ").slice(0, 80);
+  const title = likelyTitle(exprs);
   return (
     <>
       <Head title="Explore" actions={<RangeBar range={range} refresh={view.refresh} change={view.change} />} />

@@ -1,15 +1,19 @@
 import { Button, SegmentedControl, Textarea, TextInput } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
+import { useQuery } from "@tanstack/react-query";
 import { useRef, useState } from "react";
+import { objects } from "../../../api/queries";
 import { Controls } from "../../../components/dashboard/Controls";
 import { PanelCard } from "../../../components/dashboard/PanelCard";
 import type { BoardWithChoice } from "../../../components/dashboard/useBoard";
-import { PromqlInput } from "../../../components/promql/PromqlInput";
 import { patched } from "../../../lib/dashboards/edit";
+import { withQueries } from "../../../lib/dashboards/queries";
 import { isDrawable, PANEL_TYPES } from "../../../lib/dashboards/shape";
 import type { Panel } from "../../../lib/dashboards/types";
+import { unitsOf } from "../../../lib/fleet/fleet";
 import { bind, ListOf } from "./inputs";
 import { PanelOptions } from "./PanelOptions";
+import { QueryInput } from "./QueryInput";
 
 const TYPES = Object.entries(PANEL_TYPES).map(([value, label]) => ({ value, label }));
 
@@ -23,6 +27,7 @@ interface Props {
 /** The queries and options of one panel, with a preview. */
 export function PanelEditor({ panel, board, onChange, onClose }: Props) {
   const field = bind(panel, onChange);
+  const units = unitsOf(useQuery(objects("counter")).data ?? []);
   const [settled] = useDebouncedValue(panel, 600);
   const [shown, setShown] = useState(panel);
   if (settled !== shown && isDrawable(settled)) {
@@ -59,12 +64,19 @@ export function PanelEditor({ panel, board, onChange, onClose }: Props) {
           {panel.type === "text" ? (
             <Textarea label="Markdown" rows={10} {...field.text("text")} />
           ) : (
-            <ListOf noun="query" className="card pad" blank={{ expr: "" }} {...field.value("queries", [])}>
+            <ListOf
+              noun="query"
+              className="card pad"
+              blank={{ expr: "" }}
+              value={panel.queries ?? []}
+              onChange={(queries) => onChange(withQueries(panel, queries, units))}
+            >
               {(query, change, index) => (
                 <>
-                  <PromqlInput
+                  <QueryInput
                     label={`Query ${index + 1}`}
-                    value={query.expr}
+                    expr={query.expr}
+                    range={board.view.range}
                     onChange={(expr) => change({ ...query, expr })}
                   />
                   <TextInput
