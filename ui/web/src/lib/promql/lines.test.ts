@@ -12,11 +12,21 @@ const now = { past: [], ago: 0, step: 1000 };
 
 it("names lines by what tells them apart, or by their legend", () => {
   const both = result([host("web10"), host("web2")]);
-  const { labels } = queryLines([{ expr: "a" }, { expr: "b", legend: "{{ job }}{{constructor}}" }], {
+  const { labels } = queryLines([{ expr: "a + 1" }, { expr: "b", legend: "{{ job }}{{constructor}}" }], {
     ...now,
     present: [both, both],
   });
   expect(labels).toEqual(["A: web2", "A: web10", "linux", "linux (2)"]);
+});
+
+it("tells queries apart by their metrics if it can, because a dashboard shows no letters", () => {
+  const labelsOf = (...exprs: string[]) =>
+    queryLines(
+      exprs.map((expr) => ({ expr })),
+      { ...now, present: exprs.map((expr) => result([expr.startsWith("sum") ? {} : host("web1")])) },
+    ).labels;
+  expect(labelsOf("load1", "rate(forks[1m])", "sum(load5)")).toEqual(["load1: web1", "forks: web1", "sum(load5)"]);
+  expect(labelsOf("load1", "rate(load1[1m])")).toEqual(["A: web1", "B: web1"]);
 });
 
 it("draws the past at today's times and in today's colour", () => {

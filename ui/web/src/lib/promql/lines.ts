@@ -5,6 +5,7 @@ import { align, type Point } from "../graphs/series";
 import { spanText } from "../time";
 import type { Query } from "./address";
 import type { Result } from "./answer";
+import { builtFrom } from "./builder";
 import { distinct, fullName, letterOf, plainNames } from "./names";
 
 /** The result of a query, or why it was refused. */
@@ -57,16 +58,22 @@ function paired(queries: readonly Query[], { present, past, ago }: Outcomes) {
         points.filter(([, value]) => Number.isFinite(value)).map<Point>(([at, value]) => [at + shift, value]),
       ]),
     );
-  const isAlone = queries.filter((one) => one.expr.trim()).length < 2;
+  const written = queries.filter((one) => one.expr.trim());
+  const metrics = new Set(written.flatMap(({ expr }) => builtFrom(expr)?.metric ?? []));
   return queries.flatMap((query, index) => {
     const [now, before] = [pointsOf(present[index], 0), pointsOf(past[index], ago)];
     const both = [present[index], past[index]].flatMap((one) => one?.series ?? []);
     const all = [...new Map(both.map(({ labels }) => [fullName(labels), labels]))];
     const names = plainNames(all.map(([, labels]) => ({ ...query, labels })));
-    const prefix = isAlone || query.legend ? "" : `${letterOf(index)}: `;
+    // A dashboard shows no letters, so the metric is better if each query has its own.
+    const metric = metrics.size === written.length ? builtFrom(query.expr)?.metric : undefined;
+    const prefixed = (name: string) =>
+      written.length < 2 || query.legend || (metric && [metric, query.expr].includes(name))
+        ? name
+        : `${metric ?? letterOf(index)}: ${name}`;
     return all
       .map(([key, labels], at) => ({
-        name: prefix + names[at],
+        name: prefixed(names[at] ?? ""),
         host: labels["node"] ?? labels["instance"],
         node: labels["node"],
         now: now.get(key),
