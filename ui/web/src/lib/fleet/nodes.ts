@@ -1,5 +1,5 @@
 import type { Schemas } from "../../api/client";
-import { plural } from "../graphs/value";
+import { countText, plural } from "../graphs/value";
 import { sorted } from "../sort";
 import { failureText, type Objection, troublesByNode } from "../triggers/triggers";
 
@@ -112,7 +112,7 @@ export function troubleText(hosts: readonly Host[]): string {
   );
   return counts
     .filter(([state, count]) => count > 0 && state !== "ok")
-    .map(([state, count]) => `${count} ${state.replace("-", " ")}`)
+    .map(([state, count]) => `${countText(count)} ${state.replace("-", " ")}`)
     .join(", ");
 }
 

@@ -61,6 +61,7 @@ it("steps through bytes in numbers that their labels show whole", () => {
 it("names the first of many, and counts the others", () => {
   expect(listText(["a", "b", "c"])).toBe("a, b, c");
   expect(listText(["a", "b", "c", "d", "e"])).toBe("a, b, c and 2 more");
+  expect(listText(Array(10_000).fill("a"), 1)).toBe("a and 9\u202f999 more");
   expect(listText(["a", "b", "c"], 1)).toBe("a and 2 more");
 });
 

@@ -123,7 +123,7 @@ export function plural(count: number, one: string, many = `${one}s`): string {
 /** The first of several names: `web01, web02, web03 and 2 more`. */
 export function listText(names: readonly string[], max = 3): string {
   const shown = names.slice(0, max).join(", ");
-  return names.length > max ? `${shown} and ${names.length - max} more` : shown;
+  return names.length > max ? `${shown} and ${countText(names.length - max)} more` : shown;
 }
 
 /** `512 MiB` */
