@@ -11,3 +11,7 @@ it("leads from each entry of the menu to a page, and gives each a key of its own
   const keys = MENU.flatMap((entry) => entry.key ?? []);
   expect(keys).toEqual([...new Set(keys)]);
 });
+
+it("has a page at the address above that of a cluster", () => {
+  expect(PAGES.flatMap((page) => page.routes.map(({ path }) => path))).toContain("/clusters");
+});

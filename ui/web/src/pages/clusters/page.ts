@@ -1,10 +1,11 @@
 import type { Schemas } from "../../api/client";
 import { objects } from "../../api/queries";
-import { later, type Page, things } from "../../app/page";
+import { later, moved, type Page, things } from "../../app/page";
 import { clusterPath } from "../../lib/navigation/paths";
 
 export const page: Page = {
   routes: [
+    { path: "/clusters", Content: moved("/admin/clusters") },
     {
       path: "/clusters/:name",
       Content: later(
