@@ -7,12 +7,20 @@ import { scalingPath, schedulePath } from "../../lib/navigation/paths";
 import { type Schedule, timesText } from "../../lib/runs/schedules";
 import { Roles } from "./kinds/Roles";
 
+const SHOWN_MAX = 80;
+
+function beginningOf(text: unknown) {
+  return typeof text === "string" ? (
+    <code className="small">{text.length > SHOWN_MAX ? `${text.slice(0, SHOWN_MAX)}…` : text}</code>
+  ) : null;
+}
+
 const SCRIPT: Column<Document> = {
   title: "Script",
   cell: ({ script, tasks }) => {
     // Of a Fabric script, the tasks say more than its first lines.
     const text = Array.isArray(tasks) ? `fab ${tasks.join(" ")}` : script;
-    return typeof text === "string" ? <code className="small">{text.slice(0, 80)}</code> : null;
+    return beginningOf(text);
   },
 };
 
@@ -34,7 +42,7 @@ const OWN: Partial<Record<Kind, Column<Document>[]>> = {
       title: "Reads",
       cell: ({ script, query, url }) => {
         const text = script ?? query ?? url;
-        return typeof text === "string" ? <code className="small">{text.slice(0, 80)}</code> : null;
+        return beginningOf(text);
       },
     },
   ],

@@ -48,7 +48,17 @@ function Spark({ title, unit, data, isError }: Props) {
         <div className="quiet small cut">Average {title}</div>
         <span className="value">{valueText(rounded, unit)}</span>{" "}
         {/* It is that of the last whole step, so it can be older than the values of triggers above. */}
-        <span className="quiet small">{at ? <When at={at} /> : isError ? "cannot be read" : data && "no data"}</span>
+        <span className="quiet small">
+          {at ? (
+            <>
+              · <When at={at} />
+            </>
+          ) : isError ? (
+            "cannot be read"
+          ) : (
+            data && "no data"
+          )}
+        </span>
       </div>
       <svg className="spark" viewBox="0 0 200 40" preserveAspectRatio="none" role="img">
         <title>{`${title} in the last ${Math.round((to - from) / 60_000)} min`}</title>

@@ -27,12 +27,12 @@ export function useUsageColumns(cluster: string | undefined) {
         <span className="quiet">{isPending ? "…" : "–"}</span>
       ) : (
         <span className="usage">
+          <span>{Math.round(percent)} %</span>
           <Meter
             label={title}
             part={percent / 100}
             tone={percent >= 90 ? "firing" : percent >= 80 ? "pending" : "idle"}
           />
-          <span>{Math.round(percent)} %</span>
         </span>
       );
     };

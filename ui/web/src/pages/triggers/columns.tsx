@@ -69,7 +69,8 @@ function Latest({ row: { trigger, state }, units }: { row: Row; units: Units }) 
   const worst = state?.subjects[0];
   return worst ? (
     <span className="num">
-      {worst.node ?? "the cluster"} {valueText(worst.value, units[worst.counter ?? ""])}
+      {valueText(worst.value, units[worst.counter ?? ""])}{" "}
+      <span className="quiet">on {worst.node ?? "the cluster"}</span>
       {worst.state === "pending" && (
         <span style={{ display: "block", maxWidth: 140 }}>
           <Meter part={heldPart(trigger, worst)} tone="pending" label="How much of its time has passed" />

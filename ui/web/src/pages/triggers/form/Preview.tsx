@@ -111,7 +111,11 @@ function Verdict({ form, result }: { form: TriggerFormState; result: ReturnType<
     ({ name }) => !queries.has(name) && form.conditions.some(({ counter }) => counter === name),
   );
   const [youngest] = [cluster, ...read]
-    .flatMap((one) => (one?.created ? { name: one.name, at: Date.parse(one.created) } : []))
+    .flatMap((one) =>
+      one?.created
+        ? { name: `The ${one === cluster ? "cluster" : "counter"} ${one.name}`, at: Date.parse(one.created) }
+        : [],
+    )
     .sort((a, b) => b.at - a.at);
   const held = parseSpan(String(value["for"] ?? "")) ?? 0;
   const notes = [
