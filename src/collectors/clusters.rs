@@ -178,7 +178,6 @@ async fn read_and_store(reader: &Reader, metrics: &Metrics, job: &Arc<Job>, clus
     let (measured, trouble): (Vec<(Arc<str>, Measured)>, _) = if let Work::Scrape(scrape) = &job.work {
         let place: Arc<str> = cluster_place(cluster.as_str()).into();
         let mut read = exporters::scrape_url(handle, job, scrape, &scrape.url).await;
-        super::forward::forward(reader, &place, job, tick, false, &mut read);
         exporters::settle(reader, &place, job, tick, &mut read).await;
         let trouble = read.trouble().map(String::from);
         (read.into_measured().map(|measured| (Arc::clone(&place), measured)).collect(), trouble)

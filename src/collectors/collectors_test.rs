@@ -2,7 +2,9 @@
 use std::time::Duration;
 
 use rscaler_command::{Command, RowSeries, SampleBatch, SampleRow, SampleSource};
-use rscaler_model::{Actor, EventKind, FailureKind, Parse, SeriesKey};
+use rscaler_model::{
+    Actor, Counter, CounterSource, EventKind, FailureKind, LinuxCounter, MetricFilter, Parse, SeriesKey, Spec,
+};
 
 use super::schedule::Cadence;
 use super::*;
@@ -233,10 +235,23 @@ async fn a_reading_that_was_lost_with_the_peer_before_is_made_at_once() {
     world.add_counter_every(interval, "rare", "echo 2", Parse::Number).await;
     let key = SeriesKey { counter: "rare".into(), node: node.as_str().into(), jvm: None, instance: None };
     let row = SampleRow { series: RowSeries::New(0), at: due - 3_600_000, value: 1.0 };
-    let batch = SampleBatch { source: SampleSource::Push, keys: vec![key], rows: vec![row] };
+    // Series with labels are not read late, although their counter would come first in the round.
+    let source = CounterSource::Linux(LinuxCounter { collect: Vec::new(), filter: MetricFilter::default() });
+    let linux =
+        Counter { source, ..world.handle.read(|state| state.counter(&name("rare")).unwrap().clone()) };
+    world.put("linux", Spec::Counter(linux.into())).await;
+    let labelled = SeriesKey {
+        counter: "linux".into(),
+        jvm: Some("\0".into()),
+        instance: Some("up\0".into()),
+        ..key.clone()
+    };
+    let rows = vec![row, SampleRow { series: RowSeries::New(1), ..row }];
+    let batch = SampleBatch { source: SampleSource::Push, keys: vec![key, labelled], rows };
     world.handle.submit(Actor::System, Command::Samples(batch)).await.unwrap();
     let _stop = collect(&world);
     let samples = || world.samples("rare", &node, None);
     until("the reading that is missing", || samples().len() == 2, samples).await;
     assert_eq!(samples()[1], (due, 2.0));
+    assert_eq!(world.handle.read(|state| state.series().count_of_counter("linux")), 1);
 }

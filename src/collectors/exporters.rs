@@ -22,6 +22,7 @@ use rscaler_ssh::{CheckEnd, Connection};
 use rscaler_state::State;
 use tokio::time::timeout;
 
+use super::forward::forward;
 use super::plan::{Job, Work};
 use super::read_result::{Failure, Measured, ReadResult};
 use super::ssh::{LARGE_BYTES, Reader, Visit, misconfigured, quote};
@@ -286,8 +287,10 @@ fn write_label_set(labels: &Labels, out: &mut String) {
     write_set(labels.name(), &mut all, out);
 }
 
-/// Prepares a reading at `place` for the log: finds its series, ends those that it lacks, and has new metrics described.
+/// Forwards a reading at `place`, and prepares what is kept for the log: finds its series, ends those that it lacks, and has new
+/// metrics described.
 pub(super) async fn settle(reader: &Reader, place: &str, job: &Job, tick: Timestamp, read: &mut ReadResult) {
+    forward(reader, place, job, tick, read);
     let handle = &reader.handle;
     let has_new = handle.read(|state| find_series(state, place, job, tick, read));
     if !has_new && tick.0 / interval_ms(job) % DESCRIBE_EVERY != 0 {

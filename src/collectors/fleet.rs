@@ -87,8 +87,6 @@ struct Watched {
     cadence: Cadence,
     /// When its next reading is due.
     due_ms: i64,
-    /// The last reading that was due before this peer began to read it.
-    taken_over_ms: i64,
     in_flight: bool,
     priority: ScriptPriority,
     log: CheckLog,
@@ -235,7 +233,9 @@ impl Fleet {
         let newest = if self.nodes.contains_key(name) {
             BTreeMap::new()
         } else {
-            self.handle.read(|state| newest_samples(state, name, plan.jobs.keys()))
+            let repeatable =
+                plan.jobs.iter().filter(|(_, job)| job.may_be_repeated()).map(|(counter, _)| counter);
+            self.handle.read(|state| newest_samples(state, name, repeatable))
         };
         let permits = self.options.readings_per_node;
         let node = self.nodes.entry(name.clone()).or_insert_with(|| {
@@ -263,7 +263,6 @@ impl Fleet {
                 job,
                 cadence,
                 due_ms: cadence.first_due(now, newest.get(&counter).copied()),
-                taken_over_ms: cadence.last_due(now),
                 in_flight: false,
                 priority: ScriptPriority::default(),
                 log: CheckLog::default(),
@@ -343,8 +342,7 @@ impl Fleet {
                     self.metrics.lag_ms.add(u64::try_from(late.as_millis()).unwrap_or(0));
                     watched.in_flight = true;
                     let (job, rates) = (Arc::clone(&watched.job), Arc::clone(&watched.rates));
-                    let (priority, is_repeated) = (watched.priority, tick.0 == watched.taken_over_ms);
-                    readings.push(Due { id: watched.id, job, rates, tick, is_repeated, priority });
+                    readings.push(Due { id: watched.id, job, rates, tick, priority: watched.priority });
                 }
             }
             node.schedule(&name, &mut self.timers);

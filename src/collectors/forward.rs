@@ -9,14 +9,7 @@ use super::read_result::{Measured, ReadResult};
 use super::ssh::Reader;
 
 /// Leaves in `read` what the peers store, too.
-pub(super) fn forward(
-    reader: &Reader,
-    place: &str,
-    job: &Job,
-    tick: Timestamp,
-    is_repeated: bool,
-    read: &mut ReadResult,
-) {
+pub(super) fn forward(reader: &Reader, place: &str, job: &Job, tick: Timestamp, read: &mut ReadResult) {
     let Some(forwarder) = &reader.forwarder else { return };
     let Some(route) = forwarder.route(&job.counter) else { return };
     let of_node = reader.handle.read(|state| Some(state.node(&Name::new(place).ok()?)?.cluster.clone()));
@@ -32,10 +25,7 @@ pub(super) fn forward(
         batch.add(Source { node, cluster, target }, set, [(at.unwrap_or(tick.0), *value)]);
     }
     forwarder.end_missing(&job.counter, place, job.interval, &mut batch);
-    // A store may refuse a whole request if it gets two values for one time.
-    if !is_repeated {
-        route.send(&batch);
-    }
+    route.send(&batch);
     for measured in read.result.iter_mut().chain([&mut read.report]) {
         measured.retain(|it| it.instance.as_deref().is_none_or(|set| route.keeps(read_set(set).0)));
     }

@@ -78,6 +78,12 @@ impl Check {
 }
 
 impl Job {
+    /// Whether a peer that takes a node over makes a reading that the log lacks. Not of series with labels: totals that are read
+    /// late but get the due time give false rates, and a remote store refuses a second value for that time.
+    pub(super) fn may_be_repeated(&self) -> bool {
+        !matches!(self.work, Work::Linux(_) | Work::Scrape(_))
+    }
+
     /// `None` if peers do not read the counter.
     pub(super) fn new(name: &Name, counter: &Counter) -> Option<Job> {
         let work = match &counter.source {

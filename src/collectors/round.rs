@@ -14,7 +14,6 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{Instant, timeout_at};
 
 use super::exporters;
-use super::forward::forward;
 use super::jmx::Rates;
 use super::plan::{Job, Work};
 use super::read_result::{Failure, ReadResult};
@@ -33,8 +32,6 @@ pub(super) struct Due {
     pub(super) rates: Arc<Rates>,
     /// The timestamp of its samples.
     pub(super) tick: Timestamp,
-    /// Whether it was due before this peer got the node. The peer before may have made it, too.
-    pub(super) is_repeated: bool,
     pub(super) priority: ScriptPriority,
 }
 
@@ -94,7 +91,6 @@ impl Round {
             let mut outcome = outcome.unwrap_or_else(|_| Some(ReadResult::failed(panicked())));
             let duration = begun.elapsed();
             if let Some(outcome) = outcome.as_mut().filter(|outcome| !outcome.report.is_empty()) {
-                forward(reader, visit.node.as_str(), &due.job, due.tick, due.is_repeated, outcome);
                 Box::pin(exporters::settle(reader, visit.node.as_str(), &due.job, due.tick, outcome)).await;
             }
             Ended { due, outcome, duration }
