@@ -33,7 +33,7 @@ const peer = process.env["RSCALER_API"]?.split(",")[0] ?? "http://127.0.0.1:7700
 export default defineConfig({
   plugins: [react(), compressed()],
   build: { emptyOutDir: true, target: "es2023", chunkSizeWarningLimit: 800, assetsInlineLimit: 0 },
-  server: { proxy: { "/api": { target: peer }, "/readyz": { target: peer } } },
+  server: { proxy: { "/api": { target: peer }, "/prometheus": { target: peer }, "/readyz": { target: peer } } },
   // The first test of a file waits until all that it uses is read.
   test: { include: ["src/**/*.test.{ts,tsx}"], testTimeout: 30_000 },
 });
