@@ -24,14 +24,8 @@ pub struct Asset {
 pub fn asset(path: &str, encodings: &str) -> Option<Asset> {
     let path = if path.is_empty() { "index.html" } else { path };
     let immutable = path.starts_with("assets/");
-    let takes = |encoding: &str| {
-        encodings.split(',').any(|said| {
-            let mut parts = said.split(';').map(str::trim);
-            parts.next() == Some(encoding) && parts.all(|part| part != "q=0")
-        })
-    };
     for (encoding, ending) in [("br", "br"), ("gzip", "gz")] {
-        if takes(encoding)
+        if accepts(encodings, encoding)
             && let Some(file) = Assets::get(&format!("{path}.{ending}"))
         {
             return Some(Asset { content: file.data, encoding: Some(encoding), immutable });
@@ -39,6 +33,14 @@ pub fn asset(path: &str, encodings: &str) -> Option<Asset> {
     }
     let file = Assets::get(path)?;
     Some(Asset { content: file.data, encoding: None, immutable })
+}
+
+/// Whether `encodings`, the value of a header `Accept-Encoding`, allows this one.
+pub fn accepts(encodings: &str, encoding: &str) -> bool {
+    encodings.split(',').any(|said| {
+        let mut parts = said.split(';').map(str::trim);
+        parts.next() == Some(encoding) && parts.all(|part| part != "q=0")
+    })
 }
 
 #[cfg(test)]

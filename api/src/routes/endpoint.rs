@@ -21,6 +21,7 @@ use utoipa::{PartialSchema, ToSchema};
 use warp::http::{HeaderMap, HeaderValue, Method};
 use warp::reply::{Reply, Response};
 
+use super::compression;
 use crate::auth;
 use crate::context::Context;
 use crate::request::{Query, Request, RequestName};
@@ -329,7 +330,11 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
         }
         let applied = ctx.handle().applied();
         let actor = request.caller.as_ref().map(|caller| caller.actor.clone());
+        let compresses = reads && !endpoint.is_of_prometheus && compression::accepts_gzip(&request.headers);
         let mut response = (endpoint.handler)(request).await?;
+        if compresses {
+            response = compression::gzip(response).await?;
+        }
         let bytes = response.body().size_hint().exact();
         // Only reads can be refused here: a write has already been applied, so its answer must be sent.
         if let (true, Some(actor), Some(bytes)) = (reads, actor, bytes)

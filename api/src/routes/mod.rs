@@ -45,6 +45,7 @@
 //!
 //! A handler is an `async fn` from a [`Request`](crate::request::Request) to an answer or a problem.
 
+mod compression;
 pub(crate) mod endpoint;
 mod fleet;
 mod logins;

@@ -499,3 +499,18 @@ async fn however_many_puts_come_at_once_all_are_taken() {
     let text = request.send().await.unwrap().text().await.unwrap();
     assert_eq!(text.lines().filter(|line| *line == "{\"version\":1}").count(), 2_500, "{text:.500}");
 }
+
+#[tokio::test]
+async fn a_long_list_is_compressed_for_those_who_accept_that() {
+    let fixture = start().await;
+    let clusters = (0..100).map(|number| json!({"kind": "cluster", "name": format!("c{number}")}));
+    assert_eq!(fixture.post("/api/v1/apply", clusters.collect()).await.status, 200);
+    let plain = fixture.get("/api/v1/clusters").await;
+    assert_eq!(plain.header("content-encoding"), None);
+    let request =
+        fixture.request(Method::GET, "/api/v1/clusters", ADMIN).header("accept-encoding", "br, gzip");
+    let answer = request.send().await.unwrap();
+    assert_eq!(answer.headers()["content-encoding"], "gzip");
+    let body = answer.bytes().await.unwrap();
+    assert_eq!(std::io::read_to_string(flate2::read::GzDecoder::new(&body[..])).unwrap(), plain.text());
+}
