@@ -193,7 +193,11 @@ impl Rig {
     fn give(&mut self, series: usize, ms: i64, value: f64) -> &mut Rig {
         let sample = Sample { at: Timestamp(ms), value };
         let id = SeriesId(series as u32);
-        self.world.history.entry(id).or_default().push(sample);
+        // Like the store, it keeps the first of two samples with the same time.
+        let stored = self.world.history.entry(id).or_default();
+        if stored.iter().all(|other| other.at != sample.at) {
+            stored.push(sample);
+        }
         self.watch.sample(id, sample, &self.world, &mut self.said);
         self.store();
         self
