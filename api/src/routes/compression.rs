@@ -1,4 +1,4 @@
-//! Compresses large answers. The lists of a large fleet shrink to a twentieth, which a browser on a slow line needs.
+//! Compresses large answers, because the lists of a large fleet take megabytes.
 
 use std::io::Write as _;
 
