@@ -154,17 +154,18 @@ mod tests {
 
     #[test]
     fn each_target_has_its_module() {
+        const PROGRAM: &str = "src/program";
         let root = Path::new(env!("CARGO_MANIFEST_DIR"));
         let workspace = std::fs::read_to_string(root.join("Cargo.toml")).unwrap();
         for (_, module) in TARGETS {
             let (package, inner) = module.split_once("::").unwrap_or((module, "lib"));
             let declared = format!("\n{} = {{ path = \"", package.replace('_', "-"));
             let folder =
-                workspace.split_once(&declared).map_or(".", |(_, rest)| rest.split('"').next().unwrap());
+                workspace.split_once(&declared).map_or(PROGRAM, |(_, rest)| rest.split('"').next().unwrap());
             let files = [".rs", "/mod.rs"].map(|ending| inner.replace("::", "/") + ending);
             let exists =
                 |within: &str| files.iter().any(|file| root.join(folder).join(within).join(file).exists());
-            assert!((folder != "." || package == "rscaler") && (exists("") || exists("src")), "{module}");
+            assert!((folder != PROGRAM || package == "rscaler") && (exists("") || exists("src")), "{module}");
         }
     }
 }

@@ -60,7 +60,7 @@ mod tests {
 
     #[test]
     fn every_target_has_its_fuzzer() {
-        let manifest = include_str!("../tests/fuzz/Cargo.toml");
+        let manifest = include_str!("../../tests/fuzz/Cargo.toml");
         let all = [TARGETS, rscaler_raft::testing::fuzz::TARGETS, rscaler_api::fuzz::TARGETS].concat();
         for (name, _) in &all {
             assert!(manifest.contains(&format!("name = \"{name}\"\npath = \"targets/{name}.rs\"")), "{name}");
