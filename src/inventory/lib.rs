@@ -5,7 +5,7 @@
 //! Collectors and executors share this module. Secrets are decrypted here when they are needed. They are only passed on in
 //! endpoints and requests, whose `Debug` output shows them as `***`. Start at [`Targets`].
 
-pub mod connection_test;
+pub mod connection_check;
 mod host_keys;
 mod jvms;
 mod reach;

@@ -18,7 +18,7 @@ use crate::diagnosis::{Machine, MemoryDemand};
 use crate::steadiness::Observer;
 use rscaler_collectors::Trials;
 use rscaler_executors::{Answer, Prompts, fabric};
-use rscaler_inventory::{JvmTargets, ReplicatedHostKeys, Targets, connection_test};
+use rscaler_inventory::{JvmTargets, ReplicatedHostKeys, Targets, connection_check};
 use rscaler_jvm::{Fault, FaultKind, Jvms, MbeanList};
 use rscaler_providers::Providers;
 use rscaler_sandbox::python::Python;
@@ -121,7 +121,7 @@ impl Inner {
         // The profile may have just been saved through another peer.
         self.handle.linearize().await.map_err(|error| error.to_string())?;
         let record = Arc::new(ReplicatedHostKeys::new(self.handle.clone()));
-        Ok(connection_test::run(&self.targets, record, question).await)
+        Ok(connection_check::run(&self.targets, record, question).await)
     }
 
     async fn fabric_tasks(&self, file: &Name) -> ListedTasks {
