@@ -3,6 +3,7 @@
 use std::error::Error as StdError;
 
 use jiff::Timestamp;
+use rscaler_util::errors::{causes, root_cause};
 use rustls::pki_types::UnixTime;
 use rustls::{AlertDescription, CertificateError};
 
@@ -19,40 +20,16 @@ pub(super) fn not_reached(error: &reqwest::Error) -> NotReached {
     if speaks_no_http(error) {
         return NotReached { why: format!("it speaks no HTTP; {WRONG_PORT}"), lasts: true };
     }
-    let causes = causes(error);
-    if let Some(why) = causes.iter().find_map(|cause| tls_error(*cause)).and_then(of_tls) {
+    if let Some(why) = causes(error).find_map(tls_error).and_then(of_tls) {
         return NotReached { why, lasts: true };
     }
-    let why = if error.is_timeout() {
-        "it does not answer in time".to_string()
-    } else {
-        causes.last().map_or_else(|| error.to_string(), ToString::to_string)
-    };
+    let why = if error.is_timeout() { "it does not answer in time".to_string() } else { root_cause(error) };
     NotReached { why, lasts: error.is_builder() }
-}
-
-fn causes(error: &reqwest::Error) -> Vec<&(dyn StdError + 'static)> {
-    std::iter::successors(error.source(), |&cause| cause.source()).collect()
 }
 
 /// Whether the server answered with something that is not HTTP. Then it did not carry out the request.
 pub(super) fn speaks_no_http(error: &reqwest::Error) -> bool {
-    causes(error).iter().any(|cause| cause.downcast_ref().is_some_and(hyper::Error::is_parse))
-}
-
-/// An error with its causes, in one line.
-pub(super) fn chain(error: &dyn StdError) -> String {
-    let mut text = error.to_string();
-    let mut cause = error.source();
-    while let Some(error) = cause {
-        let next = error.to_string();
-        if !text.contains(&next) {
-            text.push_str(": ");
-            text.push_str(&next);
-        }
-        cause = error.source();
-    }
-    text
+    causes(error).any(|cause| cause.downcast_ref().is_some_and(hyper::Error::is_parse))
 }
 
 /// The TLS error in an error, also if I/O errors are wrapped around it.

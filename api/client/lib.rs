@@ -29,6 +29,7 @@ use bytes::Bytes;
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use reqwest::{Method, Response, StatusCode};
 use rscaler_util::backoff;
+use rscaler_util::errors::chain;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -43,7 +44,7 @@ pub use stream::fuzz_events;
 pub use stream::{ByteStream, FollowedOutput, WatchEvent, WatchStream};
 pub use trust::Trust;
 
-use failure::{NotReached, chain, not_reached, speaks_no_http};
+use failure::{NotReached, not_reached, speaks_no_http};
 use rscaler_types::APPLIED;
 use rscaler_types::List;
 use rscaler_types::Problem;

@@ -7,8 +7,9 @@ use std::time::Duration;
 use bytes::{Buf, Bytes, BytesMut};
 use futures::{Stream, StreamExt, stream};
 use reqwest::header::{ACCEPT, HeaderName};
+use rscaler_util::errors::chain;
 
-use super::{Answer, Call, Client, Error, applied, chain};
+use super::{Answer, Call, Client, Error, applied};
 use rscaler_types::Problem;
 use rscaler_types::{Changes, Output};
 

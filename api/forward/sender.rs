@@ -1,6 +1,5 @@
 //! Sends the requests of one queue. One is under way at a time, which keeps the samples of each series in order.
 
-use std::error::Error;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -9,6 +8,7 @@ use reqwest::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, RETRY_AFTER
 use reqwest::{Client, StatusCode, redirect};
 use rscaler_model::{Name, RemoteStore, Value};
 use rscaler_util::backoff::varied_pause;
+use rscaler_util::errors;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
@@ -161,9 +161,7 @@ impl Sender {
 
 /// Without the URL, whose query may hold a key.
 fn causes(error: reqwest::Error) -> String {
-    let error = error.without_url();
-    let chain = std::iter::successors(Some(&error as &dyn Error), |error| (*error).source());
-    chain.map(ToString::to_string).collect::<Vec<_>>().join(": ")
+    errors::chain(&error.without_url())
 }
 
 fn quote(said: &[u8], hidden: &[Option<String>]) -> String {

@@ -179,9 +179,7 @@ fn unusable(error: &dyn std::error::Error) -> Error {
 }
 
 fn causes(error: &dyn std::error::Error) -> String {
-    let all: Vec<String> =
-        std::iter::successors(Some(error), |error| error.source()).map(ToString::to_string).collect();
-    format!("{:.400}", all.join(": "))
+    format!("{:.400}", rscaler_util::errors::chain(error))
 }
 
 /// Sends the library's requests, with limits.

@@ -4,6 +4,7 @@
 
 pub mod backoff;
 pub mod durable;
+pub mod errors;
 pub mod memory;
 pub mod planted;
 pub mod work;

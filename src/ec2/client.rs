@@ -8,9 +8,9 @@ use aws_config::timeout::TimeoutConfig;
 use aws_config::{BehaviorVersion, Region, SdkConfig};
 use aws_sdk_ec2::config::{Credentials, ProvideCredentials, SharedCredentialsProvider};
 use rscaler_model::Ec2Profile;
+use rscaler_util::errors::root_cause;
 use serde::Deserialize;
 
-use super::error::last_cause;
 use super::http;
 use super::launch::NoRetryWithoutCapacity;
 use super::rate_limit::RateLimit;
@@ -116,7 +116,7 @@ async fn with_role(config: SdkConfig, profile: &Ec2Profile) -> Result<SdkConfig,
 async fn try_credentials(config: &SdkConfig) -> Result<(), String> {
     let Some(provider) = config.credentials_provider() else { return Ok(()) };
     match tokio::time::timeout(CREDENTIALS_TIMEOUT, provider.provide_credentials()).await {
-        Ok(provided) => provided.map(drop).map_err(|error| last_cause(&error)),
+        Ok(provided) => provided.map(drop).map_err(|error| root_cause(&error)),
         Err(_) => Err(format!("no answer within {} s", CREDENTIALS_TIMEOUT.as_secs())),
     }
 }

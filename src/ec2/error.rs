@@ -3,6 +3,7 @@
 use std::error::Error;
 
 use aws_sdk_ec2::error::{ProvideErrorMetadata, SdkError};
+use rscaler_util::errors::root_cause;
 
 use rscaler_cloud::ProviderError;
 
@@ -59,14 +60,14 @@ where
             }
         }
         SdkError::ConstructionFailure(_) => {
-            ProviderError::Refused(format!("can't ask EC2 to {request}: {}", last_cause(&error)))
+            ProviderError::Refused(format!("can't ask EC2 to {request}: {}", root_cause(&error)))
         }
         SdkError::TimeoutError(_) => {
             ProviderError::Unknown(format!("EC2 did not answer in time when it was asked to {request}"))
         }
         _ => ProviderError::Unknown(format!(
             "EC2 did not answer when it was asked to {request}: {}",
-            last_cause(&error)
+            root_cause(&error)
         )),
     }
 }
@@ -79,10 +80,4 @@ pub(super) fn reason(refusal: &impl ProvideErrorMetadata) -> String {
         Some(code) => format!("{text} ({code})"),
         None => text.to_string(),
     }
-}
-
-/// The innermost cause. Those around it only say that a request failed.
-pub(super) fn last_cause(error: &(dyn Error + 'static)) -> String {
-    let causes = std::iter::successors(Some(error), |&cause| cause.source());
-    causes.last().unwrap_or(error).to_string()
 }

@@ -167,9 +167,7 @@ async fn beginning(mut response: Response, bytes_max: usize) -> String {
 
 /// The innermost cause of an error, without the address, which may be secret.
 fn cause(error: reqwest::Error) -> String {
-    let error = error.without_url();
-    let causes = std::iter::successors(Some(&error as &dyn std::error::Error), |error| error.source());
-    causes.last().map(ToString::to_string).unwrap_or_default()
+    rscaler_util::errors::root_cause(&error.without_url())
 }
 
 #[cfg(test)]

@@ -11,6 +11,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::{Client, StatusCode, Url};
+use rscaler_util::errors::root_cause;
 use serde_json::{Value, json};
 use tokio::net::lookup_host;
 
@@ -100,7 +101,7 @@ impl Jolokia {
         let failed = |error: reqwest::Error, otherwise: FaultKind| {
             let kind =
                 if error.is_timeout() && !error.is_connect() { FaultKind::TimedOut } else { otherwise };
-            let why = innermost(&error);
+            let why = root_cause(&error);
             let hint = match why.contains("not valid for name") {
                 true => "; if that is right, set `tls_server_name`",
                 false => "",
@@ -223,14 +224,6 @@ fn escaped(part: &str) -> String {
 /// Whether one of its requests may be the reason why a whole POST failed.
 fn is_spoilt(fault: &Fault) -> bool {
     !matches!(fault.kind, FaultKind::Unreachable | FaultKind::Authentication)
-}
-
-fn innermost(error: &dyn std::error::Error) -> String {
-    let mut inner: &dyn std::error::Error = error;
-    while let Some(cause) = inner.source() {
-        inner = cause;
-    }
-    inner.to_string()
 }
 
 /// The value in an answer, or its error.
