@@ -6,12 +6,12 @@ use std::time::Duration;
 use futures::future::join_all;
 use parking_lot::Mutex;
 use russh::client::Msg;
-use russh::{ChannelReadHalf, ChannelWriteHalf, Sig};
+use russh::{ChannelWriteHalf, Sig};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{sleep, timeout};
 
 use super::ANY_USER;
-use rscaler_ssh::{ChannelTarget, Connection, Endpoint, Error, Pool, Secret};
+use rscaler_ssh::{ChannelReader, ChannelTarget, Connection, Endpoint, Error, Pool, Secret};
 
 /// The maximum number of connections to one node. Each channel gets one for itself, because a channel that is not read blocks its
 /// whole connection. Most programs use one channel at a time, and so one connection.
@@ -45,7 +45,7 @@ struct ConnectionSlot {
 
 /// An open channel of a node.
 pub(super) struct NodeChannel {
-    pub(super) output: ChannelReadHalf,
+    pub(super) output: ChannelReader,
     pub(super) input: ChannelWriteHalf<Msg>,
     _slot: Arc<()>,
     _alone: Option<OwnedSemaphorePermit>,
@@ -100,6 +100,7 @@ impl Node {
             match connection.open_channel(target.clone()).await {
                 Ok(Some(channel)) => {
                     let (output, input) = channel.split();
+                    let output = ChannelReader::from(output);
                     return Ok(NodeChannel {
                         output,
                         input,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use russh::client::Msg;
-use russh::{ChannelMsg, ChannelReadHalf, ChannelWriteHalf};
+use russh::{ChannelMsg, ChannelWriteHalf};
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
@@ -14,7 +14,7 @@ use super::life::Life;
 use super::node::NodeChannel;
 use super::server::{Channel, Gone, Requests};
 use super::watcher::{Follower, Program, Size};
-use rscaler_ssh::{ChannelTarget, signal_text};
+use rscaler_ssh::{ChannelReader, ChannelTarget, signal_text};
 
 const STDERR: Option<u32> = Some(1);
 /// How long a program may still run after its client has stopped to read the output. This is enough for one that was about to end,
@@ -136,7 +136,7 @@ impl Relay<'_> {
         }
     }
 
-    async fn pass_output(&self, node: &mut ChannelReadHalf) -> Result<End, Gone> {
+    async fn pass_output(&self, node: &mut ChannelReader) -> Result<End, Gone> {
         let client = self.client;
         loop {
             match node.wait().await {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::{Stream, StreamExt};
 use russh::client::Msg;
-use russh::{ChannelMsg, ChannelReadHalf, ChannelWriteHalf};
+use russh::{ChannelMsg, ChannelWriteHalf};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{sleep, timeout};
@@ -21,7 +21,7 @@ use super::life::Life;
 use super::node::{Node, check_user};
 use super::server::{self, Client, HostKey};
 use super::watcher::{Follower, Program, Size, Watcher};
-use rscaler_ssh::{ChannelTarget, Endpoint, Error, Pool, signal_text};
+use rscaler_ssh::{ChannelReader, ChannelTarget, Endpoint, Error, Pool, signal_text};
 
 /// The maximum number of open channels of all SSH clients together.
 const CHANNELS_MAX: usize = 512;
@@ -197,7 +197,7 @@ async fn start_shell(node: &ChannelWriteHalf<Msg>, size: Size) -> Result<(), rus
 }
 
 async fn show(
-    node: &mut ChannelReadHalf,
+    node: &mut ChannelReader,
     output: &mpsc::Sender<Bytes>,
     follower: &Follower<'_>,
     life: &Life,

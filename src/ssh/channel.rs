@@ -17,6 +17,49 @@ const END_TIMEOUT_AFTER_EXIT: Duration = Duration::from_secs(1);
 /// would hang, too.
 const STUCK_TIMEOUT: Duration = Duration::from_secs(300);
 
+/// The most output in one message. Limits of queues and of recordings count on it.
+const DATA_BYTES_MAX: usize = 32 << 10;
+
+/// Reads the messages of a channel, with at most 32 KiB of output in each. The SSH library joins packets that
+/// wait to be read, up to the megabytes of a whole window.
+pub struct ChannelReader {
+    half: ChannelReadHalf,
+    /// A message that was read ahead, or the rest of a large one.
+    unread: Option<ChannelMsg>,
+}
+
+impl From<ChannelReadHalf> for ChannelReader {
+    fn from(half: ChannelReadHalf) -> Self {
+        Self { half, unread: None }
+    }
+}
+
+impl ChannelReader {
+    /// The next message, or `None` if the channel is closed. Cancel safe.
+    pub async fn wait(&mut self) -> Option<ChannelMsg> {
+        // The library's queue does not yield to other futures while it has messages.
+        tokio::task::coop::consume_budget().await;
+        let mut message = match self.unread.take() {
+            Some(message) => message,
+            None => self.half.wait().await?,
+        };
+        self.unread = split_off_excess(&mut message);
+        Some(message)
+    }
+}
+
+fn split_off_excess(message: &mut ChannelMsg) -> Option<ChannelMsg> {
+    match message {
+        ChannelMsg::Data { data } if data.len() > DATA_BYTES_MAX => {
+            Some(ChannelMsg::Data { data: data.split_off(DATA_BYTES_MAX) })
+        }
+        ChannelMsg::ExtendedData { data, ext } if data.len() > DATA_BYTES_MAX => {
+            Some(ChannelMsg::ExtendedData { data: data.split_off(DATA_BYTES_MAX), ext: *ext })
+        }
+        _ => None,
+    }
+}
+
 /// An event on a session channel.
 #[derive(Debug)]
 pub(super) enum Event {
@@ -40,15 +83,13 @@ pub(super) enum Event {
 /// Normally the server closes the channel first. If we did that, the SSH library would forget the channel: it would not report
 /// when the server has closed it, and would leak a little memory. So we only close sessions that don't end.
 pub(super) struct Session {
-    halves: Option<(ChannelReadHalf, Arc<Writer>)>,
+    halves: Option<(ChannelReader, Arc<Writer>)>,
     slot: Option<SessionSlot>,
     held: Vec<OwnedSemaphorePermit>,
     /// Whether the process that sshd started has ended.
     exited: bool,
     /// Whether to close it at once instead of waiting for its end.
     cut: bool,
-    /// A message that [`Session::is_answered`] has read ahead.
-    unread: Option<ChannelMsg>,
 }
 
 /// The writing half of a [`Session`].
@@ -81,12 +122,11 @@ impl Session {
     pub(super) fn new(channel: Channel<Msg>, slot: SessionSlot) -> Self {
         let (read, write) = channel.split();
         Self {
-            halves: Some((read, Arc::new(write))),
+            halves: Some((read.into(), Arc::new(write))),
             slot: Some(slot),
             held: Vec::new(),
             exited: false,
             cut: false,
-            unread: None,
         }
     }
 
@@ -115,11 +155,11 @@ impl Session {
     pub(super) async fn is_answered(&mut self) -> bool {
         let (read, _) = self.halves.as_mut().expect("halves are taken only in drop");
         loop {
-            match read.wait().await {
+            match read.half.wait().await {
                 Some(ChannelMsg::Eof | ChannelMsg::WindowAdjusted { .. }) => {}
                 Some(ChannelMsg::Close) | None => return false,
                 message => {
-                    self.unread = message;
+                    read.unread = message;
                     return true;
                 }
             }
@@ -130,11 +170,7 @@ impl Session {
     pub(super) async fn next(&mut self) -> Event {
         let (read, _) = self.halves.as_mut().expect("halves are taken only in drop");
         loop {
-            let message = match self.unread.take() {
-                None => read.wait().await,
-                unread => unread,
-            };
-            return match message {
+            return match read.wait().await {
                 Some(ChannelMsg::Data { data }) => Event::Stdout(data),
                 Some(ChannelMsg::ExtendedData { data, ext: 1 }) => Event::Stderr(data),
                 Some(ChannelMsg::ExitStatus { exit_status }) => {
@@ -169,7 +205,7 @@ impl Drop for Session {
         let held = std::mem::take(&mut self.held);
         let (exited, cut) = (self.exited, self.cut);
         runtime.spawn(async move {
-            end_session(read, write, exited, cut).await;
+            end_session(read.half, write, exited, cut).await;
             drop((slot, held));
         });
     }
@@ -198,5 +234,30 @@ async fn end_session(mut read: ChannelReadHalf, write: Arc<Writer>, mut exited: 
     if !exited {
         // After `close`, the library only reports the end of the connection.
         let _ = timeout(STUCK_TIMEOUT, async { while read.wait().await.is_some() {} }).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn joined_packets_are_split_in_order() {
+        let sent: Bytes = (0..=250).cycle().take(2 * DATA_BYTES_MAX + 1).collect();
+        let stdout = ChannelMsg::Data { data: sent.clone() };
+        let stderr = ChannelMsg::ExtendedData { data: sent.clone(), ext: 1 };
+        for joined in [stdout, stderr] {
+            let kind = std::mem::discriminant(&joined);
+            let mut unread = Some(joined);
+            let mut pieces = Vec::new();
+            while let Some(mut message) = unread {
+                unread = split_off_excess(&mut message);
+                assert_eq!(std::mem::discriminant(&message), kind);
+                if let ChannelMsg::Data { data } | ChannelMsg::ExtendedData { data, ext: 1 } = message {
+                    pieces.push(data);
+                }
+            }
+            assert_eq!(pieces, sent.chunks(DATA_BYTES_MAX).collect::<Vec<_>>());
+        }
     }
 }

@@ -286,14 +286,14 @@ impl Dialer {
     }
 
     fn config(&self, endpoint: &Endpoint, recorded: &[String]) -> client::Config {
-        client::Config {
-            nodelay: true,
-            keepalive_interval: Some(self.options.keepalive_interval),
-            keepalive_max: self.options.keepalive_max,
-            preferred: algorithms::preferred(endpoint, &host_keys::known_keys(&endpoint.host_key, recorded)),
-            gex: algorithms::group_sizes(),
-            ..client::Config::default()
-        }
+        let mut config = client::Config::default();
+        config.nodelay = true;
+        config.keepalive_interval = Some(self.options.keepalive_interval);
+        config.keepalive_max = self.options.keepalive_max;
+        config.preferred =
+            algorithms::preferred(endpoint, &host_keys::known_keys(&endpoint.host_key, recorded));
+        config.gex = algorithms::group_sizes();
+        config
     }
 
     async fn connect(&self, endpoint: &Endpoint) -> Result<TcpStream, Error> {

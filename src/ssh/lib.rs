@@ -11,8 +11,8 @@
 //! stores the host keys ([`HostKeys`]).
 //!
 //! A node can't harm others: every wait has a deadline and every buffer a limit, and a node that stops answering delays only
-//! those who work on it. Output is always read at once, because one slow reader would otherwise block all channels of the
-//! connection in the SSH library. If a reader is too slow, output is dropped and the gap is reported.
+//! those who work on it. Output is always read at once, so that a slow reader does not stall the command. If
+//! a reader is too slow, output is dropped and the gap is reported.
 
 mod algorithms;
 mod channel;
@@ -52,7 +52,7 @@ pub mod testing;
 #[cfg(test)]
 mod login_test;
 
-pub use channel::signal_text;
+pub use channel::{ChannelReader, signal_text};
 pub use connection::Connection;
 pub use dedicated::ChannelTarget;
 pub use endpoint::HostPath;

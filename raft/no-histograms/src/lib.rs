@@ -1,8 +1,9 @@
-//! Switches off the statistics of openraft and raft-log, which have no setting for that.
+//! Switches off the statistics of raft-log, which has no setting for that.
 //!
-//! Both record histograms that rscaler never reads. At its first use, the crate `base2histogram` fills 25 MB of tables for scales
-//! that nobody asked for. This crate takes its place (`[patch]` in the workspace's manifest), has the items that the two use, and
-//! records nothing. Delete it when `base2histogram` builds only the scale that is used.
+//! It records histograms that rscaler never reads. At its first use, the crate `base2histogram` fills 25 MB
+//! of tables for scales that nobody asked for. This crate takes its place (`[patch]` in the workspace's
+//! manifest), has the items that raft-log and openraft name, and records nothing. Delete it when
+//! `base2histogram` builds only the scale that is used.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -17,8 +18,6 @@ impl<T> Histogram<T> {
 
     pub fn record(&mut self, _value: u64) {}
 
-    pub fn record_n(&mut self, _value: u64, _count: u64) {}
-
     pub fn percentile_stats(&self) -> PercentileStats {
         PercentileStats::default()
     }
@@ -27,6 +26,10 @@ impl<T> Histogram<T> {
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
 pub struct PercentileStats {
     pub samples: u64,
+    pub p0_1: u64,
+    pub p1: u64,
+    pub p5: u64,
+    pub p10: u64,
     pub p50: u64,
     pub p90: u64,
     pub p99: u64,
@@ -36,22 +39,5 @@ pub struct PercentileStats {
 impl fmt::Display for PercentileStats {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("not recorded")
-    }
-}
-
-#[derive(Default)]
-pub struct AsciiChart;
-
-impl AsciiChart {
-    pub fn new() -> Self {
-        AsciiChart
-    }
-
-    pub fn add(self, _name: &str, _histogram: Histogram) -> Self {
-        self
-    }
-
-    pub fn detailed(&self) -> PercentileStats {
-        PercentileStats::default()
     }
 }

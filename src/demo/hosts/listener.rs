@@ -25,19 +25,18 @@ const GOODBYE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Accepts connections until the host is stopped.
 pub(super) async fn serve(host: Arc<Shared>, listener: TcpListener, host_key: PrivateKey) {
-    let config = Arc::new(server::Config {
-        methods: MethodSet::from(&[MethodKind::PublicKey][..]),
-        auth_rejection_time: REFUSAL_DELAY,
-        auth_rejection_time_initial: Some(Duration::ZERO),
-        keys: vec![host_key],
-        max_auth_attempts: 6,
-        // Kept connections may be idle for any time. The keepalive requests detect dead ones.
-        inactivity_timeout: None,
-        keepalive_interval: Some(Duration::from_secs(15)),
-        keepalive_max: 3,
-        nodelay: true,
-        ..server::Config::default()
-    });
+    let mut config = server::Config::default();
+    config.methods = MethodSet::from(&[MethodKind::PublicKey][..]);
+    config.auth_rejection_time = REFUSAL_DELAY;
+    config.auth_rejection_time_initial = Some(Duration::ZERO);
+    config.keys = vec![host_key];
+    config.max_auth_attempts = 6;
+    // Kept connections may be idle for any time. The keepalive requests detect dead ones.
+    config.inactivity_timeout = None;
+    config.keepalive_interval = Some(Duration::from_secs(15));
+    config.keepalive_max = 3;
+    config.nodelay = true;
+    let config = Arc::new(config);
     let slots = Arc::new(Semaphore::new(CONNECTIONS_MAX));
     loop {
         let accepted = async {

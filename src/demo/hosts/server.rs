@@ -187,7 +187,7 @@ impl Handler for Connection {
             return Ok(());
         }
         let id = channel.id();
-        // The client's data arrives in the methods below. `stdin.rs` explains why the read half is not used.
+        // The client's data arrives in the methods below. `stdin.rs` limits it for the whole host.
         let (_, write_half) = channel.split();
         self.channels.insert(id, Slot::Open(write_half));
         reply.accept().await;

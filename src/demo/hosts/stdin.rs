@@ -1,8 +1,8 @@
 //! Buffers input that a client has sent and the process has not read yet.
 //!
-//! The SSH library enlarges a channel's window as soon as data has arrived, not when it was processed. It could only pause the
-//! whole connection, which would also stop window updates and signals for other sessions. With a process that echoes its input
-//! this leads to a deadlock.
+//! For data that goes to a handler, the SSH library enlarges the channel's window on arrival. The handler
+//! could only pause the whole connection, which would also stop window updates and signals for other
+//! sessions. With a process that echoes its input this leads to a deadlock.
 //!
 //! So the input is queued, and all sessions of a host share one budget. The more of it is used, the longer the connection
 //! pauses after each piece. These are milliseconds, which is enough for a process that reads its input, and never blocks the

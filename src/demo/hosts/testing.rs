@@ -67,8 +67,9 @@ impl client::Handler for Client {
 
 /// Connects without logging in.
 pub(super) async fn dial(host: &SimulatedHost) -> Handle<Client> {
-    let config = Arc::new(client::Config { nodelay: true, ..client::Config::default() });
-    let dialled = client::connect(config, host.addr, Client(host.host_key.clone()));
+    let mut config = client::Config::default();
+    config.nodelay = true;
+    let dialled = client::connect(Arc::new(config), host.addr, Client(host.host_key.clone()));
     tokio::time::timeout(DEADLINE, dialled).await.unwrap().unwrap()
 }
 

@@ -64,7 +64,7 @@ async fn open(inner: &Arc<Inner>) {
     }
 }
 
-/// Waits for a command. Reads what the session prints, because unread output would block the whole connection. If the session
+/// Waits for a command. Reads what the session prints, because unread output would stall the session. If the session
 /// ends or prints too much, it is dropped.
 async fn wait_for_claim(mut session: Session, mut claimed: oneshot::Receiver<oneshot::Sender<Session>>) {
     let mut noise = 0;

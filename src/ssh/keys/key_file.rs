@@ -4,8 +4,6 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use russh::keys::ssh_encoding::Decode as _;
-use russh::keys::ssh_key::private::KeypairData;
 use russh::keys::ssh_key::{self, Cipher};
 use russh::keys::{self, Algorithm, PrivateKey};
 
@@ -125,38 +123,20 @@ fn openssh(data: &[u8], passphrase: Result<&str, KeyError>) -> Result<PrivateKey
     if has(b"sk-ssh-ed25519@") || has(b"sk-ecdsa-sha2-") {
         return Err(KeyError::SecurityKey);
     }
-    let Ok(key) = PrivateKey::from_bytes(data) else { return short_p256(data).ok_or(KeyError::Damaged) };
+    let key = PrivateKey::from_bytes(data).map_err(|_| KeyError::Damaged)?;
     if !is_supported(&key.algorithm()) {
         return Err(KeyError::Kind);
     }
     if key.cipher() == Cipher::TdesCbc {
         return Err(KeyError::Cipher);
     }
-    let Some(encrypted) = key.key_data().encrypted() else { return Ok(key) };
-    let passphrase = passphrase?;
-    let decrypt_short = || {
-        let (secret, iv) = key.kdf().derive_key_and_iv(key.cipher(), passphrase).ok()?;
-        let mut data = encrypted.to_vec();
-        key.cipher().decrypt(&secret, &iv, &mut data, None).ok()?;
-        short_p256(&data)
-    };
-    match key.decrypt(passphrase) {
-        Ok(key) => Ok(key),
-        Err(ssh_key::Error::Crypto) => Err(KeyError::WrongPassphrase),
-        Err(_) => decrypt_short().ok_or(KeyError::Damaged),
+    if !key.is_encrypted() {
+        return Ok(key);
     }
-}
-
-/// Finds a P-256 key in the plain bytes of an OpenSSH file. The library refuses one whose secret number has less than 32 bytes,
-/// which is one in 512 of those that ssh-keygen makes.
-fn short_p256(data: &[u8]) -> Option<PrivateKey> {
-    const HEAD: &[u8] = b"\0\0\0\x13ecdsa-sha2-nistp256\0\0\0\x08nistp256\0\0\0\x41";
-    let (public, mut rest) =
-        data[memchr::memmem::rfind(data, HEAD)?..].split_at_checked(HEAD.len() + 0x41)?;
-    let secret = Vec::<u8>::decode(&mut rest).ok()?;
-    let zeros = vec![0; 32_usize.checked_sub(secret.len())?];
-    let padded = [public, &32_u32.to_be_bytes()[..], &zeros[..], &secret[..]].concat();
-    KeypairData::decode(&mut &padded[..]).ok()?.try_into().ok()
+    key.decrypt(passphrase?).map_err(|error| match error {
+        ssh_key::Error::Crypto => KeyError::WrongPassphrase,
+        _ => KeyError::Damaged,
+    })
 }
 
 /// Reads the DER of a PEM block that is not encrypted.

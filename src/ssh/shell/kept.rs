@@ -129,7 +129,7 @@ impl Kept {
         Ok(Started::NoShell(if said.is_empty() { "nothing".to_owned() } else { said }))
     }
 
-    /// Lets the shell wait for its next check. Output is still read, because unread output would block the whole connection.
+    /// Lets the shell wait for its next check. Output is still read, because unread output would stall the session.
     /// Any output means that another process writes to the shell's output, so the shell can't be used again.
     pub(super) fn park(mut self) -> Parked {
         let (connection, identity) = (Arc::clone(&self.connection), self.identity);

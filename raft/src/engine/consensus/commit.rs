@@ -8,6 +8,7 @@ use std::time::Duration;
 use futures::{StreamExt, stream};
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::ClientWriteError;
+use openraft::raft::WriteOption;
 use tokio::sync::oneshot;
 
 use super::convert::to_position;
@@ -89,8 +90,11 @@ async fn write(
 ) -> Vec<Proposed> {
     let taken = payloads.into_iter().zip(&refused).filter(|(_, refused)| refused.is_none());
     let taken: Vec<Payload> = taken.map(|(payload, _)| payload).collect();
-    let written =
-        if taken.is_empty() { Ok(stream::empty().boxed()) } else { raft.client_write_many(taken).await };
+    let written = if taken.is_empty() {
+        Ok(stream::empty().boxed())
+    } else {
+        raft.client_write_many(taken, WriteOption::default()).await
+    };
     let mut written = written.unwrap_or_else(|error| stream::once(async { Err(error) }).boxed()).fuse();
     let (mut answers, mut own) = (answers.into_iter(), Vec::new());
     for refused in refused {

@@ -17,8 +17,9 @@ pub(crate) type Term = <LeaderId as RaftLeaderId>::Committed;
 pub(crate) type Entry = <TypeConfig as RaftTypeConfig>::Entry;
 pub(crate) type LogId = openraft::LogId<Term>;
 pub(crate) type RaftVote = openraft::Vote<LeaderId>;
-pub(crate) type RaftMembership = openraft::StoredMembership<Term, u64, PeerAddress>;
-pub(crate) type SnapshotMeta = openraft::SnapshotMeta<Term, u64, PeerAddress>;
+pub(crate) type Members = Membership<u64, PeerAddress>;
+pub(crate) type RaftMembership = openraft::StoredMembership<Term, Members>;
+pub(crate) type SnapshotMeta = openraft::SnapshotMeta<Term, Members>;
 
 pub(crate) fn to_position(id: LogId) -> LogPosition {
     LogPosition { term: **id.committed_leader_id(), index: id.index() }
@@ -43,8 +44,8 @@ impl From<Vote> for RaftVote {
     }
 }
 
-impl From<&Membership<u64, PeerAddress>> for MembershipRecord {
-    fn from(membership: &Membership<u64, PeerAddress>) -> MembershipRecord {
+impl From<&Members> for MembershipRecord {
+    fn from(membership: &Members) -> MembershipRecord {
         MembershipRecord {
             voters: membership.get_joint_config().clone(),
             peers: membership.nodes().map(|(id, peer)| (*id, peer.addr.clone())).collect(),
@@ -56,9 +57,7 @@ impl From<&Membership<u64, PeerAddress>> for MembershipRecord {
 ///
 /// # Errors
 /// [`rscaler_codec::Error::Corrupt`] if a voter has no address.
-pub(crate) fn membership_from(
-    record: &MembershipRecord,
-) -> Result<Membership<u64, PeerAddress>, rscaler_codec::Error> {
+pub(crate) fn membership_from(record: &MembershipRecord) -> Result<Members, rscaler_codec::Error> {
     let peers: std::collections::BTreeMap<u64, PeerAddress> =
         record.peers.iter().map(|(id, addr)| (*id, PeerAddress { addr: addr.clone() })).collect();
     Membership::new(record.voters.clone(), peers).map_err(|error| rscaler_codec::Error::Corrupt {

@@ -9,7 +9,7 @@ use openraft::RaftMetrics;
 use openraft::async_runtime::WatchReceiver;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
-use tokio::sync::{Notify, Semaphore, mpsc, oneshot, watch};
+use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -51,8 +51,6 @@ pub struct RaftEngine {
     pub(super) seeds: BTreeMap<PeerId, String>,
     /// Answers questions of other peers that this package only carries.
     pub(super) answerer: OnceLock<Arc<dyn Answerer>>,
-    /// Notified when a heartbeat or entries of a leader were accepted.
-    pub(super) leader_heard: Notify,
     /// Proposals that wait here, at the leader, for the next write to the log.
     pub(super) unhurried: Mutex<Vec<(Payload, oneshot::Sender<Proposed>)>>,
     pub(super) last_forwarded: Forwarded,

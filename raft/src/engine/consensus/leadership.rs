@@ -60,8 +60,7 @@ impl RaftEngine {
     /// Keeps [`Leadership`] up to date, and reports if openraft has stopped by itself.
     pub(super) async fn follow_raft(self: Arc<Self>) {
         let metrics = self.raft.metrics();
-        // `metrics` changes with every entry, `server` only with the leadership. If Raft stops, the next tick notices
-        // it.
+        // On a leader, `metrics` changes with every entry, but `server` only with the leadership.
         let mut server = self.raft.server_metrics();
         let mut raft = Leadership::default();
         let mut since = Instant::now();

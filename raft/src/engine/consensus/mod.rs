@@ -11,7 +11,6 @@ mod convert;
 mod due;
 mod engine;
 mod forward;
-mod heartbeats;
 mod integrity;
 mod interface;
 mod leadership;

@@ -10,8 +10,8 @@ use futures::{FutureExt, Stream, StreamExt};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
 use openraft::network::{Backoff, RPCOption, RPCTypes};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
 };
 use openraft::{OptionalSend, RaftNetworkFactory, RaftNetworkV2};
 use tokio::time::Instant;
@@ -49,6 +49,7 @@ impl NetworkFactory {
         Network {
             local: self.local,
             target,
+            is_for_heartbeats: matches!(appends, Lane::Control),
             appends: link(appends),
             control: link(Lane::Control),
             bulk: link(Lane::Bulk),
@@ -78,6 +79,7 @@ impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
 pub(super) struct Network {
     local: u64,
     target: u64,
+    is_for_heartbeats: bool,
     appends: Link,
     control: Link,
     bulk: Link,
@@ -110,6 +112,8 @@ impl Network {
 /// One stream of appends: the requests to send, and those that wait for their answers, in order.
 struct Appends<'s, S> {
     network: &'s Network,
+    /// How long each answer may take.
+    timeout: Duration,
     input: Option<S>,
     pending: VecDeque<(Pending<Append>, Instant)>,
     ended: bool,
@@ -117,15 +121,15 @@ struct Appends<'s, S> {
 
 impl<S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Appends<'_, S> {
     /// Returns the next answer. Keeps sending while it waits, so that the other peer always has work.
-    async fn next(&mut self) -> Option<Rpc<StreamAppendResult<TypeConfig>>> {
+    async fn next(&mut self) -> Option<Rpc<AppendResult<TypeConfig>>> {
         while !self.ended {
             let may_send = self.input.is_some() && self.pending.len() < PIPELINE_MAX;
             tokio::select! {
                 biased;
                 answer = first_answer(&mut self.pending), if !self.pending.is_empty() => {
                     self.pending.pop_front();
-                    let answer = answer.map(StreamAppendResult::from).map_err(|error| {
-                        self.network.rpc_error(error, RPCTypes::AppendEntries, APPEND_TIMEOUT)
+                    let answer = answer.map(AppendResult::from).map_err(|error| {
+                        self.network.rpc_error(error, RPCTypes::AppendEntries, self.timeout)
                     });
                     // After a refusal, all later requests are refused, too. openraft then starts a new stream.
                     self.ended = !matches!(answer, Ok(Ok(_)));
@@ -146,10 +150,10 @@ impl<S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin> Appends<'_, S> 
 
     async fn send(&mut self, request: &AppendEntriesRequest<TypeConfig>) -> Rpc<()> {
         let append = Append::from_raft(request).map_err(|error| self.network.unreadable(error))?;
-        let deadline = Instant::now() + APPEND_TIMEOUT;
+        let deadline = Instant::now() + self.timeout;
         let pending = self.network.appends.start(GROUP, &append, deadline).await;
-        let pending = pending
-            .map_err(|error| self.network.rpc_error(error, RPCTypes::AppendEntries, APPEND_TIMEOUT))?;
+        let pending =
+            pending.map_err(|error| self.network.rpc_error(error, RPCTypes::AppendEntries, self.timeout))?;
         self.pending.push_back((pending, deadline));
         Ok(())
     }
@@ -178,7 +182,7 @@ impl RaftNetworkV2<TypeConfig> for Network {
         &mut self,
         request: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Rpc<AppendEntriesResponse<TypeConfig>> {
+    ) -> Rpc<AppendResult<TypeConfig>> {
         let append = Append::from_raft(&request).map_err(|error| self.unreadable(error))?;
         let deadline = Instant::now() + option.hard_ttl();
         let appended = self
@@ -186,21 +190,25 @@ impl RaftNetworkV2<TypeConfig> for Network {
             .call(GROUP, &append, deadline)
             .await
             .map_err(|error| self.rpc_error(error, RPCTypes::AppendEntries, option.hard_ttl()))?;
-        Ok(StreamAppendResult::from(appended).into())
+        Ok(appended.into())
     }
 
     fn stream_append<'s, S>(
         &'s mut self,
         input: S,
-        _: RPCOption,
-    ) -> BoxFuture<'s, Rpc<BoxStream<'s, Rpc<StreamAppendResult<TypeConfig>>>>>
+        option: RPCOption,
+    ) -> BoxFuture<'s, Rpc<BoxStream<'s, Rpc<AppendResult<TypeConfig>>>>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
         let input =
             commit_notices::thin_out(input, |request| request.entries.is_empty(), self.forwarded.clone())
                 .boxed();
-        let appends = Appends { network: self, input: Some(input), pending: VecDeque::new(), ended: false };
+        // openraft sends no heartbeat while the last one waits for its answer. A long wait would let the
+        // follower start an election.
+        let timeout = if self.is_for_heartbeats { option.hard_ttl() } else { APPEND_TIMEOUT };
+        let appends =
+            Appends { network: self, timeout, input: Some(input), pending: VecDeque::new(), ended: false };
         let answers = futures::stream::unfold(appends, |mut appends| async move {
             let answer = appends.next().await?;
             Some((answer, appends))

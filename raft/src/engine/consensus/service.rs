@@ -178,9 +178,6 @@ async fn append_stream(consensus: &RaftEngine, first: Incoming, requests: &mut m
                 match result {
                     Some(Ok(result)) => {
                         let ended = result.is_err();
-                        if !ended {
-                            consensus.leader_heard.notify_one();
-                        }
                         request.answer::<Append>(Ok(result.into())).await;
                         if ended {
                             break;
@@ -208,7 +205,7 @@ async fn append_stream(consensus: &RaftEngine, first: Incoming, requests: &mut m
     }
 }
 
-type AppendResult = openraft::raft::StreamAppendResult<TypeConfig>;
+type AppendResult = openraft::raft::AppendResult<TypeConfig>;
 
 fn raft_results(
     raft: &Raft,
@@ -227,7 +224,9 @@ impl PeerService {
     async fn vote(&self, mut request: Incoming) {
         let answer = async {
             let ask: AskVote = request.read()?;
-            let response = self.consensus()?.raft.vote(ask.into()).await.map_err(stopped)?;
+            let consensus = self.consensus()?;
+            let ask = ask.into_raft(consensus.metrics().vote);
+            let response = consensus.raft.vote(ask).await.map_err(stopped)?;
             Ok(Voted::from(response))
         };
         let answer = answer.await;
@@ -237,7 +236,7 @@ impl PeerService {
     async fn pre_vote(&self, mut request: Incoming) {
         let answer = async {
             let ask: AskPreVote = request.read()?;
-            let response = self.consensus()?.raft.pre_vote(ask.0.into()).await.map_err(stopped)?;
+            let response = self.consensus()?.raft.pre_vote(ask.into()).await.map_err(stopped)?;
             Ok(Voted::from(response))
         };
         let answer = answer.await;

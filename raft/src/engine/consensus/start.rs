@@ -9,7 +9,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::sync::{Notify, Semaphore, mpsc, watch};
+use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -25,7 +25,7 @@ use super::network::NetworkFactory;
 use super::timers::Timers;
 use super::transfer::Snapshots;
 use super::types::PeerAddress;
-use super::{forward, heartbeats, membership, reads};
+use super::{forward, membership, reads};
 use crate::engine::network::links::Links;
 use crate::engine::store::{Fatal, Space};
 use rscaler_handle::Leadership;
@@ -107,7 +107,6 @@ impl RaftEngine {
             statuses: Mutex::default(),
             seeds: parts.seeds,
             answerer: OnceLock::new(),
-            leader_heard: Notify::new(),
             unhurried: Mutex::default(),
             last_forwarded,
             forward,
@@ -121,7 +120,6 @@ impl RaftEngine {
         consensus.spawn(Arc::clone(&consensus).follow_raft());
         consensus.spawn(Arc::clone(&consensus).ask_around());
         consensus.spawn(Arc::clone(&consensus).hand_over_when_refusing());
-        consensus.spawn(heartbeats::run(Arc::clone(&consensus), parts.timers));
         consensus.spawn(forward::run(Arc::clone(&consensus), forwarded));
         consensus.spawn(reads::run(Arc::clone(&consensus), read_requests));
         consensus.spawn(membership::run(Arc::clone(&consensus)));
@@ -153,7 +151,7 @@ impl RaftEngine {
         self.stop.cancel();
         self.loops.close();
         self.loops.wait().await;
-        if let Err(error) = self.raft.shutdown().await {
+        if let Err(error) = self.raft.try_shutdown().await {
             warn!(%error, "Raft did not stop in order");
         }
     }

@@ -179,9 +179,7 @@ pub fn raft_config() -> openraft::Config {
         max_payload_entries: 256,
         install_snapshot_timeout: 60_000,
         enable_pre_vote: Some(true),
-        // The leader sends entries to the others before they are in its own log. Suppose that it is killed, loses some
-        // of them, and continues as the leader of the same term. It would then give their indexes to new entries, while
-        // other peers may still have the old ones.
+        // Otherwise a restarted leader starts an election without a pre-vote, which disturbs its successor.
         enable_leader_restore: Some(false),
         ..openraft::Config::default()
     }

@@ -13,8 +13,8 @@ use rscaler_command::Outcome;
 use rscaler_model::{LogPosition, PeerId};
 
 type AppendRequest = openraft::raft::AppendEntriesRequest<TypeConfig>;
-type AppendResult = openraft::raft::StreamAppendResult<TypeConfig>;
-type AppendError = openraft::raft::StreamAppendError<TypeConfig>;
+type AppendResult = openraft::raft::AppendResult<TypeConfig>;
+type AppendError = openraft::raft::AppendError<TypeConfig>;
 type VoteRequest = openraft::raft::VoteRequest<TypeConfig>;
 type VoteResponse = openraft::raft::VoteResponse<TypeConfig>;
 type TransferRequest = openraft::raft::TransferLeaderRequest<TypeConfig>;
@@ -137,7 +137,8 @@ impl From<AppendResult> for Appended {
     fn from(result: AppendResult) -> Appended {
         match result {
             Ok(matching) => Appended::Matches(positions(matching)),
-            Err(AppendError::Conflict(at)) => Appended::Conflict(to_position(at)),
+            // Without the hint, the leader finds the last common entry by a binary search.
+            Err(AppendError::Conflict { log_id, hint: _ }) => Appended::Conflict(to_position(log_id)),
             Err(AppendError::HigherVote(vote)) => Appended::HigherVote(vote.into()),
         }
     }
@@ -147,7 +148,7 @@ impl From<Appended> for AppendResult {
     fn from(appended: Appended) -> AppendResult {
         match appended {
             Appended::Matches(matching) => Ok(matching.map(to_log_id)),
-            Appended::Conflict(at) => Err(AppendError::Conflict(to_log_id(at))),
+            Appended::Conflict(at) => Err(AppendError::Conflict { log_id: to_log_id(at), hint: None }),
             Appended::HigherVote(vote) => Err(AppendError::HigherVote(vote.into())),
         }
     }
@@ -182,16 +183,27 @@ impl From<VoteRequest> for AskVote {
         AskVote {
             vote: request.vote.into(),
             last: positions(request.last_log_id),
-            transfer: request.leadership_transfer,
+            transfer: request.leadership_transfer_from.is_some(),
         }
     }
 }
 
-impl From<AskVote> for VoteRequest {
-    fn from(ask: AskVote) -> VoteRequest {
-        let mut request = VoteRequest::new(ask.vote.into(), ask.last.map(to_log_id));
-        request.leadership_transfer = ask.transfer;
+impl AskVote {
+    /// Converts the request for a voter whose current vote is `own`.
+    ///
+    /// openraft needs to know which leader hands over, and the message does not say. But it is the leader of
+    /// the term before the candidate's, and a term has only one leader.
+    pub(crate) fn into_raft(self, own: RaftVote) -> VoteRequest {
+        let follows_that_leader = own.committed && self.vote.term.checked_sub(1) == Some(own.leader_id.term);
+        let mut request = VoteRequest::new(self.vote.into(), self.last.map(to_log_id));
+        request.leadership_transfer_from = (self.transfer && follows_that_leader).then_some(own);
         request
+    }
+}
+
+impl From<AskPreVote> for VoteRequest {
+    fn from(AskPreVote(ask): AskPreVote) -> VoteRequest {
+        VoteRequest::new(ask.vote.into(), ask.last.map(to_log_id))
     }
 }
 
@@ -421,7 +433,7 @@ mod tests {
         (0u64..9, 0u64..1000).prop_map(|(term, index)| LogPosition { term, index })
     }
 
-    fn content() -> impl Strategy<Value = EntryPayload<Payload, u64, PeerAddress>> {
+    fn content() -> impl Strategy<Value = EntryPayload<Payload, convert::Members>> {
         let membership = |voters: BTreeSet<u64>, learners: BTreeSet<u64>| {
             let all = voters.union(&learners);
             let nodes: BTreeMap<u64, PeerAddress> =
@@ -486,6 +498,20 @@ mod tests {
         assert!(append(u64::MAX, Vec::new()).into_raft().is_err());
         assert!(append(u64::MAX - 1, vec![entry(u64::MAX)]).into_raft().is_err());
         assert!(append(u64::MAX - 2, vec![entry(u64::MAX - 1)]).into_raft().is_ok());
+    }
+
+    #[test]
+    fn a_handover_overrides_only_the_lease_of_the_leader_that_began_it() {
+        let authorizer = |transfer, own| {
+            let ask = AskVote { vote: Vote { term: 4, peer: 2, committed: false }, last: None, transfer };
+            ask.into_raft(own).leadership_transfer_from
+        };
+        let leader = RaftVote::new_committed(3, 1);
+        assert_eq!(authorizer(true, leader), Some(leader));
+        assert_eq!(authorizer(false, leader), None);
+        for other in [RaftVote::new_committed(2, 1), RaftVote::new_committed(4, 3), RaftVote::new(3, 3)] {
+            assert_eq!(authorizer(true, other), None, "{other}");
+        }
     }
 
     #[test]

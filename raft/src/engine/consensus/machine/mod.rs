@@ -24,7 +24,7 @@ use self::compare::{Comparer, Comparison, Digest, ReadUndigested};
 use super::convert::{self, LogId, RaftMembership, SnapshotMeta};
 use super::due::{Since, UpkeepConfig};
 use super::runtime::aside;
-use super::types::{Answer, PeerAddress, TypeConfig};
+use super::types::{Answer, TypeConfig};
 use crate::engine::consensus::convert::{to_log_id, to_position};
 use crate::engine::store::{
     Applied, BlockInfos, Changes, Error, Log, MembershipRecord, RowSource, SnapshotHandle, Store,
@@ -46,7 +46,7 @@ const QUICK_ENTRIES_MAX: usize = 64;
 const QUICK_BYTES_MAX: usize = 64 << 10;
 
 /// A snapshot as an openraft type.
-pub(super) type Snapshot = openraft::Snapshot<convert::Term, u64, PeerAddress, SnapshotHandle>;
+pub(super) type Snapshot = openraft::Snapshot<convert::Term, convert::Members, SnapshotHandle>;
 
 /// Implements the state machine of openraft.
 pub struct Applier {

@@ -76,7 +76,7 @@ pub(crate) fn family() -> Vec<Entry> {
         leader_commit: log_id(8),
     };
     let mut ask = openraft::raft::VoteRequest::<TypeConfig>::new(RaftVote::new(3, 2), log_id(9));
-    ask.leadership_transfer = true;
+    ask.leadership_transfer_from = Some(RaftVote::new_committed(2, 1));
     let ask = AskVote::from(ask);
     let voted = openraft::raft::VoteResponse::<TypeConfig>::new(RaftVote::new(3, 2), log_id(9), true);
     let transfer =
