@@ -26,6 +26,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use reqwest::{Method, Response, StatusCode};
 use rscaler_util::backoff;
@@ -386,14 +387,16 @@ impl Client {
     }
 
     /// Sends a request to one peer after the other, until one of them carries it out or refuses it, or until patience ends.
-    pub(crate) async fn send(&self, call: Call) -> Result<Answer, Error> {
-        let sent = self.send_patiently(call).await;
-        if sent.as_ref().is_err_and(Error::is_no_answer) {
-            // After a recovery from one survivor, the log may be shorter than what was seen before. Requests that wait
-            // for the old index would fail for ever.
-            self.seen.store(0, Ordering::Relaxed);
-        }
-        sent
+    pub(crate) fn send(&self, call: Call) -> BoxFuture<'_, Result<Answer, Error>> {
+        Box::pin(async move {
+            let sent = self.send_patiently(call).await;
+            if sent.as_ref().is_err_and(Error::is_no_answer) {
+                // After a recovery from one survivor, the log may be shorter than what was seen before. Requests that wait
+                // for the old index would fail for ever.
+                self.seen.store(0, Ordering::Relaxed);
+            }
+            sent
+        })
     }
 
     async fn send_patiently(&self, call: Call) -> Result<Answer, Error> {
@@ -509,27 +512,29 @@ impl Client {
     }
 
     /// Sends a request and reads the whole answer.
-    pub(crate) async fn read(&self, call: Call) -> Result<Whole, Error> {
-        let mut tries = 0;
-        loop {
-            let Answer { response, from } = self.send(call.clone()).await?;
-            let endpoint = self.endpoints[from].clone();
-            let (status, warnings) = (response.status(), warnings(&response));
-            match read_bytes(response).await {
-                Ok(body) => return Ok(Whole { endpoint, status, warnings, body }),
-                // Every peer would give the same answer.
-                Err(Unread::TooLarge) => {
-                    let why = format!("its answer has more than {} MiB", ANSWER_BYTES_MAX >> 20);
-                    return Err(Error::Unexpected { endpoint, why });
+    pub(crate) fn read(&self, call: Call) -> BoxFuture<'_, Result<Whole, Error>> {
+        Box::pin(async move {
+            let mut tries = 0;
+            loop {
+                let Answer { response, from } = self.send(call.clone()).await?;
+                let endpoint = self.endpoints[from].clone();
+                let (status, warnings) = (response.status(), warnings(&response));
+                match read_bytes(response).await {
+                    Ok(body) => return Ok(Whole { endpoint, status, warnings, body }),
+                    // Every peer would give the same answer.
+                    Err(Unread::TooLarge) => {
+                        let why = format!("its answer has more than {} MiB", ANSWER_BYTES_MAX >> 20);
+                        return Err(Error::Unexpected { endpoint, why });
+                    }
+                    // The peer ended in the middle of its answer. Another one gives the same answer to the same idempotency key.
+                    Err(Unread::Lost(_)) if tries < self.endpoints.len() => {
+                        tries += 1;
+                        self.leave(from);
+                    }
+                    Err(Unread::Lost(why)) => return Err(call.broken(&endpoint, why)),
                 }
-                // The peer ended in the middle of its answer. Another one gives the same answer to the same idempotency key.
-                Err(Unread::Lost(_)) if tries < self.endpoints.len() => {
-                    tries += 1;
-                    self.leave(from);
-                }
-                Err(Unread::Lost(why)) => return Err(call.broken(&endpoint, why)),
             }
-        }
+        })
     }
 
     /// Sends a request and reads an answer of JSON.

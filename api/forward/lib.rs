@@ -20,6 +20,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use futures::future::join_all;
 use parking_lot::Mutex;
 use rscaler_handle::Handle;
@@ -83,24 +84,27 @@ impl Forwarder {
     }
 
     /// Sends until `stop`, and then what is left, for at most [`FLUSH_TIMEOUT`].
-    pub async fn run(self, open: Opener, stop: CancellationToken) {
-        let mut senders: Vec<(Arc<Queue>, AbortOnDropHandle<()>)> = Vec::new();
-        while !stop.is_cancelled() {
-            stop.run_until_cancelled(sleep(LOOK_EVERY)).await;
-            let queues = self.queues();
-            senders
-                .retain(|(own, task)| !task.is_finished() && queues.values().any(|it| Arc::ptr_eq(it, own)));
-            for (name, queue) in queues {
-                if !senders.iter().any(|(own, _)| Arc::ptr_eq(own, &queue)) {
-                    let sender = Sender::new(name, Arc::clone(&queue), Arc::clone(&open));
-                    senders.push((queue, AbortOnDropHandle::new(tokio::spawn(sender.run(stop.clone())))));
+    pub fn run(self, open: Opener, stop: CancellationToken) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let mut senders: Vec<(Arc<Queue>, AbortOnDropHandle<()>)> = Vec::new();
+            while !stop.is_cancelled() {
+                stop.run_until_cancelled(sleep(LOOK_EVERY)).await;
+                let queues = self.queues();
+                senders.retain(|(own, task)| {
+                    !task.is_finished() && queues.values().any(|it| Arc::ptr_eq(it, own))
+                });
+                for (name, queue) in queues {
+                    if !senders.iter().any(|(own, _)| Arc::ptr_eq(own, &queue)) {
+                        let sender = Sender::new(name, Arc::clone(&queue), Arc::clone(&open));
+                        senders.push((queue, AbortOnDropHandle::new(tokio::spawn(sender.run(stop.clone())))));
+                    }
                 }
+                self.endings.forget_old();
             }
-            self.endings.forget_old();
-        }
-        if timeout(FLUSH_TIMEOUT, join_all(senders.iter_mut().map(|(_, task)| task))).await.is_err() {
-            let samples: u64 = senders.iter().map(|(queue, _)| queue.status().waiting).sum();
-            warn!(samples, "samples for remote stores are lost, because this peer stops");
-        }
+            if timeout(FLUSH_TIMEOUT, join_all(senders.iter_mut().map(|(_, task)| task))).await.is_err() {
+                let samples: u64 = senders.iter().map(|(queue, _)| queue.status().waiting).sum();
+                warn!(samples, "samples for remote stores are lost, because this peer stops");
+            }
+        })
     }
 }

@@ -9,6 +9,7 @@ pub mod shared_state;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use futures::future::BoxFuture;
 use tokio::sync::{broadcast, watch};
 use tokio::time::Instant;
 
@@ -107,10 +108,8 @@ impl Handle {
         command: Command,
     ) -> Result<Reply, SubmitError> {
         let deadline = Instant::now() + timeout;
-        self.commit(Proposal { request, origin: origin.into(), command }, |payload| {
-            self.engine.propose(payload, deadline)
-        })
-        .await
+        let proposal = Proposal { request, origin: origin.into(), command };
+        self.commit(proposal, &|payload| self.engine.propose(payload, deadline)).await
     }
 
     /// Like [`Handle::submit_within`] without a request id, for periodic commands. The command may wait for the next tick of the
@@ -126,48 +125,47 @@ impl Handle {
     ) -> Result<Reply, SubmitError> {
         let (deadline, proposal) =
             (Instant::now() + timeout, Proposal { request: None, origin: origin.into(), command });
-        self.commit(proposal, |payload| self.engine.propose_unhurried(payload, deadline)).await
+        self.commit(proposal, &|payload| self.engine.propose_unhurried(payload, deadline)).await
     }
 
     /// Encodes a proposal, with its samples packed if all peers can read that, and passes it to `propose`.
-    async fn commit<F>(
-        &self,
+    fn commit<'a, 'engine: 'a>(
+        &'a self,
         proposal: Proposal,
-        propose: impl Fn(Payload) -> F,
-    ) -> Result<Reply, SubmitError>
-    where
-        F: Future<Output = Result<Outcome, EngineError>>,
-    {
-        limits::check(&proposal.command)?;
-        let may_pack = proposal.command.is_worth_packing()
-            && self.read(|state| state.check_level(level::COMPACT).is_ok());
-        if may_pack {
-            let command = proposal.command.clone().packed();
-            let packed = Proposal { request: proposal.request, origin: proposal.origin.clone(), command };
-            match propose(encode(packed)?).await? {
-                // The leader already knows of an older peer.
-                Err(refused) if refused.kind == RejectionKind::Conflict => {}
-                outcome => return Ok(outcome?),
-            }
-        }
-        let Command::Collected(Collected { samples, checks }) = proposal.command else {
-            return Ok(propose(encode(proposal)?).await??);
-        };
-        // An older peer knows only commands for one node.
-        let rows: u32 = samples.iter().map(|batch| batch.rows.len() as u32).sum();
-        let commands =
-            samples.into_iter().map(Command::Samples).chain(checks.into_iter().map(Command::Checks));
-        let payloads = commands
-            .map(|command| encode(Proposal { request: None, origin: proposal.origin.clone(), command }));
-        let mut accepted = 0;
-        for payloads in payloads.collect::<Result<Vec<_>, _>>()?.chunks(SINGLE_COMMANDS_AT_ONCE) {
-            for outcome in futures::future::try_join_all(payloads.iter().cloned().map(&propose)).await? {
-                if let Ok(Reply::Samples { accepted: more, .. }) = outcome {
-                    accepted += more;
+        propose: &'a (dyn Fn(Payload) -> BoxFuture<'engine, Result<Outcome, EngineError>> + Sync),
+    ) -> BoxFuture<'a, Result<Reply, SubmitError>> {
+        Box::pin(async move {
+            limits::check(&proposal.command)?;
+            let may_pack = proposal.command.is_worth_packing()
+                && self.read(|state| state.check_level(level::COMPACT).is_ok());
+            if may_pack {
+                let command = proposal.command.clone().packed();
+                let packed = Proposal { request: proposal.request, origin: proposal.origin.clone(), command };
+                match propose(encode(packed)?).await? {
+                    // The leader already knows of an older peer.
+                    Err(refused) if refused.kind == RejectionKind::Conflict => {}
+                    outcome => return Ok(outcome?),
                 }
             }
-        }
-        Ok(Reply::Samples { accepted, dropped: rows - accepted, full: None })
+            let Command::Collected(Collected { samples, checks }) = proposal.command else {
+                return Ok(propose(encode(proposal)?).await??);
+            };
+            // An older peer knows only commands for one node.
+            let rows: u32 = samples.iter().map(|batch| batch.rows.len() as u32).sum();
+            let commands =
+                samples.into_iter().map(Command::Samples).chain(checks.into_iter().map(Command::Checks));
+            let payloads = commands
+                .map(|command| encode(Proposal { request: None, origin: proposal.origin.clone(), command }));
+            let mut accepted = 0;
+            for payloads in payloads.collect::<Result<Vec<_>, _>>()?.chunks(SINGLE_COMMANDS_AT_ONCE) {
+                for outcome in futures::future::try_join_all(payloads.iter().cloned().map(propose)).await? {
+                    if let Ok(Reply::Samples { accepted: more, .. }) = outcome {
+                        accepted += more;
+                    }
+                }
+            }
+            Ok(Reply::Samples { accepted, dropped: rows - accepted, full: None })
+        })
     }
 
     /// Reads the state of this peer, which may lag behind the leader. No command is applied while `look` runs, so it should

@@ -19,6 +19,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_util::sync::DropGuard;
@@ -136,24 +137,26 @@ impl Peer {
     ///
     /// # Errors
     /// [`Error`]. If this was interrupted after the identity was saved, continue with [`Peer::open`].
-    pub async fn bootstrap(config: PeerConfig) -> Result<Peer, Error> {
-        let setup = PeerSetup::new(config)?;
-        setup.refuse_used().await?;
-        let (control_plane, peer) = (ControlPlaneId::generate()?, PeerId(1));
-        let data = &setup.data;
-        data.save_keyring(&Keyring::generate()?)?;
-        data.save_private_key(&certificate::generate_key()?)?;
-        let name = setup.config.name.clone();
-        let identity = Identity { control_plane, peer, name, origin: Origin::Bootstrap };
-        info!(%control_plane, "creating a control plane");
-        let peer = start(setup, identity, Expected::Nothing).await?;
-        match tokio::time::timeout(BOOTSTRAP_TIMEOUT, peer.first_peer_admitted()).await {
-            Ok(()) => Ok(peer),
-            Err(_) => {
-                peer.shutdown(Duration::ZERO).await;
-                Err(Error::Founding(format!("not done within {BOOTSTRAP_TIMEOUT:?}")))
+    pub fn bootstrap(config: PeerConfig) -> BoxFuture<'static, Result<Peer, Error>> {
+        Box::pin(async move {
+            let setup = PeerSetup::new(config)?;
+            setup.refuse_used().await?;
+            let (control_plane, peer) = (ControlPlaneId::generate()?, PeerId(1));
+            let data = &setup.data;
+            data.save_keyring(&Keyring::generate()?)?;
+            data.save_private_key(&certificate::generate_key()?)?;
+            let name = setup.config.name.clone();
+            let identity = Identity { control_plane, peer, name, origin: Origin::Bootstrap };
+            info!(%control_plane, "creating a control plane");
+            let peer = start(setup, identity, Expected::Nothing).await?;
+            match tokio::time::timeout(BOOTSTRAP_TIMEOUT, peer.first_peer_admitted()).await {
+                Ok(()) => Ok(peer),
+                Err(_) => {
+                    peer.shutdown(Duration::ZERO).await;
+                    Err(Error::Founding(format!("not done within {BOOTSTRAP_TIMEOUT:?}")))
+                }
             }
-        }
+        })
     }
 
     /// Joins the control plane of the peer at `addr`. Returns when this peer is admitted and runs; it still has to
@@ -161,47 +164,53 @@ impl Peer {
     ///
     /// # Errors
     /// [`Error`]. The join may be repeated with the same data directory and token; it then gives the same peer.
-    pub async fn join(config: PeerConfig, token: &JoinToken, addr: &str) -> Result<Peer, Error> {
-        let setup = PeerSetup::new(config)?;
-        setup.refuse_used().await?;
-        let data = &setup.data;
-        let key = match data.private_key_of_join()? {
-            Some(key) => key,
-            None => {
-                let key = certificate::generate_key()?;
-                data.save_private_key(&key)?;
-                key
-            }
-        };
-        let applicant = Applicant {
-            name: setup.config.name.clone(),
-            peer_addr: setup.addr.clone(),
-            api_url: setup.config.api_url.clone(),
-            key,
-            feature_level: setup.config.feature_level,
-        };
-        let deadline = Instant::now() + JOIN_TIMEOUT;
-        let joined = loop {
-            match join::join(addr, token, &applicant).await {
-                Ok(joined) => break joined,
-                Err(error) if error.is_passing() && Instant::now() < deadline => {
-                    warn!(error = &error as &dyn std::error::Error, "not joined yet, trying again");
-                    tokio::time::sleep(JOIN_PAUSE).await;
+    pub fn join<'a>(
+        config: PeerConfig,
+        token: &'a JoinToken,
+        addr: &'a str,
+    ) -> BoxFuture<'a, Result<Peer, Error>> {
+        Box::pin(async move {
+            let setup = PeerSetup::new(config)?;
+            setup.refuse_used().await?;
+            let data = &setup.data;
+            let key = match data.private_key_of_join()? {
+                Some(key) => key,
+                None => {
+                    let key = certificate::generate_key()?;
+                    data.save_private_key(&key)?;
+                    key
                 }
-                Err(error) => return Err(error.into()),
-            }
-        };
-        let keyring = Keyring::decode(&joined.keyring).map_err(store::Error::from)?;
-        data.save_keyring(&keyring)?;
-        data.save_neighbours(&joined.members)?;
-        let identity = Identity {
-            control_plane: joined.control_plane,
-            peer: joined.peer,
-            name: applicant.name,
-            origin: Origin::Join,
-        };
-        info!(control_plane = %joined.control_plane, peer = %joined.peer, "joined");
-        start(setup, identity, Expected::Nothing).await
+            };
+            let applicant = Applicant {
+                name: setup.config.name.clone(),
+                peer_addr: setup.addr.clone(),
+                api_url: setup.config.api_url.clone(),
+                key,
+                feature_level: setup.config.feature_level,
+            };
+            let deadline = Instant::now() + JOIN_TIMEOUT;
+            let joined = loop {
+                match join::join(addr, token, &applicant).await {
+                    Ok(joined) => break joined,
+                    Err(error) if error.is_passing() && Instant::now() < deadline => {
+                        warn!(error = &error as &dyn std::error::Error, "not joined yet, trying again");
+                        tokio::time::sleep(JOIN_PAUSE).await;
+                    }
+                    Err(error) => return Err(error.into()),
+                }
+            };
+            let keyring = Keyring::decode(&joined.keyring).map_err(store::Error::from)?;
+            data.save_keyring(&keyring)?;
+            data.save_neighbours(&joined.members)?;
+            let identity = Identity {
+                control_plane: joined.control_plane,
+                peer: joined.peer,
+                name: applicant.name,
+                origin: Origin::Join,
+            };
+            info!(control_plane = %joined.control_plane, peer = %joined.peer, "joined");
+            start(setup, identity, Expected::Nothing).await
+        })
     }
 
     /// Starts the peer that the data directory belongs to. A directory of the first release is converted, for which most
@@ -209,14 +218,16 @@ impl Peer {
     ///
     /// # Errors
     /// [`Error`].
-    pub async fn open(config: PeerConfig) -> Result<Peer, Error> {
-        let setup = PeerSetup::new(config)?;
-        legacy::convert(&setup).await?;
-        let identity = setup
-            .data
-            .identity()?
-            .ok_or_else(|| Error::NoPeer { dir: setup.data.path().display().to_string() })?;
-        start(setup, identity, Expected::Log).await
+    pub fn open(config: PeerConfig) -> BoxFuture<'static, Result<Peer, Error>> {
+        Box::pin(async move {
+            let setup = PeerSetup::new(config)?;
+            legacy::convert(&setup).await?;
+            let identity = setup
+                .data
+                .identity()?
+                .ok_or_else(|| Error::NoPeer { dir: setup.data.path().display().to_string() })?;
+            start(setup, identity, Expected::Log).await
+        })
     }
 
     /// The identity of this peer.

@@ -38,6 +38,7 @@ mod trial;
 
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
 use rscaler_forward::Forwarder;
 use rscaler_handle::Handle;
 use tokio::sync::mpsc;
@@ -102,13 +103,15 @@ impl Collectors {
     }
 
     /// Collects until `stop`. Then it starts no more readings, and has two seconds to send the samples that are left.
-    pub async fn run(self, stop: CancellationToken) {
-        let sent = CancellationToken::new();
-        let read = async {
-            tokio::join!(self.fleet.run(stop.clone()), self.clusters.run(stop));
-            sent.cancel();
-        };
-        tokio::join!(read, self.outbox.run(sent.clone()));
+    pub fn run(self, stop: CancellationToken) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let sent = CancellationToken::new();
+            let read = async {
+                tokio::join!(self.fleet.run(stop.clone()), self.clusters.run(stop));
+                sent.cancel();
+            };
+            tokio::join!(read, self.outbox.run(sent.clone()));
+        })
     }
 }
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures::future::BoxFuture;
 use rscaler_handle::{Handle, wall_clock};
 use rscaler_inventory::{JvmTargets, Targets};
 use rscaler_jvm::Jvms;
@@ -43,41 +44,44 @@ impl Trials {
     ///
     /// # Errors
     /// If this peer can't read such a counter, or is shutting down.
-    pub async fn run(&self, question: CounterQuestion) -> Result<CounterTrial, String> {
-        let CounterQuestion { name, document, cluster, node } = question;
-        let document: rscaler_types::Counter =
-            serde_json::from_value(document).map_err(|error| error.to_string())?;
-        let job = Counter::try_from(document).ok().and_then(|counter| Job::new(&name, &counter));
-        let job = Arc::new(job.ok_or("this peer can't read such a counter")?);
-        let (began, samples) = (Instant::now(), Vec::new());
-        let mut trial = CounterTrial {
-            counter: name,
-            cluster,
-            node,
-            duration_ms: 0,
-            failure: None,
-            warning: None,
-            output: None,
-            series: 0,
-            samples,
-        };
-        let measured = match timeout(TIMEOUT, self.read(&job, &mut trial)).await {
-            Ok(measured) => measured.ok_or("this peer is shutting down")?,
-            Err(_) => {
-                trial.failure = Some(format!("a trial may take {TIMEOUT:?}, and this took longer"));
-                Vec::new()
-            }
-        };
-        (trial.duration_ms, trial.series) = (began.elapsed().as_millis() as u64, measured.len());
-        let mut bytes = 0;
-        let shown =
-            measured.iter().map(|(place, measured)| show(&trial.counter, &trial.cluster, place, measured));
-        let fits = |sample: &TriedSample| {
-            bytes += sample.series.len() + sample.value.len() + 32;
-            bytes <= SHOWN_BYTES_MAX
-        };
-        trial.samples = shown.take_while(fits).collect();
-        Ok(trial)
+    pub fn run(&self, question: CounterQuestion) -> BoxFuture<'_, Result<CounterTrial, String>> {
+        Box::pin(async move {
+            let CounterQuestion { name, document, cluster, node } = question;
+            let document: rscaler_types::Counter =
+                serde_json::from_value(document).map_err(|error| error.to_string())?;
+            let job = Counter::try_from(document).ok().and_then(|counter| Job::new(&name, &counter));
+            let job = Arc::new(job.ok_or("this peer can't read such a counter")?);
+            let (began, samples) = (Instant::now(), Vec::new());
+            let mut trial = CounterTrial {
+                counter: name,
+                cluster,
+                node,
+                duration_ms: 0,
+                failure: None,
+                warning: None,
+                output: None,
+                series: 0,
+                samples,
+            };
+            let measured = match timeout(TIMEOUT, self.read(&job, &mut trial)).await {
+                Ok(measured) => measured.ok_or("this peer is shutting down")?,
+                Err(_) => {
+                    trial.failure = Some(format!("a trial may take {TIMEOUT:?}, and this took longer"));
+                    Vec::new()
+                }
+            };
+            (trial.duration_ms, trial.series) = (began.elapsed().as_millis() as u64, measured.len());
+            let mut bytes = 0;
+            let shown = measured
+                .iter()
+                .map(|(place, measured)| show(&trial.counter, &trial.cluster, place, measured));
+            let fits = |sample: &TriedSample| {
+                bytes += sample.series.len() + sample.value.len() + 32;
+                bytes <= SHOWN_BYTES_MAX
+            };
+            trial.samples = shown.take_while(fits).collect();
+            Ok(trial)
+        })
     }
 
     /// Returns the values with their places, and notes the rest in `trial`.

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use futures::future::LocalBoxFuture;
 use rscaler_client::Client;
 use rscaler_types::{ApplyOptions, JoinToken, Kind, PeerRole};
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -59,32 +60,34 @@ const PEERS_MAX: usize = 7;
 ///
 /// # Errors
 /// If the demo can't be started. If a peer is the reason, the error contains the end of its log.
-pub async fn run(options: Options) -> anyhow::Result<()> {
-    if !(1..=HOSTS_MAX).contains(&options.nodes) {
-        bail!("a demo has 1 to {HOSTS_MAX} nodes, not {}", options.nodes);
-    }
-    if !(1..=PEERS_MAX).contains(&options.peers) {
-        bail!("a demo has 1 to {PEERS_MAX} peers, not {}", options.peers);
-    }
-    // Do this first, so that a signal always leads to a clean end.
-    let mut signals = Signals::new()?;
-    let mut screen = Screen::new();
-    let mut demo = tokio::select! {
-        biased;
-        () = signals.next() => return Ok(()),
-        demo = Demo::prepare(&options) => demo?,
-    };
-    let result = tokio::select! {
-        biased;
-        () = signals.next() => Ok(()),
-        result = demo.live(&mut screen) => result,
-    };
-    let rest = demo.end(&mut screen, &mut signals).await;
-    let result = result.or_else(|error| if is_output_closed(&error) { Ok(()) } else { Err(error) });
-    if result.is_ok() {
-        let _ = screen.line(&Line::now(Tag::Demo, rest));
-    }
-    result
+pub fn run(options: Options) -> LocalBoxFuture<'static, anyhow::Result<()>> {
+    Box::pin(async move {
+        if !(1..=HOSTS_MAX).contains(&options.nodes) {
+            bail!("a demo has 1 to {HOSTS_MAX} nodes, not {}", options.nodes);
+        }
+        if !(1..=PEERS_MAX).contains(&options.peers) {
+            bail!("a demo has 1 to {PEERS_MAX} peers, not {}", options.peers);
+        }
+        // Do this first, so that a signal always leads to a clean end.
+        let mut signals = Signals::new()?;
+        let mut screen = Screen::new();
+        let mut demo = tokio::select! {
+            biased;
+            () = signals.next() => return Ok(()),
+            demo = Demo::prepare(&options) => demo?,
+        };
+        let result = tokio::select! {
+            biased;
+            () = signals.next() => Ok(()),
+            result = demo.live(&mut screen) => result,
+        };
+        let rest = demo.end(&mut screen, &mut signals).await;
+        let result = result.or_else(|error| if is_output_closed(&error) { Ok(()) } else { Err(error) });
+        if result.is_ok() {
+            let _ = screen.line(&Line::now(Tag::Demo, rest));
+        }
+        result
+    })
 }
 
 /// Waits until a restarted peer serves. If it does not in time, returns what it is waiting for: if most peers are dead, no

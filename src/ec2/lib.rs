@@ -38,6 +38,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use aws_sdk_ec2::error::ProvideErrorMetadata;
 use aws_sdk_ec2::types::{Filter, Instance, InstanceAttributeName, Tag};
+use futures::future::BoxFuture;
 use rscaler_model::{Ec2Profile, Name, Registration};
 
 pub use self::check::check;
@@ -84,13 +85,13 @@ impl Ec2 {
     ///
     /// # Errors
     /// There are no credentials, or they have the wrong form.
-    pub async fn new(
+    pub fn new(
         name: Name,
         profile: Ec2Profile,
         texts: Texts,
         control_plane: String,
-    ) -> Result<Ec2, ProviderError> {
-        Ec2::with_timeout(name, profile, texts, control_plane, client::ANSWER_TIMEOUT).await
+    ) -> BoxFuture<'static, Result<Ec2, ProviderError>> {
+        Box::pin(Ec2::with_timeout(name, profile, texts, control_plane, client::ANSWER_TIMEOUT))
     }
 
     async fn with_timeout(

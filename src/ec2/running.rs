@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use aws_sdk_ec2::types::{Filter, Instance, InstanceStateName};
+use futures::future::BoxFuture;
 use rscaler_types::Ec2Instance;
 
 use super::error::failure;
@@ -19,40 +20,48 @@ impl Ec2 {
     ///
     /// # Errors
     /// EC2 does not list them, or there are too many.
-    pub async fn running(
-        &self,
-        key: &str,
-        value: &str,
-    ) -> Result<Vec<Result<Ec2Instance, String>>, ProviderError> {
-        let running = InstanceStateName::Running.as_str();
-        let request = self.clients.ec2.describe_instances().filters(tag_filter(key, value));
-        let request = request.filters(Filter::builder().name("instance-state-name").values(running).build());
-        let mut reservations = request.into_paginator().page_size(PAGE_SIZE).items().send();
-        let mut running = Vec::new();
-        while let Some(reservation) = reservations.next().await {
-            let reservation = reservation.map_err(|error| failure("list instances", error))?;
-            for instance in reservation.instances() {
-                running.push(self.show(instance).map_err(|error| error.to_string()));
+    pub fn running<'a>(
+        &'a self,
+        key: &'a str,
+        value: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<Result<Ec2Instance, String>>, ProviderError>> {
+        Box::pin(async move {
+            let running = InstanceStateName::Running.as_str();
+            let request = self.clients.ec2.describe_instances().filters(tag_filter(key, value));
+            let request =
+                request.filters(Filter::builder().name("instance-state-name").values(running).build());
+            let mut reservations = request.into_paginator().page_size(PAGE_SIZE).items().send();
+            let mut running = Vec::new();
+            while let Some(reservation) = reservations.next().await {
+                let reservation = reservation.map_err(|error| failure("list instances", error))?;
+                for instance in reservation.instances() {
+                    running.push(self.show(instance).map_err(|error| error.to_string()));
+                }
+                if running.len() > INSTANCES_MAX {
+                    return Err(ProviderError::Refused(format!(
+                        "more than {INSTANCES_MAX} instances have the tag {key}={value}"
+                    )));
+                }
             }
-            if running.len() > INSTANCES_MAX {
-                return Err(ProviderError::Refused(format!(
-                    "more than {INSTANCES_MAX} instances have the tag {key}={value}"
-                )));
-            }
-        }
-        Ok(running)
+            Ok(running)
+        })
     }
 
     /// What has become of these instances, by their ids. Those that run without an address are left out.
     ///
     /// # Errors
     /// EC2 does not tell.
-    pub async fn states(&self, ids: Vec<String>) -> Result<BTreeMap<String, InstanceState>, ProviderError> {
-        let found = self.instances_by_id(ids.clone()).await.map_err(|unread| unread.error)?;
-        Ok(ids
-            .into_iter()
-            .filter_map(|id| self.state_of(&id, found.get(&id)).ok().map(|state| (id, state)))
-            .collect())
+    pub fn states(
+        &self,
+        ids: Vec<String>,
+    ) -> BoxFuture<'_, Result<BTreeMap<String, InstanceState>, ProviderError>> {
+        Box::pin(async move {
+            let found = self.instances_by_id(ids.clone()).await.map_err(|unread| unread.error)?;
+            Ok(ids
+                .into_iter()
+                .filter_map(|id| self.state_of(&id, found.get(&id)).ok().map(|state| (id, state)))
+                .collect())
+        })
     }
 
     fn show(&self, instance: &Instance) -> Result<Ec2Instance, ProviderError> {

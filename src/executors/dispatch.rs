@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
 use rscaler_command::{EndingResult, Progress};
 use rscaler_handle::Handle;
 use rscaler_handle::shared_state::Committed;
@@ -86,15 +87,17 @@ impl Dispatcher {
 
     /// Runs until `drain` is cancelled and no attempt is left. After `drain` it starts no task, and hands back those that have
     /// not started. After `stop` it ends the tasks that have started.
-    pub async fn run(mut self, drain: CancellationToken, stop: CancellationToken) {
-        let Some(reports) = self.reports.take() else { return };
-        let reporting = reports.run();
-        let dispatching = async move {
-            self.dispatch(&drain, &stop).await;
-            // This drops the last reporter, which ends the loop of `reports`.
-            drop(self);
-        };
-        tokio::join!(dispatching, reporting);
+    pub fn run(mut self, drain: CancellationToken, stop: CancellationToken) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let Some(reports) = self.reports.take() else { return };
+            let reporting = reports.run();
+            let dispatching = async move {
+                self.dispatch(&drain, &stop).await;
+                // This drops the last reporter, which ends the loop of `reports`.
+                drop(self);
+            };
+            tokio::join!(dispatching, reporting);
+        })
     }
 
     async fn dispatch(&mut self, drain: &CancellationToken, stop: &CancellationToken) {

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use rscaler_command::{Command, Ending, EndingResult, Reply};
 use rscaler_handle::Handle;
@@ -54,25 +55,29 @@ impl Terminals {
     ///
     /// # Errors
     /// Why the person can't have a terminal now.
-    pub async fn open(
-        &self,
+    pub fn open<'a>(
+        &'a self,
         origin: Origin,
-        node: &Name,
+        node: &'a Name,
         command: Option<String>,
-    ) -> Result<Terminal, String> {
-        let session = self.lease.session().ok_or("this peer has no connection to the others: use another")?;
-        let open = Command::OpenTerminal { node: node.clone(), command, peer: self.handle.local(), session };
-        let run = match self.handle.submit(origin, open).await {
-            Ok(Reply::Run(run)) => run,
-            Ok(other) => return Err(format!("an unexpected answer: {other:?}")),
-            Err(error) => return Err(error.to_string()),
-        };
-        let (send, terminal) = oneshot::channel();
-        self.waiting.lock().insert(run, send);
-        self.changed.notify_waiters();
-        let met = timeout(MEETING_TIMEOUT, terminal).await;
-        self.waiting.lock().remove(&run);
-        met.ok().and_then(Result::ok).ok_or_else(|| format!("run {run} did not begin in time"))
+    ) -> BoxFuture<'a, Result<Terminal, String>> {
+        Box::pin(async move {
+            let session =
+                self.lease.session().ok_or("this peer has no connection to the others: use another")?;
+            let open =
+                Command::OpenTerminal { node: node.clone(), command, peer: self.handle.local(), session };
+            let run = match self.handle.submit(origin, open).await {
+                Ok(Reply::Run(run)) => run,
+                Ok(other) => return Err(format!("an unexpected answer: {other:?}")),
+                Err(error) => return Err(error.to_string()),
+            };
+            let (send, terminal) = oneshot::channel();
+            self.waiting.lock().insert(run, send);
+            self.changed.notify_waiters();
+            let met = timeout(MEETING_TIMEOUT, terminal).await;
+            self.waiting.lock().remove(&run);
+            met.ok().and_then(Result::ok).ok_or_else(|| format!("run {run} did not begin in time"))
+        })
     }
 
     /// The person who waits for this run.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use futures::{Stream, StreamExt};
 use russh::client::Msg;
 use russh::{ChannelMsg, ChannelWriteHalf};
@@ -79,16 +80,19 @@ impl Visits {
     ///
     /// # Errors
     /// The connection failed.
-    pub async fn open(
-        &self,
-        name: &str,
+    pub fn open<'a>(
+        &'a self,
+        name: &'a str,
         endpoint: Arc<Endpoint>,
         watcher: Arc<dyn Watcher>,
-    ) -> Result<Visit, Error> {
-        let node = Arc::new(Node::new(endpoint, self.pool.clone()));
-        node.connect().await?;
-        let channels = vec![Arc::clone(&self.channels), Arc::new(Semaphore::new(CHANNELS_PER_CLIENT_MAX))];
-        Ok(Visit { name: name.to_owned(), node, channels, watcher })
+    ) -> BoxFuture<'a, Result<Visit, Error>> {
+        Box::pin(async move {
+            let node = Arc::new(Node::new(endpoint, self.pool.clone()));
+            node.connect().await?;
+            let channels =
+                vec![Arc::clone(&self.channels), Arc::new(Semaphore::new(CHANNELS_PER_CLIENT_MAX))];
+            Ok(Visit { name: name.to_owned(), node, channels, watcher })
+        })
     }
 }
 

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{Instant, sleep, timeout};
@@ -113,18 +114,20 @@ impl Jvms {
     }
 
     /// Forwards connections to nodes, and forgets unused JVMs. Never returns.
-    pub async fn run(&self) {
-        let forget = async {
-            loop {
-                sleep(IDLE / 4).await;
-                let now = Instant::now();
-                self.known.lock().retain(|_, jvm| {
-                    let queue = jvm.queue.lock();
-                    queue.is_asking || queue.used.is_none_or(|used| now.duration_since(used) < IDLE)
-                });
-            }
-        };
-        tokio::join!(self.tunnels.run(), forget);
+    pub fn run(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let forget = async {
+                loop {
+                    sleep(IDLE / 4).await;
+                    let now = Instant::now();
+                    self.known.lock().retain(|_, jvm| {
+                        let queue = jvm.queue.lock();
+                        queue.is_asking || queue.used.is_none_or(|used| now.duration_since(used) < IDLE)
+                    });
+                }
+            };
+            tokio::join!(self.tunnels.run(), forget);
+        })
     }
 
     /// The JVM `jvm` of `node`. If the address has changed, this is a new [`Jvm`].
@@ -185,87 +188,95 @@ impl Jvms {
     ///
     /// # Errors
     /// [`Fault`], also if MBeans match the pattern but none of them has a value.
-    pub async fn read(
-        &self,
-        (node, jvm): (&str, &str),
-        address: &Arc<Address>,
-        mbean: &str,
-        (attribute, key): (&str, &str),
+    pub fn read<'a>(
+        &'a self,
+        (node, jvm): (&'a str, &'a str),
+        address: &'a Arc<Address>,
+        mbean: &'a str,
+        (attribute, key): (&'a str, &'a str),
         limit: Duration,
-    ) -> Result<Readings, Fault> {
-        let jvm = self.jvm(node, jvm, address);
-        if let Line::None(fault) = &jvm.line {
-            return Err(fault.clone());
-        }
-        let (answer, answered) = oneshot::channel();
-        let wanted = Wanted { attribute: attribute.to_string(), key: key.to_string() };
-        let begins = {
-            let mut queue = jvm.queue.lock();
-            queue.waiting.push(Item { mbean: mbean.to_string(), wanted, limit, answer });
-            !std::mem::replace(&mut queue.is_asking, true)
-        };
-        if begins {
-            tokio::spawn(jvm.ask_all());
-        }
-        match timeout(limit, answered).await {
-            Ok(Ok(result)) => result,
-            Ok(Err(_)) => Err(Fault::unavailable("the question was dropped")),
-            Err(_) => Err(Fault::new(FaultKind::TimedOut, format!("no answer within {limit:?}"))),
-        }
+    ) -> BoxFuture<'a, Result<Readings, Fault>> {
+        Box::pin(async move {
+            let jvm = self.jvm(node, jvm, address);
+            if let Line::None(fault) = &jvm.line {
+                return Err(fault.clone());
+            }
+            let (answer, answered) = oneshot::channel();
+            let wanted = Wanted { attribute: attribute.to_string(), key: key.to_string() };
+            let begins = {
+                let mut queue = jvm.queue.lock();
+                queue.waiting.push(Item { mbean: mbean.to_string(), wanted, limit, answer });
+                !std::mem::replace(&mut queue.is_asking, true)
+            };
+            if begins {
+                tokio::spawn(jvm.ask_all());
+            }
+            match timeout(limit, answered).await {
+                Ok(Ok(result)) => result,
+                Ok(Err(_)) => Err(Fault::unavailable("the question was dropped")),
+                Err(_) => Err(Fault::new(FaultKind::TimedOut, format!("no answer within {limit:?}"))),
+            }
+        })
     }
 
     /// Lists MBeans.
     ///
     /// # Errors
     /// [`Fault`].
-    pub async fn browse(
-        &self,
-        (node, jvm): (&str, &str),
-        address: &Arc<Address>,
-        list: &MbeanList,
+    pub fn browse<'a>(
+        &'a self,
+        (node, jvm): (&'a str, &'a str),
+        address: &'a Arc<Address>,
+        list: &'a MbeanList,
         limit: Duration,
-    ) -> Result<Browsed, Fault> {
-        let jvm = self.jvm(node, jvm, address);
-        let Ok(Ok(_turn)) = timeout(limit, self.browsing.acquire()).await else {
-            return Err(Fault::unavailable("this peer was busy with other requests to browse"));
-        };
-        let told = match &jvm.line {
-            Line::None(fault) => Err(fault.clone()),
-            Line::Jolokia(agent) => agent.browse(list, limit).await,
-            Line::Java { java, aside, .. } => {
-                let answer = java.ask(aside, wire::browse(list, limit), limit).await;
-                answer.and_then(|answer| wire::text(&answer)).and_then(|text| {
-                    serde_json::from_str(&text)
-                        .map_err(|error| Fault::unavailable(format!("Java's answer is not JSON: {error}")))
-                })
-            }
-        };
-        let mut secrets = jvm.secrets.lock();
-        told.map(|told| clean_json(&mut secrets, told, false)).map_err(|fault| fault.cleaned(&mut secrets))
+    ) -> BoxFuture<'a, Result<Browsed, Fault>> {
+        Box::pin(async move {
+            let jvm = self.jvm(node, jvm, address);
+            let Ok(Ok(_turn)) = timeout(limit, self.browsing.acquire()).await else {
+                return Err(Fault::unavailable("this peer was busy with other requests to browse"));
+            };
+            let told = match &jvm.line {
+                Line::None(fault) => Err(fault.clone()),
+                Line::Jolokia(agent) => agent.browse(list, limit).await,
+                Line::Java { java, aside, .. } => {
+                    let answer = java.ask(aside, wire::browse(list, limit), limit).await;
+                    answer.and_then(|answer| wire::text(&answer)).and_then(|text| {
+                        serde_json::from_str(&text).map_err(|error| {
+                            Fault::unavailable(format!("Java's answer is not JSON: {error}"))
+                        })
+                    })
+                }
+            };
+            let mut secrets = jvm.secrets.lock();
+            told.map(|told| clean_json(&mut secrets, told, false))
+                .map_err(|fault| fault.cleaned(&mut secrets))
+        })
     }
 
     /// Invokes an operation and returns its result as text.
     ///
     /// # Errors
     /// [`Fault`]. After [`FaultKind::TimedOut`] and [`FaultKind::Unavailable`] the operation may have been invoked.
-    pub async fn invoke(
-        &self,
-        (node, jvm): (&str, &str),
-        address: &Arc<Address>,
-        invocation: &Invocation,
+    pub fn invoke<'a>(
+        &'a self,
+        (node, jvm): (&'a str, &'a str),
+        address: &'a Arc<Address>,
+        invocation: &'a Invocation,
         limit: Duration,
-    ) -> Result<String, Fault> {
-        let jvm = self.jvm(node, jvm, address);
-        let result = match &jvm.line {
-            Line::None(fault) => Err(fault.clone()),
-            Line::Jolokia(agent) => agent.invoke(invocation, limit).await,
-            Line::Java { java, aside, .. } => {
-                let answer = java.ask(aside, wire::invoke(invocation), limit).await;
-                answer.and_then(|answer| wire::text(&answer))
-            }
-        };
-        let mut secrets = jvm.secrets.lock();
-        result.map(|text| secrets.clean_text(&text)).map_err(|fault| fault.cleaned(&mut secrets))
+    ) -> BoxFuture<'a, Result<String, Fault>> {
+        Box::pin(async move {
+            let jvm = self.jvm(node, jvm, address);
+            let result = match &jvm.line {
+                Line::None(fault) => Err(fault.clone()),
+                Line::Jolokia(agent) => agent.invoke(invocation, limit).await,
+                Line::Java { java, aside, .. } => {
+                    let answer = java.ask(aside, wire::invoke(invocation), limit).await;
+                    answer.and_then(|answer| wire::text(&answer))
+                }
+            };
+            let mut secrets = jvm.secrets.lock();
+            result.map(|text| secrets.clean_text(&text)).map_err(|fault| fault.cleaned(&mut secrets))
+        })
     }
 }
 

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use rscaler_command::{Command, MachineSeen, MachineState};
 use rscaler_handle::Handle;
 use rscaler_model::{Actor, Kind, MachineSource, MachineStage, Name, Timestamp};
@@ -51,35 +52,37 @@ impl Sweeper {
     }
 
     /// Sweeps regularly until `stop`.
-    pub async fn run(mut self, stop: CancellationToken) {
-        let (handle, providers) = (self.handle.clone(), Arc::clone(&self.providers));
-        let leads = || handle.leadership().borrow().is_local();
-        let sweeps = async {
-            let mut ticks = every(PERIOD);
-            loop {
-                ticks.tick().await;
-                if leads() {
-                    self.sweep().await;
-                } else {
-                    self.doubts.clear();
+    pub fn run(mut self, stop: CancellationToken) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let (handle, providers) = (self.handle.clone(), Arc::clone(&self.providers));
+            let leads = || handle.leadership().borrow().is_local();
+            let sweeps = async {
+                let mut ticks = every(PERIOD);
+                loop {
+                    ticks.tick().await;
+                    if leads() {
+                        self.sweep().await;
+                    } else {
+                        self.doubts.clear();
+                    }
                 }
-            }
-        };
-        let notices = async {
-            let (mut ticks, mut notices) = (every(spot::PERIOD), Notices::default());
-            loop {
-                ticks.tick().await;
-                if leads() {
-                    notices.look(&handle, &providers).await;
+            };
+            let notices = async {
+                let (mut ticks, mut notices) = (every(spot::PERIOD), Notices::default());
+                loop {
+                    ticks.tick().await;
+                    if leads() {
+                        notices.look(&handle, &providers).await;
+                    }
                 }
+            };
+            tokio::select! {
+                biased;
+                () = stop.cancelled() => {}
+                () = notices => {}
+                () = sweeps => {}
             }
-        };
-        tokio::select! {
-            biased;
-            () = stop.cancelled() => {}
-            () = notices => {}
-            () = sweeps => {}
-        }
+        })
     }
 
     async fn sweep(&mut self) {

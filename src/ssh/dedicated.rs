@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use russh::client::Msg;
 use russh::{Channel, ChannelMsg, ChannelOpenFailure};
 use tokio::sync::oneshot;
@@ -38,8 +39,8 @@ impl Pool {
     ///
     /// # Errors
     /// Like [`Pool::connection`].
-    pub async fn dedicated(&self, endpoint: &Arc<Endpoint>) -> Result<Connection, Error> {
-        self.dialer()?.once_recorded(|| self.dial_hops(endpoint)).await
+    pub fn dedicated<'a>(&'a self, endpoint: &'a Arc<Endpoint>) -> BoxFuture<'a, Result<Connection, Error>> {
+        Box::pin(async move { self.dialer()?.once_recorded(|| self.dial_hops(endpoint)).await })
     }
 
     async fn dial_hops(&self, endpoint: &Arc<Endpoint>) -> Result<Connection, Error> {
@@ -70,49 +71,57 @@ impl Connection {
     ///
     /// # Errors
     /// [`Error::Refused`], [`Error::Unreachable`] or [`Error::Timeout`].
-    pub async fn open_channel(&self, target: ChannelTarget) -> Result<Option<Channel<Msg>>, Error> {
-        let (send, receive) = oneshot::channel();
-        let inner = Arc::clone(&self.inner);
-        let is_session = target == ChannelTarget::Session;
-        // If the caller gives up, the server still opens the channel, so it must be closed.
-        tokio::spawn(async move {
-            if let Err(Ok(unused)) = send.send(inner.open_plain(&target).await) {
-                let _ = unused.close().await;
-            }
-        });
-        match timeout(OPEN_TIMEOUT, receive).await {
-            Ok(Ok(Ok(channel))) => Ok(Some(channel)),
-            Ok(Ok(Err(russh::Error::ChannelOpenFailure(reason)))) => match reason {
-                ChannelOpenFailure::ConnectFailed | ChannelOpenFailure::ResourceShortage if is_session => {
-                    Ok(None)
+    pub fn open_channel(&self, target: ChannelTarget) -> BoxFuture<'_, Result<Option<Channel<Msg>>, Error>> {
+        Box::pin(async move {
+            let (send, receive) = oneshot::channel();
+            let inner = Arc::clone(&self.inner);
+            let is_session = target == ChannelTarget::Session;
+            // If the caller gives up, the server still opens the channel, so it must be closed.
+            tokio::spawn(async move {
+                if let Err(Ok(unused)) = send.send(inner.open_plain(&target).await) {
+                    let _ = unused.close().await;
                 }
-                reason => Err(self.inner.refused(reason.description())),
-            },
-            Ok(Ok(Err(error))) => Err(self.inner.unreachable(&error.to_string())),
-            Ok(Err(_)) => Err(self.inner.unreachable("the connection was closed")),
-            Err(_) => Err(self.inner.took_too_long("opening a channel (nothing was started)", OPEN_TIMEOUT)),
-        }
+            });
+            match timeout(OPEN_TIMEOUT, receive).await {
+                Ok(Ok(Ok(channel))) => Ok(Some(channel)),
+                Ok(Ok(Err(russh::Error::ChannelOpenFailure(reason)))) => match reason {
+                    ChannelOpenFailure::ConnectFailed | ChannelOpenFailure::ResourceShortage
+                        if is_session =>
+                    {
+                        Ok(None)
+                    }
+                    reason => Err(self.inner.refused(reason.description())),
+                },
+                Ok(Ok(Err(error))) => Err(self.inner.unreachable(&error.to_string())),
+                Ok(Err(_)) => Err(self.inner.unreachable("the connection was closed")),
+                Err(_) => {
+                    Err(self.inner.took_too_long("opening a channel (nothing was started)", OPEN_TIMEOUT))
+                }
+            }
+        })
     }
 
     /// Ends the programs that run on a dedicated connection, with all their processes. SSH's own signals can't do that: sshd ignores
     /// them for root, and they don't reach what runs with sudo.
     ///
     /// Returns whether all have ended. This needs Linux on the node, and a free session.
-    pub async fn end_programs(&self, sudo_password: Option<&Secret>) -> bool {
-        let password = quote::word(sudo_password.map_or("", |password| password.expose()));
-        let script = format!("password={password}\n{}", include_str!("end_programs.sh"));
-        let ran = timeout(END_TIMEOUT, async {
-            let mut channel = self.open_channel(ChannelTarget::Session).await.ok()??;
-            channel.exec(false, "exec sh -s").await.ok()?;
-            channel.data_bytes(script).await.ok()?;
-            channel.eof().await.ok()?;
-            loop {
-                if let ChannelMsg::ExitStatus { exit_status } = channel.wait().await? {
-                    return Some(exit_status);
+    pub fn end_programs<'a>(&'a self, sudo_password: Option<&'a Secret>) -> BoxFuture<'a, bool> {
+        Box::pin(async move {
+            let password = quote::word(sudo_password.map_or("", |password| password.expose()));
+            let script = format!("password={password}\n{}", include_str!("end_programs.sh"));
+            let ran = timeout(END_TIMEOUT, async {
+                let mut channel = self.open_channel(ChannelTarget::Session).await.ok()??;
+                channel.exec(false, "exec sh -s").await.ok()?;
+                channel.data_bytes(script).await.ok()?;
+                channel.eof().await.ok()?;
+                loop {
+                    if let ChannelMsg::ExitStatus { exit_status } = channel.wait().await? {
+                        return Some(exit_status);
+                    }
                 }
-            }
-        });
-        ran.await == Ok(Some(0))
+            });
+            ran.await == Ok(Some(0))
+        })
     }
 }
 

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use jiff::Timestamp;
 use parking_lot::Mutex;
 use russh::ChannelOpenFailure;
@@ -133,21 +134,27 @@ impl Dialer {
     /// Connects, checks the host key and logs in. `via` is a connection to `endpoint.jump`. After the wait for its turn, which
     /// the caller must limit, this takes at most the connect and login times of the options. Cancel safe: if the future is
     /// dropped, nothing stays open.
-    pub(super) async fn dial(&self, endpoint: &Endpoint, via: Option<&Dialled>) -> Result<Dialled, Error> {
-        let key = match &endpoint.auth.key_pem {
-            Some(key) => {
-                let key = self.keys.open(key, endpoint.auth.passphrase.as_ref()).await?;
-                Some(UserKey::new(key, endpoint.auth.certificate.as_deref())?)
-            }
-            None => None,
-        };
-        let _turn = self.turn(endpoint).await?;
-        let dialled = self.dial_patiently(endpoint, via, key.as_ref()).await;
-        self.remember_silence(
-            endpoint.path(),
-            matches!(dialled, Err(Error::Unreachable { .. } | Error::Timeout { .. })),
-        );
-        dialled
+    pub(super) fn dial<'a>(
+        &'a self,
+        endpoint: &'a Endpoint,
+        via: Option<&'a Dialled>,
+    ) -> BoxFuture<'a, Result<Dialled, Error>> {
+        Box::pin(async move {
+            let key = match &endpoint.auth.key_pem {
+                Some(key) => {
+                    let key = self.keys.open(key, endpoint.auth.passphrase.as_ref()).await?;
+                    Some(UserKey::new(key, endpoint.auth.certificate.as_deref())?)
+                }
+                None => None,
+            };
+            let _turn = self.turn(endpoint).await?;
+            let dialled = self.dial_patiently(endpoint, via, key.as_ref()).await;
+            self.remember_silence(
+                endpoint.path(),
+                matches!(dialled, Err(Error::Unreachable { .. } | Error::Timeout { .. })),
+            );
+            dialled
+        })
     }
 
     /// Connects, and does it again if the key of a new host could not be recorded for a while. That takes a majority of the
@@ -156,8 +163,6 @@ impl Dialer {
     where
         F: Future<Output = Result<T, Error>>,
     {
-        // The future of a login is so large that the copies which its callers hold would overflow the stack.
-        let connect = || Box::pin(connect());
         for _ in 0..RECORD_RETRIES_MAX {
             let connected = connect().await;
             let is_unrecorded =
@@ -221,17 +226,11 @@ impl Dialer {
         let cut = CancellationToken::new();
         // If anything fails from here on, or the future is dropped, this closes the half-open session.
         let cut_unless_done = cut.clone().drop_guard();
-        let handle = match via {
-            Some(via) => {
-                let stream = self.forwarded(endpoint, via).await?;
-                self.shake_hands(endpoint, config, KillSwitch::new(stream, &cut), client).await?
-            }
-            None => {
-                let stream = self.connect(endpoint).await?;
-                self.shake_hands(endpoint, config, KillSwitch::new(stream, &cut), client).await?
-            }
+        let stream: Box<dyn Stream> = match via {
+            Some(via) => Box::new(self.forwarded(endpoint, via).await?),
+            None => Box::new(self.connect(endpoint).await?),
         };
-        let mut handle = handle;
+        let mut handle = self.shake_hands(endpoint, config, KillSwitch::new(stream, &cut), client).await?;
         let after = self.options.login_timeout;
         match timeout(after, log_in(&mut handle, endpoint, key, &ended)).await {
             Ok(result) => result?,
@@ -328,16 +327,13 @@ impl Dialer {
         }
     }
 
-    async fn shake_hands<S>(
+    async fn shake_hands(
         &self,
         endpoint: &Endpoint,
         config: Arc<client::Config>,
-        stream: S,
+        stream: KillSwitch<Box<dyn Stream>>,
         client: Client,
-    ) -> Result<client::Handle<Client>, Failed>
-    where
-        S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    {
+    ) -> Result<client::Handle<Client>, Failed> {
         let after = self.options.login_timeout;
         // The library reads the length of each packet and its rest separately. Larger reads bypass the buffer.
         let stream = BufReader::with_capacity(READ_BUFFER_BYTES, stream);
@@ -349,6 +345,10 @@ impl Dialer {
         }
     }
 }
+
+/// A socket, or a channel of a jump host. With one type for both, the SSH client is compiled only once.
+trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
+impl<T: AsyncRead + AsyncWrite + Unpin + Send> Stream for T {}
 
 fn took_too_long(endpoint: &Endpoint, what: &str, after: Duration) -> Error {
     Error::Timeout { host: endpoint.address(), what: format!("{what} (nothing was started)"), after }

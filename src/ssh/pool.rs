@@ -18,6 +18,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use rscaler_util::backoff::{pause, varied_pause};
 use tokio::sync::watch;
@@ -232,14 +233,16 @@ impl Pool {
     ///
     /// # Errors
     /// All but [`Error::ConnectionLost`] and [`Error::Fenced`]; nothing was started.
-    pub async fn connection(
-        &self,
-        node: &str,
-        endpoint: &Arc<Endpoint>,
+    pub fn connection<'a>(
+        &'a self,
+        node: &'a str,
+        endpoint: &'a Arc<Endpoint>,
         urgency: Urgency,
-    ) -> Result<Connection, Error> {
-        let connect = || Shared::connection(&self.0, Key::Node(node.to_owned()), endpoint, urgency, 0);
-        if urgency == Urgency::Now { self.0.dialer.once_recorded(connect).await } else { connect().await }
+    ) -> BoxFuture<'a, Result<Connection, Error>> {
+        Box::pin(async move {
+            let connect = || Shared::connection(&self.0, Key::Node(node.to_owned()), endpoint, urgency, 0);
+            if urgency == Urgency::Now { self.0.dialer.once_recorded(connect).await } else { connect().await }
+        })
     }
 
     /// [`Connection::run_check`] on the connection of `node`.
@@ -274,8 +277,15 @@ impl Pool {
     ///
     /// # Errors
     /// Like [`Pool::connection`] and [`Pool::probe`]. The state of the command is then unknown.
-    pub async fn end(&self, node: &str, endpoint: &Arc<Endpoint>, command: &Marked) -> Result<bool, Error> {
-        exec::end(&self.connection(node, endpoint, Urgency::Now).await?.inner, command).await
+    pub fn end<'a>(
+        &'a self,
+        node: &'a str,
+        endpoint: &'a Arc<Endpoint>,
+        command: &'a Marked,
+    ) -> BoxFuture<'a, Result<bool, Error>> {
+        Box::pin(async move {
+            exec::end(&self.connection(node, endpoint, Urgency::Now).await?.inner, command).await
+        })
     }
 
     /// Ends a command whose connection was lost as soon as any caller opens a new connection to the node. Does not wait.

@@ -68,6 +68,18 @@ impl Endpoint {
         H: Fn(Request) -> F + Send + Sync + 'static,
         F: Future<Output = Answer> + Send + 'static,
     {
+        let handler: Handler = Arc::new(move |request| Box::pin(handler(request)));
+        Endpoint::with_boxed_handler(method, path, access, summary, handler)
+    }
+
+    /// Not generic, so that it is compiled once and not for each endpoint.
+    fn with_boxed_handler(
+        method: Method,
+        path: &str,
+        access: Access,
+        summary: &str,
+        handler: Handler,
+    ) -> Endpoint {
         let mut operation = Operation::new();
         operation.summary = Some(summary.to_string());
         operation.operation_id = Some(operation_id(&method, path));
@@ -99,7 +111,7 @@ impl Endpoint {
             timeout: None,
             avoids_429: false,
             is_of_prometheus: false,
-            handler: Arc::new(move |request| Box::pin(handler(request))),
+            handler,
         };
         for segment in path.split('/') {
             if let Some(name) = segment.strip_prefix('{').and_then(|rest| rest.strip_suffix('}')) {

@@ -14,6 +14,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use hyper_util::server::graceful::GracefulShutdown;
 use hyper_util::service::TowerToHyperService;
 use tokio::net::{TcpListener, TcpStream};
@@ -73,15 +74,17 @@ impl Server {
 
     /// Serves requests until `shutdown` is cancelled. Then it accepts no new connections, ends streams, and lets
     /// running requests finish within the grace period of the limits. What still runs after that is dropped.
-    pub async fn run(self, shutdown: CancellationToken) {
-        let Server { listener, tls, ctx } = self;
-        let ring = Arc::clone(ctx.ring());
-        let changes = ring.run(ctx.handle(), ctx.closing());
-        let rights = ctx.streams().run(ctx.handle(), ring.subscribe_to_credentials(), ctx.closing());
-        let failures = ctx.login_failures().run(ctx.handle(), ctx.closing());
-        let refusals = ctx.refusals().run(ctx.handle(), ctx.closing());
-        let serving = serve(listener, tls.map(TlsAcceptor::from), &ctx, &shutdown);
-        tokio::join!(changes, rights, failures, refusals, serving);
+    pub fn run(self, shutdown: CancellationToken) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let Server { listener, tls, ctx } = self;
+            let ring = Arc::clone(ctx.ring());
+            let changes = ring.run(ctx.handle(), ctx.closing());
+            let rights = ctx.streams().run(ctx.handle(), ring.subscribe_to_credentials(), ctx.closing());
+            let failures = ctx.login_failures().run(ctx.handle(), ctx.closing());
+            let refusals = ctx.refusals().run(ctx.handle(), ctx.closing());
+            let serving = serve(listener, tls.map(TlsAcceptor::from), &ctx, &shutdown);
+            tokio::join!(changes, rights, failures, refusals, serving);
+        })
     }
 }
 

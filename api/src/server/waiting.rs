@@ -4,6 +4,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo};
@@ -16,6 +17,7 @@ use warp::http::Request;
 use warp::reply::{Reply, Response};
 
 use super::ACCEPT_PAUSE;
+use super::connection::Stream;
 use rscaler_types::Problem;
 
 /// Further connections wait in the queue of the operating system.
@@ -25,30 +27,32 @@ const CONNECTION_MAX: Duration = Duration::from_secs(10);
 
 /// Answers `/healthz` with 200 and everything else with 503, which says that `layer` is not ready and has the latest
 /// reason from `why`. Never returns. When it is dropped, its connections are closed and the listener stays open.
-pub async fn answer_not_ready(
+pub fn answer_not_ready(
     listener: &TcpListener,
     tls: Option<Arc<rustls::ServerConfig>>,
     layer: &'static str,
     why: watch::Receiver<String>,
-) -> Infallible {
-    let tls = tls.map(TlsAcceptor::from);
-    let mut connections = JoinSet::new();
-    loop {
-        tokio::select! {
-            biased;
-            Some(_) = connections.join_next() => {}
-            accepted = listener.accept(), if connections.len() < CONNECTIONS_MAX => match accepted {
-                Ok((stream, _)) => {
-                    let served = serve(stream, tls.clone(), layer, why.clone());
-                    connections.spawn(tokio::time::timeout(CONNECTION_MAX, served));
-                }
-                Err(error) => {
-                    tracing::warn!(%error, "a connection could not be accepted");
-                    tokio::time::sleep(ACCEPT_PAUSE).await;
-                }
-            },
+) -> BoxFuture<'_, Infallible> {
+    Box::pin(async move {
+        let tls = tls.map(TlsAcceptor::from);
+        let mut connections = JoinSet::new();
+        loop {
+            tokio::select! {
+                biased;
+                Some(_) = connections.join_next() => {}
+                accepted = listener.accept(), if connections.len() < CONNECTIONS_MAX => match accepted {
+                    Ok((stream, _)) => {
+                        let served = serve(stream, tls.clone(), layer, why.clone());
+                        connections.spawn(tokio::time::timeout(CONNECTION_MAX, served));
+                    }
+                    Err(error) => {
+                        tracing::warn!(%error, "a connection could not be accepted");
+                        tokio::time::sleep(ACCEPT_PAUSE).await;
+                    }
+                },
+            }
         }
-    }
+    })
 }
 
 async fn serve(
@@ -61,15 +65,15 @@ async fn serve(
         let response = answer(request.uri().path(), layer, &why.borrow());
         async move { Ok::<_, Infallible>(response) }
     });
-    let http = auto::Builder::new(TokioExecutor::new());
-    // It does not matter if the client disconnects early.
-    let _ = match tls {
-        None => http.serve_connection(TokioIo::new(stream), answers).await,
+    let stream: Box<dyn Stream> = match tls {
+        None => Box::new(stream),
         Some(tls) => match tls.accept(stream).await {
-            Ok(stream) => http.serve_connection(TokioIo::new(stream), answers).await,
+            Ok(stream) => Box::new(stream),
             Err(_) => return,
         },
     };
+    // It does not matter if the client disconnects early.
+    let _ = auto::Builder::new(TokioExecutor::new()).serve_connection(TokioIo::new(stream), answers).await;
 }
 
 fn answer(path: &str, layer: &str, why: &str) -> Response {

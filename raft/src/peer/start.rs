@@ -36,7 +36,7 @@ const LOG_PAUSE: Duration = Duration::from_secs(1);
 
 /// Creates and starts all parts of a peer, in the order of their dependencies.
 ///
-/// The future is boxed so that its code, and with it that of openraft, is generated here, and not again in each package that awaits it.
+/// The future is boxed because it is large.
 pub(super) fn start(
     setup: PeerSetup,
     identity: Identity,

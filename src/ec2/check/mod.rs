@@ -11,6 +11,7 @@ mod permissions;
 use std::error::Error;
 
 use aws_sdk_ec2::error::{ProvideErrorMetadata, SdkError};
+use futures::future::BoxFuture;
 use rscaler_types::Ec2Finding as Finding;
 
 use super::Ec2;
@@ -21,32 +22,37 @@ use rscaler_cloud::Provider;
 const ALLOWED: &str = "DryRunOperation";
 
 /// Checks everything that the profile names, and all permissions that can be tried without effect.
-pub async fn check(ec2: &Ec2) -> Vec<Finding> {
-    let what = "ec2:DescribeInstances";
-    // A read shows harmlessly whether the API knows dry runs. Some imitations of EC2 carry them out.
-    let has_dry_runs = match ec2.clients.ec2.describe_instances().dry_run(true).send().await {
-        // Without an answer of EC2, or with keys that it does not accept, nothing else can be checked, either.
-        Err(error) if matches!(error.code(), None | Some("AuthFailure" | "RequestExpired")) => {
-            let endpoint = ec2.profile.endpoint_url.as_ref().unwrap_or(&ec2.profile.region);
-            return vec![finding(what, Err(format!("{} ({endpoint})", failure("list instances", error))))];
+pub fn check(ec2: &Ec2) -> BoxFuture<'_, Vec<Finding>> {
+    Box::pin(async move {
+        let what = "ec2:DescribeInstances";
+        // A read shows harmlessly whether the API knows dry runs. Some imitations of EC2 carry them out.
+        let has_dry_runs = match ec2.clients.ec2.describe_instances().dry_run(true).send().await {
+            // Without an answer of EC2, or with keys that it does not accept, nothing else can be checked, either.
+            Err(error) if matches!(error.code(), None | Some("AuthFailure" | "RequestExpired")) => {
+                let endpoint = ec2.profile.endpoint_url.as_ref().unwrap_or(&ec2.profile.region);
+                return vec![finding(
+                    what,
+                    Err(format!("{} ({endpoint})", failure("list instances", error))),
+                )];
+            }
+            Err(error) => error.code() == Some(ALLOWED) || is_forbidden(&error),
+            Ok(_) => false,
+        };
+        let ours = ec2.own_instances().await.map_err(|error| error.to_string());
+        let ours = ours
+            .map(|ours| format!("{} instances of this control plane in {}", ours.len(), ec2.profile.region));
+        let mut findings = vec![finding(what, ours)];
+        let template = ec2.check_template(&mut findings).await;
+        let template = template.as_ref();
+        findings.extend(ec2.check_machine(template).await);
+        findings.extend(ec2.check_network(template).await);
+        findings.extend(ec2.check_launches(template, has_dry_runs).await);
+        findings.extend(ec2.check_reads().await);
+        if has_dry_runs {
+            findings.extend(ec2.check_instance_permissions().await);
         }
-        Err(error) => error.code() == Some(ALLOWED) || is_forbidden(&error),
-        Ok(_) => false,
-    };
-    let ours = ec2.own_instances().await.map_err(|error| error.to_string());
-    let ours =
-        ours.map(|ours| format!("{} instances of this control plane in {}", ours.len(), ec2.profile.region));
-    let mut findings = vec![finding(what, ours)];
-    let template = ec2.check_template(&mut findings).await;
-    let template = template.as_ref();
-    findings.extend(ec2.check_machine(template).await);
-    findings.extend(ec2.check_network(template).await);
-    findings.extend(ec2.check_launches(template, has_dry_runs).await);
-    findings.extend(ec2.check_reads().await);
-    if has_dry_runs {
-        findings.extend(ec2.check_instance_permissions().await);
-    }
-    findings
+        findings
+    })
 }
 
 /// What was found if it is in order, and otherwise what is wrong.

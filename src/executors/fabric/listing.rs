@@ -6,6 +6,7 @@ use std::process::Stdio;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use futures::future::BoxFuture;
 use serde_json::Value;
 use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::time::timeout;
@@ -69,31 +70,44 @@ async fn read_all(pipe: Option<impl AsyncRead + Unpin>) -> Result<Vec<u8>, Strin
 ///
 /// # Errors
 /// Like [`list`].
-pub async fn list_text(python: &Python, name: &str, script: &[u8]) -> Result<Value, String> {
-    let failed = |error: std::io::Error| error.to_string();
-    let directory = temporary::create().map_err(failed)?;
-    let file = directory.path().join(name);
-    std::fs::write(&file, script).map_err(failed)?;
-    // The process may have another user.
-    for (path, mode) in [(directory.path(), 0o755), (&*file, 0o644)] {
-        std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode)).map_err(failed)?;
-    }
-    list(python, directory.path(), &super::package::unpacked(&file).await?).await
+pub fn list_text<'a>(
+    python: &'a Python,
+    name: &'a str,
+    script: &'a [u8],
+) -> BoxFuture<'a, Result<Value, String>> {
+    Box::pin(async move {
+        let failed = |error: std::io::Error| error.to_string();
+        let directory = temporary::create().map_err(failed)?;
+        let file = directory.path().join(name);
+        std::fs::write(&file, script).map_err(failed)?;
+        // The process may have another user.
+        for (path, mode) in [(directory.path(), 0o755), (&*file, 0o644)] {
+            std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode)).map_err(failed)?;
+        }
+        list(python, directory.path(), &super::package::unpacked(&file).await?).await
+    })
 }
 
 /// The same for the script at `path` in the archive of a project. Without a path, it is the one that `fab` finds in the root.
 ///
 /// # Errors
 /// Like [`list`].
-pub async fn list_in_project(python: &Python, pieces: Vec<Arc<[u8]>>, path: &str) -> Result<Value, String> {
-    let unpacking = tokio::task::spawn_blocking(move || {
-        let directory = temporary::create()?;
-        std::fs::set_permissions(directory.path(), std::fs::Permissions::from_mode(0o755))?;
-        tree::unpack(&pieces, directory.path(), SystemTime::now()).map(|_| directory)
-    });
-    let directory = unpacking.await.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
-    let paths = if path.is_empty() { vec!["fabfile.py", "fabfile"] } else { vec![path] };
-    let script = paths.iter().map(|path| directory.path().join(path)).find(|script| script.exists());
-    let script = script.ok_or_else(|| format!("the project has no `{}`", paths[0]))?;
-    list(python, directory.path(), &script).await
+pub fn list_in_project<'a>(
+    python: &'a Python,
+    pieces: Vec<Arc<[u8]>>,
+    path: &'a str,
+) -> BoxFuture<'a, Result<Value, String>> {
+    Box::pin(async move {
+        let unpacking = tokio::task::spawn_blocking(move || {
+            let directory = temporary::create()?;
+            std::fs::set_permissions(directory.path(), std::fs::Permissions::from_mode(0o755))?;
+            tree::unpack(&pieces, directory.path(), SystemTime::now()).map(|_| directory)
+        });
+        let directory =
+            unpacking.await.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
+        let paths = if path.is_empty() { vec!["fabfile.py", "fabfile"] } else { vec![path] };
+        let script = paths.iter().map(|path| directory.path().join(path)).find(|script| script.exists());
+        let script = script.ok_or_else(|| format!("the project has no `{}`", paths[0]))?;
+        list(python, directory.path(), &script).await
+    })
 }

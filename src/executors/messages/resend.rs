@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use futures::future::join_all;
 use rscaler_command::Command;
 use rscaler_handle::Handle;
@@ -24,16 +25,18 @@ const BATCH_TIME_MAX: Duration = Duration::from_secs(15);
 const BATCH_ALERTS_MAX: usize = 50;
 
 /// Runs on each peer until `stop`.
-pub async fn run(handle: Handle, stop: CancellationToken) {
-    let mut ticks = interval(PERIOD);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let rounds = async {
-        loop {
-            ticks.tick().await;
-            round(&handle).await;
-        }
-    };
-    stop.run_until_cancelled(rounds).await;
+pub fn run(handle: Handle, stop: CancellationToken) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let mut ticks = interval(PERIOD);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let rounds = async {
+            loop {
+                ticks.tick().await;
+                round(&handle).await;
+            }
+        };
+        stop.run_until_cancelled(rounds).await;
+    })
 }
 
 async fn round(handle: &Handle) {

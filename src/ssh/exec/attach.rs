@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use tokio::time::Instant;
 
 use super::super::connection::Connection;
@@ -18,12 +19,19 @@ impl Connection {
     ///
     /// # Errors
     /// Like [`Connection::exec`].
-    pub async fn attach(&self, token: &str, epoch: u64, timeout: Duration) -> Result<Running, Error> {
-        fence::validate_token(token)?;
-        let args = vec![format!("{token}@{epoch}")];
-        let request = Request { args, timeout, ..Request::new(script::ATTACH) };
-        // It takes no place among the commands of the connection: those that read the marker need them.
-        let deadline = Instant::now() + request.start_within;
-        start::begin(self.inner.clone(), request, deadline).await
+    pub fn attach<'a>(
+        &'a self,
+        token: &'a str,
+        epoch: u64,
+        timeout: Duration,
+    ) -> BoxFuture<'a, Result<Running, Error>> {
+        Box::pin(async move {
+            fence::validate_token(token)?;
+            let args = vec![format!("{token}@{epoch}")];
+            let request = Request { args, timeout, ..Request::new(script::ATTACH) };
+            // It takes no place among the commands of the connection: those that read the marker need them.
+            let deadline = Instant::now() + request.start_within;
+            start::begin(self.inner.clone(), request, deadline).await
+        })
     }
 }

@@ -31,6 +31,7 @@ use std::fmt;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
@@ -276,16 +277,16 @@ impl Connection {
     }
 
     /// The part of [`Connection::exec`] that has no effect yet.
-    pub async fn prepare(&self, request: Request) -> Result<Prepared, Error> {
-        start::prepare(self, request).await
+    pub fn prepare(&self, request: Request) -> BoxFuture<'_, Result<Prepared, Error>> {
+        Box::pin(async move { start::prepare(self, request).await })
     }
 
     /// Reads from the markers on the node what happened to the command with this `token` ([`Fence`]).
     ///
     /// # Errors
     /// Like [`Connection::exec`], and [`Error::ConnectionLost`] if the answer did not arrive. Asking again is harmless.
-    pub async fn probe(&self, token: &str) -> Result<probe::Probe, Error> {
-        probe::probe(self, token).await
+    pub fn probe<'a>(&'a self, token: &'a str) -> BoxFuture<'a, Result<probe::Probe, Error>> {
+        Box::pin(async move { probe::probe(self, token).await })
     }
 }
 

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 use tokio::time::{Instant, timeout_at};
 use tracing::{debug, warn};
@@ -30,13 +31,13 @@ impl Connection {
     /// the shell ended during the check, [`Error::Invalid`] if the script contains NUL or is too long.
     ///
     /// Cancel safe: if the future is dropped, the script and all its processes are killed.
-    pub async fn run_check(
-        &self,
-        script: &str,
+    pub fn run_check<'a>(
+        &'a self,
+        script: &'a str,
         limit: Duration,
         limits: CheckLimits,
-    ) -> Result<CheckOutput, Error> {
-        run(self, script, limit, limits).await
+    ) -> BoxFuture<'a, Result<CheckOutput, Error>> {
+        Box::pin(async move { run(self, script, limit, limits).await })
     }
 }
 
