@@ -115,7 +115,7 @@ impl Clusters {
             let tick = Timestamp(scheduled.cadence.last_due(now_ms));
             scheduled.due_ms = scheduled.cadence.next_due(now_ms);
             if scheduled.last.as_ref().is_some_and(|last| !last.is_finished()) {
-                self.metrics.checks_overrun.add_one();
+                self.metrics.checks_overrun.inc();
             } else if may_read {
                 let (reader, metrics) = (Arc::clone(&self.reader), Arc::clone(&self.metrics));
                 let (job, cluster) = (Arc::clone(&scheduled.job), cluster.clone());
@@ -194,8 +194,8 @@ async fn read_and_store(reader: &Reader, metrics: &Metrics, job: &Arc<Job>, clus
     if !handle.read(|state| job.is_current(state)) {
         return;
     }
-    metrics.checks.add_one();
-    metrics.checks_failed.add(u64::from(trouble.is_some()));
+    metrics.checks.inc();
+    metrics.checks_failed.inc_by(u64::from(trouble.is_some()));
     let rows: Vec<_> =
         measured.into_iter().map(|(place, it)| (place, Sample::new(&job.counter, tick, it))).collect();
     let full = store(handle, metrics, &rows).await;
@@ -238,11 +238,11 @@ pub(super) async fn store(
         };
         let Ok(Reply::Samples { dropped, full, .. }) = answer else {
             debug!(?answer, "samples of a cluster could not be committed");
-            metrics.samples_dropped.add((some.len() + rows.len()) as u64);
+            metrics.samples_dropped.inc_by((some.len() + rows.len()) as u64);
             break;
         };
-        metrics.samples_proposed.add(some.len() as u64);
-        metrics.samples_refused.add(u64::from(dropped));
+        metrics.samples_proposed.inc_by(some.len() as u64);
+        metrics.samples_refused.inc_by(u64::from(dropped));
         quota = quota.or(full);
     }
     quota.map(|full| full.to_string())

@@ -331,15 +331,15 @@ impl Fleet {
             for watched in node.counters.values_mut().filter(|watched| watched.due_ms <= now) {
                 // Missed readings are not made up for. Only the latest one may still be in time.
                 let tick = Timestamp(watched.cadence.last_due(now));
-                self.metrics.checks_overrun.add(watched.cadence.between(watched.due_ms, tick.0));
+                self.metrics.checks_overrun.inc_by(watched.cadence.between(watched.due_ms, tick.0));
                 watched.due_ms = watched.cadence.next_due(now);
                 let late = Timestamp(now).since(tick);
                 if watched.in_flight || late > LATE_MAX.max(watched.job.interval / 2) {
-                    self.metrics.checks_overrun.add_one();
+                    self.metrics.checks_overrun.inc();
                 } else if self.backlog.is_high() {
-                    self.metrics.checks_shed.add_one();
+                    self.metrics.checks_shed.inc();
                 } else {
-                    self.metrics.lag_ms.add(u64::try_from(late.as_millis()).unwrap_or(0));
+                    self.metrics.lag_ms.inc_by(u64::try_from(late.as_millis()).unwrap_or(0));
                     watched.in_flight = true;
                     let (job, rates) = (Arc::clone(&watched.job), Arc::clone(&watched.rates));
                     readings.push(Due { id: watched.id, job, rates, tick, priority: watched.priority });
@@ -371,15 +371,15 @@ impl Fleet {
             };
             watched.in_flight = false;
             let Some(outcome) = outcome else { continue };
-            self.metrics.checks.add_one();
-            self.metrics.check_ms.add(u64::try_from(duration.as_millis()).unwrap_or(0));
+            self.metrics.checks.inc();
+            self.metrics.check_ms.inc_by(u64::try_from(duration.as_millis()).unwrap_or(0));
             watched.priority.observe(outcome.output.as_ref().map(|output| output.duration_ms));
             watched.log.observe(tick, &outcome);
             if watched.log.urgency(now) == Urgency::Now {
                 reports.extend(watched.log.take(counter, now));
             }
             if let Err(failure) = &outcome.result {
-                self.metrics.checks_failed.add_one();
+                self.metrics.checks_failed.inc();
                 debug!(node = %name, %counter, ?failure, "reading failed");
             }
             rows.extend(outcome.into_measured().map(|measured| Sample::new(counter, tick, measured)));
@@ -421,7 +421,7 @@ impl Fleet {
         match self.items.try_send(item) {
             Ok(()) => {}
             Err(TrySendError::Full(OutboxItem::Samples { rows, .. })) => {
-                self.metrics.samples_dropped.add(rows.len() as u64);
+                self.metrics.samples_dropped.inc_by(rows.len() as u64);
             }
             Err(TrySendError::Full(_)) => info!("a report on readings was dropped: too many wait"),
             Err(TrySendError::Closed(_)) => {}

@@ -294,7 +294,7 @@ impl Outbox {
     }
 
     fn count(&mut self) {
-        self.metrics.samples_dropped.add(std::mem::take(&mut self.queue.dropped));
+        self.metrics.samples_dropped.inc_by(std::mem::take(&mut self.queue.dropped));
         self.backlog.0.store(self.queue.rows, Ordering::Relaxed);
         self.metrics.samples_waiting.set(self.queue.rows);
     }
@@ -321,18 +321,18 @@ impl Outbox {
         let count: u64 = batch.iter().map(|(_, pending)| pending.rows.len() as u64).sum();
         match answer {
             Ok(Reply::Samples { dropped, .. }) => {
-                self.metrics.samples_proposed.add(count);
-                self.metrics.samples_refused.add(u64::from(dropped));
+                self.metrics.samples_proposed.inc_by(count);
+                self.metrics.samples_refused.inc_by(u64::from(dropped));
             }
             // Sending the samples twice is harmless: the second time they are ignored as duplicates.
             Err(SubmitError::Engine(error @ (EngineError::Unavailable(_) | EngineError::Unknown(_)))) => {
                 debug!(%error, "samples could not be committed yet");
-                self.metrics.batches_failed.add_one();
+                self.metrics.batches_failed.inc();
                 return false;
             }
             other => {
                 warn!(?other, "samples can't be committed");
-                self.metrics.samples_dropped.add(count);
+                self.metrics.samples_dropped.inc_by(count);
             }
         }
         true

@@ -18,7 +18,7 @@ use super::jmx::Rates;
 use super::plan::{Job, Work};
 use super::read_result::{Failure, ReadResult};
 use super::ssh::{Reader, Visit};
-use rscaler_metrics::Metrics;
+use rscaler_metrics::{GaugeGuard, Metrics};
 
 /// All scripts of a round begin within this fraction of their interval, 1 / `SPREAD`, and within [`SPREAD_MAX`].
 const SPREAD: u32 = 8;
@@ -79,7 +79,7 @@ impl Round {
     pub(super) async fn run(self, reader: &Reader, metrics: &Metrics, results: &Results) {
         let visit = &Visit::new(reader, &self.node, &self.permits);
         let read = |due: Due| async move {
-            let (_level, begun) = (metrics.checks_in_flight.enter(), Instant::now());
+            let (_level, begun) = (GaugeGuard::new(&metrics.checks_in_flight), Instant::now());
             // Otherwise the other readings of the round would never end.
             let outcome = AssertUnwindSafe(visit.read(&due.job, due.tick, &due.rates)).catch_unwind().await;
             let panicked = || {

@@ -16,7 +16,7 @@ use super::report::{Reporter, Reports, Verdict};
 use super::{Asker, Executor, OutputSink, Prompts, Work, ending};
 use rscaler_lease::Permit;
 use rscaler_lease::awake;
-use rscaler_metrics::Metrics;
+use rscaler_metrics::{GaugeGuard, Metrics};
 
 /// How long after its deadline an executor may take to end. This is shorter than the control plane waits (15 s), so that this
 /// peer reports the result first.
@@ -62,15 +62,15 @@ impl AttemptRunner {
     /// Makes the attempt. If the task is revoked or the session is over, it ends early and reports nothing.
     #[instrument(name = "attempt", skip_all, fields(task = self.task.id.0, attempt = self.task.attempt))]
     pub(super) async fn run(self) {
-        let _level = self.metrics.attempts_running.enter();
+        let _level = GaugeGuard::new(&self.metrics.attempts_running);
         tokio::select! {
             biased;
-            () = self.signals.revoke.cancelled() => self.metrics.attempts_revoked.add_one(),
+            () = self.signals.revoke.cancelled() => _ = self.metrics.attempts_revoked.inc(),
             () = self.permit.ended() => {
                 info!("stopped: this peer's session is over");
-                self.metrics.attempts_revoked.add_one();
+                self.metrics.attempts_revoked.inc();
             }
-            () = self.make() => self.metrics.attempts.add_one(),
+            () = self.make() => _ = self.metrics.attempts.inc(),
         }
     }
 
@@ -239,7 +239,7 @@ impl AttemptRunner {
     }
 
     fn output_of(&self, batch: Batch) -> Progress {
-        self.metrics.output_missed_bytes.add(batch.missed_bytes);
+        self.metrics.output_missed_bytes.inc_by(batch.missed_bytes);
         let attempt = self.task.attempt;
         let chunks = batch
             .chunks

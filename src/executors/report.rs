@@ -196,7 +196,7 @@ impl ReportLoop {
                 }
                 Err(SubmitError::Engine(error)) => {
                     debug!(%error, "task reports could not be committed yet");
-                    self.metrics.reports_retried.add_one();
+                    self.metrics.reports_retried.inc();
                     sleep(RETRY_PAUSE).await;
                 }
             }

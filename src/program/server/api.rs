@@ -30,7 +30,7 @@ use self::certificates::Names;
 use super::{Api, open_files};
 use crate::config::{Config, TlsFiles};
 use crate::steadiness::Observer;
-use rscaler_metrics::{Metric, MetricKind, Metrics};
+use rscaler_metrics::{Metrics, encode};
 
 /// How many pieces of a backup are read before the client has received the previous ones.
 const PIECES_AHEAD: usize = 2;
@@ -293,36 +293,17 @@ impl Collector for OwnMetrics {
                 damage.lost,
             ),
         ];
-        let of_blocks =
-            of_blocks.map(|(name, help, value)| Metric { name, help, kind: MetricKind::Counter, value });
-        let set_aside = Metric {
-            name: "storage_damaged_states",
-            help: "Directories `state.damaged-N` that this peer had when it started.",
-            kind: MetricKind::Gauge,
-            value: self.damaged_states as u64,
-        };
-        let catalog = Metric {
-            name: "storage_catalog_bytes",
-            help: "Memory in which the storage lists its blocks.",
-            kind: MetricKind::Gauge,
-            value: self.blocks.catalog_bytes() as u64,
-        };
-        for metric in self.metrics.read().into_iter().chain(of_blocks).chain([set_aside, catalog]) {
-            // The registry adds `rscaler_`, and the encoder adds `_total` to counters.
-            let name = metric.name.trim_start_matches("rscaler_").trim_end_matches("_total");
-            match metric.kind {
-                MetricKind::Counter => {
-                    let value = ConstCounter::new(metric.value);
-                    let encoder = encoder.encode_descriptor(name, metric.help, None, value.metric_type())?;
-                    value.encode(encoder)?;
-                }
-                MetricKind::Gauge => {
-                    let value = ConstGauge::new(i64::try_from(metric.value).unwrap_or(i64::MAX));
-                    let encoder = encoder.encode_descriptor(name, metric.help, None, value.metric_type())?;
-                    value.encode(encoder)?;
-                }
-            }
+        for (name, help, metric) in self.metrics.all() {
+            encode(&mut encoder, name, help, metric)?;
         }
+        for (name, help, value) in of_blocks {
+            encode(&mut encoder, name, help, &ConstCounter::new(value))?;
+        }
+        let help = "Directories `state.damaged-N` that this peer had when it started.";
+        encode(&mut encoder, "storage_damaged_states", help, &ConstGauge::new(self.damaged_states as u64))?;
+        let help = "Memory in which the storage lists its blocks.";
+        let catalog_bytes = ConstGauge::new(self.blocks.catalog_bytes() as u64);
+        encode(&mut encoder, "storage_catalog_bytes", help, &catalog_bytes)?;
         let help = "Whether this is a likely cause of rscaler_steadiness_warning.";
         let mut causes = encoder.encode_descriptor("steadiness_cause", help, None, MetricType::Gauge)?;
         for (cause, is_warned) in self.observer.warned_causes() {

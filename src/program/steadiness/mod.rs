@@ -165,7 +165,7 @@ impl Observer {
         });
         let started = started.max(judge::losses_count_from(&gathered.peers));
         let new = lost.iter().filter(|(id, at)| *id > gathered.counted && *at >= started);
-        self.metrics.sessions_lost.add(new.count() as u64);
+        self.metrics.sessions_lost.inc_by(new.count() as u64);
         gathered.counted = lost.iter().map(|(id, _)| *id).fold(gathered.counted, Ord::max);
     }
 }

@@ -40,7 +40,7 @@ impl Observer {
             if !stopping.is_cancelled() {
                 let had_expired = leases.is_expired;
                 let from = leases.expired_since(before, now, lease.session().is_some());
-                self.metrics.leases_expired.add(u64::from(from.is_some() && !had_expired));
+                self.metrics.leases_expired.inc_by(u64::from(from.is_some() && !had_expired));
                 incidents.extend(from.map(|from| Incident { from, to: now, what: What::LeaseExpired }));
             }
             let leadership = *self.handle.leadership().borrow();
@@ -48,7 +48,7 @@ impl Observer {
             // A control plane that starts elects a leader, and a peer that starts reaches nobody.
             if leases.has_begun {
                 if let Some(What::Election { is_planned: false, .. }) = election {
-                    self.metrics.elections.add_one();
+                    self.metrics.elections.inc();
                 }
                 incidents.extend(election.map(|what| Incident { from: now, to: now, what }));
                 if !self.handle.can_decide() || leaders.is_leader_missed(leadership) {
@@ -74,11 +74,11 @@ impl Observer {
         // A sync also seems slow if the process does not run meanwhile. It may end only in the next measurement.
         let disk = sync - lost - std::mem::replace(&mut meter.lost_before, lost);
         let cause = cause_of_delay(late, waits);
-        self.metrics.cpu_wait_ms.add(waits.cpu.unsigned_abs());
+        self.metrics.cpu_wait_ms.inc_by(waits.cpu.unsigned_abs());
         if lost >= SYMPTOM_MS_MIN {
-            self.metrics.delayed_ms.add(lost.unsigned_abs());
+            self.metrics.delayed_ms.inc_by(lost.unsigned_abs());
         }
-        self.metrics.slow_syncs.add(u64::from(disk >= SYMPTOM_MS_MIN));
+        self.metrics.slow_syncs.inc_by(u64::from(disk >= SYMPTOM_MS_MIN));
         if lost >= LOGGED_MS_MIN {
             warn!(ms = lost, cause = cause.name(), "this peer did not run for a while");
         }

@@ -6,14 +6,14 @@ use std::io::{IsTerminal as _, Read as _, stdin};
 use std::path::{Path, PathBuf};
 
 use rscaler_client::{Client, Error, ITEMS_MAX};
+use rscaler_host_lists::address::{self, Address};
+use rscaler_host_lists::local;
 use rscaler_types::{ApplyOptions, Kind};
 use serde_json::{Value, json};
 
 use super::{AddArgs, Host};
 use crate::failure::Failure;
 use crate::fleet::import::documents::Import;
-use crate::fleet::import::hosts::address::{self, Address};
-use crate::fleet::import::hosts::local;
 use crate::output::field;
 use crate::{confirm, prompt};
 
