@@ -18,7 +18,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
-use tracing::{debug, error};
+use tracing::{debug, error, instrument};
 
 use super::clock::Clock;
 use super::outbox::{Sample, encode, fitting};
@@ -173,6 +173,7 @@ pub(super) async fn evaluate(
     evaluated.await.map_err(|_| "rscaler has a bug in this reading: see the peer's log")?
 }
 
+#[instrument(name = "reading", level = "debug", skip_all, fields(%cluster, counter = %job.counter))]
 async fn read_and_store(reader: &Reader, metrics: &Metrics, job: &Arc<Job>, cluster: &Name, tick: Timestamp) {
     let handle = &reader.handle;
     let (measured, trouble): (Vec<(Arc<str>, Measured)>, _) = if let Work::Scrape(scrape) = &job.work {

@@ -12,6 +12,7 @@ use futures::{FutureExt, StreamExt};
 use rscaler_model::{FailureKind, Name, Timestamp};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{Instant, timeout_at};
+use tracing::{Instrument, debug_span, trace};
 
 use super::exporters;
 use super::jmx::Rates;
@@ -78,7 +79,7 @@ impl Round {
     /// Cancel safe: if the future is dropped, the scripts are killed.
     pub(super) async fn run(self, reader: &Reader, metrics: &Metrics, results: &Results) {
         let visit = &Visit::new(reader, &self.node, &self.permits);
-        let read = |due: Due| async move {
+        let measure = |due: Due| async move {
             let (_level, begun) = (GaugeGuard::new(&metrics.checks_in_flight), Instant::now());
             // Otherwise the other readings of the round would never end.
             let outcome = AssertUnwindSafe(visit.read(&due.job, due.tick, &due.rates)).catch_unwind().await;
@@ -93,7 +94,12 @@ impl Round {
             if let Some(outcome) = outcome.as_mut().filter(|outcome| !outcome.report.is_empty()) {
                 Box::pin(exporters::settle(reader, visit.node.as_str(), &due.job, due.tick, outcome)).await;
             }
+            trace!(?duration, "the reading has ended");
             Ended { due, outcome, duration }
+        };
+        let read = |due: Due| {
+            let span = debug_span!("reading", node = %visit.node, counter = %due.job.counter);
+            measure(due).instrument(span)
         };
         let is_script = |due: &Due| matches!(due.job.work, Work::Ssh(_) | Work::Linux(_));
         let (mut scripts, others): (Vec<_>, Vec<_>) = self.readings.into_iter().partition(is_script);

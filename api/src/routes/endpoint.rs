@@ -366,6 +366,7 @@ pub(super) async fn answer(endpoint: &Endpoint, mut request: Request, name: Opti
     let (mut response, applied) = match answered {
         Ok(answered) => answered,
         Err(mut problem) => {
+            tracing::debug!(code = %problem.code, "the answer is an error");
             if let (403, Some(sender)) = (problem.status, sender) {
                 let path = &path[..path.floor_char_boundary(160)];
                 ctx.refusals().count(sender, format!("{} {path}: {}", endpoint.method, problem.detail));

@@ -13,6 +13,7 @@ use hyper_util::server::conn::auto;
 use hyper_util::server::graceful::Watcher;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
+use tracing::Instrument;
 use warp::http::{HeaderName, HeaderValue, Method, Request, StatusCode, header};
 use warp::reply::{Reply, Response};
 
@@ -174,7 +175,9 @@ where
         // HEAD is answered like GET; hyper omits the body.
         *request.method_mut() = Method::GET;
     }
-    let Ok(mut response) = service.call(request.map(Upload::new)).await;
+    // Without the query, which may hold a secret.
+    let span = tracing::info_span!("request", id = %name.0, %method, path);
+    let Ok(mut response) = service.call(request.map(Upload::new)).instrument(span).await;
     let route = response.extensions().get::<Matched>().map_or("other", |matched| &matched.0).to_string();
     let headers = response.headers_mut();
     if let Ok(value) = HeaderValue::from_str(&name.0) {

@@ -278,7 +278,7 @@ impl Connection {
 
     /// The part of [`Connection::exec`] that has no effect yet.
     pub fn prepare(&self, request: Request) -> BoxFuture<'_, Result<Prepared, Error>> {
-        Box::pin(async move { start::prepare(self, request).await })
+        Box::pin(start::prepare(self, request))
     }
 
     /// Reads from the markers on the node what happened to the command with this `token` ([`Fence`]).
@@ -286,7 +286,7 @@ impl Connection {
     /// # Errors
     /// Like [`Connection::exec`], and [`Error::ConnectionLost`] if the answer did not arrive. Asking again is harmless.
     pub fn probe<'a>(&'a self, token: &'a str) -> BoxFuture<'a, Result<probe::Probe, Error>> {
-        Box::pin(async move { probe::probe(self, token).await })
+        Box::pin(probe::probe(self, token))
     }
 }
 

@@ -11,5 +11,6 @@ pub(super) mod keys;
 pub(super) mod membership;
 pub(super) mod ports;
 pub(super) mod rolling;
+pub(super) mod spans;
 pub(super) mod stalls;
 pub(super) mod steadiness;

@@ -15,6 +15,7 @@ use openraft::raft::{
 };
 use openraft::{OptionalSend, RaftNetworkFactory, RaftNetworkV2};
 use tokio::time::Instant;
+use tracing::instrument;
 
 use super::commit_notices::{self, Forwarded};
 use super::convert::RaftVote;
@@ -240,6 +241,11 @@ impl RaftNetworkV2<TypeConfig> for Network {
         }
     }
 
+    #[instrument(
+        name = "send_snapshot",
+        skip_all,
+        fields(id = snapshot.snapshot.manifest().id(), to = self.target)
+    )]
     async fn full_snapshot(
         &mut self,
         vote: RaftVote,

@@ -9,7 +9,7 @@ use futures::{FutureExt, Stream, StreamExt};
 use openraft::raft::AppendEntriesRequest;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
-use tracing::warn;
+use tracing::{instrument, warn};
 
 use super::convert::RaftVote;
 use super::engine::{Raft, RaftEngine};
@@ -395,6 +395,7 @@ async fn manifest_with(consensus: &RaftEngine, index: u64) -> Result<Blob, Failu
     Err(Failure::new(FailureCode::Unavailable, format!("there is no snapshot with entry {index} yet")))
 }
 
+#[instrument(name = "receive_snapshot", skip_all, fields(%from))]
 async fn take_snapshot(
     consensus: &RaftEngine,
     from: rscaler_model::PeerId,

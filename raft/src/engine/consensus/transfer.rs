@@ -118,6 +118,7 @@ impl Snapshots {
         let manifest = Blob(snapshot.snapshot.manifest().encode()?.into());
         let offer = SnapshotOffer { vote: vote.into(), manifest };
         let answer = link.call(GROUP, &offer, deadline).await;
+        debug!(?answer, "the offer of a snapshot has ended");
         drop(snapshot);
         answer.map(RaftVote::from)
     }

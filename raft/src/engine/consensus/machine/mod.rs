@@ -19,6 +19,7 @@ use openraft::storage::{ApplyResponder, EntryResponder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend, RaftSnapshotBuilder};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
+use tracing::{debug, instrument};
 
 use self::compare::{Comparer, Comparison, Digest, ReadUndigested};
 use super::convert::{self, LogId, RaftMembership, SnapshotMeta};
@@ -397,6 +398,7 @@ impl Core {
         }
     }
 
+    #[instrument(name = "install_snapshot", skip_all, fields(id = handle.manifest().id()))]
     async fn install(&self, handle: SnapshotHandle) -> Result<(), Error> {
         let (_gate, _sealing) = (self.gate.lock().await, self.sealing.lock().await);
         let applied = handle.manifest().applied.clone();
@@ -405,6 +407,7 @@ impl Core {
         self.replica.install(state, applied.position.map_or(0, |position| position.index));
         self.comparer.begin(undigested(&self.replica));
         *progress = Progress { applied, ..Progress::default() };
+        debug!("installed a snapshot");
         Ok(())
     }
 
@@ -505,6 +508,7 @@ impl Core {
 impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
     type SnapshotData = SnapshotHandle;
 
+    #[instrument(skip_all)]
     async fn build_snapshot(&mut self) -> Result<Snapshot, io::Error> {
         let begun = self.begun.take().unwrap_or(Err(Error::Closed));
         let handle = match begun {
@@ -513,6 +517,7 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
         };
         self.gate = None;
         let handle = handle.map_err(|error| self.core.fail(error))?;
+        debug!(id = handle.manifest().id(), "built a snapshot");
         self.core.note_checkpoint();
         Ok(snapshot_of(handle).map_err(Error::from)?)
     }
