@@ -10,18 +10,25 @@
 //!
 //! Numbers are little-endian. The checksum covers the header before it and the body. The body is in the format of bincode
 //! 1.3.3 with variable-length integers. Rows of the state are only bodies ([`encode_plain`]); `store/checkpoint.rs` adds a
-//! checksum to each.
+//! checksum to each. Fields that a struct has got later are [`tagged`].
 
+mod decoder;
 #[cfg(any(test, feature = "testing"))]
 #[doc(hidden)]
 pub mod fuzz;
 #[cfg(any(test, feature = "testing"))]
 #[doc(hidden)]
 pub mod golden;
+pub mod tagged;
+
+use std::any::type_name;
+use std::fmt::Display;
 
 use bincode::Options;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+
+use crate::decoder::Decoder;
 
 /// The largest body, in bytes.
 pub const BYTES_MAX: usize = 16 << 20;
@@ -97,10 +104,6 @@ impl Error {
     }
 }
 
-fn options() -> impl Options {
-    bincode::DefaultOptions::new().with_limit(BYTES_MAX as u64)
-}
-
 /// Encodes a value without an envelope. Only for types of this package, which always encode.
 pub fn encode_plain<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     bincode::DefaultOptions::new()
@@ -153,10 +156,10 @@ pub fn fingerprint<T: Serialize + ?Sized>(value: &T) -> [u8; 32] {
 /// # Errors
 /// [`Error::Corrupt`].
 pub fn decode_plain<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
-    options().deserialize(bytes).map_err(|error| Error::Corrupt {
-        what: std::any::type_name::<T>().to_string(),
-        detail: error.to_string(),
-    })
+    match decode_front(bytes)? {
+        (value, []) => Ok(value),
+        _ => Err(undecodable(type_name::<T>(), &"bytes are left after its end")),
+    }
 }
 
 /// Decodes the first field of a value and ignores the rest, which this version may not be able to read.
@@ -164,10 +167,18 @@ pub fn decode_plain<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
 /// # Errors
 /// [`Error::Corrupt`].
 pub fn decode_first<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
-    options().allow_trailing_bytes().deserialize(bytes).map_err(|error| Error::Corrupt {
-        what: std::any::type_name::<T>().to_string(),
-        detail: error.to_string(),
-    })
+    decode_front(bytes).map(|(value, _)| value)
+}
+
+/// The value with which `bytes` begin, and the bytes after it.
+fn decode_front<T: DeserializeOwned>(bytes: &[u8]) -> Result<(T, &[u8]), Error> {
+    let mut decoder = Decoder { rest: bytes };
+    let value = T::deserialize(&mut decoder).map_err(|error| undecodable(type_name::<T>(), &error))?;
+    Ok((value, decoder.rest))
+}
+
+fn undecodable(what: &str, detail: &dyn Display) -> Error {
+    Error::Corrupt { what: what.to_string(), detail: detail.to_string() }
 }
 
 /// For `#[serde(with)]` on fields that hold bytes: the format is that of a `Vec<u8>`, but the bytes are copied at once

@@ -4,9 +4,10 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
-use rscaler_model::{Name, Origin, PeerId, TaskId};
+use rscaler_model::{Name, Origin, PeerId, TaskId, level, stored};
 
 /// What a user did with a login.
+#[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum LoginEvent {
     /// The user logged in.
@@ -18,6 +19,7 @@ pub enum LoginEvent {
 }
 
 /// Failed logins of up to a minute, all from one address.
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct FailedLogins {
     /// The client's address. `None` stands for all further addresses together, if there are more than
@@ -39,6 +41,7 @@ impl FailedLogins {
 }
 
 /// Requests of one sender that were refused for the same reason within a few seconds.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Refusals {
     /// The sender of the first one.
@@ -58,6 +61,7 @@ impl Refusals {
 }
 
 /// Something that a client does without changing the replicated state.
+#[stored(variants = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Activity {
     /// It answers the question of a task. The answer is not stored.
@@ -67,6 +71,7 @@ pub enum Activity {
     /// It makes this peer the leader.
     LeaderTransfer(PeerId),
     /// It has a counter read once, which need not be stored.
+    #[since(level::LABELS, fields = 2)]
     CounterTrial {
         /// The name of the counter.
         counter: Name,

@@ -4,7 +4,7 @@
 //! Of our crates it uses `codec`, `model` and `series`.
 
 mod audit;
-mod level;
+mod outcome;
 mod packed;
 pub mod payload;
 mod projects;
@@ -21,6 +21,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 pub use self::audit::{Activity, FailedLogins, LoginEvent, Refusals};
+pub use self::outcome::{Changed, Effect, FieldError, Outcome, Rejection, RejectionKind, Reply, Stored};
 pub use self::packed::Packed;
 pub use self::packed::Readings;
 pub use self::projects::{NewVersion, ProjectChange};
@@ -28,13 +29,15 @@ pub use self::readings::{CheckBatch, CheckReport, Collected, SampleBatch, Sample
 pub use self::runs::{DueTimes, RetryRun, StartRun, StartStep, What};
 pub use self::scaling::{MachineSeen, MachineState, RenewalChange};
 use rscaler_model::{
-    Capabilities, File, Fingerprint, HostPath, Kind, LogPosition, MachineReport, Name, Origin, OutputChunk,
-    PeerId, PeerRole, Question, RequestId, RunId, Sealed, Settings, Spec, TaskFile, TaskId, Timestamp,
+    Capabilities, File, Fingerprint, HostPath, Kind, Leveled, LogPosition, MachineReport, Name, Origin,
+    OutputChunk, PeerId, PeerRole, PlaneSettings, Question, RequestId, RunId, Sealed, Settings, Spec,
+    TaskFile, TaskId, Timestamp, level, stored,
 };
+use rscaler_series::SeriesId;
 pub use rscaler_series::encoding::rows::{RowSeries, SampleRow};
-use rscaler_series::{QuotaExceeded, SeriesId};
 
 /// A command with its origin, as stored in the log.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Proposal {
     /// Deduplicates retries: a retry gets the outcome of the first try. `None` if applying the command twice does no harm.
@@ -46,6 +49,7 @@ pub struct Proposal {
 }
 
 /// A change of the replicated state.
+#[stored(variants = 43, fields = 69)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum Command {
     /// Advances the replicated clock. The leader proposes it at least once a second. Sessions, tasks and other deadlines
@@ -172,7 +176,7 @@ pub enum Command {
     },
     /// Removes a peer for good. The leader then removes it from the Raft membership.
     RemovePeer(PeerId),
-    /// Changes the settings of the whole control plane.
+    /// Like [`Command::PutSettings`], for the settings that all peers know.
     ChangeSettings {
         /// The new settings, all of them.
         settings: Settings,
@@ -312,10 +316,14 @@ pub enum Command {
     RecordActivity(Activity),
     /// Like [`Command::Samples`] and [`Command::Checks`] for each of many nodes. The samples of a node that another peer collects by
     /// now count as dropped.
+    ///
+    /// Logs have it with the first level, although the first versions don't know it. So it is only proposed packed.
     Collected(Collected),
     /// [`Command::Samples`] or [`Command::Collected`], compressed.
+    #[since(level::COMPACT)]
     Packed(Packed),
     /// Deletes series with all their samples. If there are more than about a thousand, the next ticks delete the rest.
+    #[since(level::PAST, fields = 2)]
     DeleteSamples {
         /// The series that the proposer has found, and for which it has checked the role. Unknown ones are ignored.
         series: Vec<SeriesId>,
@@ -323,6 +331,7 @@ pub enum Command {
         what: String,
     },
     /// Like [`Command::ChangeSettings`], and also sets the limit on the disk space of samples.
+    #[since(level::PAST, fields = 3)]
     ChangeSettingsAndLimit {
         /// The new settings, all of them.
         settings: Settings,
@@ -332,6 +341,7 @@ pub enum Command {
         version: Option<u64>,
     },
     /// Deletes the oldest samples, so that the others fit into their limit. Only the leader proposes it.
+    #[since(level::PAST, fields = 2)]
     CutSamples {
         /// The samples before this time are deleted, but never those of the last hour.
         before: Timestamp,
@@ -339,10 +349,13 @@ pub enum Command {
         keep_bytes: u64,
     },
     /// Turns on what this feature level changes about older commands. The leader proposes it once all peers know the level.
+    #[since(*_0)]
     UseLevel(u16),
     /// Changes the files of a project, or which of them a run uses.
+    #[since(level::PROJECTS)]
     Project(ProjectChange),
     /// Sending alerts to an Alertmanager again has begun to fail, or works again. Other results are not in the log.
+    #[since(level::DELIVERIES, fields = 2)]
     Resent {
         /// The action that sends them.
         action: Name,
@@ -350,6 +363,7 @@ pub enum Command {
         failure: Option<String>,
     },
     /// Stores what an exporter says about metrics that have no description yet.
+    #[since(level::LABELS, fields = 2)]
     DescribeMetrics {
         /// The counter that stores their series.
         counter: Name,
@@ -357,6 +371,7 @@ pub enum Command {
         metrics: Vec<rscaler_model::MetricMetadata>,
     },
     /// A counter that is read once for a cluster has begun to fail, or works again. Other results are not in the log.
+    #[since(level::LABELS, fields = 3)]
     ClusterReading {
         /// The counter that was read.
         counter: Name,
@@ -366,10 +381,27 @@ pub enum Command {
         failure: Option<String>,
     },
     /// Runs the steps of a schedule now. Its times stay as they are.
+    #[since(level::SCHEDULES_BY_HAND)]
     ExecuteSchedule(Name),
+    /// Replaces all settings of the control plane.
+    #[since(level::TAGS, fields = 2)]
+    PutSettings {
+        /// The new settings.
+        settings: Box<PlaneSettings>,
+        /// As in [`Command::ChangeSettings`].
+        version: Option<u64>,
+    },
+}
+
+impl Command {
+    /// The feature level that a peer must support to apply this command.
+    pub fn level(&self) -> u16 {
+        self.feature_level()
+    }
 }
 
 /// An object's sealed values, sealed with another key.
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Resealed {
     /// The kind of the object.
@@ -389,6 +421,7 @@ impl Resealed {
 
 /// Replaces a file's content and keeps its labels and description. Creates the file if it does not exist. See
 /// [`FILE_CHURN`].
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct FilePut {
     /// The name of the file object to create or replace.
@@ -410,6 +443,7 @@ impl FilePut {
 pub const FILE_CHURN: Duration = Duration::from_secs(60);
 
 /// One change of a configuration object.
+#[stored(variants = 2, fields = 8)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum Change {
     /// Creates or replaces an object.
@@ -437,6 +471,7 @@ pub enum Change {
 }
 
 /// The condition under which a change is made.
+#[stored(variants = 4)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Expect {
     /// The change is made whether or not the object exists.
@@ -450,6 +485,7 @@ pub enum Expect {
 }
 
 /// An executor's report on a task. Refused unless it belongs to the task's current attempt and session.
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct TaskReport {
     /// The task that the executor is working on.
@@ -463,6 +499,7 @@ pub struct TaskReport {
 }
 
 /// What happened to a task.
+#[stored(variants = 7, fields = 2)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum Progress {
     /// The executor is about to run it. It must not act before this report is committed and accepted.
@@ -487,6 +524,7 @@ pub enum Progress {
 }
 
 /// How an attempt ended.
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Ending {
     /// Decides whether the task ends or may be tried again.
@@ -500,6 +538,7 @@ pub struct Ending {
 }
 
 /// The result of an attempt.
+#[stored(variants = 6)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum EndingResult {
     /// The action ran to its end without an error.
@@ -515,175 +554,15 @@ pub enum EndingResult {
     /// The executor did not start it, and another peer may take it. Does not count as a try for [`rscaler_model::Retry`].
     HandedBack,
     /// The receiver of a message will never take it. It has failed, and is not tried again.
+    #[since(level::DELIVERIES)]
     Refused,
     /// The receiver of a message asks for a pause. For some hours, this does not count as a try for [`rscaler_model::Retry`].
+    #[since(level::DELIVERIES, fields = 1)]
     Postponed {
         /// The pause. 0 if the receiver names none.
         seconds: u32,
     },
     /// The first task of its step runs the Fabric script for this node, too. The task waits for that one, and gets its result.
+    #[since(level::FOLLOWERS)]
     Follows,
-}
-
-/// The result of applying a proposal, the same on every peer.
-pub type Outcome = Result<Reply, Rejection>;
-
-/// The result of a command that was accepted.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub enum Reply {
-    /// The command succeeded and has no data to return.
-    Done,
-    /// The result of each change of [`Command::Configure`], in the same order.
-    Configured(Vec<Changed>),
-    /// How many samples were stored.
-    Samples {
-        /// How many samples of the batch were stored.
-        accepted: u32,
-        /// Samples that were refused, for example as duplicates, too late, in the future, not finite, or of an unknown
-        /// series.
-        dropped: u32,
-        /// The quota that kept new series from being created, if one did. Their samples count as dropped.
-        full: Option<QuotaExceeded>,
-    },
-    /// The opened or renewed session.
-    Session {
-        /// The session's epoch. Later commands of the session name it, and are refused once it has ended.
-        epoch: u64,
-        /// After how long it expires unless it is renewed, in ms.
-        ttl_ms: u32,
-    },
-    /// The id of the run that the command started.
-    Run(RunId),
-    /// The keys now recorded for a host.
-    HostKeys(Vec<String>),
-    /// The id that was assigned to the joining peer.
-    Peer(PeerId),
-    /// For each report, whether it was accepted.
-    Reports(Vec<bool>),
-    /// The result of each item of [`Command::PutFiles`], in the same order.
-    Files(Vec<Result<Stored, Rejection>>),
-    /// The settings were changed, or were already as requested.
-    Settings {
-        /// The version of the settings after the command.
-        version: u64,
-    },
-}
-
-/// The result of a [`FilePut`].
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Stored {
-    /// Created, updated, or unchanged.
-    pub effect: Effect,
-    /// The file's present version.
-    pub version: u64,
-}
-
-/// The result of a [`Change`].
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Changed {
-    /// The kind of the object that the change named.
-    pub kind: Kind,
-    /// The name of the object that the change named.
-    pub name: Name,
-    /// What the change did.
-    pub effect: Effect,
-    /// The object's present version, or its last one if it was deleted.
-    pub version: u64,
-}
-
-/// What a change did to an object.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum Effect {
-    /// The object was created.
-    Created,
-    /// The object was changed.
-    Updated,
-    /// The object was already as requested.
-    Unchanged,
-    /// The object was deleted.
-    Deleted,
-}
-
-/// Why a command was refused. It is a result of applying the command, so it is the same on every peer.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, thiserror::Error)]
-#[error("{message}")]
-pub struct Rejection {
-    /// The kind of refusal.
-    pub kind: RejectionKind,
-    /// The reason as text, with the names of the objects.
-    pub message: String,
-    /// The fields that are wrong, if the refusal is about fields.
-    pub fields: Vec<FieldError>,
-}
-
-/// Kinds of refusal, distinguished by what the client can do about them.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum RejectionKind {
-    /// Something that the command names does not exist.
-    NotFound,
-    /// The command conflicts with the present state: a name is taken, an object is in use, a run has ended.
-    Conflict,
-    /// The object does not have the expected version.
-    VersionMoved,
-    /// A field has an invalid value.
-    Invalid,
-    /// The proposer's assignment, session or attempt has ended.
-    Stale,
-    /// A limit is reached.
-    TooMany,
-    /// The client has sent too many requests and has to wait. Nothing was done.
-    Later {
-        /// How long, in seconds.
-        secs: u32,
-    },
-    /// The command is too large.
-    TooLarge,
-}
-
-/// A field with an invalid value.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct FieldError {
-    /// Index of the change in a [`Command::Configure`]; 0 for other commands.
-    pub document: u32,
-    /// JSON pointer into the document, such as `/when/0/counter`.
-    pub pointer: String,
-    /// Describes the mistake and how to correct it.
-    pub detail: String,
-}
-
-impl Rejection {
-    /// The most fields in a refusal.
-    const FIELDS_MAX: usize = 100;
-    /// The longest text in a refusal, in bytes.
-    const TEXT_BYTES_MAX: usize = 2 << 10;
-
-    /// Cuts the refusal to the limits above, since it is sent and remembered. Its texts may quote large values.
-    pub fn bounded(mut self) -> Rejection {
-        self.fields.truncate(Self::FIELDS_MAX);
-        let texts = self.fields.iter_mut().flat_map(|field| [&mut field.pointer, &mut field.detail]);
-        for text in texts.chain([&mut self.message]) {
-            text.truncate(text.floor_char_boundary(Self::TEXT_BYTES_MAX));
-        }
-        self
-    }
-
-    /// A refusal without fields.
-    pub fn new(kind: RejectionKind, message: impl Into<String>) -> Rejection {
-        Rejection { kind, message: message.into(), fields: Vec::new() }
-    }
-
-    /// There is no `what` called `name`.
-    pub fn not_found(what: impl std::fmt::Display, name: impl std::fmt::Display) -> Rejection {
-        Rejection::new(RejectionKind::NotFound, format!("there is no {what} `{name}`"))
-    }
-
-    /// Shorthand for [`Rejection::new`] with [`RejectionKind::Conflict`].
-    pub fn conflict(message: impl Into<String>) -> Rejection {
-        Rejection::new(RejectionKind::Conflict, message)
-    }
-
-    /// Shorthand for [`Rejection::new`] with [`RejectionKind::Stale`].
-    pub fn stale(message: impl Into<String>) -> Rejection {
-        Rejection::new(RejectionKind::Stale, message)
-    }
 }

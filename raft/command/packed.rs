@@ -6,6 +6,7 @@
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Collected, Command, SampleBatch};
+use rscaler_model::{Leveled, stored};
 use rscaler_series::encoding::rows;
 
 /// The fastest level. Higher ones gain little on numbers.
@@ -23,6 +24,7 @@ pub struct Packed {
 }
 
 /// The commands that can be packed.
+#[stored(variants = 2)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum Readings {
     /// Samples that a client has pushed.
@@ -91,6 +93,14 @@ impl Packed {
     /// About the size that the command would have without compression.
     pub fn unpacked_bytes(&self) -> usize {
         self.compressed.unpacked_bytes as usize
+    }
+}
+
+impl Leveled for Packed {
+    const VARIES: bool = Readings::VARIES;
+
+    fn feature_level(&self) -> u16 {
+        self.readings.feature_level()
     }
 }
 

@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use rscaler_model::{Commit, Digest, Name, RunId};
+use rscaler_model::{Commit, Digest, Name, RunId, stored};
 
 /// A change of what the state keeps for projects.
+#[stored(variants = 4, fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum ProjectChange {
     /// Stores a [`rscaler_model::Piece`] for a version that is about to be added.
@@ -35,6 +36,7 @@ pub enum ProjectChange {
 }
 
 /// A version of a project. The proposer has checked that its pieces form a valid archive.
+#[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct NewVersion {
     /// The project, which must exist.

@@ -3,9 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::SampleRow;
-use rscaler_model::{CheckOutput, FailureKind, Name, SeriesKey, Timestamp};
+use rscaler_model::{CheckOutput, FailureKind, Name, SeriesKey, Timestamp, stored};
 
 /// Samples from one source, at most [`SampleBatch::ROWS_MAX`].
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct SampleBatch {
     /// Where they come from.
@@ -25,6 +26,7 @@ impl SampleBatch {
 }
 
 /// Where samples come from.
+#[stored(variants = 2, fields = 2)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum SampleSource {
     /// The peer that collects a node. Its samples are refused if the node has been assigned again since then.
@@ -39,6 +41,7 @@ pub enum SampleSource {
 }
 
 /// Results of one node's readings since the last batch.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct CheckBatch {
     /// The node on which the counters were read.
@@ -51,6 +54,7 @@ pub struct CheckBatch {
 
 /// The result of reading a counter. It is sent at once if readings begin to fail, succeed again or fail in another way.
 /// Other changes, such as the script's output, are reported every few seconds at most.
+#[stored(fields = 5)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct CheckReport {
     /// The counter that was read on the batch's node.
@@ -66,6 +70,7 @@ pub struct CheckReport {
 }
 
 /// What a peer has read on many nodes. An entry for each node would cost far more than its samples do.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct Collected {
     /// One batch for each node, with at most [`SampleBatch::ROWS_MAX`] rows in all.

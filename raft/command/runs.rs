@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use rscaler_model::{Action, Arguments, Name, OnFailure, RunId, Scope, Target, Timestamp};
+use rscaler_model::{Action, Arguments, Name, OnFailure, RunId, Scope, Target, Timestamp, stored};
 
 /// Starts a run of ordered steps.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct StartRun {
     /// The cluster or node that the steps' targets refer to.
@@ -16,6 +17,7 @@ pub struct StartRun {
 }
 
 /// One step of a [`StartRun`].
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct StartStep {
     /// The action to run: stored, or given with the request.
@@ -29,6 +31,7 @@ pub struct StartStep {
 }
 
 /// The action of a step.
+#[stored(variants = 2)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum What {
     /// A stored action, as it is when the command is applied.
@@ -38,6 +41,7 @@ pub enum What {
 }
 
 /// Repeats a run that has ended.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct RetryRun {
     /// The run that is repeated.
@@ -49,6 +53,7 @@ pub struct RetryRun {
 }
 
 /// Times of a schedule that have come.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct DueTimes {
     /// The name of the schedule.

@@ -2,10 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
-use rscaler_model::Name;
-use rscaler_model::level::{FIRST, MACHINE_FACTS};
+use rscaler_model::level::MACHINE_FACTS;
+use rscaler_model::{Name, stored};
 
 /// A change of [`super::Command::Renew`].
+#[stored(variants = 5, fields = 1)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum RenewalChange {
     /// Begins to replace all present machines.
@@ -24,6 +25,7 @@ pub enum RenewalChange {
 }
 
 /// What a provider says about a machine.
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct MachineSeen {
     /// The name of the node under which the machine is stored.
@@ -42,6 +44,7 @@ impl MachineSeen {
 }
 
 /// The state of a machine at its provider.
+#[stored(variants = 4)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum MachineState {
     /// It no longer exists, or will not run again.
@@ -53,22 +56,15 @@ pub enum MachineState {
     /// It was impaired and works again.
     Recovered,
     /// It is a spot instance, and the provider has announced that it takes it back.
+    #[since(MACHINE_FACTS)]
     Interrupted,
     /// A load balancer has found it unhealthy for so long that it is to be replaced.
+    #[since(MACHINE_FACTS)]
     Unhealthy,
     /// It was unhealthy, and is healthy again.
+    #[since(MACHINE_FACTS)]
     Healthy,
     /// It has another address than its node.
+    #[since(MACHINE_FACTS)]
     Moved,
-}
-
-impl MachineState {
-    /// The feature level that a peer must support to read it.
-    pub(crate) fn level(self) -> u16 {
-        use MachineState::{Gone, Healthy, Impaired, Interrupted, Moved, Orphaned, Recovered, Unhealthy};
-        match self {
-            Gone | Impaired | Orphaned | Recovered => FIRST,
-            Interrupted | Unhealthy | Healthy | Moved => MACHINE_FACTS,
-        }
-    }
 }

@@ -251,6 +251,7 @@ variants!(pub commands: Command {
     Command::DescribeMetrics { .. } => Command::DescribeMetrics { counter: name("linux"), metrics: vec![rscaler_model::testing::metric_metadata()] },
     Command::ClusterReading { .. } => Command::ClusterReading { counter: name("cpu"), cluster: name("web"), failure: Some("why".to_string()) },
     Command::ExecuteSchedule(_) => Command::ExecuteSchedule(name("nightly")),
+    Command::PutSettings { .. } => Command::PutSettings { settings: Box::new(rscaler_model::testing::plane_settings()), version: Some(3) },
 });
 variants!(activities: Activity {
     Activity::Answer(_) => Activity::Answer(TaskId(8)),

@@ -5,8 +5,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::level::TAGS;
 use super::{
-    Action, Argument, Arguments, Credential, Event, File, Object, RunStep, Sealed, Settings, Spec, TokenHash,
+    Action, Argument, Arguments, Credential, Event, File, Object, PlaneSettings, RunStep, Sealed, Settings,
+    Spec, TokenHash, stored,
 };
 use rscaler_codec::sha256;
 
@@ -14,6 +16,7 @@ use rscaler_codec::sha256;
 pub type ChainHash = [u8; 32];
 
 /// The position of an event in the audit trail. The default stands before the first event.
+#[stored(fields = 4)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Link {
     /// Counts from 1, without gaps.
@@ -77,17 +80,22 @@ impl Link {
 }
 
 /// The details of what a person did. Beyond the budget, they are deleted before their event is.
+#[stored(variants = 3)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum Revision {
     /// An object, without its sealed values. `None` before it was created, and after it was deleted.
     Object(Option<Arc<Object>>, Option<Arc<Object>>),
-    /// The settings.
+    /// The settings before and after, below the feature level [`TAGS`].
     Settings(Arc<(Settings, Settings)>),
     /// The steps of a run that was started. The run itself is not kept for as long.
     Steps(Vec<StartedStep>),
+    /// The settings before and after.
+    #[since(TAGS)]
+    PlaneSettings(Arc<(PlaneSettings, PlaneSettings)>),
 }
 
 /// What a person has asked a step to do.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct StartedStep {
     /// The action, if it came with the request. Of a stored one, the trail has every change.

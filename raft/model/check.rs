@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::Timestamp;
+use super::{Timestamp, stored};
 use rscaler_series::QuotaExceeded;
 
 /// How the last reading of a counter on a node went. It tells users why a series has no data.
+#[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct CheckStatus {
     /// When the last reading was due.
@@ -46,6 +47,7 @@ impl CheckStatus {
 }
 
 /// Why a reading yielded no samples, or fewer than it could.
+#[stored(variants = 15)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum FailureKind {
     /// The node could not be reached or logged in to.
@@ -81,6 +83,7 @@ pub enum FailureKind {
 }
 
 /// The output of a script: the first [`CheckOutput::BYTES_MAX`] of each stream.
+#[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct CheckOutput {
     /// When the reading was due.

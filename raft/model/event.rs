@@ -6,10 +6,11 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{EventId, Kind, Link, Name, PeerId, Revision, RunId, SeriesKey, TaskId, Timestamp};
+use super::{EventId, Kind, Link, Name, PeerId, Revision, RunId, SeriesKey, TaskId, Timestamp, stored};
 
 /// A record of something that users may want to look up later. The audit trail and the other events each have a budget. If
 /// it is used up, the oldest event of the [source](EventSource) with the most events is deleted.
+#[stored(fields = 7)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Event {
     /// Later events have greater ids.
@@ -75,6 +76,7 @@ pub enum EventSource {
 }
 
 /// The author of a command or an event.
+#[stored(variants = 5)]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum Actor {
     /// The control plane itself.
@@ -120,6 +122,7 @@ impl fmt::Display for Actor {
 }
 
 /// Who sent a request, and from which address.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Origin {
     /// The authenticated sender, or the control plane itself.
@@ -148,6 +151,7 @@ impl From<Actor> for Origin {
 }
 
 /// What happened, and to which object.
+#[stored(variants = 37, fields = 3)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum EventKind {
     /// An object was created.
@@ -234,6 +238,7 @@ pub enum EventKind {
 }
 
 /// A sample that made a trigger fire.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Evidence {
     /// The counter, node, JVM and instance that the sample belongs to.

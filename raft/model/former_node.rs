@@ -2,10 +2,11 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Name, SeriesId, Timestamp};
+use super::{Name, SeriesId, Timestamp, stored};
 use rscaler_series::former_place;
 
 /// A node that was removed, or has moved to another cluster. It is kept for as long as it has samples of the time before.
+#[stored(fields = 8)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct FormerNode {
     /// Other nodes may have had this name before or after it.

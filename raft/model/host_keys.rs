@@ -1,11 +1,15 @@
 use serde::{Deserialize, Serialize};
 
+use crate::stored;
+
 /// Identifies a host by the whole path to it: host name or address and port of each jump host, the outermost first, and of
 /// the host itself. The same address behind different jump hosts is a different host.
+#[stored]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct HostPath(pub Vec<(String, u16)>);
 
 /// The recorded keys of a host.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RecordedKeys {
     /// The host that they belong to. It may no longer be the node's host, if the node's address was changed.

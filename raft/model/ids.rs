@@ -4,9 +4,12 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
+use crate::stored;
+
 macro_rules! numeric_id {
     ($(#[$doc:meta])* $name:ident) => {
         $(#[$doc])*
+        #[stored]
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
         pub struct $name(pub u64);
 
@@ -45,6 +48,7 @@ numeric_id!(
 /// The position of an entry in the log. Ordered like openraft's log ids, first by term. The leader's id is not needed,
 /// because only one peer leads in a term. A log that contains a committed entry ends at its position or a greater one; a log
 /// that lacks it ends at a smaller one.
+#[stored(fields = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
 pub struct LogPosition {
     /// The term of the leader that created the entry.
@@ -61,6 +65,7 @@ impl fmt::Display for LogPosition {
 
 /// Identifies a request, so that a retry gets the outcome of the first try. The proposer makes it with
 /// [`RequestId::passing`] or [`RequestId::named`].
+#[stored]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct RequestId(pub u128);
 

@@ -6,6 +6,9 @@
 //! events. Nothing here does I/O or reads a clock. Nearly all types are stored and sent, so their variants and fields are
 //! the format: `raft/DESIGN.md` says how to change it.
 
+// The code that `#[stored]` generates names this crate.
+extern crate self as rscaler_model;
+
 mod audit;
 mod check;
 mod event;
@@ -16,6 +19,7 @@ pub mod level;
 mod name;
 mod notification;
 mod object;
+mod old_forms;
 mod peer;
 mod project_version;
 mod references;
@@ -42,6 +46,7 @@ pub use event::{Actor, Event, EventKind, EventSource, Evidence, Origin};
 pub use former_node::FormerNode;
 pub use host_keys::{HostPath, RecordedKeys};
 pub use ids::{EventId, LogPosition, PeerId, RequestId, RunId, TaskId};
+pub use level::leveled::Leveled;
 pub use name::{InvalidName, Name};
 pub use notification::{Acknowledgement, Detail, Escalation, Named, Notification, Notify, Occasion, Status};
 pub use object::*;
@@ -52,6 +57,7 @@ pub use project_version::{Commit, Digest, Piece, ProjectHistory, ProjectVersion,
 pub use references::References;
 pub use rights::{Grant, Place, Right, Rights, Role};
 pub use rscaler_series::{SeriesId, SeriesKey, cluster_of_place, cluster_place};
+pub use rscaler_stored::stored;
 pub use runs::needs::{Need, Needs};
 pub use runs::parameter::{Argument, Arguments, Parameter};
 pub use runs::run::{
@@ -71,7 +77,7 @@ pub use scaling::{Renewal, RuleInput, Scaling, ScalingDecision, ScalingFailure, 
 pub use sealed::Sealed;
 pub use selector::{LabelCondition, LabelSelector, NodeSelector};
 pub use service_url::ServiceUrl;
-pub use settings::Settings;
+pub use settings::{PlaneSettings, Settings};
 pub use time::DAY;
 pub use time::{Clock, Elapsed, PeerClock, PeerClocks, Timestamp};
 pub use trigger_state::{

@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Actor, DAY, Kind, Name, References, RunId, SeriesKey, Timestamp, ValidationErrors};
+use super::{Actor, DAY, Kind, Name, References, RunId, SeriesKey, Timestamp, ValidationErrors, stored};
 
 /// The most entries of a list of receivers, or of other triggers.
 const NAMES_MAX: usize = 16;
 
 /// Whom a trigger tells, and when.
+#[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Notify {
     /// The actions that send its messages. `None` for those of the settings.
@@ -27,6 +28,7 @@ pub struct Notify {
 }
 
 /// Further receivers.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Escalation {
     /// The time since the first message.
@@ -69,6 +71,7 @@ impl Notify {
 }
 
 /// What a message says. Each receiver gets it by a run of its own.
+#[stored(fields = 10)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Notification {
     /// The trigger or schedule that it is about, or the cluster whose scaling has failed.
@@ -94,6 +97,7 @@ pub struct Notification {
 }
 
 /// What a [`Notification`] is about.
+#[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Status {
     /// The trigger fires.
@@ -105,6 +109,7 @@ pub enum Status {
 }
 
 /// Why a [`Notification`] is sent.
+#[stored(variants = 6)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Occasion {
     /// Something has changed.
@@ -122,6 +127,7 @@ pub enum Occasion {
 }
 
 /// Some alarms of a trigger.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Named {
     /// How many there are.
@@ -131,6 +137,7 @@ pub struct Named {
 }
 
 /// One firing, or one failed run.
+#[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Detail {
     /// The node that it is about.
@@ -146,6 +153,7 @@ pub struct Detail {
 }
 
 /// Somebody takes care of what a trigger has reported.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Acknowledgement {
     /// Who that is.

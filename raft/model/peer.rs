@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Elapsed, Needs, PeerId, Sealed, Timestamp};
+use super::{Elapsed, Needs, PeerId, Sealed, Timestamp, stored};
 
 /// A peer in the replicated state. The leader changes the Raft membership to match the peers and their [`Peer::role`].
+#[stored(fields = 8)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Peer {
     /// Its unique name, chosen by its operator.
@@ -29,6 +30,7 @@ pub struct Peer {
 
 /// Which key of the keyring is in use, and which one is to replace it. The keys themselves are never in the replicated
 /// state.
+#[stored(fields = 4)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct KeyInUse {
     /// Number of the key in use, which seals values and makes MACs. Older keys only open values.
@@ -55,10 +57,12 @@ impl Default for KeyInUse {
 }
 
 /// SHA-256 of a public key (`SubjectPublicKeyInfo`, DER).
+#[stored]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Hash, Serialize, Deserialize)]
 pub struct Fingerprint(pub [u8; 32]);
 
 /// What a peer has to know to connect to another one.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Neighbour {
     /// The other peer's id.
@@ -70,6 +74,7 @@ pub struct Neighbour {
 }
 
 /// A peer's role in the Raft group.
+#[stored(variants = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum PeerRole {
     /// Receives the log but does not vote.
@@ -79,6 +84,7 @@ pub enum PeerRole {
 }
 
 /// What kinds of work a peer can do, and how much.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Capabilities {
     /// Names of its capabilities: [`Capabilities::SSH`], [`Capabilities::JMX`], and its labels, such as `zone=eu-1`.
@@ -123,6 +129,7 @@ impl Capabilities {
 
 /// A peer's session. A live peer renews it all the time. Nodes and tasks are assigned to sessions; when one ends, other
 /// peers get its work.
+#[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Session {
     /// Identifies the session; see `rscaler_command::Command::OpenSession`.
@@ -141,6 +148,7 @@ pub struct Session {
 }
 
 /// The peer that collects a node's counters.
+#[stored(fields = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Assignment {
     /// Only this peer reads the node's counters.
@@ -151,6 +159,7 @@ pub struct Assignment {
 
 /// A join token, stored under its hash. One peer can join with it. It is kept until it expires, so that the peer can repeat
 /// a join whose answer was lost.
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct JoinToken {
     /// The deadline for joining, on the replicated monotonic clock.

@@ -5,12 +5,13 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Actor, Elapsed, GitSource, MIB, Timestamp};
+use super::{Actor, Elapsed, GitSource, MIB, Timestamp, stored};
 
 /// A SHA-256 hash.
 pub type Digest = [u8; 32];
 
 /// A part of the archive of a version.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Piece {
     /// When it was stored. If no version uses it an hour later, it is deleted.
@@ -33,6 +34,7 @@ impl Piece {
 }
 
 /// The files of a project at one time.
+#[stored(fields = 7)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ProjectVersion {
     /// Starts at 1, and increases with each version of the project.
@@ -70,6 +72,7 @@ impl ProjectVersion {
 }
 
 /// The commit that a version was fetched from.
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Commit {
     /// [`GitSource::repository`] at that time.
@@ -83,6 +86,7 @@ pub struct Commit {
 }
 
 /// What the state knows of a project besides its object.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct ProjectHistory {
     /// The versions that are kept, oldest first. The newest one is never deleted.
@@ -94,6 +98,7 @@ pub struct ProjectHistory {
 }
 
 /// The version of a project that a run uses. Its content is kept until the run ends.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct UsedVersion {
     /// A copy, because the project may forget this version before the run is deleted.

@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Kind, LabelCondition, LabelSelector, Name, References, ValidationErrors};
+use super::{Kind, LabelCondition, LabelSelector, Name, References, ValidationErrors, stored};
 
 /// The most grants, groups, and clusters or conditions of a grant.
 const PARTS_MAX: usize = 32;
 
 /// Each role includes the rights of the ones before it.
+#[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Hash, Serialize, Deserialize)]
 pub enum Role {
     /// Read everything but secrets.
@@ -32,6 +33,7 @@ pub enum Right {
 }
 
 /// All that a user, token or group was given. Rights add up: no grant takes away what another one gives.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Rights {
     /// What holds for the whole control plane. It is not limited.
@@ -43,6 +45,7 @@ pub struct Rights {
 }
 
 /// A role with further rights, and where they hold.
+#[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Grant {
     /// The highest role that it gives.

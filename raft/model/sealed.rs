@@ -8,9 +8,10 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Credential, Kind, Name, Secret, Spec, User};
+use super::{Credential, Kind, Name, Secret, Spec, User, stored};
 
 /// A value encrypted with AES-256-GCM under its own data key, which is encrypted with the control plane's key.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sealed {
     /// Number of the keyring's key that encrypts the data key.

@@ -7,7 +7,7 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 use wildmatch::WildMatch;
 
-use super::{Name, ValidationErrors};
+use super::{Name, ValidationErrors, stored};
 
 /// The most name patterns of a selector, and the most conditions on labels.
 const PARTS_MAX: usize = 32;
@@ -15,10 +15,12 @@ const PARTS_MAX: usize = 32;
 const PART_BYTES_MAX: usize = 255;
 
 /// Conditions on labels, all of which must hold: `app=web,tier!=db,owner,!old`.
+#[stored]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct LabelSelector(pub Vec<(String, LabelCondition)>);
 
 /// What a selector asks of one label.
+#[stored(variants = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum LabelCondition {
     /// `key=value`
@@ -87,6 +89,7 @@ impl fmt::Display for LabelSelector {
 }
 
 /// The nodes that fit all parts that are given.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct NodeSelector {
     /// `None` looks at all clusters.

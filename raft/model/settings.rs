@@ -2,9 +2,29 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{DAY, Name};
+use super::level::TAGS;
+use super::{DAY, Name, stored};
 
-/// Settings of the whole control plane.
+/// All settings of the whole control plane. A new setting is a field of this struct.
+#[stored(fields = 1)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct PlaneSettings {
+    /// The settings of the first feature level.
+    pub basic: Settings,
+    /// How many bytes the samples may take on each peer. `None` is no limit.
+    #[since(TAGS)]
+    pub keep_bytes: Option<u64>,
+}
+
+impl From<Settings> for PlaneSettings {
+    fn from(basic: Settings) -> Self {
+        PlaneSettings { basic, ..PlaneSettings::default() }
+    }
+}
+
+/// Retention, receivers and links. Other programs build this struct, so it can't get another field.
+#[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Settings {
     /// How long raw samples are kept: 1 hour to 10 years; 15 days by default.

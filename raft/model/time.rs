@@ -5,22 +5,25 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::PeerId;
+use super::{PeerId, stored};
 
 /// 24 hours.
 pub const DAY: Duration = Duration::from_secs(24 * 3600);
 
 /// Wall-clock time in milliseconds since the Unix epoch. Used for samples, display and calendars, never for leases and
 /// time-outs.
+#[stored]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Timestamp(pub i64);
 
 /// Time on the replicated monotonic clock, in milliseconds since the control plane was created. Never goes back, and stands
 /// still while there is no leader. Used for leases, time-outs and back-off.
+#[stored]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Elapsed(pub u64);
 
 /// The time as the replicated state knows it. All peers read the same values after the same log entry.
+#[stored(fields = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Clock {
     /// The monotonic clock; see [`Elapsed`]. Only `rscaler_command::Command::Tick` advances it.
@@ -37,6 +40,7 @@ pub struct Clock {
 ///
 /// Each wall clock is stored as its *offset*: the time that it showed, minus [`Clock::elapsed`] at that moment, in ms. The
 /// offset of a correct clock does not change.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct PeerClocks {
     /// The offset on which a majority agreed last. `None` until there was a majority.
@@ -46,6 +50,7 @@ pub struct PeerClocks {
 }
 
 /// A peer's wall clock.
+#[stored(fields = 5)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct PeerClock {
     /// Its offset; see [`PeerClocks`].

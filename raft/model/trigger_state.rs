@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Evidence, Name, RunId, SeriesId, SeriesKey, Timestamp};
+use super::{Evidence, Name, RunId, SeriesId, SeriesKey, Timestamp, stored};
 
 /// The state of a subject of a trigger. All times are times of samples.
 ///
@@ -25,6 +25,7 @@ use super::{Evidence, Name, RunId, SeriesId, SeriesKey, Timestamp};
 /// ```
 ///
 /// With `for: 0s`, ok changes to firing at once. Missing data does not change the state.
+#[stored(variants = 4, fields = 7)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub enum Phase {
     /// The condition does not hold.
@@ -82,6 +83,7 @@ impl Phase {
 }
 
 /// Something that a trigger evaluates separately. Each subject has its own [`Phase`].
+#[stored(variants = 4, fields = 8)]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum Subject {
     /// One condition on one series. For `aggregate: each` with a single condition or `match: any`.
@@ -115,6 +117,7 @@ pub enum Subject {
 }
 
 /// The stored state of a subject that is not ok.
+#[stored(fields = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct SubjectState {
     /// Pending, firing or recovering, with the times at which that began.
@@ -147,6 +150,7 @@ impl SubjectState {
 }
 
 /// The stored state of an enabled trigger.
+#[stored(fields = 5)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Watched {
     /// When the trigger was created, enabled or changed. Earlier samples are not evaluated.
@@ -176,6 +180,7 @@ impl Watched {
 }
 
 /// The stored firing state of a trigger or, with `per: node`, of one of its nodes.
+#[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Alarm {
     /// It has fired, and not all of its subjects have recovered since. It does not fire again before that.
@@ -192,6 +197,7 @@ pub struct Alarm {
 }
 
 /// What keeps a trigger from firing.
+#[stored(variants = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Held {
     /// The maintenance window of this name is in effect.

@@ -1,11 +1,12 @@
 use serde::{Deserialize, Serialize};
 
-use super::{Name, Sealed};
+use super::{Name, Sealed, stored};
 
 /// Text in a document, or a reference to a secret or a file: `"..."`, `{secret: NAME}` or `{file: NAME}`. References are
 /// resolved when the value is used, so a changed secret takes effect at once.
 ///
 /// Everybody who may read the object can read the text. Use [`Credential`] for passwords and keys.
+#[stored(variants = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Value {
     /// Text in the document.
@@ -20,6 +21,7 @@ pub enum Value {
 /// is proposed. It can't be in a file either, because every user may read files.
 ///
 /// To add a credential to an object, add a field of this type, and list it in [`super::ObjectContent::credentials`].
+#[stored(variants = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Credential {
     /// The value of a secret.

@@ -88,11 +88,12 @@ impl State {
             }
             Command::Project(change) => self.change_project(origin, change),
             Command::PutFiles(puts) => self.put_files(index, origin, puts),
+            Command::PutSettings { settings, version } => self.change_settings(origin, settings, *version),
             Command::ChangeSettings { settings, version } => {
-                self.change_settings(origin, settings, self.sample_room().keep_bytes, *version)
+                self.change_settings(origin, &self.settings_with(settings, self.keep_bytes()), *version)
             }
             Command::ChangeSettingsAndLimit { settings, keep_bytes, version } => {
-                self.change_settings(origin, settings, *keep_bytes, *version)
+                self.change_settings(origin, &self.settings_with(settings, *keep_bytes), *version)
             }
             Command::DeleteSamples { series, what } => self.delete_samples(origin, series, what),
             Command::CutSamples { before, keep_bytes } => self.cut_samples(*before, *keep_bytes),

@@ -44,6 +44,7 @@ impl State {
         if first {
             self.extend_sessions();
         }
+        self.convert_old_forms();
         self.expire_sessions();
         self.expire_tasks();
         self.expire_requests();

@@ -8,6 +8,7 @@ use super::messages::alerts;
 use super::messages::alerts::{Alert, Alerting, Incident};
 use super::objects::pending_deletions::PendingDeletion;
 use super::requests::CachedOutcome;
+use super::scaling::tables::MachineRow;
 use super::storage::table::{RowKey, Rows, Table};
 use super::triggers::due::DueRun;
 use super::triggers::forget::{AlarmsLeft, Forgetting};
@@ -22,12 +23,12 @@ use rscaler_model::*;
 fn row<K, V>(name: &str, prefix: u8, key: K, value: V) -> Entry
 where
     K: RowKey,
-    V: Clone + serde::Serialize + serde::de::DeserializeOwned + Send + Sync + 'static,
+    V: Clone + Leveled + serde::Serialize + serde::de::DeserializeOwned + Send + Sync + 'static,
 {
     fn bytes<K, V>(table: &Table<K, V>) -> Vec<u8>
     where
         K: RowKey,
-        V: Clone + serde::Serialize + serde::de::DeserializeOwned + Send + Sync + 'static,
+        V: Clone + Leveled + serde::Serialize + serde::de::DeserializeOwned + Send + Sync + 'static,
     {
         let mut out = Vec::new();
         table.each(&mut |key, value| out.extend([&[key.len() as u8], &key[..], &value].concat()));
@@ -86,7 +87,7 @@ fn globals() -> Globals {
         expired_at: Elapsed(10),
         expire_next: Some(SeriesId(12)),
         resumed: Timestamp(11),
-        settings: rscaler_model::testing::settings(),
+        settings: rscaler_model::testing::settings().into(),
         settings_version: 3,
         keys: KeyInUse { current: 2, current_digest: Some([1; 32]), wanted: 3, wanted_digest: Some([2; 32]) },
         feature_level: 1,
@@ -350,6 +351,9 @@ pub(crate) fn family() -> Vec<Entry> {
         name("web01"),
         rscaler_model::testing::machine_facts(),
     ));
+    let facts = Some(Arc::new(rscaler_model::testing::machine_facts()));
+    let machine = MachineRow { facts, ..rscaler_model::testing::machine().into() };
+    all.push(row("machine-with-facts", prefix::MACHINES, name("web01"), machine));
     let failed = FailedSubnet { failures: 2, avoided_until: Elapsed(300) };
     let failed = BTreeMap::from([("subnet-1".to_string(), failed)]);
     all.push(row("failed-subnets", prefix::FAILED_SUBNETS, name("web"), failed));

@@ -41,7 +41,7 @@ impl ImportedGlobals {
             last_link: self.last_link,
             expired_at: self.expired_at,
             resumed: self.resumed,
-            settings: self.settings,
+            settings: self.settings.into(),
             ..Globals::default()
         };
         (vec![prefix::GLOBALS], rscaler_codec::encode_plain(&globals))

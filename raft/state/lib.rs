@@ -25,7 +25,8 @@
 //! | `requests` | the answers to repeated requests |
 //! | `notice` | what has changed |
 //! | `storage` | tables and rows, for checkpoints and digests |
-//! | `import` | the data of an earlier release |
+//! | `old_forms` | settings and machines as peers without tagged fields store them |
+//! | `import` | the data of the first release |
 
 mod apply;
 mod clock;
@@ -40,6 +41,7 @@ pub mod limits;
 mod messages;
 mod notice;
 mod objects;
+mod old_forms;
 mod peers;
 mod projects;
 mod requests;
@@ -88,7 +90,9 @@ use storage::views::{GlobalsChanged, Views};
 #[cfg(doc)]
 use rscaler_command::Command;
 use rscaler_command::{Rejection, RejectionKind};
-use rscaler_model::{Clock, Elapsed, KeyInUse, Link, PeerClocks, SeriesId, Settings, Timestamp};
+use rscaler_model::{
+    Clock, Elapsed, KeyInUse, Link, PeerClocks, PlaneSettings, SeriesId, Settings, Timestamp, stored,
+};
 use rscaler_series::{BlockMeta, MakeValue, RowChange, SeriesStore};
 
 /// A peer's session is stalled if it is not renewed for this long.
@@ -112,6 +116,7 @@ pub struct State {
     peers: peers::Tables,
     history: history::Tables,
     requests: requests::Tables,
+    old_forms: old_forms::Tables,
     series: SeriesStore,
 
     notices: BTreeSet<Notice>,
@@ -123,6 +128,7 @@ pub struct State {
 }
 
 /// Everything that exists only once: the clock, the settings, the last number given to each kind of row. Stored as one row.
+#[stored(fields = 19)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 struct Globals {
     clock: Clock,
@@ -148,7 +154,7 @@ struct Globals {
     expire_next: Option<SeriesId>,
     /// Since when the control plane has run without a pause, by the wall clock.
     resumed: Timestamp,
-    settings: Settings,
+    settings: PlaneSettings,
     settings_version: u64,
     keys: KeyInUse,
     /// The highest [`Command::level`] of all entries so far. A peer that does not know it can't read the log, so it must not
@@ -168,6 +174,7 @@ pub enum LoadError {
 }
 
 /// An earlier version of a file.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct FileVersion {
     /// When this version was written, by the replicated wall clock.
@@ -191,7 +198,7 @@ pub fn is_measurement(key: &[u8]) -> bool {
 macro_rules! all_tables {
     ($state:expr, $rows:ident) => {
         all_tables!($state, $rows;
-            objects projects samples triggers messages runs tasks scaling peers history requests;
+            objects projects samples triggers messages runs tasks scaling peers history requests old_forms;
             globals globals_changed series notices tasks_made changes_made views)
     };
     ($state:expr, $rows:ident; $($topic:ident)*; $($other:ident)*) => {{
@@ -316,7 +323,7 @@ impl State {
 
     /// Settings of the whole control plane.
     pub fn settings(&self) -> &Settings {
-        &self.globals.settings
+        &self.globals.settings.basic
     }
 
     /// The version of the settings: 0 at first, and one more after each change.

@@ -170,6 +170,7 @@ pub fn check(command: &Command) -> Result<(), Rejection> {
         | Command::GoOnAlone { .. }
         // The new values have the size of the old ones.
         | Command::Reseal(_)
+        | Command::PutSettings { .. }
         | Command::ChangeSettings { .. }
         | Command::ChangeSettingsAndLimit { .. }
         | Command::DeleteSamples { .. }

@@ -43,6 +43,21 @@ pub struct Driver {
     pub alive: BTreeMap<PeerId, u64>,
 }
 
+/// `apply` must not set a field before its level is in the log: an older peer would have another state. Most tests
+/// run at an old level, so each of them ends with this check.
+#[cfg(test)]
+impl Drop for Driver {
+    fn drop(&mut self) {
+        let of_globals = rscaler_model::Leveled::feature_level(&self.state.globals);
+        let needed = self.state.tables().map(|table| table.level()).fold(of_globals, u16::max);
+        let is_readable = needed <= self.state.level_in_log();
+        assert!(
+            is_readable || std::thread::panicking(),
+            "a row needs feature level {needed}, which is not in the log"
+        );
+    }
+}
+
 impl Driver {
     /// A state whose clock has been started.
     pub fn new() -> Driver {

@@ -97,6 +97,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         | Command::AdmitPeer { .. }
         | Command::SetPeerRole { .. }
         | Command::AnnouncePeer { .. }
+        | Command::PutSettings { .. }
         | Command::ChangeSettings { .. }
         | Command::ChangeSettingsAndLimit { .. }
         | Command::CutSamples { .. }
@@ -543,6 +544,9 @@ impl Workload<'_> {
         self.apply("samples are deleted", Command::DeleteSamples { series, what: String::new() }).unwrap();
         self.settle("samples are deleted");
         self.apply("a level is used", Command::UseLevel(rscaler_model::level::FEATURE_LEVEL)).unwrap();
+        let mut settings = Box::new(self.driver.state.plane_settings());
+        settings.keep_bytes = Some(1 << 19);
+        self.apply("all settings", Command::PutSettings { settings, version: None }).unwrap();
         let resent = Command::Resent { action: name("tidy"), failure: Some("why".to_string()) };
         self.apply("alerts are not taken", resent).unwrap();
         self.read_with_labels();

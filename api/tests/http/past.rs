@@ -162,6 +162,8 @@ async fn the_limit_for_samples_is_a_setting_like_the_others() {
     let (fixture, _) = after_changes().await;
     let change = async |patch| fixture.send(Method::PATCH, "/api/v1/settings", patch).await;
     assert_eq!(change(json!({"keep_bytes": "1.5 gib"})).await.json()["keep_bytes"], "1536MiB");
+    let event = fixture.get("/api/v1/events?limit=1").await.json()["items"][0]["changes"].to_string();
+    assert!(event.contains("/keep_bytes") && event.contains("1536MiB"), "{event}");
     assert_eq!(change(json!({"keep_raw": "30d"})).await.json()["keep_bytes"], "1536MiB");
     for wrong in [json!("10"), json!(10), json!("much"), json!(-1)] {
         let refused = change(json!({"keep_bytes": wrong})).await;

@@ -1,3 +1,4 @@
+use rscaler_model::PlaneSettings;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -37,23 +38,38 @@ pub struct Settings {
 
 impl Default for Settings {
     fn default() -> Self {
-        Settings::new(&rscaler_model::Settings::default(), None, 0)
+        Settings::of(&PlaneSettings::default(), 0)
     }
 }
 
 impl Settings {
     /// Stored settings as the API shows them.
     pub fn new(settings: &rscaler_model::Settings, keep_bytes: Option<u64>, version: u64) -> Self {
+        Settings { keep_bytes: keep_bytes.map(Size), ..Settings::of(&settings.clone().into(), version) }
+    }
+
+    #[doc(hidden)]
+    pub fn of(all: &PlaneSettings, version: u64) -> Self {
+        let settings = &all.basic;
         Settings {
             keep_raw: settings.keep_raw.into(),
             keep_five_minutes: settings.keep_five_minutes.into(),
             keep_hours: settings.keep_hours.into(),
-            keep_bytes: keep_bytes.map(Size),
+            keep_bytes: all.keep_bytes.map(Size),
             keep_audit: settings.keep_audit.into(),
             notify: settings.notify.clone(),
             public_url: settings.public_url.clone(),
             version,
         }
+    }
+}
+
+impl From<Settings> for PlaneSettings {
+    fn from(settings: Settings) -> Self {
+        let mut all = PlaneSettings::default();
+        all.keep_bytes = settings.keep_bytes.map(|size| size.0);
+        all.basic = settings.into();
+        all
     }
 }
 

@@ -2,9 +2,10 @@ use serde::{Deserialize, Serialize};
 
 use super::{Kind, KindInfo, ObjectContent};
 use crate::level::FIRST;
-use crate::{KIB, Name, References, ValidationErrors};
+use crate::{KIB, Name, References, ValidationErrors, stored};
 
 /// A named group of nodes that do the same work.
+#[stored(fields = 1)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Cluster {
     /// The instances of EC2 that become its nodes by themselves.
@@ -12,6 +13,7 @@ pub struct Cluster {
 }
 
 /// Running instances of EC2 that have a tag.
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct FollowedTag {
     /// The EC2 profile with the region, the credentials and the kind of address.

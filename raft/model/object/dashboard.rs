@@ -2,9 +2,10 @@ use serde::{Deserialize, Serialize};
 
 use super::{Kind, KindInfo, ObjectContent};
 use crate::level::DASHBOARDS;
-use crate::{MIB, Name, References};
+use crate::{MIB, Name, References, stored};
 
 /// Panels that the web page draws.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Dashboard {
     /// The cluster whose roles decide who sees and changes it. Without one, all see it.

@@ -1,4 +1,4 @@
-//! The settings of an EC2 profile that need feature level 5, and the stored form that has room for them.
+//! The settings of an EC2 profile that need feature level 5.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -6,13 +6,13 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{Ec2Address, Ec2Disk, Ec2Profile};
-use crate::level::{EC2_OPTIONS, FIRST};
-use crate::{Credential, ValidationErrors, Value};
+use crate::{Leveled, ValidationErrors, stored};
 
 const UNHEALTHY_MIN: Duration = Duration::from_secs(30);
 const UNHEALTHY_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// The settings of an [`Ec2Profile`] that need feature level 5.
+#[stored(fields = 7)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Ec2Options {
     /// An IAM role that is assumed with the profile's credentials, for all calls.
@@ -32,6 +32,7 @@ pub struct Ec2Options {
 }
 
 /// Further settings of an [`Ec2Disk`].
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Ec2DiskOptions {
     /// Operations per second.
@@ -55,7 +56,7 @@ impl Ec2Profile {
 
     /// The feature level that a peer must support to read it.
     pub fn level(&self) -> u16 {
-        if self.options == Ec2Options::default() { FIRST } else { EC2_OPTIONS }
+        self.feature_level()
     }
 
     fn has_public_address(&self) -> bool {
@@ -117,112 +118,10 @@ impl Ec2DiskOptions {
     }
 }
 
-/// The stored form of an [`Ec2Profile`]. The format has no room for another field, so the options are in a new variant of the
-/// address. A profile without options has the bytes that older peers read.
-#[derive(Serialize, Deserialize)]
-pub(super) struct Stored {
-    region: String,
-    image_id: Option<String>,
-    launch_template: Option<String>,
-    launch_template_version: Option<String>,
-    instance_types: Vec<String>,
-    key_name: Option<String>,
-    security_groups: Vec<String>,
-    subnets: Vec<String>,
-    user_data: Option<Value>,
-    instance_profile: Option<String>,
-    metadata_tokens: bool,
-    disks: Vec<Ec2Disk>,
-    spot: bool,
-    tags: BTreeMap<String, String>,
-    load_balancers: Vec<String>,
-    target_groups: Vec<String>,
-    address: StoredAddress,
-    endpoint_url: Option<String>,
-    credentials: Option<Credential>,
-}
-
-#[derive(Serialize, Deserialize)]
-enum StoredAddress {
-    PrivateIp,
-    PublicIp,
-    PrivateDns,
-    PublicDns,
-    WithOptions(Ec2Address, Ec2Options),
-}
-
-impl From<Ec2Profile> for Stored {
-    fn from(profile: Ec2Profile) -> Stored {
-        let address = match profile.address {
-            address if profile.options != Ec2Options::default() => {
-                StoredAddress::WithOptions(address, profile.options)
-            }
-            Ec2Address::PrivateIp => StoredAddress::PrivateIp,
-            Ec2Address::PublicIp => StoredAddress::PublicIp,
-            Ec2Address::PrivateDns => StoredAddress::PrivateDns,
-            Ec2Address::PublicDns => StoredAddress::PublicDns,
-        };
-        Stored {
-            region: profile.region,
-            image_id: profile.image_id,
-            launch_template: profile.launch_template,
-            launch_template_version: profile.launch_template_version,
-            instance_types: profile.instance_types,
-            key_name: profile.key_name,
-            security_groups: profile.security_groups,
-            subnets: profile.subnets,
-            user_data: profile.user_data,
-            instance_profile: profile.instance_profile,
-            metadata_tokens: profile.metadata_tokens,
-            disks: profile.disks,
-            spot: profile.spot,
-            tags: profile.tags,
-            load_balancers: profile.load_balancers,
-            target_groups: profile.target_groups,
-            endpoint_url: profile.endpoint_url,
-            credentials: profile.credentials,
-            address,
-        }
-    }
-}
-
-impl From<Stored> for Ec2Profile {
-    fn from(stored: Stored) -> Ec2Profile {
-        let (address, options) = match stored.address {
-            StoredAddress::PrivateIp => (Ec2Address::PrivateIp, Ec2Options::default()),
-            StoredAddress::PublicIp => (Ec2Address::PublicIp, Ec2Options::default()),
-            StoredAddress::PrivateDns => (Ec2Address::PrivateDns, Ec2Options::default()),
-            StoredAddress::PublicDns => (Ec2Address::PublicDns, Ec2Options::default()),
-            StoredAddress::WithOptions(address, options) => (address, options),
-        };
-        Ec2Profile {
-            region: stored.region,
-            image_id: stored.image_id,
-            launch_template: stored.launch_template,
-            launch_template_version: stored.launch_template_version,
-            instance_types: stored.instance_types,
-            key_name: stored.key_name,
-            security_groups: stored.security_groups,
-            subnets: stored.subnets,
-            user_data: stored.user_data,
-            instance_profile: stored.instance_profile,
-            metadata_tokens: stored.metadata_tokens,
-            disks: stored.disks,
-            spot: stored.spot,
-            tags: stored.tags,
-            load_balancers: stored.load_balancers,
-            target_groups: stored.target_groups,
-            endpoint_url: stored.endpoint_url,
-            credentials: stored.credentials,
-            address,
-            options,
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::level::{EC2_OPTIONS, FIRST};
 
     fn mistakes(change: impl FnOnce(&mut Ec2Profile)) -> Vec<String> {
         let mut profile = crate::testing::ec2_profile_with_options();

@@ -2,10 +2,10 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::ec2_options::{Ec2Options, Stored};
+use super::ec2_options::Ec2Options;
 use super::{KindInfo, ObjectContent};
-use crate::level::FIRST;
-use crate::{Credential, KIB, References, ValidationErrors, Value};
+use crate::level::{EC2_OPTIONS, FIRST};
+use crate::{Credential, KIB, References, ValidationErrors, Value, old_forms, stored};
 
 const LIST_MAX: usize = 50;
 const DISKS_MAX: usize = 20;
@@ -15,8 +15,8 @@ const TAGS_MAX: usize = 40;
 const USER_DATA_BYTES_MAX: usize = 16 * KIB;
 
 /// How to launch instances of EC2, or of a cloud with the same API.
+#[stored(fields = 19)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(from = "Stored", into = "Stored")]
 pub struct Ec2Profile {
     /// The region, such as `eu-west-1`.
     pub region: String,
@@ -57,10 +57,12 @@ pub struct Ec2Profile {
     /// The keys of an AWS account, as JSON. `None` for what the SDK finds in the peer's environment.
     pub credentials: Option<Credential>,
     /// The settings that need feature level 5.
+    #[since(EC2_OPTIONS, within = address as old_forms::AddressAndOptions)]
     pub options: Ec2Options,
 }
 
 /// A disk of an instance.
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Ec2Disk {
     /// The device name, such as `/dev/xvda`.
@@ -74,6 +76,7 @@ pub struct Ec2Disk {
 }
 
 /// An address of an instance.
+#[stored(variants = 4)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Ec2Address {
     /// The private IP address.

@@ -4,9 +4,10 @@ use serde::{Deserialize, Serialize};
 
 use super::{KindInfo, ObjectContent};
 use crate::level::FIRST;
-use crate::{KIB, ValidationErrors};
+use crate::{KIB, ValidationErrors, stored};
 
 /// A replicated file, such as a script or a configuration file.
+#[stored(fields = 1)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct File {
     /// The present content, at most [`File::BYTES_MAX`].

@@ -2,9 +2,10 @@ use serde::{Deserialize, Serialize};
 
 use super::{KindInfo, ObjectContent};
 use crate::level::FIRST;
-use crate::{KIB, References, Rights, ValidationErrors};
+use crate::{KIB, References, Rights, ValidationErrors, stored};
 
 /// Rights with a name. Users and tokens name their groups; an identity provider says who else belongs to them.
+#[stored(fields = 1)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Group {
     /// What its members may do.

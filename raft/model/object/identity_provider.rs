@@ -4,9 +4,10 @@ use serde::{Deserialize, Serialize};
 
 use super::{Kind, KindInfo, ObjectContent};
 use crate::level::FIRST;
-use crate::{Credential, KIB, Name, References, ValidationErrors};
+use crate::{Credential, KIB, Name, References, ValidationErrors, stored};
 
 /// A provider of OpenID Connect, at which people log in.
+#[stored(fields = 8)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct IdentityProvider {
     /// The address that its tokens name as `iss`, and under which it describes itself.

@@ -2,11 +2,12 @@ use serde::{Deserialize, Serialize};
 
 use super::{KindInfo, ObjectContent};
 use crate::level::FIRST;
-use crate::{Capabilities, Credential, KIB, References, ServiceUrl, ValidationErrors, Value};
+use crate::{Capabilities, Credential, KIB, References, ServiceUrl, ValidationErrors, Value, stored};
 
 const URL_BYTES_MAX: usize = 1024;
 
 /// How to connect to a JVM of a node.
+#[stored(fields = 9)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct JvmProfile {
     /// The port of the JMX agent, or of Jolokia, on the node.
@@ -33,6 +34,7 @@ pub struct JvmProfile {
 }
 
 /// The protocol for talking to a JVM.
+#[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum JvmTransport {
     /// JMX over RMI. The peer needs a Java runtime.

@@ -2,11 +2,11 @@ use serde::{Deserialize, Serialize};
 
 use super::{Kind, KindInfo, ObjectContent};
 use crate::level::{FIRST, WINDOW_PARTS};
-use crate::{KIB, LabelSelector, Name, References, Timestamp, ValidationErrors};
+use crate::{KIB, LabelSelector, Leveled, Name, References, Timestamp, ValidationErrors, old_forms, stored};
 
 /// A period in which triggers do not fire, and remind nobody of what has fired before.
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(from = "Stored", into = "Stored")]
 pub struct MaintenanceWindow {
     /// What it silences.
     pub scope: WindowScope,
@@ -17,10 +17,12 @@ pub struct MaintenanceWindow {
     /// The reason, for other users.
     pub reason: String,
     /// If set, triggers do fire, and the window holds back only this.
+    #[since(WINDOW_PARTS, within = scope as old_forms::ScopeAndPart)]
     pub only: Option<WindowPart>,
 }
 
 /// One of the two things that follow when a trigger fires.
+#[stored(variants = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum WindowPart {
     /// What its receivers are told.
@@ -30,6 +32,7 @@ pub enum WindowPart {
 }
 
 /// What a [`MaintenanceWindow`] applies to.
+#[stored(variants = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum WindowScope {
     /// All triggers of a cluster.
@@ -42,54 +45,10 @@ pub enum WindowScope {
     Labels(LabelSelector),
 }
 
-/// A window as it is stored. One without `only` has the bytes that all releases read.
-#[derive(Serialize, Deserialize)]
-struct Stored {
-    scope: StoredScope,
-    from: Timestamp,
-    to: Timestamp,
-    reason: String,
-}
-
-#[derive(Serialize, Deserialize)]
-enum StoredScope {
-    Cluster(Name),
-    Node(Name),
-    Trigger(Name),
-    Labels(LabelSelector),
-    Only(WindowScope, WindowPart),
-}
-
-impl From<MaintenanceWindow> for Stored {
-    fn from(MaintenanceWindow { scope, from, to, reason, only }: MaintenanceWindow) -> Stored {
-        let scope = match (scope, only) {
-            (scope, Some(part)) => StoredScope::Only(scope, part),
-            (WindowScope::Cluster(name), None) => StoredScope::Cluster(name),
-            (WindowScope::Node(name), None) => StoredScope::Node(name),
-            (WindowScope::Trigger(name), None) => StoredScope::Trigger(name),
-            (WindowScope::Labels(labels), None) => StoredScope::Labels(labels),
-        };
-        Stored { scope, from, to, reason }
-    }
-}
-
-impl From<Stored> for MaintenanceWindow {
-    fn from(Stored { scope, from, to, reason }: Stored) -> MaintenanceWindow {
-        let (scope, only) = match scope {
-            StoredScope::Cluster(name) => (WindowScope::Cluster(name), None),
-            StoredScope::Node(name) => (WindowScope::Node(name), None),
-            StoredScope::Trigger(name) => (WindowScope::Trigger(name), None),
-            StoredScope::Labels(labels) => (WindowScope::Labels(labels), None),
-            StoredScope::Only(scope, part) => (scope, Some(part)),
-        };
-        MaintenanceWindow { scope, from, to, reason, only }
-    }
-}
-
 impl MaintenanceWindow {
     /// The feature level that a peer must support to read it.
     pub fn level(&self) -> u16 {
-        if self.only.is_some() { WINDOW_PARTS } else { FIRST }
+        self.feature_level()
     }
 }
 

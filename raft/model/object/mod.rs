@@ -1,7 +1,7 @@
 //! Configuration objects: what users write.
 //!
 //! Each kind of object has its own file or folder here, which implements [`ObjectContent`]. To add a kind, add such a file,
-//! a variant of [`Kind`] and [`Spec`], and a line in [`Kind::ALL`], [`Kind::info`] and [`Spec::definition`].
+//! and a line in `kinds!`.
 
 mod action;
 mod cluster;
@@ -57,90 +57,80 @@ pub use self::ssh_profile::{HostKeyPolicy, SshOptions, SshProfile};
 pub use self::token::{FederatedLogin, Token, TokenHash};
 pub use self::trigger::{Aggregate, Condition, Matching, NoData, Operator, Per, Trigger};
 pub use self::user::{PasswordHash, PasswordMark, User};
-use super::{Actor, Credential, Name, References, Timestamp, ValidationErrors};
+use super::{Actor, Credential, Name, References, Timestamp, ValidationErrors, stored};
 
 /// 1,024 bytes.
 pub const KIB: usize = 1 << 10;
 /// 1,024 KiB.
 pub const MIB: usize = 1 << 20;
 
-/// A kind of configuration object. The order of the variants is part of the stored format: only append new ones.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
-#[allow(missing_docs, reason = "the names say it all")]
-pub enum Kind {
-    Cluster,
-    Node,
-    SshProfile,
-    Counter,
-    Trigger,
-    Action,
-    File,
-    Secret,
-    User,
-    Token,
-    MaintenanceWindow,
-    JvmProfile,
-    Ec2Profile,
-    ScalingPolicy,
-    Schedule,
-    Group,
-    IdentityProvider,
-    Project,
-    Dashboard,
-    RemoteStore,
+/// Declares [`Kind`] and [`Spec`]. Each line names the type of a kind's content, and how a `Spec` holds it.
+macro_rules! kinds {
+    ($($kind:ident($held:ty),)+) => {
+        /// A kind of configuration object.
+        #[stored]
+        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+        #[allow(missing_docs, reason = "the names say it all")]
+        pub enum Kind {
+            $(#[since($kind::info().level)] $kind,)+
+        }
+
+        /// The content of an object, by kind.
+        #[stored]
+        #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+        #[allow(missing_docs, reason = "the names say it all")]
+        pub enum Spec {
+            $(#[since($kind::info().level)] $kind($held),)+
+        }
+
+        impl Kind {
+            /// All kinds, in the order of the variants.
+            pub const ALL: [Kind; [$(Kind::$kind),+].len()] = [$(Kind::$kind),+];
+
+            /// What all objects of this kind have in common.
+            pub fn info(self) -> KindInfo {
+                match self {
+                    $(Kind::$kind => $kind::info(),)+
+                }
+            }
+        }
+
+        impl Spec {
+            fn definition(&self) -> (Kind, &dyn ObjectContent) {
+                match self {
+                    $(Spec::$kind(content) => (Kind::$kind, content as &$kind),)+
+                }
+            }
+        }
+    };
+}
+
+// The order is part of the stored format: only append. Large contents are boxed, or shared so that writes and
+// runs don't copy their scripts.
+kinds! {
+    Cluster(Cluster),
+    Node(Node),
+    SshProfile(Box<SshProfile>),
+    Counter(Arc<Counter>),
+    Trigger(Box<Trigger>),
+    Action(Arc<Action>),
+    File(File),
+    Secret(Secret),
+    User(Box<User>),
+    Token(Box<Token>),
+    MaintenanceWindow(MaintenanceWindow),
+    JvmProfile(Box<JvmProfile>),
+    Ec2Profile(Box<Ec2Profile>),
+    ScalingPolicy(Box<ScalingPolicy>),
+    Schedule(Box<Schedule>),
+    Group(Box<Group>),
+    IdentityProvider(Box<IdentityProvider>),
+    Project(Box<Project>),
+    Dashboard(Arc<Dashboard>),
+    RemoteStore(Arc<RemoteStore>),
 }
 
 impl Kind {
-    /// All kinds, in the order of the variants.
-    pub const ALL: [Kind; 20] = [
-        Kind::Cluster,
-        Kind::Node,
-        Kind::SshProfile,
-        Kind::Counter,
-        Kind::Trigger,
-        Kind::Action,
-        Kind::File,
-        Kind::Secret,
-        Kind::User,
-        Kind::Token,
-        Kind::MaintenanceWindow,
-        Kind::JvmProfile,
-        Kind::Ec2Profile,
-        Kind::ScalingPolicy,
-        Kind::Schedule,
-        Kind::Group,
-        Kind::IdentityProvider,
-        Kind::Project,
-        Kind::Dashboard,
-        Kind::RemoteStore,
-    ];
-
-    /// What all objects of this kind have in common.
-    pub fn info(self) -> KindInfo {
-        match self {
-            Kind::Cluster => Cluster::info(),
-            Kind::Node => Node::info(),
-            Kind::SshProfile => SshProfile::info(),
-            Kind::Counter => Counter::info(),
-            Kind::Trigger => Trigger::info(),
-            Kind::Action => Action::info(),
-            Kind::File => File::info(),
-            Kind::Secret => Secret::info(),
-            Kind::User => User::info(),
-            Kind::Token => Token::info(),
-            Kind::MaintenanceWindow => MaintenanceWindow::info(),
-            Kind::JvmProfile => JvmProfile::info(),
-            Kind::Ec2Profile => Ec2Profile::info(),
-            Kind::ScalingPolicy => ScalingPolicy::info(),
-            Kind::Schedule => Schedule::info(),
-            Kind::Group => Group::info(),
-            Kind::IdentityProvider => IdentityProvider::info(),
-            Kind::Project => Project::info(),
-            Kind::Dashboard => Dashboard::info(),
-            Kind::RemoteStore => RemoteStore::info(),
-        }
-    }
-
     /// Whether objects of this kind decide who may do what.
     pub fn is_of_access(self) -> bool {
         matches!(self, Kind::User | Kind::Token | Kind::Group | Kind::IdentityProvider)
@@ -203,34 +193,6 @@ pub trait ObjectContent: Any {
     fn check(&self, _mistakes: &mut ValidationErrors) {}
 }
 
-/// The content of an object, by kind. Large variants are boxed.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-#[allow(missing_docs, reason = "the names say it all")]
-pub enum Spec {
-    Cluster(Cluster),
-    Node(Node),
-    SshProfile(Box<SshProfile>),
-    /// A counter. Shared, so that a write does not copy its script.
-    Counter(Arc<Counter>),
-    Trigger(Box<Trigger>),
-    /// An action. Shared with the runs that execute it.
-    Action(Arc<Action>),
-    File(File),
-    Secret(Secret),
-    User(Box<User>),
-    Token(Box<Token>),
-    MaintenanceWindow(MaintenanceWindow),
-    JvmProfile(Box<JvmProfile>),
-    Ec2Profile(Box<Ec2Profile>),
-    ScalingPolicy(Box<ScalingPolicy>),
-    Schedule(Box<Schedule>),
-    Group(Box<Group>),
-    IdentityProvider(Box<IdentityProvider>),
-    Project(Box<Project>),
-    Dashboard(Arc<Dashboard>),
-    RemoteStore(Arc<RemoteStore>),
-}
-
 impl Spec {
     /// The kind of object that has this content.
     pub fn kind(&self) -> Kind {
@@ -259,34 +221,10 @@ impl Spec {
         self.content().refer(&mut references);
         references.found
     }
-
-    fn definition(&self) -> (Kind, &dyn ObjectContent) {
-        match self {
-            Spec::Cluster(cluster) => (Kind::Cluster, cluster),
-            Spec::Node(node) => (Kind::Node, node),
-            Spec::SshProfile(profile) => (Kind::SshProfile, &**profile),
-            Spec::Counter(counter) => (Kind::Counter, &**counter),
-            Spec::Trigger(trigger) => (Kind::Trigger, &**trigger),
-            Spec::Action(action) => (Kind::Action, &**action),
-            Spec::File(file) => (Kind::File, file),
-            Spec::Secret(secret) => (Kind::Secret, secret),
-            Spec::User(user) => (Kind::User, &**user),
-            Spec::Token(token) => (Kind::Token, &**token),
-            Spec::MaintenanceWindow(window) => (Kind::MaintenanceWindow, window),
-            Spec::JvmProfile(profile) => (Kind::JvmProfile, &**profile),
-            Spec::Ec2Profile(profile) => (Kind::Ec2Profile, &**profile),
-            Spec::ScalingPolicy(policy) => (Kind::ScalingPolicy, &**policy),
-            Spec::Schedule(schedule) => (Kind::Schedule, &**schedule),
-            Spec::Group(group) => (Kind::Group, &**group),
-            Spec::IdentityProvider(provider) => (Kind::IdentityProvider, &**provider),
-            Spec::Project(project) => (Kind::Project, &**project),
-            Spec::Dashboard(dashboard) => (Kind::Dashboard, &**dashboard),
-            Spec::RemoteStore(store) => (Kind::RemoteStore, &**store),
-        }
-    }
 }
 
 /// Metadata that every object has in addition to its content.
+#[stored(fields = 7)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Meta {
     /// Starts at 1 and increases with each change. Also the object's ETag.
@@ -306,6 +244,7 @@ pub struct Meta {
 }
 
 /// A stored configuration object. Its name is not part of it, but of the key under which it is stored.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Object {
     /// The fields that objects of all kinds have.

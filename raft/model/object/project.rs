@@ -2,13 +2,14 @@ use serde::{Deserialize, Serialize};
 
 use super::{KindInfo, ObjectContent};
 use crate::level::PROJECTS;
-use crate::{KIB, Kind, Name, References, ValidationErrors};
+use crate::{KIB, Kind, Name, References, ValidationErrors, stored};
 
 const REPOSITORY_BYTES_MAX: usize = 1024;
 const REFERENCE_BYTES_MAX: usize = 255;
 
 /// A tree of files that actions run in. This object only says where the files come from; the state keeps their versions
 /// ([`crate::ProjectVersion`]).
+#[stored(fields = 1)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Project {
     /// `None` if people push the files.
@@ -16,6 +17,7 @@ pub struct Project {
 }
 
 /// The git repository of a project.
+#[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct GitSource {
     /// The URL, as for `git clone`.
@@ -33,6 +35,7 @@ pub struct GitSource {
 }
 
 /// When the repository of a project is fetched. A run fetches it in any case if the project has no version of it yet.
+#[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum SyncPolicy {
     /// Only by a [`super::SyncProjectAction`].

@@ -2,9 +2,10 @@ use serde::{Deserialize, Serialize};
 
 use super::{Kind, KindInfo, MetricFilter, ObjectContent};
 use crate::level::REMOTE_STORES;
-use crate::{KIB, Name, References, ValidationErrors, Value};
+use crate::{KIB, Name, References, ValidationErrors, Value, stored};
 
 /// Another store of series, to which peers forward samples by remote write. They do not pass through the log.
+#[stored(fields = 8)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct RemoteStore {
     /// Where it takes remote write.

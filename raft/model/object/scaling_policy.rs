@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Aggregate, Kind, KindInfo, ObjectContent, Operator};
 use crate::level::FIRST;
-use crate::{DAY, KIB, Name, References, ValidationErrors};
+use crate::{DAY, KIB, Name, References, ValidationErrors, stored};
 
 /// The most nodes of a cluster that is scaled.
 const NODES_MAX: u32 = 10_000;
@@ -14,6 +14,7 @@ const RULES_MAX: usize = 16;
 
 /// Keeps the number of a cluster's nodes between two bounds, as its rules ask for. `rscaler_decide::scale` explains how it
 /// decides.
+#[stored(fields = 11)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct ScalingPolicy {
     /// The cluster. No other policy may have the same.
@@ -41,6 +42,7 @@ pub struct ScalingPolicy {
 }
 
 /// A rule of a [`ScalingPolicy`].
+#[stored(variants = 4, fields = 14)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum ScalingRule {
     /// Keeps the value of a counter for each node near a target.
@@ -87,6 +89,7 @@ pub enum ScalingRule {
 }
 
 /// What a rule measures: one value for the cluster.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ScalingMeasure {
     /// The counter that is read on the nodes of the policy's cluster.
@@ -98,6 +101,7 @@ pub struct ScalingMeasure {
 }
 
 /// How many nodes a [`ScalingRule::Step`] adds or removes.
+#[stored(variants = 4)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum ScalingChange {
     /// Adds a fixed number of nodes.

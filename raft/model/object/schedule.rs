@@ -6,9 +6,10 @@ use serde::{Deserialize, Serialize};
 
 use super::{Kind, KindInfo, ObjectContent};
 use crate::level::FIRST;
-use crate::{DAY, KIB, Name, References, Step, Target, ValidationErrors};
+use crate::{DAY, KIB, Name, References, Step, Target, ValidationErrors, stored};
 
 /// Steps, and the times at which they are run.
+#[stored(fields = 7)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Schedule {
     /// Only the leader computes them, because peers may know different rules for time zones.
@@ -28,6 +29,7 @@ pub struct Schedule {
 }
 
 /// The times of a [`Schedule`].
+#[stored(variants = 2, fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Times {
     /// As in a crontab.
@@ -42,6 +44,7 @@ pub enum Times {
 }
 
 /// What becomes of the times that a schedule has missed.
+#[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Missed {
     /// There is one run for all of them.
@@ -53,6 +56,7 @@ pub enum Missed {
 }
 
 /// What happens if a time comes before the last run of its schedule has ended.
+#[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Overlap {
     /// It gets no run.

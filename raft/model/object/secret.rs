@@ -2,9 +2,10 @@ use serde::{Deserialize, Serialize};
 
 use super::{KindInfo, ObjectContent};
 use crate::level::FIRST;
-use crate::{KIB, Name, Sealed, ValidationErrors};
+use crate::{KIB, Name, Sealed, ValidationErrors, stored};
 
 /// A secret, whose value is sealed with the control plane's key ([`crate::secrets`]).
+#[stored(fields = 1)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Secret {
     /// The encrypted value. Reading it needs the keyring.

@@ -2,11 +2,11 @@ use serde::{Deserialize, Serialize};
 
 use super::{Kind, KindInfo, ObjectContent};
 use crate::level::{FIRST, SSH_OPTIONS};
-use crate::{Credential, KIB, Name, References, ValidationErrors, Value};
+use crate::{Credential, KIB, Leveled, Name, References, ValidationErrors, Value, old_forms, stored};
 
 /// How to log in to nodes over SSH.
+#[stored(fields = 8)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(from = "Stored", into = "Stored")]
 pub struct SshProfile {
     /// The account on the node.
     pub user: String,
@@ -25,10 +25,12 @@ pub struct SshProfile {
     /// The password for sudo, if it asks for one.
     pub sudo_password: Option<Credential>,
     /// Certificates and old algorithms.
+    #[since(SSH_OPTIONS, within = host_key as old_forms::PolicyAndOptions)]
     pub options: SshOptions,
 }
 
 /// The settings of an [`SshProfile`] that need feature level 3.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct SshOptions {
     /// An OpenSSH user certificate for the key.
@@ -40,6 +42,7 @@ pub struct SshOptions {
 }
 
 /// Which host keys are trusted. Under each policy, a key that differs from a recorded one is refused.
+#[stored(variants = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum HostKeyPolicy {
     /// Only keys that were recorded before. A host without recorded keys is refused.
@@ -50,59 +53,10 @@ pub enum HostKeyPolicy {
     Pinned(Vec<String>),
 }
 
-/// The stored form of an [`SshProfile`]. The format has no room for another field, so the options are in a new variant of the
-/// only enum. A profile without options has the bytes that older peers read.
-#[derive(Serialize, Deserialize)]
-struct Stored {
-    user: String,
-    port: u16,
-    key: Option<Credential>,
-    passphrase: Option<Credential>,
-    password: Option<Credential>,
-    host_key: StoredPolicy,
-    jump: Option<Name>,
-    sudo_password: Option<Credential>,
-}
-
-#[derive(Serialize, Deserialize)]
-enum StoredPolicy {
-    Strict,
-    AcceptNew,
-    Pinned(Vec<String>),
-    WithOptions(HostKeyPolicy, SshOptions),
-}
-
-impl From<SshProfile> for Stored {
-    fn from(profile: SshProfile) -> Stored {
-        let SshProfile { user, port, key, passphrase, password, host_key, jump, sudo_password, options } =
-            profile;
-        let host_key = match host_key {
-            policy if options != SshOptions::default() => StoredPolicy::WithOptions(policy, options),
-            HostKeyPolicy::Strict => StoredPolicy::Strict,
-            HostKeyPolicy::AcceptNew => StoredPolicy::AcceptNew,
-            HostKeyPolicy::Pinned(keys) => StoredPolicy::Pinned(keys),
-        };
-        Stored { user, port, key, passphrase, password, host_key, jump, sudo_password }
-    }
-}
-
-impl From<Stored> for SshProfile {
-    fn from(stored: Stored) -> SshProfile {
-        let Stored { user, port, key, passphrase, password, host_key, jump, sudo_password } = stored;
-        let (host_key, options) = match host_key {
-            StoredPolicy::Strict => (HostKeyPolicy::Strict, SshOptions::default()),
-            StoredPolicy::AcceptNew => (HostKeyPolicy::AcceptNew, SshOptions::default()),
-            StoredPolicy::Pinned(keys) => (HostKeyPolicy::Pinned(keys), SshOptions::default()),
-            StoredPolicy::WithOptions(policy, options) => (policy, options),
-        };
-        SshProfile { user, port, key, passphrase, password, host_key, jump, sudo_password, options }
-    }
-}
-
 impl SshProfile {
     /// The feature level that a peer must support to read it.
     pub fn level(&self) -> u16 {
-        if self.options == SshOptions::default() { FIRST } else { SSH_OPTIONS }
+        self.feature_level()
     }
 
     /// The credentials, in the order of [`ObjectContent::credentials`].

@@ -4,9 +4,10 @@ use serde::{Deserialize, Serialize};
 
 use super::{KindInfo, ObjectContent};
 use crate::level::FIRST;
-use crate::{KIB, Name, References, Rights, Timestamp, ValidationErrors};
+use crate::{KIB, Name, References, Rights, Timestamp, ValidationErrors, stored};
 
 /// A bearer token for programs and the CLI.
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Token {
     /// What a client with this token may do. The token of a login has none of its own.
@@ -20,6 +21,7 @@ pub struct Token {
 }
 
 /// What an identity provider has said about a person who logged in.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct FederatedLogin {
     /// The name of the [`super::IdentityProvider`].
@@ -64,6 +66,7 @@ impl ObjectContent for Token {
 ///
 /// When the keyring gets a new key, the MAC stays as it is, because the text is no longer known; the token keeps working.
 /// Somebody who knows the old key still can't find the text, which contains 32 random bytes.
+#[stored(fields = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct TokenHash {
     /// Number of the keyring's key that it was made with.

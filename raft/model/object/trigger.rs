@@ -6,10 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use super::{Kind, KindInfo, ObjectContent};
 use crate::level::FIRST;
-use crate::{DAY, KIB, Name, Notify, References, Step, ValidationErrors};
+use crate::{DAY, KIB, Name, Notify, References, Step, ValidationErrors, stored};
 
 /// Conditions that must hold for some time, and the steps that are run then. `rscaler_decide::watch` explains how they
 /// are evaluated.
+#[stored(fields = 11)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Trigger {
     /// The cluster it watches.
@@ -76,6 +77,7 @@ impl ObjectContent for Trigger {
 }
 
 /// One comparison of a counter's value with a threshold.
+#[stored(fields = 5)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Condition {
     /// The counter whose samples are compared with `threshold`.
@@ -91,6 +93,7 @@ pub struct Condition {
 }
 
 /// Compares a value (on the left) with a threshold (on the right).
+#[stored(variants = 6)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Operator {
     /// `>`
@@ -134,6 +137,7 @@ impl Operator {
 }
 
 /// How several conditions combine.
+#[stored(variants = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Matching {
     /// One condition is enough.
@@ -143,6 +147,7 @@ pub enum Matching {
 }
 
 /// How the values of a cluster's series are combined before they are compared.
+#[stored(variants = 6)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Aggregate {
     /// They are not: each series is compared by itself.
@@ -174,6 +179,7 @@ impl Aggregate {
 }
 
 /// Whether a trigger fires once for its cluster or separately for each node.
+#[stored(variants = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Per {
     /// The trigger fires as a whole.
@@ -183,6 +189,7 @@ pub enum Per {
 }
 
 /// What happens if a condition has no samples.
+#[stored(variants = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum NoData {
     /// Nothing: the state of the trigger does not change.

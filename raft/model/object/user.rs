@@ -2,9 +2,10 @@ use serde::{Deserialize, Serialize};
 
 use super::{KindInfo, ObjectContent};
 use crate::level::FIRST;
-use crate::{KIB, Name, References, Rights, Sealed, ValidationErrors};
+use crate::{KIB, Name, References, Rights, Sealed, ValidationErrors, stored};
 
 /// A user, who logs in with a password.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct User {
     /// What they may do.
@@ -35,6 +36,7 @@ impl ObjectContent for User {
 }
 
 /// A sealed password hash.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct PasswordHash {
     /// The Argon2id hash in PHC string format, sealed for [`User::password_path`].

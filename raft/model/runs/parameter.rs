@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use regex_lite::{Regex, RegexBuilder};
 use serde::{Deserialize, Serialize};
 
-use crate::{Credential, ValidationErrors};
+use crate::{Credential, ValidationErrors, stored};
 
 const PARAMETERS_MAX: usize = 32;
 const CHOICES_MAX: usize = 100;
@@ -17,6 +17,7 @@ const VALUE_BYTES_MAX: usize = 4 << 10;
 const ARGUMENTS_BYTES_MAX: usize = 16 << 10;
 
 /// A value that an action asks for.
+#[stored(fields = 7)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Parameter {
     /// Also the name of its environment variable.
@@ -36,6 +37,7 @@ pub struct Parameter {
 }
 
 /// The value that a step gives for a parameter.
+#[stored(variants = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Argument {
     /// Every viewer can read it.

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     Action, Actor, Approval, Arguments, Elapsed, Evidence, Kind, Name, Notification, OnFailure, Origin,
-    RunId, Target, TaskId, Timestamp, When,
+    RunId, Target, TaskId, Timestamp, When, stored,
 };
 
 /// One execution of ordered steps.
@@ -14,6 +14,7 @@ use crate::{
 /// ```text
 /// running -> succeeded | failed | cancelled
 /// ```
+#[stored(fields = 12)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Run {
     /// Later runs have greater ids.
@@ -43,6 +44,7 @@ pub struct Run {
 }
 
 /// Why a run was started.
+#[stored(variants = 7, fields = 10)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum Cause {
     /// A user started it.
@@ -159,6 +161,7 @@ pub enum RunOwner {
 }
 
 /// The cluster and node that the targets of a run's steps refer to.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Scope {
     /// For [`Target::Cluster`] and [`Target::LastNode`].
@@ -168,6 +171,7 @@ pub struct Scope {
 }
 
 /// The state of a run.
+#[stored(variants = 4)]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum RunState {
     /// It is not finished.
@@ -181,6 +185,7 @@ pub enum RunState {
 }
 
 /// One step of a run.
+#[stored(fields = 14)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct RunStep {
     /// The action's name; `None` if the request contained the action itself.
@@ -214,6 +219,7 @@ pub struct RunStep {
 }
 
 /// How far the approval of a step has come.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct StepApproval {
     /// Who may approve it, and how long it waits.
@@ -226,6 +232,7 @@ pub struct StepApproval {
 
 /// Identifies an action by its content: SHA-256 of its encoded form. Runs refer to the actions that they were created with
 /// in this way, and the state keeps each of them only once, even if many steps use it; see `rscaler_state::State::plan`.
+#[stored]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct PlanId(pub [u8; 32]);
 
@@ -237,6 +244,7 @@ impl PlanId {
 }
 
 /// The tasks of a step, which have consecutive ids.
+#[stored(fields = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct StepTasks {
     /// The lowest id. Has no meaning if `count` is 0.
@@ -264,6 +272,7 @@ impl StepTasks {
 }
 
 /// The state of a step.
+#[stored(variants = 7)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum StepState {
     /// It has not started.

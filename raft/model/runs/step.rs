@@ -5,13 +5,15 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    Argument, Arguments, Credential, DAY, Kind, Name, NodeSelector, References, Retry, Role, ValidationErrors,
+    Argument, Arguments, Credential, DAY, Kind, Name, NodeSelector, References, Retry, Role,
+    ValidationErrors, stored,
 };
 
 /// The most steps of a run.
 pub const STEPS_MAX: usize = 64;
 
 /// An action and where it runs.
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Step {
     /// The name of a stored action.
@@ -25,6 +27,7 @@ pub struct Step {
 }
 
 /// Further settings of a [`Step`].
+#[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct StepOptions {
     /// Values for the parameters of the action.
@@ -40,6 +43,7 @@ pub struct StepOptions {
 }
 
 /// After which results of the earlier steps a step runs. No step runs after its run was cancelled.
+#[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub enum When {
     /// If no earlier step has stopped the run.
@@ -52,6 +56,7 @@ pub enum When {
 }
 
 /// The rule for the approval of a step.
+#[stored(fields = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Approval {
     /// The least role that may approve or reject it.
@@ -119,6 +124,7 @@ impl Step {
 }
 
 /// Where a step acts.
+#[stored(variants = 9)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Target {
     /// Every node of the run's cluster.
@@ -157,6 +163,7 @@ impl Target {
 }
 
 /// What happens to the next steps after one has failed.
+#[stored(variants = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum OnFailure {
     /// The next steps are skipped.

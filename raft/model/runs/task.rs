@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Elapsed, Name, PeerId, RunId, TaskId, Timestamp};
+use crate::{Elapsed, Name, PeerId, RunId, TaskId, Timestamp, stored};
 
 /// One step of a run against one target.
 ///
@@ -12,6 +12,7 @@ use crate::{Elapsed, Name, PeerId, RunId, TaskId, Timestamp};
 /// queued -> assigned -> running -> succeeded | failed | cancelled | timed-out | lost
 ///   ^__________|___________|   (retry, after a pause; attempt grows with each assignment)
 /// ```
+#[stored(fields = 22)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Task {
     /// Unique across all runs. The tasks of one step have consecutive ids.
@@ -101,6 +102,7 @@ impl Task {
 }
 
 /// A question of a running task to a person. The answer goes to the task's peer and is not stored.
+#[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Question {
     /// No other question of the task has this number, so an answer can't reach the wrong question.
@@ -121,6 +123,7 @@ impl Question {
 }
 
 /// The state of a task.
+#[stored(variants = 8)]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Hash, Serialize, Deserialize)]
 pub enum TaskState {
     /// It waits for a peer, its back-off or its turn in the step.
@@ -149,6 +152,7 @@ impl TaskState {
 }
 
 /// The peer that has a task.
+#[stored(fields = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Executor {
     /// Only this peer may report on the current attempt.
@@ -158,6 +162,7 @@ pub struct Executor {
 }
 
 /// An entry of [`Task::history`]: one attempt that has ended.
+#[stored(fields = 7)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Attempt {
     /// The number of the attempt, from 1.
@@ -185,6 +190,7 @@ impl Attempt {
 }
 
 /// Which stream of a task's output.
+#[stored(variants = 5)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Stream {
     /// Standard output.
@@ -200,6 +206,7 @@ pub enum Stream {
 }
 
 /// A piece of a task's output. Stored by task and sequence number.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct OutputChunk {
     /// The attempt that wrote it.
@@ -217,6 +224,7 @@ impl OutputChunk {
 }
 
 /// A file that a task leaves behind, for example one that a script fetched from its node.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct TaskFile {
     /// Its name, or its path in the task's directory.
@@ -238,6 +246,7 @@ impl TaskFile {
 }
 
 /// Describes which part of a task's output is kept: the beginning and the end, if it is too long.
+#[stored(fields = 7)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct OutputTotals {
     /// The sequence number of the next chunk.

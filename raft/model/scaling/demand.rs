@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::Timestamp;
+use crate::{Timestamp, stored};
 
 const HOUR_MS: i64 = 3_600_000;
 const WEEK_HOURS: i64 = 7 * 24;
@@ -12,6 +12,7 @@ const WEEK_HOURS: i64 = 7 * 24;
 const WEEKS: i64 = 3;
 
 /// The most nodes that the targets of a policy wanted in each hour of the last three weeks, by hours since the Unix epoch.
+#[stored]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Demand(BTreeMap<i64, u32>);
 

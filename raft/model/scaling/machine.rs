@@ -4,8 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::level::{FIRST, MACHINE_FACTS};
-use crate::{Capabilities, Elapsed, Name, OrderMiss, PeerId, Registration, RunId, Timestamp};
+use crate::level::MACHINE_FACTS;
+use crate::{
+    Capabilities, Elapsed, Leveled, Name, OrderMiss, PeerId, Registration, RunId, Timestamp, stored,
+};
 
 /// A machine that the control plane has made for a node, or is making. Stored under the node's name, which is reserved with
 /// it before the machine exists.
@@ -14,6 +16,7 @@ use crate::{Capabilities, Elapsed, Name, OrderMiss, PeerId, Registration, RunId,
 /// reserved -> requested -> started -> reachable -> configured -> in service -> leaving -> (deleted)
 ///     |___________|___________|___________|____________|____ the run failed ____^
 /// ```
+#[stored(fields = 16)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Machine {
     /// The cluster in which it has a place.
@@ -69,6 +72,7 @@ impl Machine {
 }
 
 /// Where a machine comes from.
+#[stored(variants = 2)]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum MachineSource {
     /// EC2, with this profile.
@@ -88,6 +92,7 @@ impl MachineSource {
 }
 
 /// How far a machine has come.
+#[stored(variants = 7)]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum MachineStage {
     /// Its name and its place in the cluster are reserved.
@@ -107,6 +112,7 @@ pub enum MachineStage {
 }
 
 /// Why a machine is replaced.
+#[stored(variants = 6)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum ReplaceReason {
     /// No peer has reached its node for a while.
@@ -124,6 +130,7 @@ pub enum ReplaceReason {
 }
 
 /// What a task reports about the machine of its node.
+#[stored(variants = 5, fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum MachineReport {
     /// The provider is about to be asked for it, with this token.
@@ -150,6 +157,7 @@ pub enum MachineReport {
     /// It no longer exists.
     Gone,
     /// As `Requested`, but the state also chooses what the order asks for ([`crate::MachineFacts::choice`]).
+    #[since(MACHINE_FACTS, fields = 3)]
     Ordering {
         /// Stored as [`Machine::token`].
         token: String,
@@ -159,22 +167,19 @@ pub enum MachineReport {
         missed: Option<OrderMiss>,
     },
     /// It is about to be registered there.
+    #[since(MACHINE_FACTS)]
     Registering(Vec<Registration>),
     /// It waits for this, or no longer waits.
+    #[since(MACHINE_FACTS)]
     Waits(Option<String>),
     /// The provider would refuse to delete it, so it stays in service.
+    #[since(MACHINE_FACTS)]
     Protected,
 }
 
 impl MachineReport {
     /// The feature level that a peer must support to read it.
     pub fn level(&self) -> u16 {
-        use MachineReport::{
-            Gone, Made, Ordering, Protected, Reached, Registering, Requested, Started, Waits,
-        };
-        match self {
-            Requested { .. } | Made { .. } | Started { .. } | Reached(_) | Gone => FIRST,
-            Ordering { .. } | Registering(_) | Waits(_) | Protected => MACHINE_FACTS,
-        }
+        self.feature_level()
     }
 }

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Arguments, Elapsed, Name, Timestamp};
+use crate::{Arguments, Elapsed, Name, Timestamp, stored};
 
-/// The second row of a [`crate::Machine`], under the same name. Machines of earlier releases may have none.
+/// What is stored with a [`crate::Machine`]. Machines of earlier releases may have none.
+#[stored(fields = 8)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct MachineFacts {
     /// What the order with the machine's token asks for. `None` if an earlier release has ordered it.
@@ -38,6 +39,7 @@ impl MachineFacts {
 }
 
 /// One of the kinds and places of machines that a profile allows.
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct MachineChoice {
     /// `None` if the launch template has one.
@@ -64,6 +66,7 @@ impl fmt::Display for MachineChoice {
 }
 
 /// Why an order has not led to a machine.
+#[stored(variants = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum OrderMiss {
     /// There is no capacity for its choice.
@@ -73,6 +76,7 @@ pub enum OrderMiss {
 }
 
 /// A machine as a load balancer knows it.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct Registration {
     /// What sends the requests.
@@ -82,6 +86,7 @@ pub struct Registration {
 }
 
 /// Something that sends requests to machines.
+#[stored(variants = 2)]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum Balancer {
     /// A classic load balancer, by its name.
@@ -91,6 +96,7 @@ pub enum Balancer {
 }
 
 /// What a machine waits for.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct MachineWait {
     /// The reason, such as `port 22 refuses connections`.
@@ -100,6 +106,7 @@ pub struct MachineWait {
 }
 
 /// A subnet in which new machines of a cluster have failed.
+#[stored(fields = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct FailedSubnet {
     /// How often in a row. Machines that fail together count as one.

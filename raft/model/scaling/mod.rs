@@ -6,9 +6,10 @@ use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Demand, Elapsed, Machine, Name, RunId, Timestamp};
+use super::{Demand, Elapsed, Machine, Name, RunId, Timestamp, stored};
 
 /// The stored state of a cluster that has a [`super::ScalingPolicy`]. `rscaler_decide::scale` explains its use.
+#[stored(fields = 15)]
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct Scaling {
     /// The name of the scaling policy that this state belongs to.
@@ -51,6 +52,7 @@ impl Scaling {
 }
 
 /// Why a new node did not come into service.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ScalingFailure {
     /// The run that should have made it; `None` if none could begin.
@@ -60,6 +62,7 @@ pub struct ScalingFailure {
 }
 
 /// The replacement of all machines of a cluster.
+#[stored(fields = 4)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Renewal {
     /// Machines of runs before this one are replaced.
@@ -80,6 +83,7 @@ impl Renewal {
 }
 
 /// A decision about the number of a cluster's nodes.
+#[stored(fields = 6)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct ScalingDecision {
     /// When it was made.
@@ -97,6 +101,7 @@ pub struct ScalingDecision {
 }
 
 /// What a rule contributes to a decision.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct RuleInput {
     /// The rule in a few words, because the policy may have other rules when somebody reads this.
@@ -108,6 +113,7 @@ pub struct RuleInput {
 }
 
 /// How many nodes a rule wants.
+#[stored(variants = 4)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Want {
     /// The cluster should have this many nodes in total.

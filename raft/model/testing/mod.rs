@@ -912,6 +912,10 @@ pub fn settings() -> Settings {
     }
 }
 
+pub fn plane_settings() -> PlaneSettings {
+    PlaneSettings { keep_bytes: Some(1 << 33), ..settings().into() }
+}
+
 pub fn check_output() -> CheckOutput {
     CheckOutput {
         at: Timestamp(5),

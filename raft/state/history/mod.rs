@@ -144,7 +144,7 @@ impl State {
 
     /// Deletes the events of the audit trail that are older than the settings say.
     pub(super) fn expire_audit(&mut self) {
-        let oldest = self.globals.clock.expiry - self.globals.settings.keep_audit;
+        let oldest = self.globals.clock.expiry - self.settings().keep_audit;
         let is_old = |id: &&EventId| self.history.events.get(*id).is_some_and(|event| event.at < oldest);
         let old = self.history.retention.audit_by_age.iter().take(FORGOTTEN_MAX / 4).take_while(is_old);
         for id in old.copied().collect::<Vec<_>>() {

@@ -15,7 +15,7 @@ use rscaler_command::{Outcome, Rejection, RejectionKind, Reply};
 use rscaler_decide::watch::AlarmKey;
 use rscaler_model::{
     Acknowledgement, Detail, Elapsed, EventKind, Held, Kind, Name, Notification, Notify, Occasion, Origin,
-    Status, Timestamp, WindowPart,
+    Status, Timestamp, WindowPart, stored,
 };
 
 /// How often alerts are looked at without a reason. Maintenance windows end, and nodes and triggers are deleted, unannounced.
@@ -28,6 +28,7 @@ const CALM: Duration = Duration::from_secs(900);
 const LOOKED_AT_MAX: usize = if cfg!(test) { 200 } else { 10_000 };
 const NOTE_BYTES_MAX: usize = 1024;
 
+#[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum Phase {
     Ok,
@@ -36,6 +37,7 @@ pub(crate) enum Phase {
 }
 
 /// An alarm that has fired within the last hour, or whose end has not been told.
+#[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Alert {
     /// Its last firing.
@@ -52,6 +54,7 @@ pub(crate) struct Alert {
 }
 
 /// How far the messages of a trigger with alerts have come.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Alerting {
     pub(crate) next_look: Elapsed,
@@ -61,6 +64,7 @@ pub(crate) struct Alerting {
 }
 
 /// The time from a first message until the one that says that nothing fires any more.
+#[stored(fields = 7)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Incident {
     pub(crate) id: Timestamp,

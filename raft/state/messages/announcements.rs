@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::alerts::{Incident, Phase};
 use crate::State;
 use rscaler_model::{
-    Action, ActionKind, Elapsed, Kind, Name, Notification, PeerId, Preset, Spec, Status, Timestamp,
+    Action, ActionKind, Elapsed, Kind, Name, Notification, PeerId, Preset, Spec, Status, Timestamp, stored,
 };
 
 /// How long a recovery is sent again. Alertmanager's documentation asks for this.
@@ -19,6 +19,7 @@ const RECOVERY_KEPT: Duration = Duration::from_secs(300);
 const UNDELIVERED_RECOVERY_KEPT: Duration = Duration::from_secs(24 * 3600);
 
 /// An incident that an Alertmanager knows of.
+#[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Announcement {
     /// The labels of the trigger at the first message. They identify the alert, so they must not change before its end.

@@ -9,10 +9,10 @@ use crate::State;
 use crate::tasks::needs::able;
 use crate::tasks::shorten;
 use rscaler_command::{EndingResult, Outcome, Reply};
-use rscaler_model::level;
 use rscaler_model::{
     Action, Cause, Kind, Name, Needs, PeerId, Retry, RunId, Task, TaskId, TaskState, Timestamp,
 };
+use rscaler_model::{level, stored};
 use rscaler_util::backoff;
 
 /// The longest pause between attempts, whatever a receiver asks for.
@@ -26,6 +26,7 @@ const CLOCK_STEP: Duration = Duration::from_secs(1);
 const REASON_BYTES_MAX: usize = 1024;
 
 /// The last failure of a receiver that has not taken a message since.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Refusal {
     /// When the failures began.

@@ -12,6 +12,7 @@ use crate::tasks::shorten;
 use rscaler_model::{
     Action, Actor, Cause, Detail, Elapsed, EventKind, Kind, Name, Notification, Occasion, OnFailure, Retry,
     RetryOn, Run, RunId, RunState, Schedule, Scope, SeriesKey, Status, Target, Task, TaskId, Timestamp,
+    stored,
 };
 
 /// How long failed runs are gathered for one message.
@@ -24,6 +25,7 @@ const REPLACED: &str = "a newer message has replaced it";
 const SENT_MAX: usize = if cfg!(test) { 4 } else { 100 };
 
 /// Failed runs that have not been told yet.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Failures {
     pub(crate) due: Elapsed,
@@ -33,7 +35,7 @@ pub(crate) struct Failures {
 impl State {
     /// The actions that an object names, or else those of the settings.
     pub(crate) fn receivers<'a>(&'a self, own: Option<&'a [Name]>) -> &'a [Name] {
-        own.unwrap_or(&self.globals.settings.notify)
+        own.unwrap_or(&self.settings().notify)
     }
 
     fn receivers_of(&self, (kind, name): &(Kind, Name)) -> &[Name] {

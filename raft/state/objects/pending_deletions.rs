@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::State;
 use crate::triggers::forget::FORGOTTEN_MAX;
 use rscaler_command::{Rejection, RejectionKind};
-use rscaler_model::{Kind, Name};
+use rscaler_model::{Kind, Name, stored};
 
 /// The most work that one entry does here, measured in rows of checks. Takes about 5 ms.
 const WORK_MAX: usize = if cfg!(test) { 64 } else { 4_096 };
@@ -18,6 +18,7 @@ const WORK_MAX: usize = if cfg!(test) { 64 } else { 4_096 };
 const SERIES_COST: usize = 4;
 
 /// How much of what is left of an object was already deleted.
+#[stored(fields = 1)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct PendingDeletion {
     /// A counter's checks are deleted node by node, in order; this is the next.

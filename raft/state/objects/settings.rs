@@ -1,12 +1,11 @@
 //! Settings of the whole control plane.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use super::validate::receivers;
 use crate::{SampleRoom, State};
 use rscaler_command::{FieldError, Outcome, Rejection, RejectionKind, Reply};
-use rscaler_model::{DAY, EventKind, Kind, Origin, Revision, Settings, ValidationErrors};
+use rscaler_model::{DAY, EventKind, Kind, Origin, PlaneSettings, Settings, ValidationErrors};
 use rscaler_series::{INDEX_MAX, Retention};
 
 const KEEP_LEAST: Duration = Duration::from_secs(3600);
@@ -16,8 +15,7 @@ impl State {
     pub(crate) fn change_settings(
         &mut self,
         origin: &Origin,
-        settings: &Settings,
-        keep_bytes: Option<u64>,
+        wanted: &PlaneSettings,
         version: Option<u64>,
     ) -> Outcome {
         let now = self.globals.settings_version;
@@ -27,6 +25,8 @@ impl State {
             );
             return Err(Rejection::new(RejectionKind::VersionMoved, message));
         }
+        let settings = &wanted.basic;
+        let keep_bytes = wanted.keep_bytes;
         let kept = [
             ("/keep_raw", settings.keep_raw),
             ("/keep_five_minutes", settings.keep_five_minutes),
@@ -75,31 +75,30 @@ impl State {
             let message = format!("{}: {}", fields[0].pointer, fields[0].detail);
             return Err(Rejection { kind: RejectionKind::Invalid, message, fields });
         }
-        let kept_bytes = self.sample_room().keep_bytes;
-        if self.globals.settings != *settings || kept_bytes != keep_bytes {
+        let before = self.plane_settings();
+        if before != *wanted {
             let mut message = "settings were changed".to_string();
-            if kept_bytes != keep_bytes {
-                self.set_keep_bytes(keep_bytes);
-                // The stored form of the settings has no field for it, so the details of the event can't show it.
+            if before.keep_bytes != keep_bytes {
+                self.limit_will_change(keep_bytes);
                 let text =
                     |bytes: Option<u64>| bytes.map_or("no limit".to_string(), |it| format!("{it} bytes"));
-                message += &format!(": `keep_bytes` from {} to {}", text(kept_bytes), text(keep_bytes));
+                message +=
+                    &format!(": `keep_bytes` from {} to {}", text(before.keep_bytes), text(keep_bytes));
             }
-            let before = std::mem::replace(&mut self.globals.settings, settings.clone());
-            if before.notify.is_empty() && !settings.notify.is_empty() {
+            self.store_settings(wanted.clone());
+            if before.basic.notify.is_empty() && !settings.notify.is_empty() {
                 let triggers: Vec<_> = self.objects_of(Kind::Trigger).map(|(name, _)| name.clone()).collect();
                 triggers.iter().for_each(|trigger| self.receivers_changed(trigger));
             }
             self.globals.settings_version += 1;
-            self.globals_changed.set();
-            let revision = || Some(Revision::Settings(Arc::new((before, settings.clone()))));
-            self.record_revision(origin, EventKind::SettingsChanged, message, revision);
+            let revision = self.settings_revision(before, wanted.clone());
+            self.record_revision(origin, EventKind::SettingsChanged, message, || Some(revision));
         }
         Ok(Reply::Settings { version: self.globals.settings_version })
     }
 
     pub(crate) fn retention(&self) -> Retention {
-        retention(&self.globals.settings)
+        retention(self.settings())
     }
 }
 

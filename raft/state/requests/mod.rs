@@ -24,12 +24,13 @@ pub(super) use tables::Tables;
 use super::State;
 use crate::limits;
 use rscaler_command::{Outcome, Proposal, Rejection, RejectionKind};
-use rscaler_model::{Actor, Elapsed, RequestId};
+use rscaler_model::{Actor, Elapsed, RequestId, stored};
 
 /// How many bytes an outcome takes in addition to its encoded form.
 const ROW_BYTES: usize = 320;
 
 /// The outcome of a request.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(super) struct CachedOutcome {
     /// When it was applied.

@@ -11,6 +11,7 @@ use crate::{Notice, State};
 use rscaler_command::{DueTimes, Outcome, Rejection, RejectionKind, Reply};
 use rscaler_model::{
     Actor, Cause, EventKind, Kind, Missed, Name, Object, Origin, Overlap, RunId, Schedule, Scope, Timestamp,
+    stored,
 };
 
 /// The most runs that one tick begins.
@@ -19,6 +20,7 @@ const BEGUN_MAX: usize = if cfg!(test) { 32 } else { 500 };
 const CORRECTION: Duration = Duration::from_secs(3 * 3600);
 
 /// How far a schedule has come.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct ScheduleProgress {
     /// All times up to this one were applied, or came before the schedule.

@@ -450,7 +450,7 @@ mod tests {
     fn a_retention_for_whose_index_there_is_no_room_is_refused() {
         let mut driver = Driver::new();
         driver.use_level();
-        let (mut state, origin) = (driver.state, Actor::System.into());
+        let (state, origin) = (&mut driver.state, Actor::System.into());
         for instance in (0..90_000).map(|number: u32| number.to_string()) {
             let (at, key) =
                 (state.at(1), KeyRef { counter: "a", node: "", jvm: None, instance: Some(&instance) });
@@ -458,7 +458,7 @@ mod tests {
         }
         let mut keep = |days| {
             let settings = Settings { keep_raw: DAY * days, ..state.settings().clone() };
-            state.change_settings(&origin, &settings, None, None)
+            state.change_settings(&origin, &state.settings_with(&settings, None), None)
         };
         assert!(
             keep(3650)
@@ -470,11 +470,11 @@ mod tests {
 
         // While the limit on the disk cuts samples off, they need no index. A higher limit ends that.
         let long = Settings { keep_raw: DAY * 3650, ..state.settings().clone() };
-        state.set_keep_bytes(Some(1 << 30));
+        state.store_settings(state.settings_with(state.settings(), Some(1 << 30)));
         state.cut_samples(state.clock().wall - DAY * 20, 1 << 30).unwrap();
-        assert!(state.change_settings(&origin, &long, Some(1 << 30), None).is_ok());
+        assert!(state.change_settings(&origin, &state.settings_with(&long, Some(1 << 30)), None).is_ok());
         state.follow_series_rules();
-        assert!(state.change_settings(&origin, &long, Some(2 << 30), None).is_err());
+        assert!(state.change_settings(&origin, &state.settings_with(&long, Some(2 << 30)), None).is_err());
     }
 
     #[test]

@@ -7,16 +7,17 @@ use serde::{Deserialize, Serialize};
 use crate::State;
 use crate::clock::in_words;
 use rscaler_command::{Outcome, Rejection, Reply};
-use rscaler_model::{Actor, DAY, EventKind, Timestamp, level};
+use rscaler_model::{Actor, DAY, EventKind, Timestamp, level, stored};
 use rscaler_series::{Retention, Rules};
 
 /// The limit never deletes samples that are younger than this.
 const ALWAYS_KEPT: Duration = Duration::from_secs(3600);
 
 /// The only row of its table. It is absent until it differs from its default, so that older peers can read the state.
+#[stored(fields = 6)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct SampleRoom {
-    /// The setting: how many bytes the samples may take on each peer. `None` is no limit.
+    /// A copy of the setting: how many bytes the samples may take on each peer. `None` is no limit.
     pub keep_bytes: Option<u64>,
     /// The limit has deleted the samples before this time. Forgotten when the limit is raised.
     pub(crate) cut_before: Option<Timestamp>,
@@ -46,6 +47,10 @@ impl SampleRoom {
 impl State {
     /// The limit on the disk space of samples, and what was deleted for lack of room.
     pub fn sample_room(&self) -> SampleRoom {
+        SampleRoom { keep_bytes: self.keep_bytes(), ..self.room_row() }
+    }
+
+    pub(crate) fn room_row(&self) -> SampleRoom {
         self.samples.room.get(&()).map(|room| **room).unwrap_or_default()
     }
 
@@ -53,11 +58,11 @@ impl State {
     pub fn samples_cut_before(&self) -> Option<Timestamp> {
         let settings = self.settings();
         let longest = settings.keep_hours.max(settings.keep_five_minutes).max(settings.keep_raw);
-        self.sample_room().cut_before.filter(|before| *before > self.globals.clock.expiry - longest)
+        self.room_row().cut_before.filter(|before| *before > self.globals.clock.expiry - longest)
     }
 
     pub(crate) fn follow_series_rules(&mut self) {
-        self.series.follow(self.series_rules(self.retention(), self.sample_room().keep_bytes));
+        self.series.follow(self.series_rules(self.retention(), self.keep_bytes()));
     }
 
     /// The rules that hold with these settings.
@@ -87,18 +92,18 @@ impl State {
         (before > self.series.kept_since()).then_some(Timestamp(before))
     }
 
-    pub(crate) fn set_keep_bytes(&mut self, keep_bytes: Option<u64>) {
-        let mut room = self.sample_room();
-        if room.is_raised_by(keep_bytes) {
+    pub(crate) fn limit_will_change(&mut self, keep_bytes: Option<u64>) {
+        let mut room = self.room_row();
+        if self.sample_room().is_raised_by(keep_bytes) {
             room.cut_before = None;
         }
-        (room.keep_bytes, room.told[CUT]) = (keep_bytes, None);
-        self.samples.room.insert((), room);
+        room.told[CUT] = None;
+        self.samples.put_room(room);
     }
 
     pub(crate) fn cut_samples(&mut self, before: Timestamp, keep_bytes: u64) -> Outcome {
-        let mut room = self.sample_room();
-        if room.keep_bytes != Some(keep_bytes) {
+        let mut room = self.room_row();
+        if self.keep_bytes() != Some(keep_bytes) {
             return Err(Rejection::stale("`keep_bytes` was changed since the samples were measured"));
         }
         let Some(before) = self.effective_cut(before) else { return Ok(Reply::Done) };
@@ -107,7 +112,7 @@ impl State {
         let age = in_words(self.globals.clock.wall.since(before));
         let message = format!("samples have reached `keep_bytes`: those older than {age} are deleted");
         self.tell_daily(&mut room.told[CUT], message);
-        self.samples.room.insert((), room);
+        self.samples.put_room(room);
         Ok(Reply::Done)
     }
 
@@ -115,13 +120,13 @@ impl State {
         if count == 0 {
             return;
         }
-        let mut room = self.sample_room();
+        let mut room = self.room_row();
         room.given_way += count;
         room.given_way_at = Some(self.globals.clock.wall);
         let message =
             "there is no room for more series: the samples of the nodes that were removed first are deleted";
         self.tell_daily(&mut room.told[GIVEN_WAY], message.to_string());
-        self.samples.room.insert((), room);
+        self.samples.put_room(room);
     }
 
     fn tell_daily(&mut self, told: &mut Option<Timestamp>, message: String) {
@@ -133,9 +138,9 @@ impl State {
     }
 
     pub(crate) fn next_departure(&mut self) -> u64 {
-        let mut room = self.sample_room();
+        let mut room = self.room_row();
         room.departures += 1;
-        self.samples.room.insert((), room);
+        self.samples.put_room(room);
         room.departures
     }
 }

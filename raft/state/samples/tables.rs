@@ -35,6 +35,10 @@ impl Tables {
         &self.checks
     }
 
+    pub(crate) fn put_room(&mut self, room: SampleRoom) {
+        self.room.insert((), room);
+    }
+
     pub(super) fn put_check(&mut self, key: (Name, Name), status: CheckStatus) {
         if status.is_calm() {
             self.troubled_checks.remove(&key);

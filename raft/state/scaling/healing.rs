@@ -21,7 +21,7 @@ impl State {
 
     /// Notes since when a node can't be reached and by whom, if the control plane has made its machine.
     pub(crate) fn note_reachability(&mut self, node: &Name, failure: Option<FailureKind>) {
-        let Some(machine) = self.scaling.machines.get(node) else { return };
+        let Some(machine) = self.machine(node) else { return };
         let now = self.globals.clock.wall;
         let answers = is_answer(failure);
         let since = machine.unreachable.filter(|_| !answers).unwrap_or(now);

@@ -1,4 +1,4 @@
-//! The second row of a machine ([`MachineFacts`]), and the reports and findings that need it.
+//! The [`MachineFacts`], and the reports and findings that need them.
 
 use std::sync::Arc;
 
@@ -17,11 +17,6 @@ impl State {
         self.level_in_log() >= MACHINE_FACTS
     }
 
-    /// The second row of a node's machine.
-    pub fn machine_facts(&self, node: &Name) -> Option<&Arc<MachineFacts>> {
-        self.scaling.machine_facts.get(node)
-    }
-
     /// The EC2 profile of a machine, as it is now.
     pub fn profile_of(&self, machine: &Machine) -> Option<&Ec2Profile> {
         match &machine.source {
@@ -34,17 +29,17 @@ impl State {
         if !self.keeps_machine_facts() || !self.scaling.machines.contains(node) {
             return;
         }
-        let before = self.scaling.machine_facts.get(node).map(|facts| (**facts).clone()).unwrap_or_default();
+        let before = self.machine_facts(node).map(|facts| (**facts).clone()).unwrap_or_default();
         let mut after = before.clone();
         change(&mut after);
         if after != before {
-            self.scaling.machine_facts.insert(node.clone(), after);
+            self.store_facts(node, Arc::new(after));
             self.notify(crate::Notice::Machine(node.clone()));
         }
     }
 
     pub(crate) fn is_unhealthy(&self, node: &Name) -> bool {
-        self.scaling.machine_facts.get(node).is_some_and(|facts| facts.unhealthy)
+        self.machine_facts(node).is_some_and(|facts| facts.unhealthy)
     }
 
     /// Whether its provider, a peer or a load balancer finds that a machine does not work.
@@ -65,7 +60,7 @@ impl State {
 
     /// Adds to the registrations of a machine. Returns false if they are too many or too long.
     pub(crate) fn add_registrations(&mut self, node: &Name, new: &[Registration]) -> bool {
-        let known = self.scaling.machine_facts.get(node).and_then(|facts| facts.registered.clone());
+        let known = self.machine_facts(node).and_then(|facts| facts.registered.clone());
         let mut all = [known.unwrap_or_default().as_slice(), new].concat();
         all.sort();
         all.dedup();
@@ -88,9 +83,9 @@ impl State {
             return;
         }
         let has_one = |facts: &MachineFacts| facts.registered.iter().flatten().any(|it| new.contains(it));
-        let former =
-            self.scaling.machine_facts.iter().filter(|(other, facts)| *other != node && has_one(facts));
-        for other in former.map(|(other, _)| other.clone()).collect::<Vec<_>>() {
+        let others = self.machines().map(|(other, _)| other).filter(|other| *other != node);
+        let former = others.filter(|other| self.machine_facts(other).is_some_and(|facts| has_one(facts)));
+        for other in former.cloned().collect::<Vec<_>>() {
             self.change_facts(&other, |facts| {
                 facts.registered.iter_mut().for_each(|all| all.retain(|it| !new.contains(it)));
             });
@@ -99,7 +94,7 @@ impl State {
 
     /// Whether a load balancer may have to let a machine go before it is deleted.
     pub(crate) fn may_drain(&self, node: &Name) -> bool {
-        match self.scaling.machine_facts.get(node).and_then(|facts| facts.registered.as_ref()) {
+        match self.machine_facts(node).and_then(|facts| facts.registered.as_ref()) {
             Some(registered) => !registered.is_empty(),
             None => {
                 let profile = self.machine(node).and_then(|machine| self.profile_of(machine));
@@ -111,7 +106,7 @@ impl State {
     /// Whether a load balancer knows a machine by its address. It would keep that after the machine's end, and send requests to
     /// the next machine that gets it.
     pub(crate) fn is_registered_by_address(&self, node: &Name, instance: &str) -> bool {
-        let registered = self.scaling.machine_facts.get(node).and_then(|facts| facts.registered.as_ref());
+        let registered = self.machine_facts(node).and_then(|facts| facts.registered.as_ref());
         registered.is_some_and(|all| all.iter().any(|it| it.target != instance))
     }
 

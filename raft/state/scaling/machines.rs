@@ -41,18 +41,18 @@ impl ClusterSize {
 impl State {
     /// The machine of a node, if the control plane has made it.
     pub fn machine(&self, node: &Name) -> Option<&Arc<Machine>> {
-        self.scaling.machines.get(node)
+        self.scaling.machines.get(node).map(|row| &row.machine)
     }
 
     /// All machines, by the names of their nodes.
     pub fn machines(&self) -> impl Iterator<Item = (&Name, &Arc<Machine>)> {
-        self.scaling.machines.iter()
+        self.scaling.machines.iter().map(|(node, row)| (node, &row.machine))
     }
 
     /// The machines of a cluster.
     pub fn machines_of(&self, cluster: &Name) -> impl Iterator<Item = (&Name, &Arc<Machine>)> {
         let nodes = self.scaling.machines_of.get(cluster).into_iter().flatten();
-        nodes.filter_map(|node| self.scaling.machines.get(node).map(|machine| (node, machine)))
+        nodes.filter_map(|node| self.machine(node).map(|machine| (node, machine)))
     }
 
     /// How many nodes a cluster has.
@@ -81,12 +81,12 @@ impl State {
 
     /// Whether a node takes part in the work of its cluster. Only machines that are being made or removed do not.
     pub fn is_in_service(&self, node: &Name) -> bool {
-        self.scaling.machines.get(node).is_none_or(|machine| machine.stage == MachineStage::InService)
+        self.machine(node).is_none_or(|machine| machine.stage == MachineStage::InService)
     }
 
     /// Whether peers should collect the counters of a node.
     pub(crate) fn is_up(&self, node: &Name) -> bool {
-        self.scaling.machines.get(node).is_none_or(|machine| machine.stage >= MachineStage::Reachable)
+        self.machine(node).is_none_or(|machine| machine.stage >= MachineStage::Reachable)
     }
 
     /// Replaces the row of a machine, or deletes it.
@@ -94,14 +94,14 @@ impl State {
         let before = match after {
             Some(machine) => {
                 self.index_machine(node, &machine);
-                self.scaling.machines.insert(node.clone(), machine)
+                self.scaling.set_machine(node, machine)
             }
             None => {
-                self.scaling.machine_facts.remove(node);
-                self.scaling.machines.remove(node)
+                self.forget_old_facts(node);
+                self.scaling.machines.remove(node).map(|row| Arc::clone(&row.machine))
             }
         };
-        let now = self.scaling.machines.get(node).map(Arc::clone);
+        let now = self.machine(node).map(Arc::clone);
         if let Some(before) = before {
             self.unindex_machine(node, &before, now.as_deref());
         }
@@ -109,7 +109,7 @@ impl State {
     }
 
     pub(crate) fn change_machine(&mut self, node: &Name, change: impl FnOnce(&mut Machine)) {
-        let Some(mut machine) = self.scaling.machines.get(node).map(|machine| (**machine).clone()) else {
+        let Some(mut machine) = self.machine(node).map(|machine| (**machine).clone()) else {
             return;
         };
         change(&mut machine);
@@ -145,8 +145,7 @@ impl State {
     }
 
     pub(crate) fn index_machines(&mut self) {
-        let machines: Vec<_> =
-            self.scaling.machines.iter().map(|(node, row)| (node.clone(), Arc::clone(row))).collect();
+        let machines: Vec<_> = self.machines().map(|(node, row)| (node.clone(), Arc::clone(row))).collect();
         for (node, machine) in machines {
             self.index_machine(&node, &machine);
         }
@@ -155,7 +154,7 @@ impl State {
     /// Takes the places of a run that begins.
     pub(crate) fn take_places(&mut self, run: RunId, cause: &Cause, places: Places) {
         if !matches!(cause, Cause::Scaling { .. }) {
-            let of = |node: &Name| self.scaling.machines.get(node).map(|machine| machine.cluster.clone());
+            let of = |node: &Name| self.machine(node).map(|machine| machine.cluster.clone());
             for cluster in places.leaving.iter().filter_map(of).collect::<Vec<_>>() {
                 self.people_changed(&cluster, -1);
             }
@@ -194,7 +193,7 @@ impl State {
         let now = self.globals.clock.wall;
         let text = |text: &String| shorten(text, Machine::TEXT_BYTES_MAX);
         let Some(node) = &task.node else { return false };
-        let machine = self.scaling.machines.get(node).filter(|machine| machine.run == Some(task.run));
+        let machine = self.machine(node).filter(|machine| machine.run == Some(task.run));
         let Some(mut machine) = machine.map(|machine| (**machine).clone()) else { return false };
         let reached = |stage: MachineStage, machine: &mut Machine| {
             if machine.stage < stage {
@@ -350,7 +349,7 @@ impl State {
         let failure = ScalingFailure { run: Some(run), reason: self.failure_of(run) };
         let is_cancelled = self.run(run).is_some_and(|run| run.cancel_requested);
         for node in nodes {
-            let Some(machine) = self.scaling.machines.get(&node).map(Arc::clone) else { continue };
+            let Some(machine) = self.machine(&node).map(Arc::clone) else { continue };
             self.set_waiting(&node, None);
             match machine.stage {
                 MachineStage::InService => self.change_machine(&node, |machine| machine.run = None),
@@ -404,8 +403,7 @@ impl State {
     pub(crate) fn serves_in(&self, run: RunId, node: &Name) -> bool {
         let is_held =
             |machine: &Arc<Machine>| machine.stage == MachineStage::Leaving && machine.run == Some(run);
-        self.is_in_service(node)
-            || self.scaling.machines.get(node).is_some_and(is_held) && self.has_skipped(run, node)
+        self.is_in_service(node) || self.machine(node).is_some_and(is_held) && self.has_skipped(run, node)
     }
 
     /// What went wrong in a run, in words: the first task that did not succeed, and the reason.
@@ -425,7 +423,7 @@ impl State {
     /// Keeps the nodes of all machines, as if people had made the machines. They belong to the control plane from which this
     /// state was restored, which may still use them.
     pub(crate) fn disown_machines(&mut self) {
-        for node in self.scaling.machines.iter().map(|(node, _)| node.clone()).collect::<Vec<_>>() {
+        for node in self.machines().map(|(node, _)| node.clone()).collect::<Vec<_>>() {
             self.put_machine(&node, None);
         }
     }

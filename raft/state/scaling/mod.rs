@@ -12,7 +12,7 @@ pub(super) mod places;
 pub(super) mod removals;
 pub(super) mod renewal;
 pub(super) mod scaling_history;
-mod tables;
+pub(super) mod tables;
 pub(super) mod zones;
 
 #[cfg(test)]
@@ -105,7 +105,7 @@ impl State {
 
     /// Whether the samples of a node count.
     pub(super) fn is_warm(&self, node: &Name, policy: &ScalingPolicy) -> bool {
-        self.scaling.machines.get(node).is_none_or(|machine| {
+        self.machine(node).is_none_or(|machine| {
             machine.stage == MachineStage::InService
                 && self.globals.clock.wall.since(machine.since) >= policy.warm_up
         })

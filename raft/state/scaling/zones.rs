@@ -105,7 +105,7 @@ impl State {
     }
 
     fn choice_of(&self, node: &Name) -> Option<&MachineChoice> {
-        self.scaling.machine_facts.get(node)?.choice.as_ref()
+        self.machine_facts(node)?.choice.as_ref()
     }
 
     /// Whether the cluster would have fewer machines on demand than its profile wants if this one left.
@@ -123,8 +123,7 @@ impl State {
     ) {
         let Some(machine) = self.machine(node) else { return };
         let cluster = machine.cluster.clone();
-        let mut facts =
-            self.scaling.machine_facts.get(node).map(|facts| (**facts).clone()).unwrap_or_default();
+        let mut facts = self.machine_facts(node).map(|facts| (**facts).clone()).unwrap_or_default();
         let mut down = Vec::new();
         let mut choice = None;
         if let Some(profile) = self.profile_of(machine) {

@@ -226,6 +226,32 @@ fn zones_stay_even_when_many_come_at_once_and_when_they_are_renewed_or_leave() {
 }
 
 #[test]
+fn the_facts_of_machines_join_their_rows_once_all_peers_know_tags() {
+    let facts = |state: &crate::State| -> Vec<_> {
+        state.machines().map(|(node, _)| Arc::clone(state.machine_facts(node).unwrap())).collect()
+    };
+    let old_rows =
+        |state: &crate::State| (1..=8).filter_map(|n| state.row(format!("mweb-{n}").as_bytes())).count();
+    let mut world = World::new(&["a1", "b1"], |_| ());
+    world.scale(4);
+    let before = facts(&world.driver.state);
+    world.driver.restart();
+    world.driver.use_level();
+    for left in [4, 1, 0] {
+        world.driver.restart();
+        assert_eq!(old_rows(&world.driver.state), left);
+        assert_eq!(facts(&world.driver.state), before);
+        world.driver.pass(1000);
+    }
+    world.scale(8);
+    assert_eq!(world.spread(), "4 a, 4 b");
+    assert_eq!(facts(&world.driver.state)[..4], before);
+    assert_eq!(old_rows(&world.driver.state), 0);
+    world.scale(0);
+    assert_eq!(world.driver.state.machine_facts(&name("web-1")), None);
+}
+
+#[test]
 fn machines_of_an_earlier_release_count_and_keep_their_load_balancers() {
     let mut world = World::new(&["a1", "b1"], |_| ());
     world.is_old = true;

@@ -10,6 +10,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::sizes::Sizes;
+use rscaler_model::Leveled;
 use rscaler_series::{MakeValue, RowChange};
 use rscaler_util::work::rows_touched;
 
@@ -308,12 +309,15 @@ pub(crate) trait Rows {
     fn value(&self, key: &[u8]) -> Option<Vec<u8>>;
     /// Calls `show` with the key and value of every row, in key order. Keys begin with the prefix byte.
     fn each(&self, show: &mut dyn FnMut(Vec<u8>, Vec<u8>));
+    /// The highest feature level of a row.
+    #[cfg(test)]
+    fn level(&self) -> u16;
 }
 
 impl<K, V> Rows for Table<K, V>
 where
     K: RowKey,
-    V: Clone + Serialize + DeserializeOwned + Send + Sync + 'static,
+    V: Clone + Leveled + Serialize + DeserializeOwned + Send + Sync + 'static,
 {
     fn prefix(&self) -> u8 {
         self.prefix
@@ -367,5 +371,10 @@ where
         for (key, row) in &self.rows {
             show(key_bytes(self.prefix, key), rscaler_codec::encode_plain(&*row.value));
         }
+    }
+
+    #[cfg(test)]
+    fn level(&self) -> u16 {
+        self.rows.values().map(|row| row.value.feature_level()).max().unwrap_or(0)
     }
 }

@@ -14,12 +14,13 @@ use crate::limits::DUE_RUNS_BYTES;
 use crate::{Notice, State};
 use rscaler_command::{Rejection, RejectionKind};
 use rscaler_decide::watch::{AlarmKey, Environment};
-use rscaler_model::{Actor, Cause, EventId, Evidence, Name, RunId, RunOwner, Scope};
+use rscaler_model::{Actor, Cause, EventId, Evidence, Name, RunId, RunOwner, Scope, stored};
 
 /// The most runs that one tick begins, or tries to begin.
 const BEGUN_MAX: usize = if cfg!(test) { 32 } else { 500 };
 
 /// A firing whose run waits for room.
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct DueRun {
     pub(crate) trigger: Name,

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::State;
 use rscaler_decide::watch::AlarmKey;
-use rscaler_model::{Name, SeriesId, Subject};
+use rscaler_model::{Name, SeriesId, Subject, stored};
 
 /// The most rows that one entry deletes here. Takes about 5 ms.
 pub(crate) const FORGOTTEN_MAX: usize = if cfg!(test) { 5 } else { 4_096 };
@@ -17,6 +17,7 @@ pub(crate) const FORGOTTEN_MAX: usize = if cfg!(test) { 5 } else { 4_096 };
 pub(crate) const ALL_CONDITIONS: u16 = u16::MAX;
 
 /// What still has to be deleted of a trigger.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Forgetting {
     /// The conditions whose subjects are deleted, as bits.
@@ -26,6 +27,7 @@ pub(crate) struct Forgetting {
 }
 
 /// What happens to a trigger's alarms. If it is changed twice, the greater value counts.
+#[stored(variants = 3)]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) enum AlarmsLeft {
     /// They stay. Those without a subject recover when the trigger is watched again.

@@ -13,7 +13,9 @@ use serde::{Deserialize, Serialize};
 use super::Watching;
 use crate::State;
 use rscaler_decide::watch::{Plan, Sample, TriggerEvent, Watch};
-use rscaler_model::{Counter, Kind, Name, SeriesId, SeriesKey, Subject, Timestamp, Watched, cluster_place};
+use rscaler_model::{
+    Counter, Kind, Name, SeriesId, SeriesKey, Subject, Timestamp, Watched, cluster_place, stored,
+};
 
 /// The most nodes, series and subjects that one entry adds to watches. Takes about 10 ms.
 const ROWS_MAX: usize = if cfg!(test) { 64 } else { 8_000 };
@@ -21,6 +23,7 @@ const ROWS_MAX: usize = if cfg!(test) { 64 } else { 8_000 };
 const INTERVAL_UNKNOWN: std::time::Duration = std::time::Duration::from_secs(10);
 
 /// Where to continue with a watch that is built in parts.
+#[stored(variants = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum NextPart {
     /// With this node and its series.

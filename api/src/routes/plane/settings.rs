@@ -1,6 +1,6 @@
 //! Settings that apply to the whole control plane.
 
-use rscaler_command::{Command, Reply};
+use rscaler_command::Reply;
 use rscaler_state::State;
 use utoipa::openapi::Required;
 use warp::http::StatusCode;
@@ -31,9 +31,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 }
 
 fn current(request: &Request) -> Settings {
-    request.ctx.handle().read(|state| {
-        Settings::new(state.settings(), state.sample_room().keep_bytes, state.settings_version())
-    })
+    request.ctx.handle().read(|state| Settings::of(&state.plane_settings(), state.settings_version()))
 }
 
 async fn show(request: Request) -> Answer {
@@ -62,19 +60,13 @@ async fn change(mut request: Request) -> Answer {
         let mut document = serde_json::to_value(&found).map_err(|error| Problem::internal(&error))?;
         merge(&mut document, &patch);
         let wanted = read_as::<Settings>(document)?;
-        let settings = rscaler_model::Settings::from(wanted.clone());
         // The settings must still have the version that the patch was merged with.
         let (version, is_given) = match guard {
             Guard::Version(version) => (version, true),
             _ => (found.version, false),
         };
-        // The other settings can be changed while some peers are too old for this one.
-        let command = if wanted.keep_bytes == found.keep_bytes {
-            Command::ChangeSettings { settings, version: Some(version) }
-        } else {
-            let keep_bytes = wanted.keep_bytes.map(|size| size.0);
-            Command::ChangeSettingsAndLimit { settings, keep_bytes, version: Some(version) }
-        };
+        let command =
+            request.ctx.handle().read(|state| state.settings_command(wanted.clone().into(), version));
         match request.submit(tried, command).await {
             Ok(Reply::Settings { version }) => {
                 let seen = |state: &State| (state.settings_version() >= version).then_some(());

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use rscaler_model::{Meta, Name, Object, Revision, Spec, StartedStep};
+use rscaler_model::{Meta, Name, Object, PlaneSettings, Revision, Spec, StartedStep};
 use serde_json::{Map, Value, json};
 
 use super::convert::{self, Detail};
@@ -16,16 +16,8 @@ pub(crate) fn revised_fields(name: Option<&Name>, revision: &Revision) -> Result
     match (revision, name) {
         (Revision::Object(before, after), Some(name)) => difference(name, before.as_ref(), after.as_ref()),
         (Revision::Object(..), None) => Ok(Vec::new()),
-        (Revision::Settings(both), _) => {
-            let mut out = Vec::new();
-            compare(
-                "",
-                &json!(Settings::new(&both.0, None, 0)),
-                &json!(Settings::new(&both.1, None, 0)),
-                &mut out,
-            );
-            Ok(out)
-        }
+        (Revision::Settings(both), _) => Ok(of_settings(&both.0.clone().into(), &both.1.clone().into())),
+        (Revision::PlaneSettings(both), _) => Ok(of_settings(&both.0, &both.1)),
         (Revision::Steps(steps), _) => {
             let mut out = Vec::new();
             for (position, step) in steps.iter().enumerate() {
@@ -34,6 +26,12 @@ pub(crate) fn revised_fields(name: Option<&Name>, revision: &Revision) -> Result
             Ok(out)
         }
     }
+}
+
+fn of_settings(before: &PlaneSettings, after: &PlaneSettings) -> Vec<Difference> {
+    let mut out = Vec::new();
+    compare("", &json!(Settings::of(before, 0)), &json!(Settings::of(after, 0)), &mut out);
+    out
 }
 
 /// What a step was to run, without the fields that are empty or only say how to run it.

@@ -4,9 +4,10 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::ActionContent;
-use crate::{Kind, Name, References, Summary, ValidationErrors};
+use crate::{Kind, Name, References, Summary, ValidationErrors, stored};
 
 /// Adds a node to the run's cluster, for a machine that an earlier step has made, and waits until it can be reached.
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct AddNodeAction {
     /// The variable of an earlier step's result with the host name or address; see [`super::Action::result`].

@@ -4,7 +4,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::ActionContent;
-use crate::{Capabilities, Kind, Name, Need, References, Summary, ValidationErrors, Value};
+use crate::{Capabilities, Kind, Name, Need, References, Summary, ValidationErrors, Value, stored};
 
 const FILES_MAX: usize = 100;
 const TAGS_MAX: usize = 100;
@@ -12,6 +12,7 @@ const VARIABLES_MAX: usize = 100;
 const TEXT_BYTES_MAX: usize = 4096;
 
 /// Runs an Ansible playbook once for all nodes of a step.
+#[stored(fields = 9)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct AnsibleAction {
     /// The playbook: a file object or its text.

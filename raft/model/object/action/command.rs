@@ -4,12 +4,13 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{ActionContent, is_variable};
-use crate::{References, Summary, ValidationErrors, Value};
+use crate::{References, Summary, ValidationErrors, Value, stored};
 
 const VALUES_MAX: usize = 256;
 const VALUE_BYTES_MAX: usize = 64 << 10;
 
 /// Runs a script on a node. Arguments and environment variables are passed as data, never inserted into a shell command.
+#[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct CommandAction {
     /// The script. Runs in the node's `sh` unless its first line names another interpreter.

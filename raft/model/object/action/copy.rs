@@ -3,12 +3,13 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::ActionContent;
-use crate::{Kind, Name, References, Summary, ValidationErrors};
+use crate::{Kind, Name, References, Summary, ValidationErrors, stored};
 
 const PATH_BYTES_MAX: usize = 4096;
 const OWNER_BYTES_MAX: usize = 128;
 
 /// Copies a file to nodes. A node that has the same file with the same owner and mode is not changed.
+#[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct CopyAction {
     /// The file object with the content.

@@ -4,7 +4,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::ActionContent;
-use crate::{Kind, MachineSource, Name, Need, References, Summary, ValidationErrors};
+use crate::{Kind, MachineSource, Name, Need, References, Summary, ValidationErrors, stored};
 
 /// The most steps that set up a node.
 pub(super) const INNER_STEPS_MAX: usize = 16;
@@ -13,6 +13,7 @@ pub(super) const INNER_STEPS_MAX: usize = 16;
 ///
 /// A run has several steps for it: one for each [`DeployPart`], and between them those in `steps`. So the steps that set up
 /// the node are like any others, and another peer continues with the present one.
+#[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct DeployNodeAction {
     /// Where the machine comes from.
@@ -30,6 +31,7 @@ pub struct DeployNodeAction {
 }
 
 /// A part of a [`DeployNodeAction`].
+#[stored(variants = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum DeployPart {
     /// Makes the machine and waits until a peer can log in.

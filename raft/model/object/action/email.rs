@@ -3,9 +3,10 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::ActionContent;
-use crate::{References, Summary, ValidationErrors, Value};
+use crate::{References, Summary, ValidationErrors, Value, stored};
 
 /// Sends a message by SMTP.
+#[stored(fields = 10)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct EmailAction {
     /// The name or address of the server.
@@ -31,6 +32,7 @@ pub struct EmailAction {
 }
 
 /// How the connection to a mail server is encrypted.
+#[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum SmtpSecurity {
     /// After a greeting in plain text. Nothing is sent to a server that does not offer it.

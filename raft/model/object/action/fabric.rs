@@ -4,13 +4,14 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::ActionContent;
-use crate::{Capabilities, Kind, Name, Need, References, Summary, ValidationErrors, Value};
+use crate::{Capabilities, Kind, Name, Need, References, Summary, ValidationErrors, Value, stored};
 
 const TASKS_MAX: usize = 100;
 const TASK_BYTES_MAX: usize = 4096;
 const FILES_MAX: usize = 100;
 
 /// Runs tasks of a Fabric script for a node.
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct FabricAction {
     /// The script: a file object or its text.

@@ -4,12 +4,13 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{ActionContent, AnsibleAction, FabricAction, PuppetAction};
-use crate::{Kind, Name, Need, References, Summary, ValidationErrors, Value};
+use crate::{Kind, Name, Need, References, Summary, ValidationErrors, Value, stored};
 
 const PATH_BYTES_MAX: usize = 1024;
 const INVENTORIES_MAX: usize = 16;
 
 /// Runs a fabfile, a playbook or a manifest that is part of a project. All paths are relative to the project's root.
+#[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ProjectAction {
     /// The project. A run uses one version of it in all steps.
@@ -28,6 +29,7 @@ pub struct ProjectAction {
 }
 
 /// The program that runs the script of a [`ProjectAction`].
+#[stored(variants = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[allow(missing_docs, reason = "the names say it all")]
 pub enum Tool {

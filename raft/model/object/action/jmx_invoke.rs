@@ -4,12 +4,13 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::ActionContent;
-use crate::{Kind, Name, Need, References, Summary, ValidationErrors, Value};
+use crate::{Kind, Name, Need, References, Summary, ValidationErrors, Value, stored};
 
 const ARGS_MAX: usize = 32;
 const ARG_BYTES_MAX: usize = 64 << 10;
 
 /// Invokes an operation of an MBean. The result is the task's output.
+#[stored(fields = 5)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct JmxInvokeAction {
     /// The profile of the node's JVM. `None` if the node has only one.

@@ -43,8 +43,8 @@ pub use self::sync_project::SyncProjectAction;
 pub use self::terminal::TerminalAction;
 pub use self::webhook::{Preset, WebhookAction};
 use super::{KindInfo, ObjectContent};
-use crate::level;
 use crate::{DAY, MIB, Name, Need, Parameter, References, Summary, TaskState, ValidationErrors};
+use crate::{level, stored};
 
 /// The largest encoded action. Larger scripts and input belong in a file, which the action can name.
 pub const ACTION_BYTES_MAX: usize = MIB;
@@ -53,6 +53,7 @@ const VARIABLE_BYTES_MAX: usize = 128;
 const SHELL_VARIABLES: [&str; 6] = ["PATH", "IFS", "ENV", "BASH_ENV", "HOME", "SHELL"];
 
 /// An action. It has a name if it is stored as an object, and none if it was given with a request.
+#[stored(fields = 8)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Action {
     /// The type of the action, with the settings of that type.
@@ -136,6 +137,7 @@ impl ObjectContent for Action {
 }
 
 /// What an [`Action`] does.
+#[stored(variants = 13)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum ActionKind {
     /// Runs a script on a node.
@@ -165,8 +167,10 @@ pub enum ActionKind {
     /// Sends a message by mail.
     Email(EmailAction),
     /// Runs Fabric, Ansible or Puppet with a script of a project.
+    #[since(_0.level())]
     InProject(Box<ProjectAction>),
     /// Fetches the repository of a project.
+    #[since(_0.level())]
     SyncProject(SyncProjectAction),
 }
 
@@ -301,6 +305,7 @@ fn is_variable(name: &str) -> bool {
 }
 
 /// When a failed task is retried.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Retry {
     /// The most attempts, including the first: 1 to 100.
@@ -324,6 +329,7 @@ impl Retry {
 }
 
 /// A result after which a task may be retried.
+#[stored(variants = 3)]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum RetryOn {
     /// The attempt ended in [`TaskState::Failed`].
@@ -347,6 +353,7 @@ impl RetryOn {
 }
 
 /// What happens to a task whose executor died while it was running.
+#[stored(variants = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum OnExecutorLoss {
     /// Another peer runs it again.

@@ -3,13 +3,14 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::ActionContent;
-use crate::{Summary, ValidationErrors};
+use crate::{Summary, ValidationErrors, stored};
 
 const TIME_MAX: Duration = Duration::from_secs(12 * 3600);
 /// How much longer than its time a pause may take before it counts as timed out.
 const SLACK: Duration = Duration::from_secs(60);
 
 /// Waits between two steps, for example until a restarted program is ready. A pause of zero can mark how far a run has come.
+#[stored(fields = 1)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct PauseAction {
     /// How long it waits, at most 12 h.

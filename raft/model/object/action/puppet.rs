@@ -4,13 +4,14 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::ActionContent;
-use crate::{Kind, Name, References, Summary, ValidationErrors, Value};
+use crate::{Kind, Name, References, Summary, ValidationErrors, Value, stored};
 
 const MODULES_MAX: usize = 100;
 const FACTS_MAX: usize = 100;
 const FACT_BYTES_MAX: usize = 4096;
 
 /// Applies a Puppet manifest to a node.
+#[stored(fields = 7)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct PuppetAction {
     /// The manifest: a file object or its text.

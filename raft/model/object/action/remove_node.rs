@@ -5,11 +5,12 @@ use serde::{Deserialize, Serialize};
 
 use super::ActionContent;
 use super::deploy_node::INNER_STEPS_MAX;
-use crate::{Kind, MachineSource, Name, Need, References, Summary, ValidationErrors};
+use crate::{Kind, MachineSource, Name, Need, References, Summary, ValidationErrors, stored};
 
 /// Takes a node out of service, and deletes it with its machine. Only for nodes whose machine the control plane has made.
 ///
 /// Like [`super::DeployNodeAction`], it becomes several steps of a run.
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RemoveNodeAction {
     /// Which node is removed if the step's target does not name one.
@@ -23,6 +24,7 @@ pub struct RemoveNodeAction {
 }
 
 /// Which node of a cluster is removed first. Nodes with the label `protected: "true"` never are.
+#[stored(variants = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Choose {
     /// The node that was created first.
@@ -36,6 +38,7 @@ pub enum Choose {
 }
 
 /// A part of a [`RemoveNodeAction`].
+#[stored(variants = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum RemovePart {
     /// Takes the node out of its load balancers and waits until they have ended its connections.

@@ -5,10 +5,11 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::ActionKind;
-use crate::{ValidationErrors, Value};
+use crate::{ValidationErrors, Value, stored};
 
 /// How the tasks of a step are spread over time. They form groups: first the canaries, then the batches. A group starts when
 /// the one before it has ended.
+#[stored(fields = 7)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Spread {
     /// The most tasks of the step that run at once; 0 for no limit other than those of peers and nodes.
@@ -29,6 +30,7 @@ pub struct Spread {
 }
 
 /// The order of the nodes of a step.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Order {
     /// The label by which they are sorted before their names count. Nodes without it come last.

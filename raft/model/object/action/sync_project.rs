@@ -3,9 +3,10 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::ActionContent;
-use crate::{Kind, Name, References, Summary, ValidationErrors};
+use crate::{Kind, Name, References, Summary, ValidationErrors, stored};
 
 /// Fetches the git repository of a project, and stores a new version if the commit has changed.
+#[stored(fields = 1)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct SyncProjectAction {
     /// A project with a repository.

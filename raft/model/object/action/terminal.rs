@@ -3,10 +3,11 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{Action, ActionContent, ActionKind, OnExecutorLoss, Retry, Spread};
-use crate::{DAY, Summary, ValidationErrors};
+use crate::{DAY, Summary, ValidationErrors, stored};
 
 /// A terminal that a person has opened on a node, or a command that a person runs there. Only
 /// `rscaler_command::Command::OpenTerminal` makes one.
+#[stored(fields = 1)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct TerminalAction {
     /// The command; `None` for a shell.

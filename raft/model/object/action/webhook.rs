@@ -4,9 +4,10 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::ActionContent;
-use crate::{References, Summary, ValidationErrors, Value};
+use crate::{References, Summary, ValidationErrors, Value, stored};
 
 /// Posts a message as JSON.
+#[stored(fields = 8)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct WebhookAction {
     /// The service whose format it uses.
@@ -28,6 +29,7 @@ pub struct WebhookAction {
 }
 
 /// A service that takes messages.
+#[stored(variants = 7)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Preset {
     /// An incoming webhook of Slack.

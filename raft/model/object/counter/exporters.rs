@@ -3,9 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::filter::MetricFilter;
-use crate::{References, ValidationErrors, Value};
+use crate::{References, ValidationErrors, Value, stored};
 
 /// Reads `/proc`, `/sys` and the file systems of a node.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct LinuxCounter {
     /// Groups of metrics beyond the usual ones. Peers ignore those that they do not know.
@@ -22,6 +23,7 @@ impl LinuxCounter {
 }
 
 /// Takes what agents send by Prometheus's remote write.
+#[stored(fields = 1)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct RemoteWriteCounter {
     /// Which of the metrics are stored.
@@ -29,6 +31,7 @@ pub struct RemoteWriteCounter {
 }
 
 /// Reads a URL.
+#[stored(fields = 9)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct ScrapeCounter {
     /// [`ScrapeCounter::HOST`] in it stands for the hostname of each node.
@@ -52,6 +55,7 @@ pub struct ScrapeCounter {
 }
 
 /// From where a URL is read.
+#[stored(variants = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Via {
     /// From a peer.

@@ -6,12 +6,13 @@ use regex::Regex;
 use rscaler_labels::anchored;
 use serde::{Deserialize, Serialize};
 
-use crate::ValidationErrors;
+use crate::{ValidationErrors, stored};
 
 const PATTERNS_MAX: usize = 256;
 const BYTES_MAX: usize = 16 << 10;
 
 /// Regular expressions, each of which must match a whole name.
+#[stored(fields = 2)]
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct MetricFilter {
     keep: Vec<String>,

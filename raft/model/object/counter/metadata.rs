@@ -2,7 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::stored;
+
 /// The description of a family of metrics.
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
 pub struct MetricMetadata {
     /// The name of the family.

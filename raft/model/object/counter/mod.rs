@@ -14,9 +14,10 @@ use self::filter::MetricFilter;
 use self::query::QueryCounter;
 use super::{Kind, KindInfo, Node, ObjectContent};
 use crate::level::{DASHBOARDS, FIRST, LABELS};
-use crate::{DAY, KIB, MIB, Name, References, ValidationErrors, Value};
+use crate::{DAY, KIB, Leveled, MIB, Name, References, ValidationErrors, Value, stored};
 
 /// Defines a value that is measured on nodes.
+#[stored(fields = 5)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Counter {
     /// Where samples come from.
@@ -79,11 +80,7 @@ impl Counter {
 
     /// The feature level that peers need for it.
     pub fn level(&self) -> u16 {
-        match self.source {
-            CounterSource::Peers(_) => DASHBOARDS,
-            _ if self.is_labelled() || self.is_read_on_clusters() => LABELS,
-            _ => FIRST,
-        }
+        self.feature_level()
     }
 
     /// Whether peers read it on this node.
@@ -151,6 +148,7 @@ impl ObjectContent for Counter {
 }
 
 /// Which clusters a counter is collected on.
+#[stored(variants = 2)]
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum ClusterSelector {
     /// `"*"`: all of them.
@@ -170,6 +168,7 @@ impl ClusterSelector {
 }
 
 /// Where a counter's samples come from.
+#[stored(variants = 3)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub enum CounterSource {
     /// A script that runs on the node.
@@ -179,18 +178,24 @@ pub enum CounterSource {
     /// An attribute of an MBean of each JVM of the node.
     Jmx(JmxCounter),
     /// The kernel's own figures, under the names of Prometheus's node exporter.
+    #[since(LABELS)]
     Linux(LinuxCounter),
     /// An exporter, or any URL that is probed.
+    #[since(LABELS)]
     Scrape(Box<ScrapeCounter>),
     /// Agents send the samples.
+    #[since(LABELS)]
     RemoteWrite(RemoteWriteCounter),
     /// A PromQL expression over other series.
+    #[since(LABELS)]
     Query(QueryCounter),
     /// Each peer stores those of its own metrics that pass this filter.
+    #[since(DASHBOARDS)]
     Peers(MetricFilter),
 }
 
 /// A script whose output becomes samples.
+#[stored(fields = 2)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct SshCounter {
     /// The script. Runs in the node's `sh` unless its first line names another interpreter.
@@ -216,6 +221,7 @@ impl SshCounter {
 }
 
 /// An attribute of an MBean. Its value must be a number, a boolean or text that is a number.
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct JmxCounter {
     /// The MBean's object name. A pattern such as `java.lang:type=GarbageCollector,name=*` yields an instance for each
@@ -240,6 +246,7 @@ impl JmxCounter {
 }
 
 /// How a script's output is parsed into samples.
+#[stored(variants = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Parse {
     /// The output is one number.

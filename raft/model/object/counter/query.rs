@@ -2,9 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::ValidationErrors;
+use crate::{ValidationErrors, stored};
 
 /// A PromQL expression whose results are stored as ordinary samples.
+#[stored(fields = 3)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct QueryCounter {
     /// The expression. The API checks its syntax: another version of the parser must not make peers disagree.
@@ -16,6 +17,7 @@ pub struct QueryCounter {
 }
 
 /// Which series a query sees when it is evaluated for a cluster.
+#[stored(variants = 2)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum QueryScope {
     /// Those of that cluster and its nodes.

@@ -6,9 +6,10 @@ use serde::{Deserialize, Serialize};
 
 use super::{Kind, KindInfo, ObjectContent};
 use crate::level::FIRST;
-use crate::{KIB, Name, References, ValidationErrors};
+use crate::{KIB, Name, References, ValidationErrors, stored};
 
 /// A host that the control plane monitors and runs actions on. It belongs to exactly one cluster.
+#[stored(fields = 6)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Node {
     /// The cluster it belongs to.

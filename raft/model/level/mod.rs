@@ -4,8 +4,10 @@
 //! new kind of entry gets the next level, and is refused until every peer supports that level
 //! (`rscaler_state::State::check_level`).
 
+pub(crate) mod leveled;
+
 /// The highest level that this version supports. Increase it by one in each release that puts something new into the log.
-pub const FEATURE_LEVEL: u16 = MANY_SERIES;
+pub const FEATURE_LEVEL: u16 = TAGS;
 /// The level that every version supports.
 pub const FIRST: u16 = 1;
 /// Samples may be compressed, and proposals may wait at the leader for its next write.
@@ -48,3 +50,5 @@ pub const BARE_TRIGGERS: u16 = 7;
 pub const REMOTE_STORES: u16 = 8;
 /// Series have the quotas of `rscaler_series::Rules::Large`.
 pub const MANY_SERIES: u16 = 9;
+/// Fields may have tags. `keep_bytes` is stored with the other settings, and a machine has a single row.
+pub const TAGS: u16 = 10;
