@@ -196,8 +196,13 @@ fn a_module_is_named_where_its_folder_is() {
         ),
     ];
     let detours = offenders(|path, text| {
-        let is_about_paths = ["tests/public_paths.rs", "tests/tidy.rs", "src/telemetry/targets.rs"]
-            .contains(&path)
+        let is_about_paths = [
+            "tests/rust_interface/paths.rs",
+            "api/tests/http/client/released_program.rs",
+            "tests/tidy.rs",
+            "src/program/telemetry/targets.rs",
+        ]
+        .contains(&path)
             || path.starts_with("tests/cluster/releases/");
         let named = own.iter().flat_map(|(prefix, own)| {
             names_after(text, prefix).into_iter().filter(|name| !own.contains(name))

@@ -25,6 +25,7 @@ mod oidc;
 mod puts;
 mod query;
 mod refusals;
+mod released;
 mod request;
 mod routes;
 mod sample_usage;
@@ -37,11 +38,9 @@ pub use routes::hash_password;
 pub use routes::openapi;
 
 // Paths for other programs. Our own code names each module where its folder is.
+pub use released::types::{self, Problem, cron};
+pub use released::{archive as project_archive, client, documents};
 pub use rscaler_access::may_operate;
-pub use rscaler_archive as project_archive;
-pub use rscaler_client as client;
-pub use rscaler_documents as documents;
-pub use rscaler_types::{self as types, Problem, cron};
 
 /// Errors of the API.
 pub mod error {

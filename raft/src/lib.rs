@@ -9,23 +9,23 @@
 
 pub mod engine;
 pub mod peer;
+mod released;
 pub mod testing;
 
 /// The replicated state machine, for programs that depend only on this crate.
 pub mod domain {
-    pub use rscaler_command::{self as command, payload};
-    pub use rscaler_decide as decide;
-    pub use rscaler_model::{self as model, level, secrets};
-    pub use rscaler_series as series;
-    pub use rscaler_state::{self as state, limits};
+    pub use crate::released::command::{self, payload};
+    pub use crate::released::model::{self, level, secrets};
+    pub use crate::released::state::{self, limits};
+    pub use crate::released::{decide, series};
 }
 
 // Paths for other programs. Our own code names each module where its folder is.
 pub use domain::{command, decide, level, limits, model, payload, secrets, series, state};
 pub use engine::{backup, consensus, durable, identity, network, priority, store};
-pub use rscaler_codec as codec;
-pub use rscaler_handle::{self as handle, shared_state};
-pub use rscaler_util::backoff;
+pub use released::codec;
+pub use released::handle::{self, shared_state};
+pub use released::util::backoff;
 #[cfg(any(test, feature = "fuzz"))]
 #[doc(hidden)]
 pub use testing::fuzz;

@@ -12,5 +12,5 @@ pub mod priority;
 pub mod store;
 pub(crate) mod wakeups;
 
+pub use crate::released::util::durable;
 pub use rscaler_handle::{Answerer, Engine, EngineError, Leadership, Member};
-pub use rscaler_util::durable;

@@ -6,5 +6,5 @@ pub mod fuzz;
 #[cfg(test)]
 pub(crate) mod golden;
 
-pub use rscaler_handle::in_memory;
-pub use rscaler_util::{planted, work};
+pub use crate::released::handle::in_memory;
+pub use crate::released::util::{planted, work};
