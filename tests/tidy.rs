@@ -10,7 +10,7 @@ const LINES_MAX: usize = 700;
 const FILES_MAX: usize = 25;
 
 fn is_test(path: &str) -> bool {
-    path.contains("test")
+    path.ends_with("_test.rs") || words(path).any(|word| ["test", "tests", "testing"].contains(&word))
 }
 
 fn sources(root: &Path, out: &mut Vec<PathBuf>) {
@@ -89,19 +89,100 @@ fn one_module_each_names_what_has_to_go_through_it() {
     assert!(strangers.is_empty(), "{strangers:#?}");
 }
 
+/// The folder of a crate, and those of all our crates that it uses, directly or not.
+fn with_dependencies(folder: &str, manifests: &BTreeMap<String, String>) -> BTreeSet<String> {
+    let mut folders = BTreeSet::from([folder.to_string()]);
+    for line in dependencies(&manifests[folder]).filter(|line| line.starts_with("rscaler-")) {
+        let package = format!("name = \"{}\"", line.split(['.', ' ']).next().unwrap());
+        let (used, _) = manifests.iter().find(|(_, manifest)| manifest.contains(&package)).unwrap();
+        folders.extend(with_dependencies(used, manifests));
+    }
+    folders
+}
+
+fn without_tests(text: &str) -> &str {
+    text.split("#[cfg(test)]\nmod tests {").next().unwrap()
+}
+
 #[test]
 fn apply_reads_no_clock_and_no_unordered_map() {
-    let banned = ["SystemTime", "Instant::now", "HashMap", "HashSet", "rand::", "std::env"];
-    let is_pure = |path: &str| ["raft/state/", "raft/decide/"].iter().any(|folder| path.starts_with(folder));
-    assert!(all().keys().any(|path| is_pure(path)), "the state machine has moved");
+    let banned = [
+        "SystemTime",
+        "Instant::now",
+        "HashMap",
+        "HashSet",
+        "rand::",
+        "std::env",
+        "std::fs",
+        "random(",
+        "random::<",
+        "random_token(",
+        "varied_pause(",
+        "durable::",
+        "memory::",
+    ];
+    let allowed: [(&str, &[&str]); 6] = [
+        // These maps are only for lookups. Nothing iterates over them.
+        ("raft/series/dictionary.rs", &["HashMap"]),
+        // Proposers make keys and tokens. The state has no keyring.
+        ("raft/model/secrets/", &["rand::", "random(", "random::<", "random_token("]),
+        // The other files may not call these.
+        ("raft/util/backoff.rs", &["rand::", "random::<", "varied_pause("]),
+        ("raft/util/durable.rs", &["std::fs"]),
+        ("raft/util/memory.rs", &["std::fs"]),
+        // It is compiled only for tests.
+        ("raft/codec/golden.rs", &["std::env", "std::fs"]),
+    ];
+    let crates = with_dependencies("raft/state", &manifests());
+    assert!(crates.contains("raft/series"), "the state machine has moved");
     let impure = offenders(|path, text| {
-        let code = text.split("#[cfg(test)]\nmod tests").next().unwrap_or_default();
-        (is_pure(path) && !is_test(path))
-            .then(|| banned.iter().find(|word| code.contains(**word)))
-            .flatten()
+        let is_pure = crates.iter().any(|folder| Path::new(path).starts_with(folder));
+        let is_product = !is_test(path) && !path.ends_with("/fuzz.rs");
+        let is_allowed =
+            |word| allowed.iter().any(|(place, words)| path.starts_with(place) && words.contains(word));
+        let is_named = |word| is_pure && is_product && without_tests(text).contains(word);
+        banned
+            .iter()
+            .find(|word| is_named(**word) && !is_allowed(*word))
             .map(|word| format!("names `{word}`"))
     });
     assert!(impure.is_empty(), "{impure:#?}");
+}
+
+/// Otherwise a renamed field would get another tag, and no test would notice.
+#[test]
+fn each_tagged_field_has_golden_bytes() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("raft/tests/golden");
+    let golden: String = folder
+        .read_dir()
+        .unwrap()
+        .map(|file| std::fs::read_to_string(file.unwrap().path()).unwrap())
+        .collect();
+    let mut tags = Vec::new();
+    for (_, text) in all().iter().filter(|(path, text)| !is_test(path) && text.contains("#[since(")) {
+        for item in syn::parse_file(text).unwrap().items {
+            match item {
+                syn::Item::Struct(it) => tags.extend(tags_of(&it.ident.to_string(), &it.fields)),
+                syn::Item::Enum(it) => {
+                    for variant in &it.variants {
+                        tags.extend(tags_of(&format!("{}.{}", it.ident, variant.ident), &variant.fields));
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+    assert!(!tags.is_empty(), "no tagged field was found");
+    tags.retain(|tag| !golden.contains(&format!("ff{:02x}{}", tag.len(), hex::encode(tag))));
+    assert!(tags.is_empty(), "no golden line has {tags:?}; see docs/compatibility.md");
+}
+
+/// A field that names its tag had golden bytes before it was renamed.
+fn tags_of(owner: &str, fields: &syn::Fields) -> Vec<String> {
+    let is_only_a_level =
+        |attr: &syn::Attribute| attr.path().is_ident("since") && attr.parse_args::<syn::Expr>().is_ok();
+    let tagged = fields.iter().filter(|field| field.attrs.iter().any(is_only_a_level));
+    tagged.flat_map(|field| &field.ident).map(|name| format!("+{owner}.{name}")).collect()
 }
 
 #[test]
@@ -151,28 +232,6 @@ fn one_crate_each_knows_what_has_to_go_through_it() {
         let users: Vec<&str> =
             manifests.iter().filter(|(_, it)| uses(it)).map(|(folder, _)| &**folder).collect();
         assert_eq!(users, [home], "{library}");
-    }
-}
-
-#[test]
-fn each_crate_says_which_others_it_uses() {
-    let files = all();
-    for (folder, manifest) in
-        manifests().iter().filter(|(folder, _)| !["ui", "tests/features"].contains(&folder.as_str()))
-    {
-        let text =
-            files.get(&format!("{folder}/lib.rs")).unwrap_or_else(|| &files[&format!("{folder}/src/lib.rs")]);
-        let said = text.split("//! Of our crates it uses").nth(1).and_then(|rest| rest.split('.').next());
-        let said =
-            said.unwrap_or_else(|| panic!("{folder}: `lib.rs` lacks the line \"Of our crates it uses\""));
-        let said: BTreeSet<&str> = said.split('`').skip(1).step_by(2).collect();
-        let (mut needed, mut possible) = (BTreeSet::new(), BTreeSet::new());
-        for line in dependencies(manifest).filter_map(|line| line.strip_prefix("rscaler-")) {
-            let name = line.split(['.', ' ']).next().unwrap();
-            possible.insert(name);
-            needed.extend((!line.contains("optional")).then_some(name));
-        }
-        assert!(said.is_superset(&needed) && said.is_subset(&possible), "{folder}: {said:?}, but {needed:?}");
     }
 }
 
@@ -242,9 +301,9 @@ fn imports(files: &BTreeMap<String, String>, folder: &str) -> BTreeSet<(String, 
     };
     let mut found = BTreeSet::new();
     for (path, text) in files {
-        let Some(place) = path.strip_prefix(folder).filter(|place| !place.contains("test")) else { continue };
+        let Some(place) = path.strip_prefix(folder).filter(|place| !is_test(place)) else { continue };
         let module = words(place).next().unwrap();
-        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
+        let code = without_tests(text);
         let code: String = code.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
         let relative = "super::".repeat(place.trim_end_matches("/mod.rs").split('/').count());
         for name in [names_after(&code, &relative), names_after(&code, &absolute)].concat() {

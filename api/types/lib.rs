@@ -33,7 +33,7 @@ pub use documents::size::{InvalidSize, Size};
 pub use documents::typed::Typed;
 pub use documents::unique::UniqueFields;
 pub use monitoring::check::{Check, CheckFailure, CheckOutput, ClusterFailure, HostKeys, PluginAlert};
-pub use monitoring::connection_test::{
+pub use monitoring::connection_check::{
     ConnectionQuestion, ConnectionStage, ConnectionStep, ConnectionTest, OfferedHostKey,
 };
 pub use monitoring::counter_trial::{CounterQuestion, CounterTrial, TriedSample, TryCounter};

@@ -1,7 +1,7 @@
 //! What is known about nodes: their readings, their samples, and what fires.
 
 pub(super) mod check;
-pub(super) mod connection_test;
+pub(super) mod connection_check;
 pub(super) mod counter_trial;
 pub(super) mod delivery;
 pub(super) mod mbean;
