@@ -1,7 +1,5 @@
 //! Who may do what, and where. [`caller`] finds out who the caller is.
 //!
-//! Of our crates it uses `command`, `model`, `state` and `types`.
-//!
 //! Each endpoint declares its [`Access`], which is checked before its handler runs. Unless it says otherwise, the right must
 //! hold everywhere, so a new endpoint is closed to callers whose rights are limited to clusters or labels. `places` says where
 //! things are, `acts` who may start which steps, and `changes` who may change which objects.

@@ -1,7 +1,5 @@
 //! Reads the archive of a project's version. A peer reads it before it accepts the version, and again whenever it unpacks it, so
 //! both follow the same rules.
-//!
-//! Of our crates it uses `model`.
 
 pub mod pack;
 

@@ -1,7 +1,5 @@
 //! The typed client of the API, which the command line uses for every request.
 //!
-//! Of our crates it uses `trust`, `types` and `util`.
-//!
 //! A client knows several peers. It tries the next one if a peer does not answer, or ends in the middle of its answer.
 //! Every write carries an `Idempotency-Key`, so that a repeated request is carried out once. Every request carries the
 //! highest log index that an answer has shown, so that a peer that lags behind does not answer with older data. Start

@@ -1,7 +1,5 @@
 //! Reads configuration documents from YAML and JSON, as people type them and as editors save them.
 //!
-//! Of our crates it uses `model` and `types`.
-//!
 //! [`decode`] turns bytes into text, and [`parse`] turns that into a [`Node`] for each document. A node keeps each scalar as it
 //! was typed, because only its field tells whether `1.10` is a number or a text. [`Node::to_document`] decides that by the schema
 //! of the kind. Its result is for [`read_document`](rscaler_types::read_document), which is strict: nothing here refuses a value,

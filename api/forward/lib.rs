@@ -1,7 +1,5 @@
 //! Forwards samples to other stores by Prometheus's remote write, without the log.
 //!
-//! Of our crates it uses `handle`, `labels`, `model`, `promql`, `series`, `state`, `trust`, `types` and `util`.
-//!
 //! ```text
 //!  collectors, agents ---> Route ---> Batch ---> a queue for each store ---> sender ---> the store
 //!                            +---> what it keeps goes on to the log

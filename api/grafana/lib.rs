@@ -1,7 +1,5 @@
 //! Converts a dashboard of Grafana, and lists what it has left out.
 //!
-//! Of our crates it uses `types`.
-//!
 //! Grafana's JSON has changed with most of its versions, and old fields stay in files for years. So it is read loosely, and
 //! `legacy` first rewrites old panels as today's.
 

@@ -1,7 +1,5 @@
 //! Evaluates PromQL over floats, as Prometheus 3 does.
 //!
-//! Of our crates it uses `labels`.
-//!
 //! A text becomes `tokens`, is made safe for the parser in `prepare`, and the parser's tree is checked and turned into an `expr`
 //! by `lower`. Then `eval` computes each series as one column over all steps, and passes it on before it reads the next one.
 

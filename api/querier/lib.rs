@@ -1,7 +1,5 @@
 //! Gives PromQL the series of the replicated state, as far as the one who asks may see them.
 //!
-//! Of our crates it uses `handle`, `labels`, `model`, `promql`, `series` and `state`.
-//!
 //! A series with labels has those that came with it. Any other has its counter as the name of the metric, and the labels `jvm` and
 //! `instance`. Both get `node` and `cluster` from where they were measured.
 //!

@@ -1,8 +1,5 @@
 //! The HTTP API of rscaler.
 //!
-//! Of our crates it uses `access`, `archive`, `client`, `command`, `decide`, `documents`, `forward`,
-//! `grafana`, `handle`, `labels`, `model`, `promql`, `querier`, `series`, `state`, `trust`, `types`, `ui` and `util`.
-//!
 //! Request handlers read the replicated state or submit commands to it. They never run anything on hosts, and they make
 //! no decisions. What they have access to is in [`context`]. The request and response bodies of `rscaler-types` are separate
 //! from the replicated types, so that each can change without the other. Start reading at `routes`, which lists every

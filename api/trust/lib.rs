@@ -1,6 +1,4 @@
 //! Settings of TLS clients, by the certificates that they trust.
-//!
-//! Of our crates it uses none.
 
 use std::fmt;
 use std::sync::{Arc, OnceLock};

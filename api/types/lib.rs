@@ -1,7 +1,5 @@
 //! Request and response bodies, one file per resource, in folders by topic.
 //!
-//! Of our crates it uses `command`, `decide`, `handle`, `model`, `promql`, `state` and `trust`.
-//!
 //! Configuration objects look the same in YAML files and in JSON bodies: `name`, `labels`, `description` and the fields
 //! of their kind, all at the top level ([`Resource`]). Unknown fields are errors. Durations are strings such as `5m`
 //! ([`Span`]), timestamps are RFC 3339 ([`Time`]). Some texts may refer to a secret or a file instead:

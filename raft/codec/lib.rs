@@ -1,7 +1,5 @@
 //! Encodes values for the log, the network and the disk. This is the only crate that uses bincode.
 //!
-//! Of our crates it uses none.
-//!
 //! Everything that is stored or sent as a unit has an envelope:
 //!
 //! ```text

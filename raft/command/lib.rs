@@ -1,7 +1,5 @@
 //! All commands that change the replicated state. Each entry of the Raft log holds one [`Proposal`]; applying it yields an
 //! [`Outcome`]. New variants are only ever appended, because their order is the stored format (`raft/DESIGN.md`).
-//!
-//! Of our crates it uses `codec`, `model` and `series`.
 
 mod audit;
 mod outcome;

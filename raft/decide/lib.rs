@@ -1,7 +1,5 @@
 //! Pure functions with which `apply` decides. They use no clock and no I/O, so the same input gives the same result on every
 //! peer.
-//!
-//! Of our crates it uses `model`.
 
 pub mod hold;
 pub mod place;

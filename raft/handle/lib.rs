@@ -1,6 +1,4 @@
 //! How the rest of a peer uses the control plane: propose commands, read the state, wait for changes.
-//!
-//! Of our crates it uses `codec`, `command`, `model`, `series` and `state`.
 
 mod engine;
 pub mod in_memory;

@@ -1,6 +1,4 @@
 //! Labels of series, and matchers that select by them, as Prometheus has them.
-//!
-//! Of our crates it uses none.
 
 mod labels;
 mod matcher;

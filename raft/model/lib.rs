@@ -1,7 +1,5 @@
 //! The data model of the replicated state.
 //!
-//! Of our crates it uses `codec`, `labels` and `series`.
-//!
 //! Users write configuration objects ([`Spec`]); `rscaler_state::State` creates runs, tasks, sessions, assignments and
 //! events. Nothing here does I/O or reads a clock. Nearly all types are stored and sent, so their variants and fields are
 //! the format: `raft/DESIGN.md` says how to change it.

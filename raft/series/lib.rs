@@ -1,7 +1,5 @@
 //! Storage of samples: the series store and its blocks.
 //!
-//! Of our crates it uses `labels` and `util`.
-//!
 //! When a command with samples is applied, they are added to a [`SeriesStore`]. The store keeps the newest samples of each
 //! series in memory, in a compressed *head*. When a head is long enough it is *sealed*, and a [`Job`] encodes it as an
 //! immutable [`Block`]. Later jobs merge blocks and compute rollups. A query first asks the store which blocks and heads to

@@ -1,7 +1,5 @@
 //! The replicated control plane: a log, checkpoints, a network and consensus around the state machine of `rscaler-state`.
 //!
-//! Of our crates it uses `codec`, `command`, `decide`, `handle`, `model`, `series`, `state` and `util`.
-//!
 //! Every change takes the same way: request -> [`rscaler_command::Command`] -> Raft log -> [`rscaler_state::State::apply`] on each
 //! peer. [`engine`] replicates the log, and [`peer`] joins it with the state to a running peer. Only this crate knows openraft and
 //! sled, and it never connects to managed hosts. `DESIGN.md` explains the life of a command, the formats and their versions, and

@@ -1,7 +1,5 @@
 //! The replicated state machine. [`State`] is the result of applying the entries of the log in their order.
 //!
-//! Of our crates it uses `codec`, `command`, `decide`, `labels`, `model`, `series` and `util`.
-//!
 //! [`State::apply`] is a pure function of the state and the entry. It reads no clock, no random source and no unordered map;
 //! the time comes with commands such as [`Command::Tick`]. An invalid command gets the same [`Rejection`] on every peer.
 //! Decisions are made here, too: which triggers fire, which peer collects a node, which peer executes a task.

@@ -1,6 +1,4 @@
 //! Small parts that know nothing of rscaler's data: pauses between retries, durable files, figures of memory, and hooks for tests.
-//!
-//! Of our crates it uses none.
 
 pub mod backoff;
 pub mod durable;

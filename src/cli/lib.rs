@@ -1,7 +1,5 @@
 //! The commands that work through the public API, and what all commands share: contexts, output, failures and completion.
 //!
-//! Of our crates it uses `archive`, `client`, `documents`, `gateway`, `grafana`, `model`, `promql`, `types` and `util`.
-//!
 //! Start reading at [`FleetCommand`].
 #![allow(missing_docs, reason = "clap would show the documentation of commands as their help")]
 

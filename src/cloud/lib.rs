@@ -1,6 +1,4 @@
 //! What rscaler asks of a cloud.
-//!
-//! Of our crates it uses `model`.
 
 pub mod survey;
 

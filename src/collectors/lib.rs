@@ -1,8 +1,5 @@
 //! Reads the counters of the nodes that are assigned to this peer, and turns what they print into samples.
 //!
-//! Of our crates it uses `command`, `forward`, `handle`, `inventory`, `jvm`, `labels`, `lease`, `linux`, `metrics`, `model`, `promql`,
-//! `querier`, `scheduler`, `scrape`, `series`, `ssh`, `state` and `types`.
-//!
 //! ```text
 //!  assignments, counters ---> [fleet]: schedules ---> [round]: one node ---> [ssh]: one reading ---> parse ---> [outbox] ---> the log
 //!                                ^                                                                                 |

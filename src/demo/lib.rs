@@ -1,8 +1,6 @@
 //! `rscaler demo`: three real peers, which are processes of this program, simulated hosts for them to monitor, and a log of
 //! what happens, all in one terminal.
 //!
-//! Of our crates it uses `client`, `cloud`, `jvm`, `model`, `sandbox`, `types` and `util`.
-//!
 //! The peers are started like `rscaler server`, and the demo uses only their public API. It needs nothing but this program and
 //! `/bin/sh`. It leaves no process behind, even if it is killed.
 //!

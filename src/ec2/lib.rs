@@ -1,7 +1,5 @@
 //! Instances of EC2, and of other clouds with the same API.
 //!
-//! Of our crates it uses `cloud`, `model` and `types`.
-//!
 //! - `launch`: launches exactly one instance for each order. `choices`: in which zones it can do that.
 //! - `request` and `template`: what a launch asks for.
 //! - `look`: what has become of an instance. `survey`: of all of them. `reads` and `batch`: with few requests.

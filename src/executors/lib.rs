@@ -1,8 +1,5 @@
 //! Carries out the tasks that are assigned to this peer.
 //!
-//! Of our crates it uses `archive`, `cloud`, `codec`, `command`, `gateway`, `handle`, `inventory`, `jvm`, `lease`, `metrics`,
-//! `model`, `providers`, `sandbox`, `ssh`, `state`, `trust`, `types` and `util`.
-//!
 //! ```text
 //!  commit ---> Notice::Task ---> [dispatch] ---> [attempt]: Started -> committed? -> Executor::execute -> Finished
 //!                                                   |  output, in batches            |

@@ -1,7 +1,5 @@
 //! Gives a program SSH access to nodes without any keys: an SSH server on a Unix socket that exists for this program alone.
 //!
-//! Of our crates it uses `lease` and `ssh`.
-//!
 //! ```text
 //!  program (Fabric, ansible, ssh ...)       this peer                                      node
 //!    control    -- Unix socket -->  serve.rs --> the owner of the gateway

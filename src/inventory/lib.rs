@@ -1,7 +1,5 @@
 //! Reads from the replicated state how to reach nodes and JVMs.
 //!
-//! Of our crates it uses `access`, `command`, `gateway`, `handle`, `jvm`, `lease`, `model`, `ssh`, `state` and `types`.
-//!
 //! Collectors and executors share this module. Secrets are decrypted here when they are needed. They are only passed on in
 //! endpoints and requests, whose `Debug` output shows them as `***`. Start at [`Targets`].
 

@@ -1,7 +1,5 @@
 //! Talks to JVMs over JMX, using a child process that embeds a JVM.
 //!
-//! Of our crates it uses `sandbox`, `ssh`, `trust` and `util`.
-//!
 //! ```text
 //!  collectors, executors, API ---> [jvms]: one queue for each JVM ---> [java] ===pipe===> [worker]: the child ---> RMI ---> a JVM
 //!                                     |        one request for all that waits                 embeds Java

@@ -1,7 +1,5 @@
 //! Tells whether this peer may act: the lease of its session, as collectors and executors see it.
 //!
-//! Of our crates it uses none.
-//!
 //! The session loop (`rscaler::server::session`) renews the lease; collectors and executors must obey it. Only this machine's
 //! clock decides whether the lease is valid, not a missing answer. So a peer that is cut off begins nothing new by the time the
 //! others take over its work.

@@ -1,7 +1,5 @@
 //! Reads a Linux host's metrics without an agent: [`script`] prints files of `/proc` and `/sys` on the host, and [`parse`] turns
 //! them into samples with node_exporter's names, labels and units.
-//!
-//! Of our crates it uses `labels`.
 
 mod filesystem;
 mod groups;

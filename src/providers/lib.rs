@@ -1,7 +1,5 @@
 //! Finds the provider of each machine, and watches the machines at their providers.
 //!
-//! Of our crates it uses `cloud`, `command`, `ec2`, `handle`, `inventory`, `model`, `state` and `types`.
-//!
 //! A provider only carries out requests. What should be there is decided in the log (`rscaler_decide::scale`), and the
 //! order of the work is that of `rscaler_executors`. To add a provider, add a crate that implements [`rscaler_cloud::Provider`], a variant of
 //! [`MachineSource`](rscaler_model::MachineSource) and a line in [`Providers::of`].

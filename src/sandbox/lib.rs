@@ -1,8 +1,6 @@
 //! Confines the programs that a peer runs: they can read the system's files and those that they are given, but not
 //! the peer's own.
 //!
-//! Of our crates it uses `util`.
-//!
 //! ```text
 //!  peer ----> rscaler confined --read A --write B -- PROGRAM ----> PROGRAM
 //!             gives up its rights                       exec

@@ -1,7 +1,5 @@
 //! The control loops that only the leader runs, during its term.
 //!
-//! Of our crates it uses `command`, `handle`, `model`, `series`, `state` and `types`.
-//!
 //! Decisions are made when entries are applied. The leader only has to advance the replicated clock. The loops here have no
 //! input but the state and their own clock. `rscaler::server::leadership` starts and stops them with the term.
 

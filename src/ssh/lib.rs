@@ -1,7 +1,5 @@
 //! Keeps one SSH connection open to each node, for everything that works on the node.
 //!
-//! Of our crates it uses `lease` and `util`.
-//!
 //! Start reading at [`Pool`]. It returns [`Connection`]s, which are opened at first use and then kept. A connection runs
 //! *checks* ([`Connection::run_check`]: many short scripts in a shell that is kept open, see [`shell`]) and *commands*
 //! ([`Connection::exec`]: few scripts, with arguments, stdin, sudo and streamed output, see [`exec`]). Text written by users is
