@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Stdio};
 
 use rscaler_labels::{Labels, NAME};
@@ -48,13 +48,7 @@ struct Exporter {
 
 impl Exporter {
     fn start(root: &Path, groups: &[&str], more: &[&str]) -> Option<Exporter> {
-        let home = || PathBuf::from(std::env::var_os("HOME").unwrap_or_default()).join(".cache");
-        let cache = std::env::var_os("XDG_CACHE_HOME").map_or_else(home, PathBuf::from);
-        let program = cache.join("rscaler/node-exporter/usr/bin/prometheus-node-exporter");
-        if !program.exists() {
-            println!("skipped: {} is missing", program.display());
-            return None;
-        }
+        let program = crate::testing::program("prometheus-node-exporter")?;
         let child = Command::new(program)
             .args(["--web.listen-address=127.0.0.1:0", "--web.disable-exporter-metrics", "--collector.disable-defaults"])
             .args(groups.iter().filter(|group| **group != "memory").map(|group| format!("--collector.{group}")))

@@ -12,8 +12,9 @@ use crate::{Reading, parse, script};
 
 /// The path of a program, or a note that the test is skipped.
 pub(crate) fn program(name: &str) -> Option<PathBuf> {
-    let found =
-        ["/usr/bin", "/bin"].into_iter().map(|bin| Path::new(bin).join(name)).find(|path| path.exists());
+    // `scripts/test` puts the programs that it has unpacked on the path.
+    let search_path = format!("/usr/bin:/bin:{}", std::env::var("PATH").unwrap_or_default());
+    let found = std::env::split_paths(&search_path).map(|bin| bin.join(name)).find(|path| path.exists());
     if found.is_none() {
         println!("skipped: {name} is not installed");
     }

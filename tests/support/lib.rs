@@ -1,6 +1,4 @@
 //! What tests and benchmarks start and talk to: control planes of real peers, hosts with a real sshd, JVMs, Prometheus and an EC2 API.
-//!
-//! Of our crates it uses none.
 #![allow(clippy::unwrap_used, clippy::should_implement_trait, missing_docs)]
 
 pub mod check;
@@ -12,6 +10,7 @@ pub mod jvms;
 pub mod plane;
 pub mod prometheus;
 pub mod sshd;
+pub mod tools;
 pub mod wait;
 
 use std::path::{Path, PathBuf};

@@ -121,19 +121,16 @@ impl Server {
 
     /// Starts the VictoriaMetrics that `scripts/test` has unpacked. It shows also the newest samples.
     pub async fn victoria_metrics() -> Option<Server> {
-        let home = || Some(PathBuf::from(std::env::var_os("HOME")?).join(".cache"));
-        let cache = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from).or_else(home)?;
-        let program = cache.join("rscaler/victoria-metrics/usr/bin/victoria-metrics");
         let arguments =
             "-storageDataPath={dir} -httpListenAddr={addr} -search.disableCache -search.latencyOffset=1s";
-        Server::start(program.to_str()?, arguments, "/health").await
+        Server::start("victoria-metrics", arguments, "/health").await
     }
 
     /// Starts a program with `{dir}` and `{addr}` filled in, and waits until the path `ready` answers. `None` if it is not installed.
     pub async fn start(program: &str, arguments: &str, ready: &str) -> Option<Server> {
         let (dir, addr) = (tempfile::tempdir().unwrap(), free_address());
         let fill = |word: &str| word.replace("{dir}", dir.path().to_str().unwrap()).replace("{addr}", &addr);
-        let mut command = tokio::process::Command::new(program);
+        let mut command = tokio::process::Command::new(crate::tools::program(program));
         command.args(arguments.split(' ').map(fill)).stderr(Stdio::null()).kill_on_drop(true);
         let process = command.spawn().ok()?;
         let api = Api::new(format!("http://{addr}"), "");

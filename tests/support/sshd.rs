@@ -1,7 +1,7 @@
 //! Real sshd servers for tests, each in a directory of its own, on addresses of the loopback network.
 //!
-//! The system's own sshd is not affected: these servers only use its binary and the directory `/run/sshd`, which sshd requires
-//! if root starts it. When a [`Sshd`] is dropped, the server and all its processes are stopped.
+//! The system's own sshd is not affected: these servers use at most its binary. When a [`Sshd`] is dropped,
+//! the server and all its processes are stopped.
 
 use std::collections::{HashMap, HashSet};
 use std::fs;
@@ -12,6 +12,8 @@ use std::process::{Child, Command, Stdio};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::{Duration, Instant};
+
+use crate::tools;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum KeyKind {
@@ -82,9 +84,9 @@ impl Sshd {
         // If root starts sshd, it requires that other users can't write to the directories above its files.
         fs::set_permissions(dir.path(), fs::Permissions::from_mode(0o755))
             .expect("permissions of our own directory");
-        let run = Path::new("/run/sshd");
-        if rustix::process::geteuid().is_root() && !run.exists() {
-            fs::create_dir_all(run).expect("/run/sshd can be created by root");
+        // Started by root, sshd requires this directory. The sshd in the cache has its own.
+        if rustix::process::geteuid().is_root() && !tools::program("sshd").starts_with(tools::cache()) {
+            fs::create_dir_all("/run/sshd").expect("/run/sshd can be created by root");
         }
         fs::write(dir.path().join("authorized_keys"), &client_key().1).expect("our own directory");
         let (host, port) = free_address(setup.address.clone());
@@ -168,14 +170,19 @@ impl Sshd {
             let _ = std::os::unix::fs::symlink(shell, bin.join("sh"));
             path = format!("{}:{path}", bin.display());
         }
+        // A server's own users may be unable to read the cache.
+        if self.setup.wrapper.is_empty() {
+            path = format!("{path}:{}", tools::cache().join("bin").display());
+        }
         // If the server has its own users, they also have their own home directories.
         let home = if self.setup.wrapper.is_empty() { format!("HOME={dir}/home ") } else { String::new() };
         let _ = fs::create_dir(self.dir.path().join("home"));
-        config.push(format!("SetEnv {home}PATH={path} RSCALER_HOST={dir} RSCALER_DIR={dir}"));
+        config.push(format!("SetEnv {home}\"PATH={path}\" RSCALER_HOST={dir} RSCALER_DIR={dir}"));
         let path = self.dir.path().join("sshd_config");
         fs::write(&path, config.join("\n") + "\n").expect("our own directory");
         let mut command = self.setup.wrapper.clone();
-        command.extend(["/usr/sbin/sshd", "-D", "-f"].map(String::from));
+        command.push(tools::program("sshd").display().to_string());
+        command.extend(["-D", "-f"].map(String::from));
         command.push(path.display().to_string());
         command.extend(["-E".to_owned(), format!("{dir}/log")]);
         let child = Command::new(&command[0])
@@ -184,7 +191,7 @@ impl Sshd {
             .stdout(Stdio::null())
             .stderr(Stdio::null())
             .spawn()
-            .expect("openssh-server is installed");
+            .expect("scripts/test provides sshd");
         self.child = Some(child);
         let deadline = Instant::now() + Duration::from_secs(20);
         while std::net::TcpStream::connect((self.host.as_str(), self.port)).is_err() {
@@ -359,15 +366,6 @@ pub fn with_own_user(setup: Setup, rule: &str) -> Option<(Sshd, OwnUser)> {
     let mut sshd = Sshd::start(setup);
     sshd.own_files = Some(dir);
     Some((sshd, OwnUser { name, home }))
-}
-
-/// Waits until `condition` is true. Panics with `what` after `limit`.
-pub async fn eventually(what: &str, limit: Duration, mut condition: impl FnMut() -> bool) {
-    let deadline = Instant::now() + limit;
-    while !condition() {
-        assert!(Instant::now() < deadline, "not within {limit:?}: {what}");
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
 }
 
 /// Whether this process exists and is not a zombie.

@@ -15,7 +15,8 @@ use super::probe::Probe;
 use super::tests::{Node, fenced, token};
 use super::*;
 use crate::testing::SshdExt;
-use rscaler_test_support::sshd::{Setup, Sshd, eventually, odd_seconds, sleepers};
+use rscaler_test_support::sshd::{Setup, Sshd, odd_seconds, sleepers};
+use rscaler_test_support::wait::eventually;
 
 const LIMIT: Duration = Duration::from_secs(30);
 
@@ -25,7 +26,12 @@ fn with_mounts(mounts: &str) -> Option<Vec<String>> {
         eprintln!("skipped: it takes root");
         return None;
     }
-    let script = format!("{mounts} && exec \"$@\"");
+    // A mount on the home directory would hide an unpacked sshd, so the cache is mounted again.
+    let script = format!(
+        r#"cache='{}'; mkdir -p "$cache" && cd "$cache" && {mounts} && mkdir -p "$cache" &&
+        mount --no-canonicalize --bind . "$cache" && exec "$@""#,
+        rscaler_test_support::tools::cache().display()
+    );
     Some(["unshare", "-m", "--propagation", "private", "sh", "-c", &script, "sh"].map(String::from).to_vec())
 }
 

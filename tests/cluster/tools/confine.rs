@@ -96,6 +96,8 @@ async fn what_speaks_to_jvms_has_nothing_of_its_peer() {
             let leads_to = fs::read_link(file.path()).unwrap_or_default();
             assert!(!leads_to.starts_with(&data), "{} is open", leads_to.display());
         }
+    } else {
+        println!("skipped: reading the child's environment and open files takes root");
     }
     // The permissions of the data directory must not be the only protection.
     let keyring = data.join("keyring");
@@ -189,7 +191,7 @@ async fn fabric(plane: &Plane, line: &str) -> (Value, String) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_peer_says_what_it_cannot_confine_and_runs_nothing_unconfined_unless_allowed() {
     if !rustix::process::geteuid().is_root() {
-        return;
+        return println!("skipped: it takes root");
     }
     let hosts = [Host::start()];
     // As in a container. This affects only the processes that this thread starts.

@@ -28,20 +28,18 @@ impl Drop for Moto {
     }
 }
 
-/// Where `scripts/lib.sh` installs moto.
+/// Where `scripts/tools.sh` installs moto.
 fn python() -> PathBuf {
     let requirements = include_str!("requirements.txt");
     let version = requirements.lines().find_map(|line| line.strip_prefix("moto==")).unwrap();
-    let cache = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
-    let cache = cache.unwrap_or_else(|| PathBuf::from(std::env::var_os("HOME").unwrap()).join(".cache"));
-    cache.join(format!("rscaler/moto-{version}/bin/python"))
+    crate::tools::cache().join(format!("moto-{version}/bin/python"))
 }
 
 impl Moto {
     /// Starts a server and waits until it listens.
     pub(super) fn start() -> Moto {
         let python = python();
-        assert!(python.exists(), "{} is missing: `scripts/test` installs it", python.display());
+        assert!(python.exists(), "{} is missing: `scripts/test tools` installs it", python.display());
         let process = Command::new(python)
             .args(["-m", "moto.server", "-H", "127.0.0.1", "-p", "0"])
             .stdin(Stdio::null())
