@@ -13,7 +13,8 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt};
 use super::*;
 use rscaler_ssh::testing::SshdExt;
 use rscaler_ssh::testing::{pool, quick_options};
-use rscaler_test_support::sshd::{Setup, Sshd, eventually, odd_seconds, sleepers, user_name, with_own_user};
+use rscaler_test_support::sshd::{Setup, Sshd, odd_seconds, sleepers, user_name, with_own_user};
+use rscaler_test_support::wait::eventually;
 
 const LIMIT: Duration = Duration::from_secs(30);
 

@@ -15,6 +15,7 @@ use rscaler_model::{
     SshCounter, SshProfile, Stream, Target, Task, TaskId, Value,
 };
 use rscaler_series::KeyRef;
+use rscaler_test_support::wait::holds_within;
 use tokio::time::sleep;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
@@ -259,19 +260,8 @@ impl World {
 }
 
 /// Waits until `holds` returns true. Panics with `seen` after [`DEADLINE`].
-pub async fn until<T: std::fmt::Debug>(
-    what: &str,
-    mut holds: impl FnMut() -> bool,
-    seen: impl FnOnce() -> T,
-) {
-    let wait = async {
-        while !holds() {
-            sleep(Duration::from_millis(10)).await;
-        }
-    };
-    if tokio::time::timeout(DEADLINE, wait).await.is_err() {
-        panic!("not within {DEADLINE:?}: {what}; now: {:?}", seen());
-    }
+pub async fn until<T: std::fmt::Debug>(what: &str, holds: impl FnMut() -> bool, seen: impl FnOnce() -> T) {
+    assert!(holds_within(DEADLINE, holds).await, "not within {DEADLINE:?}: {what}; now: {:?}", seen());
 }
 
 pub fn name(text: &str) -> Name {

@@ -142,7 +142,8 @@ mod tests {
     use super::super::testing::{pool, quick_options};
     use super::*;
     use crate::testing::SshdExt;
-    use rscaler_test_support::sshd::{Setup, Sshd, eventually};
+    use rscaler_test_support::sshd::{Setup, Sshd};
+    use rscaler_test_support::wait::eventually;
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_dedicated_connection_closes_with_its_own_one_to_the_jump_host() {

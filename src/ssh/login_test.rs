@@ -16,7 +16,8 @@ use super::{
     Options, Pool, Urgency,
 };
 use crate::testing::SshdExt;
-use rscaler_test_support::sshd::{KeyKind, Setup, Sshd, eventually, user_name};
+use rscaler_test_support::sshd::{KeyKind, Setup, Sshd, user_name};
+use rscaler_test_support::wait::eventually;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 

@@ -12,7 +12,8 @@ use super::super::{
     HostKeysUnavailable, HostPath, MemoryHostKeys, Options, Pool, Urgency,
 };
 use crate::testing::SshdExt;
-use rscaler_test_support::sshd::{KeyKind, OWN_PASSWORD, Setup, Sshd, eventually, with_own_user};
+use rscaler_test_support::sshd::{KeyKind, OWN_PASSWORD, Setup, Sshd, with_own_user};
+use rscaler_test_support::wait::eventually;
 
 async fn connect(pool: &Pool, endpoint: Endpoint) -> Result<Connection, Error> {
     pool.connection("n", &Arc::new(endpoint), Urgency::Now).await

@@ -51,8 +51,10 @@ pub(crate) async fn start(count: usize) -> LightHosts {
     let most = rustix::process::Rlimit { current: files.maximum, ..files };
     rustix::process::setrlimit(rustix::process::Resource::Nofile, most).unwrap();
     let key = PrivateKey::from(Ed25519Keypair::from_seed(&rand::random()));
-    let config =
-        Arc::new(server::Config { keys: vec![key], inactivity_timeout: None, ..server::Config::default() });
+    let mut config = server::Config::default();
+    config.keys = vec![key];
+    config.inactivity_timeout = None;
+    let config = Arc::new(config);
     let (clock, last_clock) = watch::channel((0, 0));
     let (listener, mut task) = (listen(), JoinSet::new());
     let (port, (linux_output, linux)) =

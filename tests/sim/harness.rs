@@ -2,6 +2,8 @@
 
 use std::process::{Command, ExitCode};
 
+use libtest_mimic::{Arguments, Trial};
+
 use super::scenario::{self, Plan};
 
 /// A test and its name.
@@ -10,43 +12,21 @@ pub(crate) type Test = (&'static str, fn());
 /// Runs what the arguments select.
 pub(crate) fn main(tests: &[Test]) -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
-    let has = |flag: &str| args.iter().any(|arg| arg == flag);
     match args.first().map(String::as_str) {
-        Some("run") => return run_one(&args),
+        Some("run") => run_one(&args),
         Some("torture") => {
             let minutes = number(&args, "--minutes").unwrap_or(10);
-            return super::torture::run(number(&args, "--seed").unwrap_or(1), minutes, text(&args, "--plan"));
+            super::torture::run(number(&args, "--seed").unwrap_or(1), minutes, text(&args, "--plan"))
         }
-        _ => {}
+        _ => libtest_mimic::run(&Arguments::from_args(), tests.iter().map(trial).collect()).exit_code(),
     }
-    if has("--list") {
-        for (name, _) in tests.iter().filter(|_| !has("--ignored")) {
-            println!("{name}: test");
-        }
-        return ExitCode::SUCCESS;
-    }
-    let wanted: Vec<&String> = args.iter().filter(|arg| !arg.starts_with("--")).collect();
-    let is_wanted = |name: &str| {
-        wanted.is_empty()
-            || wanted
-                .iter()
-                .any(|want| if has("--exact") { name == want.as_str() } else { name.contains(want.as_str()) })
-    };
-    let chosen: Vec<&Test> = tests.iter().filter(|(name, _)| is_wanted(name)).collect();
-    if let [(_, test)] = chosen[..] {
+}
+
+fn trial(&(name, test): &Test) -> Trial {
+    Trial::test(name, move || {
         test();
-        return ExitCode::SUCCESS;
-    }
-    // Each test in its own process, as with nextest.
-    let mut failed = 0;
-    for (name, _) in &chosen {
-        let ended = this_program().args([name, "--exact"]).status();
-        let is_ok = ended.is_ok_and(|status| status.success());
-        println!("test {name} ... {}", if is_ok { "ok" } else { "FAILED" });
-        failed += usize::from(!is_ok);
-    }
-    println!("\ntest result: {} of {} passed", chosen.len() - failed, chosen.len());
-    if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+        Ok(())
+    })
 }
 
 fn text<'a>(args: &'a [String], flag: &str) -> Option<&'a str> {
@@ -56,10 +36,6 @@ fn text<'a>(args: &'a [String], flag: &str) -> Option<&'a str> {
 
 fn number(args: &[String], flag: &str) -> Option<u64> {
     text(args, flag)?.parse().ok()
-}
-
-fn this_program() -> Command {
-    Command::new(std::env::current_exe().expect("a running program has a file"))
 }
 
 /// Runs one simulation and prints the result in one line.
@@ -95,7 +71,8 @@ fn run_one(args: &[String]) -> ExitCode {
 /// # Errors
 /// The output, if it failed.
 pub(crate) fn run_apart(seed: u64, more: &[&str]) -> Result<String, String> {
-    let ended = this_program().args(["run", "--seed", &seed.to_string()]).args(more).output();
+    let program = std::env::current_exe().expect("a running program has a file");
+    let ended = Command::new(program).args(["run", "--seed", &seed.to_string()]).args(more).output();
     let ended = ended.map_err(|error| error.to_string())?;
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     if ended.status.success() { Ok(text(&ended.stdout)) } else { Err(text(&ended.stderr)) }

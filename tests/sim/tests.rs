@@ -41,6 +41,7 @@ fn survive(plan: &'static str, seeds: std::ops::RangeInclusive<u64>) {
     }
 }
 
+/// No other test may simulate in the process of the runner: see [`same_seed`].
 fn without_faults() {
     let report = scenario::run(1, Plan::named("calm").expect("it is one"));
     assert!(report.problem.is_none(), "{:?}", report.problem);

@@ -1,15 +1,18 @@
 //! Control planes of real peer processes on loopback.
 
+mod peer;
+
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Command, Output, Stdio};
+use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{LazyLock, Once};
 use std::time::Duration;
 
 use reqwest::Method;
 use serde_json::{Value, json};
 
+pub use self::peer::Peer;
 use crate::wait::until;
 
 /// How long a peer may take to start or to catch up on a busy machine.
@@ -24,10 +27,6 @@ pub const HEARTBEAT: (&str, &str) = if cfg!(debug_assertions) {
     ("RSCALER_SERVER_ELECTION_TIMEOUT", "200ms")
 };
 
-const LOG_VARIABLE: &str = "RSCALER_SERVER_LOG";
-/// What peers log. Benchmarks use the default, because the libraries would write several lines for each entry of the log.
-const LOG: Option<&str> = if cfg!(debug_assertions) { Some("info") } else { None };
-
 /// The peers of a control plane.
 pub struct Plane {
     // Declared before `dir`, which contains their logs, so that they are dropped first.
@@ -39,16 +38,6 @@ pub struct Plane {
     http: reqwest::Client,
 }
 
-/// A peer process.
-pub struct Peer {
-    pub name: String,
-    pub data: PathBuf,
-    pub api: String,
-    pub peer_addr: String,
-    environment: Vec<(String, String)>,
-    process: Option<Child>,
-}
-
 impl Plane {
     /// Starts a control plane of `count` peers and waits until all are voters.
     pub async fn start(count: usize) -> Plane {
@@ -57,17 +46,14 @@ impl Plane {
 
     /// The same with additional environment variables for the peers.
     pub async fn start_with(count: usize, environment: &[(&str, &str)]) -> Plane {
-        let dir = tempfile::tempdir().unwrap();
-        let http = http();
-        let environment =
+        let mut plane = Plane::empty();
+        plane.environment =
             environment.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
-        let mut plane = Plane { dir, peers: Vec::new(), token: String::new(), environment, http };
         let mut first = plane.new_peer();
         first.spawn(&["--bootstrap"]);
         plane.peers.push(first);
         plane.ready(0).await;
-        plane.token =
-            std::fs::read_to_string(plane.peers[0].data.join("admin.token")).unwrap().trim().to_string();
+        plane.token = plane.peers[0].admin_token().unwrap();
         for _ in 1..count {
             plane.join().await;
         }
@@ -75,11 +61,17 @@ impl Plane {
         plane
     }
 
+    fn empty() -> Plane {
+        let dir = tempfile::tempdir().unwrap();
+        let http = http_client().timeout(Duration::from_secs(20)).build().unwrap();
+        Plane { dir, peers: Vec::new(), token: String::new(), environment: Vec::new(), http }
+    }
+
     fn new_peer(&self) -> Peer {
-        let name = format!("p{}", self.peers.len() + 1);
-        let data = self.dir.path().join(&name);
-        let environment = self.environment.clone();
-        Peer { name, data, api: free_address(), peer_addr: free_address(), environment, process: None }
+        let mut peer = Peer::new(self.dir.path(), self.peers.len(), free_address(), free_address());
+        peer.environment.push((HEARTBEAT.0.to_string(), HEARTBEAT.1.to_string()));
+        peer.environment.extend_from_slice(&self.environment);
+        peer
     }
 
     /// Starts another peer with a new join token and waits until it is ready. Returns its index in `peers`.
@@ -100,7 +92,6 @@ impl Plane {
     }
 
     /// Starts a control plane of one peer, `p1`. `fill` creates its data directory at the given path.
-    #[allow(dead_code, reason = "only the tests of formats ask for it")]
     pub async fn of_directory(fill: impl FnOnce(&Path)) -> Plane {
         let mut plane = Plane::stopped(1, fill);
         plane.peers[0].restart();
@@ -110,26 +101,19 @@ impl Plane {
 
     /// A control plane whose peers have not been started. `fill` creates their data directories, `p1` and so on.
     pub fn stopped(count: usize, fill: impl FnOnce(&Path)) -> Plane {
-        let dir = tempfile::tempdir().unwrap();
-        fill(dir.path());
-        let token = std::fs::read_to_string(dir.path().join("p1/admin.token")).unwrap().trim().to_string();
-        let mut plane = Plane { dir, peers: Vec::new(), token, environment: Vec::new(), http: http() };
+        let mut plane = Plane::empty();
+        fill(plane.dir.path());
         for _ in 0..count {
             plane.peers.push(plane.new_peer());
         }
+        plane.token = plane.peers[0].admin_token().unwrap();
         plane
     }
 
     /// Starts a control plane of one peer from a backup of another one. Its tokens stay valid.
     pub async fn restore(from: &Plane, file: &Path) -> Plane {
-        let dir = tempfile::tempdir().unwrap();
-        let mut plane = Plane {
-            dir,
-            peers: Vec::new(),
-            token: from.token.clone(),
-            environment: Vec::new(),
-            http: from.http.clone(),
-        };
+        let mut plane = Plane::empty();
+        plane.token.clone_from(&from.token);
         let mut peer = plane.new_peer();
         let keyring = from.peers[0].data.join("keyring");
         let restored = Command::new(binary())
@@ -150,7 +134,6 @@ impl Plane {
     }
 
     /// Creates and uses another admin token. The one on the first peer's disk is deleted if that peer is removed.
-    #[allow(dead_code, reason = "only who removes peers asks for it")]
     pub async fn use_own_token(&mut self) {
         let made = self.post("tokens", json!({"name": "own", "role": "admin"})).await.unwrap();
         self.token = made["token"].as_str().unwrap().to_string();
@@ -158,19 +141,7 @@ impl Plane {
 
     /// Waits until a peer reports that it is ready.
     pub async fn ready(&mut self, place: usize) {
-        let url = format!("http://{}/readyz", self.peers[place].api);
-        let http = self.http.clone();
-        until("a peer to be ready", STARTING, || async {
-            let answer = http.get(&url).send().await.map_err(|error| error.to_string())?;
-            if answer.status().is_success() { Ok(()) } else { Err(answer.text().await.unwrap_or_default()) }
-        })
-        .await;
-        assert!(
-            self.peers[place].is_still_running(),
-            "{} ended: {}",
-            self.peers[place].name,
-            self.peers[place].log()
-        );
+        self.peers[place].ready(&self.http, STARTING).await.unwrap();
     }
 
     /// The process ids of the peers that run.
@@ -206,11 +177,7 @@ impl Plane {
 
     /// The id of the peer at this index.
     pub async fn id(&self, place: usize) -> u64 {
-        let peers = self.get("peers").await.unwrap();
-        let name = &self.peers[place].name;
-        let peer =
-            peers["items"].as_array().unwrap().iter().find(|p| p["name"] == json!(name)).unwrap().clone();
-        peer["id"].as_u64().or_else(|| peer["id"].as_str().and_then(|id| id.parse().ok())).unwrap()
+        self.peers[place].id_in(&self.get("peers").await.unwrap()).unwrap()
     }
 
     /// Sends a GET request to the first running peer.
@@ -303,114 +270,11 @@ impl Plane {
     }
 }
 
-fn http() -> reqwest::Client {
-    static CRYPTO: Once = Once::new();
-    CRYPTO.call_once(|| {
-        let _ = rustls::crypto::ring::default_provider().install_default();
-    });
-    reqwest::Client::builder().timeout(Duration::from_secs(20)).build().unwrap()
-}
-
-impl Peer {
-    fn spawn(&mut self, more: &[&str]) {
-        std::fs::create_dir_all(&self.data).unwrap();
-        let log = std::fs::OpenOptions::new().create(true).append(true).open(self.log_path()).unwrap();
-        let child = Command::new(binary())
-            .arg("server")
-            .arg("--data-dir")
-            .arg(&self.data)
-            .args(["--api", &self.api, "--peer", &self.peer_addr, "--name", &self.name])
-            .args(more)
-            .envs(LOG.filter(|_| std::env::var_os(LOG_VARIABLE).is_none()).map(|log| (LOG_VARIABLE, log)))
-            .env(HEARTBEAT.0, HEARTBEAT.1)
-            .envs(self.environment.iter().map(|(name, value)| (name, value)))
-            .stdin(Stdio::null())
-            .stdout(log.try_clone().unwrap())
-            .stderr(log)
-            .spawn()
-            .unwrap();
-        self.process = Some(child);
-    }
-
-    /// Starts the peer again with its existing data.
-    pub fn restart(&mut self) {
-        assert!(self.process.is_none());
-        self.spawn(&[]);
-    }
-
-    /// Kills the process, like a crash.
-    pub fn kill(&mut self) {
-        if let Some(mut process) = self.process.take() {
-            process.kill().unwrap();
-            process.wait().unwrap();
-        }
-    }
-
-    /// Asks the process to stop, and returns its exit code.
-    pub fn stop(&mut self) -> Option<i32> {
-        let mut process = self.process.take()?;
-        let pid = rustix::process::Pid::from_child(&process);
-        rustix::process::kill_process(pid, rustix::process::Signal::TERM).unwrap();
-        process.wait().unwrap().code()
-    }
-
-    /// Sends a signal to the process.
-    pub fn signal(&self, signal: rustix::process::Signal) {
-        let process = self.process.as_ref().expect("it runs");
-        rustix::process::kill_process(rustix::process::Pid::from_child(process), signal).unwrap();
-    }
-
-    /// The process id, if the peer runs.
-    #[allow(dead_code, reason = "the load programs ask for it")]
-    pub fn pid(&self) -> Option<u32> {
-        self.process.as_ref().map(Child::id)
-    }
-
-    /// The address for other peers.
-    #[allow(dead_code, reason = "only tests of the ports ask for it")]
-    pub fn peer_addr(&self) -> &str {
-        &self.peer_addr
-    }
-
-    pub fn is_running(&self) -> bool {
-        self.process.is_some()
-    }
-
-    /// The exit code, if the process has ended by itself.
-    pub fn exit_code(&mut self) -> Option<i32> {
-        self.process.as_mut().and_then(|process| process.try_wait().unwrap()).and_then(|status| status.code())
-    }
-
-    fn is_still_running(&mut self) -> bool {
-        self.process.as_mut().is_some_and(|process| process.try_wait().unwrap().is_none())
-    }
-
-    fn log_path(&self) -> PathBuf {
-        self.data.with_extension("log")
-    }
-
-    /// The end of the peer's log.
-    pub fn log(&self) -> String {
-        let text = self.whole_log();
-        let lines: Vec<&str> = text.lines().collect();
-        lines[lines.len().saturating_sub(60)..].join("\n")
-    }
-
-    pub fn whole_log(&self) -> String {
-        std::fs::read_to_string(self.log_path()).unwrap_or_default()
-    }
-}
-
-impl Drop for Peer {
-    fn drop(&mut self) {
-        if let Some(process) = &mut self.process {
-            let _ = process.kill();
-            let _ = process.wait();
-        }
-        if std::thread::panicking() {
-            eprintln!("---- {}\n{}", self.name, self.log());
-        }
-    }
+/// A builder of HTTP clients, with the cryptography that they need.
+pub fn http_client() -> reqwest::ClientBuilder {
+    // This fails if it is installed already.
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    reqwest::Client::builder()
 }
 
 /// The path of the program under test. `RSCALER_BIN` names another build, to compare the two.

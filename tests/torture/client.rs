@@ -112,7 +112,7 @@ const TIMEOUT: Duration = Duration::from_secs(6);
 
 /// An HTTP client that accepts self-signed certificates.
 pub(crate) fn http(timeout: Duration) -> reqwest::Client {
-    reqwest::Client::builder()
+    rscaler_test_support::plane::http_client()
         .tls_danger_accept_invalid_certs(true)
         .connect_timeout(Duration::from_millis(800))
         .timeout(timeout)

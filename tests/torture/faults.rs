@@ -192,7 +192,7 @@ impl Fault {
                 let began = Instant::now();
                 let leader = plane.leader().await;
                 plane.kill(leader);
-                plane.peers[leader].restart();
+                plane.peers[leader].ensure_running();
                 plane.ready(leader, STARTING).await?;
                 sleep(Duration::from_secs(2).saturating_sub(began.elapsed())).await;
             }
@@ -266,7 +266,7 @@ async fn kill_and_restart(plane: &mut Plane, places: &[usize], rng: &mut StdRng)
     }
     sleep(Duration::from_millis(rng.random_range(300..2000))).await;
     for place in places {
-        plane.peers[*place].restart();
+        plane.peers[*place].ensure_running();
     }
     for place in places {
         plane.ready(*place, STARTING).await?;
@@ -277,12 +277,12 @@ async fn kill_and_restart(plane: &mut Plane, places: &[usize], rng: &mut StdRng)
 async fn restart_each(plane: &mut Plane) -> Result<(), String> {
     for place in plane.places() {
         plane.disturb(place);
-        let code = plane.peers[place].stop().await;
+        let code = plane.peers[place].stop_or_kill().await;
         if code != Some(0) {
             let (name, end) = (&plane.peers[place].name, plane.peers[place].log_end(20));
             return Err(format!("{name} did not stop well: {code:?}\n{end}"));
         }
-        plane.peers[place].restart();
+        plane.peers[place].ensure_running();
         plane.ready(place, STARTING).await?;
     }
     Ok(())

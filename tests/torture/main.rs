@@ -36,7 +36,7 @@ fn main() {
     let worked = if arguments.first().is_some_and(|first| first == "run") {
         programme(&arguments[1..])
     } else {
-        short::run(&arguments)
+        short::run()
     };
     std::process::exit(i32::from(!worked));
 }

@@ -70,7 +70,7 @@ pub(crate) async fn run(setup: Setup) -> Round {
             judged.violations.extend(accidents);
         }
         for place in plane.places() {
-            plane.peers[place].restart();
+            plane.peers[place].ensure_running();
         }
         for claim in plane.claims().await {
             if *leaders.entry(claim.term).or_insert(claim.id) != claim.id {

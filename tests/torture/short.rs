@@ -1,8 +1,8 @@
-//! The short tests, which run together with all others. Supports the arguments of the standard test harness that
-//! test runners need.
+//! The short tests, which run together with all others.
 
 use std::time::Duration;
 
+use libtest_mimic::{Arguments, Trial};
 use reqwest::Method;
 use serde_json::json;
 
@@ -11,7 +11,7 @@ use crate::figures::Figures;
 use crate::plane::{Plane, Preload, STARTING, wall_ms};
 use crate::round::Setup;
 use crate::{check_test, net, round, runtime};
-use rscaler_test_support::wait::until;
+use rscaler_test_support::wait::{eventually, until};
 
 const TESTS: &[(&str, fn())] = &[
     ("the_checker_agrees_with_another", check_test::the_checker_agrees_with_another),
@@ -25,26 +25,17 @@ const TESTS: &[(&str, fn())] = &[
 ];
 
 /// Lists or runs the selected tests. Returns whether they succeeded.
-pub(crate) fn run(arguments: &[String]) -> bool {
-    let is = |flag: &str| arguments.iter().any(|argument| argument == flag);
-    if is("--list") {
-        if !is("--ignored") {
-            TESTS.iter().for_each(|(name, _)| println!("{name}: test"));
-        }
-        return true;
-    }
-    let wanted: Vec<&String> = arguments.iter().filter(|argument| !argument.starts_with("--")).collect();
-    let chosen = TESTS.iter().filter(|(name, _)| {
-        wanted.is_empty()
-            || wanted
-                .iter()
-                .any(|wanted| if is("--exact") { *wanted == name } else { name.contains(*wanted) })
+pub(crate) fn run() -> bool {
+    let mut arguments = Arguments::from_args();
+    // The tests of one process would share its network namespaces.
+    arguments.test_threads = Some(1);
+    let trials = TESTS.iter().map(|&(name, test)| {
+        Trial::test(name, move || {
+            test();
+            Ok(())
+        })
     });
-    for (name, test) in chosen {
-        println!("test {name}");
-        test();
-    }
-    true
+    !libtest_mimic::run(&arguments, trials.collect()).has_failed()
 }
 
 /// A short round with one fault. `triggers` is the number of triggers that should fire.
@@ -83,10 +74,7 @@ fn a_peer_whose_raft_panics_ends() {
             if has_panicked || !cfg!(debug_assertions) { Ok(has_panicked) } else { Err(()) }
         });
         if has_panicked.await {
-            let end = until("the peer to end", STARTING, || {
-                std::future::ready(if plane.peers[follower].has_ended() { Ok(()) } else { Err(()) })
-            });
-            end.await;
+            eventually("the peer ends", STARTING, || plane.peers[follower].has_ended()).await;
             assert!(plane.peers[follower].log_end(200).contains("Raft has stopped"));
         }
     });
@@ -120,9 +108,7 @@ fn a_leader_whose_clock_leaps_misleads_nobody() {
         };
         let ahead_ms = async || {
             let peers = plane.ask_any(Method::GET, "peers", None).await.unwrap_or_default();
-            let name = plane.peers[leader].name.as_str();
-            let peer = peers["items"].as_array().and_then(|all| all.iter().find(|peer| peer["name"] == name));
-            peer.and_then(|peer| peer["clock_ahead_ms"].as_i64())
+            plane.peers[leader].item_in(&peers).and_then(|peer| peer["clock_ahead_ms"].as_i64())
         };
         assert_eq!(push().await, Some(json!(1)));
         control.set_wall_offset(40 * 86_400);

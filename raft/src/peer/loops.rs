@@ -412,14 +412,9 @@ mod tests {
     use crate::peer::{Peer, PeerConfig};
     use rscaler_model::PeerRole;
     use rscaler_series::{Agg, Limits, Query, Selector};
+    use rscaler_test_support::wait::eventually;
 
-    async fn until(what: &str, mut look: impl FnMut() -> bool) {
-        let deadline = Instant::now() + Duration::from_secs(30);
-        while !look() {
-            assert!(Instant::now() < deadline, "{what}: not in time");
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-    }
+    const DEADLINE: Duration = Duration::from_secs(30);
 
     fn config(dir: &tempfile::TempDir, name: &str) -> PeerConfig {
         PeerConfig::new(dir.path(), name, "127.0.0.1:0", "http://127.0.0.1:1")
@@ -442,7 +437,7 @@ mod tests {
         for command in crate::engine::consensus::blocks_worth_of_samples() {
             submit(&peer.consensus, None, command, Instant::now() + TIMEOUT).await.unwrap().unwrap();
         }
-        until("blocks", || blocks(peer) > 2).await;
+        eventually("blocks", DEADLINE, || blocks(peer) > 2).await;
     }
 
     async fn join(first: &Peer, dir: &tempfile::TempDir) -> Peer {
@@ -469,12 +464,14 @@ mod tests {
         first.blocks().damage_all();
         let second = join(&first, &dirs[1]).await;
         for peer in [&second, &first] {
-            until("the samples that are left", || samples(peer).is_ok_and(|left| (1..all).contains(&left)))
-                .await;
+            eventually("the samples that are left", DEADLINE, || {
+                samples(peer).is_ok_and(|left| (1..all).contains(&left))
+            })
+            .await;
         }
         assert!(first.blocks().damage_found().lost > 0);
         assert!(blocks_in(&first.backups().snapshot().await.unwrap()).is_ok());
-        until("the other peer to count", || !first.consensus.is_alone()).await;
+        eventually("the other peer to count", DEADLINE, || !first.consensus.is_alone()).await;
         second.shutdown(Duration::from_secs(1)).await;
         first.shutdown(Duration::from_secs(1)).await;
     }
@@ -485,7 +482,8 @@ mod tests {
         let first = Peer::bootstrap(config(&dirs[0], "p1")).await.unwrap();
         let second = join(&first, &dirs[1]).await;
         fill(&first).await;
-        until("blocks on both", || blocks(&first) > 2 && blocks(&first) == blocks(&second)).await;
+        eventually("blocks on both", DEADLINE, || blocks(&first) > 2 && blocks(&first) == blocks(&second))
+            .await;
         let snapshot = second.backups().snapshot().await.unwrap();
         let listed = blocks_in(&snapshot).unwrap();
         let (key, segment) = (listed[0].0, second.blocks().segment_of(&listed[0].0));
@@ -499,7 +497,8 @@ mod tests {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
         assert_eq!(second.blocks().get(&key).unwrap().as_ref(), Some(&listed[0].1));
-        until("the repairs to be counted", || second.blocks().damage_found().replaced > 1).await;
+        eventually("the repairs to be counted", DEADLINE, || second.blocks().damage_found().replaced > 1)
+            .await;
         assert_eq!([&first, &second].map(|peer| peer.blocks().damage_found().reads > 0), [false, true]);
         // Held until here, so that none of its blocks was deleted.
         drop(snapshot);

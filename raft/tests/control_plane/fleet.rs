@@ -13,6 +13,7 @@ use rscaler_model::{Actor, Cluster, Kind, Name, PeerId, PeerRole, RequestId, Spe
 use rscaler_raft::engine::consensus::UpkeepConfig;
 use rscaler_raft::engine::identity;
 use rscaler_raft::peer::{Error, Peer, PeerConfig};
+use rscaler_test_support::wait::{LOCAL, poll};
 use tempfile::TempDir;
 use tokio::time::Instant;
 
@@ -28,18 +29,11 @@ pub(crate) struct Fleet {
 }
 
 /// Calls `look` until it succeeds. If it does not in time, panics with the last error.
-pub(crate) async fn wait_for<T, F>(what: &str, mut look: impl FnMut() -> F) -> T
+pub(crate) async fn wait_for<T, F>(what: &str, look: impl FnMut() -> F) -> T
 where
     F: Future<Output = Result<T, String>>,
 {
-    let deadline = Instant::now() + TIMEOUT;
-    loop {
-        match look().await {
-            Ok(found) => return found,
-            Err(seen) if Instant::now() > deadline => panic!("{what}: not within {TIMEOUT:?}: {seen}"),
-            Err(_) => tokio::time::sleep(Duration::from_millis(10)).await,
-        }
-    }
+    poll(TIMEOUT, LOCAL, look).await.unwrap_or_else(|seen| panic!("{what}: not within {TIMEOUT:?}: {seen}"))
 }
 
 impl Fleet {

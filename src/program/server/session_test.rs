@@ -1,5 +1,6 @@
 #![allow(clippy::unwrap_used)]
 use rscaler_handle::in_memory::InMemoryEngine;
+use rscaler_test_support::wait::eventually;
 
 use super::*;
 use rscaler_lease::Lease;
@@ -31,15 +32,6 @@ async fn start() -> Running {
     Running { handle, lease, drain, stop, task }
 }
 
-async fn until(what: &str, mut holds: impl FnMut() -> bool) {
-    let wait = async {
-        while !holds() {
-            sleep(Duration::from_millis(10)).await;
-        }
-    };
-    tokio::time::timeout(DEADLINE, wait).await.unwrap_or_else(|_| panic!("never: {what}"));
-}
-
 fn known_epoch(handle: &Handle) -> Option<u64> {
     handle.read(|state| state.session(handle.local()).map(|session| session.epoch))
 }
@@ -47,12 +39,12 @@ fn known_epoch(handle: &Handle) -> Option<u64> {
 #[tokio::test]
 async fn a_session_is_opened_and_outlives_its_first_life_by_renewal() {
     let running = start().await;
-    until("the lease is held", || running.lease.session().is_some()).await;
+    eventually("the lease is held", DEADLINE, || running.lease.session().is_some()).await;
     let session = running.lease.session().unwrap();
     assert_eq!(known_epoch(&running.handle), Some(session));
     let ticking = tokio::spawn(rscaler_scheduler::run(running.handle.clone(), 1, rscaler_handle::wall_clock));
     let before = running.handle.read(|state| state.clock().elapsed);
-    until("three seconds passed", || {
+    eventually("three seconds passed", DEADLINE, || {
         running.handle.read(|state| state.clock().elapsed.since(before)) > Duration::from_secs(3)
     })
     .await;
@@ -80,7 +72,7 @@ async fn draining_takes_no_new_work_and_stopping_closes_the_session() {
     let mut running = start().await;
     let session = running.lease.changed_from(None).await.unwrap();
     running.drain.cancel();
-    until("it drains", || {
+    eventually("it drains", DEADLINE, || {
         running.handle.read(|state| state.session(running.handle.local()).is_some_and(|s| s.draining))
     })
     .await;
@@ -107,7 +99,7 @@ async fn a_session_that_has_stalled_is_resumed_with_its_tenure() {
         let tick = Command::Tick { term: 1, first: false, delta_ms: 2_000, wall };
         running.handle.submit(Actor::System, tick).await.unwrap();
     }
-    until("it is live again", || known_epoch(&running.handle).is_some()).await;
+    eventually("it is live again", DEADLINE, || known_epoch(&running.handle).is_some()).await;
     assert_eq!(known_epoch(&running.handle), Some(session));
     assert!(tenure.granted().await);
 }

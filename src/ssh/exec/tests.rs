@@ -13,7 +13,8 @@ use super::super::{Connection, Error, Pool, Urgency};
 use super::probe::Probe;
 use super::*;
 use crate::testing::SshdExt;
-use rscaler_test_support::sshd::{Setup, Sshd, eventually, odd_seconds, send_signal, sleepers};
+use rscaler_test_support::sshd::{Setup, Sshd, odd_seconds, send_signal, sleepers};
+use rscaler_test_support::wait::eventually;
 
 pub(super) struct Node {
     sshd: Sshd,

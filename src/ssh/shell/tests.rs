@@ -10,7 +10,8 @@ use super::super::testing::{pool, quick_options};
 use super::super::{Connection, Error, Pool, Urgency};
 use super::*;
 use crate::testing::SshdExt;
-use rscaler_test_support::sshd::{Setup, Sshd, eventually, is_alive, odd_seconds, send_signal, sleepers};
+use rscaler_test_support::sshd::{Setup, Sshd, is_alive, odd_seconds, send_signal, sleepers};
+use rscaler_test_support::wait::eventually;
 
 struct Node {
     sshd: Sshd,

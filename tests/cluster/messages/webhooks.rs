@@ -1,7 +1,6 @@
 //! Webhooks against a real Alertmanager, and against services that limit or refuse messages.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
 use std::process::Stdio;
 
 use serde_json::{Value, json};
@@ -9,6 +8,7 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
 
 use rscaler_test_support::plane::{Plane, STARTING, free_address};
+use rscaler_test_support::tools::program;
 use rscaler_test_support::wait::until;
 
 /// The server of `webhooks.py`.
@@ -46,11 +46,9 @@ impl Services {
     }
 
     fn start_alertmanager(&self) -> Child {
-        let cache = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
-        let cache = cache.unwrap_or_else(|| std::env::home_dir().unwrap().join(".cache"));
         let config = json!({"route": {"receiver": "nobody"}, "receivers": [{"name": "nobody"}]});
         std::fs::write(self.dir.path().join("alertmanager.yml"), config.to_string()).unwrap();
-        Command::new(cache.join("rscaler/alertmanager/usr/bin/prometheus-alertmanager"))
+        Command::new(program("prometheus-alertmanager"))
             .args(["--config.file=alertmanager.yml", "--storage.path=data", "--cluster.listen-address="])
             .arg(format!("--web.listen-address={}", self.alertmanager))
             .current_dir(self.dir.path())

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde_json::json;
 
 use rscaler_test_support::plane::{Plane, free_address};
+use rscaler_test_support::tools::program;
 use rscaler_test_support::wait::until;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -26,7 +27,7 @@ async fn prometheus_fills_the_push_counters_that_have_the_names_of_its_metrics()
         }],
     });
     std::fs::write(&file, config.to_string()).unwrap();
-    let _prometheus = tokio::process::Command::new("prometheus")
+    let _prometheus = tokio::process::Command::new(program("prometheus"))
         .arg(format!("--config.file={}", file.display()))
         .arg(format!("--storage.tsdb.path={}", plane.path("prometheus").display()))
         .arg(format!("--web.listen-address={address}"))

@@ -61,7 +61,7 @@ async fn ten_thousand_strangers_at_the_peer_port_keep_no_peer_out() {
     let writer = Writer::start(&plane, leader);
     writer.goes_on(20).await;
     let pid = plane.peers[leader].pid().unwrap();
-    let (before, address) = (memory(pid), plane.peers[leader].peer_addr().to_string());
+    let (before, address) = (memory(pid), plane.peers[leader].peer_addr.clone());
 
     let count = many_connections();
     let began = Instant::now();
@@ -97,7 +97,7 @@ async fn ten_thousand_strangers_at_the_peer_port_keep_no_peer_out() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_stranger_who_speaks_one_byte_at_a_time_is_closed() {
     let plane = Plane::start(1).await;
-    let mut slow = TcpStream::connect(plane.peers[0].peer_addr()).await.unwrap();
+    let mut slow = TcpStream::connect(plane.peers[0].peer_addr.as_str()).await.unwrap();
     let began = Instant::now();
     // A handshake record that would take a minute to arrive.
     let record = [&[0x16, 3, 1, 2, 0, 1][..], &[0; 300]].concat();

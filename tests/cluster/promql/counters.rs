@@ -1,7 +1,6 @@
 //! Counters of the types linux, scrape and query, with a real sshd, a real exporter and Prometheus's own client.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -10,6 +9,7 @@ use serde_json::{Value, json};
 use crate::first_path::nodes;
 use rscaler_test_support::hosts::{Host, secret};
 use rscaler_test_support::plane::{Plane, free_address};
+use rscaler_test_support::tools::program;
 use rscaler_test_support::wait::until;
 
 const SOON: Duration = Duration::from_secs(60);
@@ -49,7 +49,8 @@ fn promtool(plane: &Plane, arguments: &[&str]) -> String {
     let server = format!("http://any:{}@{}/prometheus", plane.token, plane.peers[0].api);
     let arguments =
         arguments.iter().map(|argument| if *argument == "SERVER" { server.as_str() } else { argument });
-    let output = std::process::Command::new("promtool").arg("query").args(arguments).output().unwrap();
+    let output =
+        std::process::Command::new(program("promtool")).arg("query").args(arguments).output().unwrap();
     String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
 }
 
@@ -138,12 +139,10 @@ async fn hosts_without_an_agent_feed_queries_and_triggers_also_after_a_peer_has_
 
 /// Debian's node exporter on loopback, with the metrics in the file `own.prom`, for the user `ops` with the password `test`.
 fn exporter(plane: &Plane, address: &str) -> tokio::process::Child {
-    let home = || PathBuf::from(std::env::var_os("HOME").unwrap_or_default()).join(".cache");
-    let cache = std::env::var_os("XDG_CACHE_HOME").map_or_else(home, PathBuf::from);
     let users =
         json!({"basic_auth_users": {"ops": "$2b$04$zTIcNBLj2czNzp3CL9tRO.bSgVlNe1ted3J1uu/qxFJT3eeRed3ou"}});
     std::fs::write(plane.path("web.yaml"), users.to_string()).unwrap();
-    tokio::process::Command::new(cache.join("rscaler/node-exporter/usr/bin/prometheus-node-exporter"))
+    tokio::process::Command::new(program("prometheus-node-exporter"))
         .args(["--collector.disable-defaults", "--collector.textfile"])
         .arg(format!("--collector.textfile.directory={}", plane.path("").display()))
         .arg(format!("--web.config.file={}", plane.path("web.yaml").display()))

@@ -388,6 +388,8 @@ def give_up():
     }
     if rustix::process::geteuid().is_root() {
         assert_ne!(said(&output, "user"), said(&victim, "user"));
+    } else {
+        println!("skipped: comparing the users of two scripts takes root");
     }
 
     let killed = ended(&plane, &start(&plane, "outlive").await).await;

@@ -65,7 +65,8 @@ fn reported(output: &str) -> Value {
 async fn a_secret_value_reaches_its_script_and_is_nowhere_else() {
     const PASSWORD: &str = "correct horse battery";
     let hosts = [Host::start()];
-    let mut plane = Plane::start(1).await;
+    // The libraries must not log the password either.
+    let mut plane = Plane::start_with(1, &[("RSCALER_SERVER_LOG", "info")]).await;
     plane.apply(&nodes(&hosts));
     let script = r#"echo "$password" | tee "$RSCALER_DIR/got""#;
     let action = json!({"kind": "action", "name": "go", "type": "command", "script": script,

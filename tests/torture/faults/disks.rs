@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use rand::Rng;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
+use rscaler_test_support::wait::holds_within;
 use tokio::time::sleep;
 
 use crate::plane::{Plane, STARTING};
@@ -23,7 +24,7 @@ pub(super) async fn power(plane: &mut Plane, places: &[usize], rng: &mut StdRng)
         plane.peers[*place].note(&format!("---- power was cut: it took {lost}"));
     }
     for place in places {
-        plane.peers[*place].restart();
+        plane.peers[*place].ensure_running();
     }
     for place in places {
         plane.ready(*place, STARTING).await?;
@@ -67,12 +68,8 @@ pub(super) async fn failing(plane: &mut Plane, place: usize, rng: &mut StdRng) -
 }
 
 async fn wait_for_end(plane: &mut Plane, place: usize) -> Result<(), String> {
-    let began = Instant::now();
-    while began.elapsed() < Duration::from_secs(15) {
-        if plane.peers[place].has_ended() {
-            return Ok(());
-        }
-        sleep(Duration::from_millis(20)).await;
+    if holds_within(Duration::from_secs(15), || plane.peers[place].has_ended()).await {
+        return Ok(());
     }
     Err(format!("{} went on for 15 s with a disk that fails", plane.peers[place].name))
 }
@@ -90,7 +87,7 @@ pub(super) async fn full(plane: &mut Plane, place: usize) -> Result<(), String> 
     // The peer can't start on a full disk either. It must start when there is space.
     plane.peers[place].kill();
     plane.peers[place].disk.as_ref().ok_or("it has no disk of its own")?.fill(0);
-    plane.peers[place].restart();
+    plane.peers[place].ensure_running();
     sleep(Duration::from_millis(1500)).await;
     plane.peers[place].disk.as_ref().ok_or("it has no disk of its own")?.clear();
     plane.ready(place, STARTING).await
@@ -104,7 +101,7 @@ pub(super) async fn damaged_log(plane: &mut Plane, place: usize, rng: &mut StdRn
     let file = files.choose(rng).ok_or("there is no log")?;
     flip(file, rng)?;
     plane.peers[place].note(&format!("---- a bit of {} was flipped", file.display()));
-    plane.peers[place].restart();
+    plane.peers[place].ensure_running();
     let began = Instant::now();
     while began.elapsed() < Duration::from_secs(10) {
         if plane.peers[place].has_ended() {
@@ -145,7 +142,7 @@ pub(super) async fn damaged_state(plane: &mut Plane, place: usize, rng: &mut Std
         }
     };
     plane.peers[place].note(&format!("---- {}: {what}", file.display()));
-    plane.peers[place].restart();
+    plane.peers[place].ensure_running();
     plane.ready(place, STARTING).await
 }
 

@@ -190,7 +190,7 @@ impl Effects {
             });
             if disturbed.count() == 0 {
                 // On a busy machine a peer may renew its session too late. Then its log says so.
-                let log = place.map(|place| plane.peers[*place].log()).unwrap_or_default();
+                let log = place.map(|place| plane.peers[*place].whole_log()).unwrap_or_default();
                 let over: Vec<&str> = log.lines().filter(|line| line.contains(SESSION_OVER)).collect();
                 if over.is_empty() {
                     self.judged.violations.push(format!("lost without cause: peer {peer}, {task}"));

@@ -33,7 +33,7 @@ async fn rmi_goes_over_ssh_whatever_the_jvm_calls_itself() {
     let peer = plane.peers[0].pid().unwrap();
     let ports = Command::new("ss").args(["-Hltnp"]).output().unwrap();
     let ports = String::from_utf8_lossy(&ports.stdout).into_owned();
-    let known = [plane.peers[0].api.as_str(), plane.peers[0].peer_addr()];
+    let known = [plane.peers[0].api.as_str(), plane.peers[0].peer_addr.as_str()];
     let tunnel = ports
         .lines()
         .filter(|line| line.contains(&format!("pid={peer},")))
