@@ -91,19 +91,17 @@ async fn push_day(plane: &Plane) {
 struct Stage {
     plane: Plane,
     hosts: Vec<Host>,
-    _jvm: Jvm,
+    jvm: Option<Jvm>,
 }
 
 impl Stage {
-    async fn set() -> Stage {
+    async fn set(peers: usize) -> Stage {
         let hosts: Vec<Host> = (0..3).map(|_| Host::start()).collect();
         for host in &hosts {
             host.write("load", "0.4\n");
         }
-        let plane = Plane::start(3).await;
-        let jvm = Jvm::start();
-        plane.apply(&(fleet(&hosts) + &jvms(&jvm)));
-        plane.send(Method::PATCH, "nodes/web00", Some(json!({"jvms": ["shop", "gone"]}))).await.unwrap();
+        let plane = Plane::start(peers).await;
+        plane.apply(&fleet(&hosts));
         until("hosts to be watched", Duration::from_secs(60), || async {
             let checks: Value = plane.get("checks?counter=load").await.map_err(|(_, body)| body)?;
             let watched =
@@ -111,7 +109,14 @@ impl Stage {
             if watched.count() == 3 { Ok(()) } else { Err(checks) }
         })
         .await;
-        Stage { plane, hosts, _jvm: jvm }
+        Stage { plane, hosts, jvm: None }
+    }
+
+    /// Gives the first host its JVMs.
+    async fn with_jvms(mut self) -> Stage {
+        self.plane.apply(&jvms(self.jvm.insert(Jvm::start())));
+        self.plane.send(Method::PATCH, "nodes/web00", Some(json!({"jvms": ["shop", "gone"]}))).await.unwrap();
+        self
     }
 
     /// Runs these test files of `ui/web/e2e`.
@@ -154,7 +159,7 @@ async fn play(plane: &Plane, files: &'static [&'static str], host: &Host) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn people_watch_and_act_in_a_browser() {
-    let stage = Stage::set().await;
+    let stage = Stage::set(3).await.with_jvms().await;
     push_day(&stage.plane).await;
     // The last of these tests kills a peer, which is not started again.
     stage.play(&["ui.spec", "when-a-peer-dies.spec"]).await;
@@ -162,17 +167,18 @@ async fn people_watch_and_act_in_a_browser() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn people_administer_in_a_browser() {
-    Stage::set().await.play(&["admin.spec", "terminals.spec"]).await;
+    Stage::set(3).await.play(&["admin.spec", "terminals.spec"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn people_look_into_jvms_in_a_browser() {
-    Stage::set().await.play(&["jmx.spec"]).await;
+    Stage::set(1).await.with_jvms().await.play(&["jmx.spec"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn people_log_in_at_a_provider_and_have_limited_rights_in_a_browser() {
-    Stage::set().await.play(&["access.spec"]).await;
+    // These tests log in more often than one peer allows.
+    Stage::set(3).await.play(&["access.spec"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -184,7 +190,7 @@ async fn people_add_their_first_host_in_a_browser() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn people_explore_and_arrange_dashboards_in_a_browser() {
-    let stage = Stage::set().await;
+    let stage = Stage::set(1).await;
     stage.plane.apply(LINUX);
     if let Err(why) = Dashboard::read() {
         println!("skipped: the import from Grafana: {why}");
@@ -195,7 +201,7 @@ async fn people_explore_and_arrange_dashboards_in_a_browser() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn people_fill_in_forms_in_a_browser() {
-    let stage = Stage::set().await;
+    let stage = Stage::set(1).await.with_jvms().await;
     stage.plane.apply(LINUX);
     stage.play(&["alerts.spec", "forms.spec", "jobs.spec"]).await;
 }

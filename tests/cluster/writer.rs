@@ -14,6 +14,7 @@ use rscaler_test_support::wait::until;
 /// Creates clusters one after the other, using one peer.
 pub(crate) struct Writer {
     stop: Arc<AtomicBool>,
+    is_slow: Arc<AtomicBool>,
     acknowledged: Arc<AtomicUsize>,
     writing: JoinHandle<Vec<String>>,
 }
@@ -29,11 +30,16 @@ impl Writer {
         let (stop, acknowledged) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
         let (stopped, count) = (Arc::clone(&stop), Arc::clone(&acknowledged));
         let (api, token) = (plane.peers[place].api.clone(), plane.token.clone());
+        let is_slow = Arc::new(AtomicBool::new(false));
+        let pauses = Arc::clone(&is_slow);
         let writing = tokio::spawn(async move {
             let http = reqwest::Client::builder().timeout(Duration::from_secs(20)).build().unwrap();
             let mut written = Vec::new();
             let mut number = 0;
             while !stopped.load(Ordering::Relaxed) {
+                if pauses.load(Ordering::Relaxed) {
+                    tokio::time::sleep(Duration::from_millis(100)).await;
+                }
                 let name = format!("{prefix}{number}");
                 number += 1;
                 let answer = http
@@ -50,7 +56,7 @@ impl Writer {
             }
             written
         });
-        Writer { stop, acknowledged, writing }
+        Writer { stop, is_slow, acknowledged, writing }
     }
 
     /// Waits until this many more writes were acknowledged.
@@ -61,6 +67,14 @@ impl Writer {
             if now >= before + more { Ok(()) } else { Err(now - before) }
         })
         .await;
+    }
+
+    /// Pauses between writes during a long wait. At full speed, the peers take all the CPU that they can get.
+    pub(crate) async fn slowly_during<T>(&self, wait: impl Future<Output = T>) -> T {
+        self.is_slow.store(true, Ordering::Relaxed);
+        let result = wait.await;
+        self.is_slow.store(false, Ordering::Relaxed);
+        result
     }
 
     /// Stops, and returns the acknowledged names.

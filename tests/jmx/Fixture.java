@@ -36,6 +36,7 @@ import javax.management.MBeanServer;
 import javax.management.MXBean;
 import javax.management.MalformedObjectNameException;
 import javax.management.ObjectName;
+import javax.management.StandardMBean;
 import javax.management.modelmbean.DescriptorSupport;
 import javax.management.openmbean.CompositeType;
 import javax.management.openmbean.OpenDataException;
@@ -54,7 +55,18 @@ import javax.security.auth.Subject;
 /** A JVM with working and misbehaving MBeans. It ends when its standard input is closed. */
 public class Fixture {
     @MXBean
-    public interface ThingMXBean {
+    public interface OperationsMXBean {
+        String greet(String name, int times);
+        int sum(int[] numbers);
+        String fail();
+        long sleep(long ms);
+        void reset();
+        void addMany(int count);
+        void removeLate();
+    }
+
+    @MXBean
+    public interface ThingMXBean extends OperationsMXBean {
         long getCount();
         boolean isOn();
         String getNumberText();
@@ -65,13 +77,6 @@ public class Fixture {
         long getSlow();
         String getNothing();
         Map<String, Integer> getTable();
-        String greet(String name, int times);
-        int sum(int[] numbers);
-        String fail();
-        long sleep(long ms);
-        void reset();
-        void addMany(int count);
-        void removeLate();
     }
 
     public static class Thing implements ThingMXBean {
@@ -397,6 +402,8 @@ public class Fixture {
 
     public static void main(String[] args) throws Exception {
         register(new Thing(), "fixture:type=Thing");
+        // Without the slow and the huge attributes, for which a page would wait each time.
+        register(new StandardMBean(new Thing(), OperationsMXBean.class, true), "fixture.quick:type=Operations");
         register(new Odd(), "fixture:type=Odd");
         register(new Hostile(), "fixture:type=Hostile");
         register(new Described(), "fixture:type=Described");

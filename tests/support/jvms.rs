@@ -19,6 +19,9 @@ const FORGES: &str = "--add-opens=java.management/javax.management.openmbean=ALL
                       --add-exports=java.rmi/sun.rmi.server=ALL-UNNAMED --add-exports=java.rmi/sun.rmi.transport=ALL-UNNAMED \
                       --add-exports=java.rmi/sun.rmi.transport.tcp=ALL-UNNAMED";
 
+/// Options for JVMs that end before the optimising compiler would pay off.
+const SHORT_LIVED: [&str; 2] = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
+
 /// A port that is currently free.
 pub fn free_port() -> u16 {
     free_address().rsplit_once(':').unwrap().1.parse().unwrap()
@@ -54,7 +57,7 @@ fn classes() -> &'static Path {
 
 /// Compiles Java classes into a directory.
 pub fn compile(sources: &[PathBuf], into: &Path, class_path: &str) {
-    let mut javac = Command::new("javac");
+    let mut javac = jdk_tool("javac");
     // Java 8 is the oldest supported version. Java 25 would print a warning about it.
     javac.args(["--release", "8", "-nowarn", "-Xlint:-options", "-cp"]).arg(class_path);
     javac.arg("-d").arg(into).args(sources);
@@ -88,7 +91,8 @@ impl Jvm {
         command
             // Needed for forged objects. Java 8 ignores this variable and does not need it.
             .env("JDK_JAVA_OPTIONS", FORGES)
-            .args(["-Xmx1g", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"])
+            .arg("-Xmx1g")
+            .args(SHORT_LIVED)
             .arg(property("port", &port))
             // Sockets with and without TLS can't share a port.
             .arg(property("rmi.port", &if matches!(door.tls, Some((_, false))) { free_port() } else { port }))
@@ -288,8 +292,14 @@ pub fn jks(store: &Path) -> PathBuf {
     made
 }
 
+fn jdk_tool(name: &str) -> Command {
+    let mut command = Command::new(name);
+    command.args(SHORT_LIVED.map(|option| format!("-J{option}")));
+    command
+}
+
 fn keytool(arguments: &[&str]) -> String {
-    let said = Command::new("keytool").args(arguments).output().unwrap();
+    let said = jdk_tool("keytool").args(arguments).output().unwrap();
     assert!(said.status.success(), "{}", String::from_utf8_lossy(&said.stdout));
     String::from_utf8_lossy(&said.stdout).into_owned()
 }

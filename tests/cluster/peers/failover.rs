@@ -303,12 +303,12 @@ async fn a_peer_that_stands_still_is_replaced_and_does_no_harm_when_it_goes_on()
         let began = Instant::now();
         writer.goes_on(20).await;
         println!("20 writes after {:?} of standing still", began.elapsed());
-        let taken = until("its task to be taken over", STALL_GRACE + STARTING, || async {
+        let takeover = until("its task to be taken over", STALL_GRACE + STARTING, || async {
             let tasks = tasks_of(&plane, asked, run).await?;
             let now = tasks.into_iter().find(|now| now["id"] == task["id"]).unwrap_or_default();
             if now["peer"] != json!(id) && now["attempt"] != task["attempt"] { Ok(now) } else { Err(now) }
-        })
-        .await;
+        });
+        let taken = writer.slowly_during(takeover).await;
         println!("taken over by peer {} after {:?}", taken["peer"], began.elapsed());
 
         plane.peers[still].signal(Signal::CONT);

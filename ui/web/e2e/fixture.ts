@@ -1,7 +1,11 @@
-import { mkdirSync } from "node:fs";
+import { mkdirSync, readFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { join } from "node:path";
-import { AxeBuilder } from "@axe-core/playwright";
 import { test as base, expect, type Page } from "@playwright/test";
+import type Axe from "axe-core";
+
+/** In the page, after `AXE` has run there. */
+declare const axe: typeof Axe;
 
 interface Plan {
   peers: { name: string; api: string; pid: number }[];
@@ -14,6 +18,9 @@ export const plan: Plan = JSON.parse(process.env["RSCALER_UI_TEST"] ?? '{"peers"
 export const PASSWORD = "correct horse battery";
 /** A directory for pictures of the pages. They take time, so there are none without it. */
 const SHOTS = process.env["RSCALER_UI_SHOTS"];
+const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
+/** A peer that the browser does not use, if there is one. */
+const OTHER_PEER = plan.peers.length > 1 ? 1 : 0;
 
 export function peer(at: number): string {
   return plan.peers[at]?.api ?? "";
@@ -47,13 +54,18 @@ export async function logIn(page: Page, user: string, at = 0, path = "/"): Promi
 
 /** The serious accessibility problems of a page, by all rules of WCAG 2.2 AA or by the given ones. */
 export async function barriers(page: Page, rules?: string[]): Promise<string[]> {
-  // Otherwise it opens another page each time, for the sake of frames, which there are none of.
-  const axe = new AxeBuilder({ page }).setLegacyMode();
-  const found = await (rules
-    ? axe.withRules(rules)
-    : axe.withTags(["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"])
-  ).analyze();
-  const serious = found.violations.filter((one) => one.impact === "serious" || one.impact === "critical");
+  if (await page.evaluate(() => typeof axe === "undefined")) {
+    await page.evaluate(AXE);
+  }
+  const runOnly: Axe.RunOnly = rules
+    ? { type: "rule", values: rules }
+    : { type: "tag", values: ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"] };
+  // By default, axe also describes each element that passes, which is slow.
+  const violations = await page.evaluate(
+    async (runOnly) => (await axe.run({ runOnly, resultTypes: ["violations"] })).violations,
+    runOnly,
+  );
+  const serious = violations.filter((one) => one.impact === "serious" || one.impact === "critical");
   const where = new URL(page.url()).pathname;
   return serious.map((one) => `${where} ${one.id}: ${one.help}\n  ${one.nodes.map((node) => node.html).join("\n  ")}`);
 }
@@ -71,7 +83,7 @@ export async function shot(page: Page, name: string): Promise<void> {
 }
 
 /** Asks a peer directly, as an admin's program would. */
-export async function ask(method: string, path: string, body?: unknown, at = 1): Promise<Response> {
+export async function ask(method: string, path: string, body?: unknown, at = OTHER_PEER): Promise<Response> {
   return fetch(`${peer(at)}/api/v1/${path}`, {
     method,
     headers: { authorization: `Bearer ${plan.token}`, "content-type": "application/json" },

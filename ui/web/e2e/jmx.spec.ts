@@ -2,6 +2,7 @@ import { accessible, ask, barriers, expect, logIn, peer, shot, test } from "./fi
 
 const JVM = "/nodes/web00/jvms/shop";
 const at = (mbean: string) => `${JVM}?mbean=${encodeURIComponent(mbean)}`;
+const OPERATIONS = at("fixture.quick:type=Operations");
 
 test("an MBean is found, read again and again, and made a counter whose graph gets points", async ({ page }) => {
   await logIn(page, "ada", 0, "/admin/nodes/web00");
@@ -75,7 +76,7 @@ test("operations are run after a confirmation, with arguments, and say what they
   await dialog.getByRole("button", { name: "Run gc" }).click();
   await expect(dialog.getByRole("log")).toContainText("It printed nothing.");
   await dialog.getByRole("button", { name: "Close" }).last().click();
-  await page.goto(peer(0) + at("fixture:type=Thing"));
+  await page.goto(peer(0) + OPERATIONS);
   await page.getByRole("button", { name: "Run greet" }).click();
   const greet = page.getByRole("dialog", { name: /greet on web00/ });
   await greet.getByRole("textbox").nth(0).fill("<b>world</b>");
@@ -86,7 +87,7 @@ test("operations are run after a confirmation, with arguments, and say what they
   await greet.getByRole("link", { name: /^Run \d+$/ }).click();
   await expect(page).toHaveURL(/\/runs\/\d+$/);
   await expect(page.locator("h1").getByText("succeeded")).toBeVisible();
-  await page.goto(peer(0) + at("fixture:type=Thing"));
+  await page.goto(peer(0) + OPERATIONS);
   await page.getByRole("button", { name: "Run fail" }).click();
   const fail = page.getByRole("dialog", { name: /fail on web00/ });
   await fail.getByRole("button", { name: "Run fail" }).click();
@@ -105,7 +106,7 @@ test("what cannot be read says why, and the rest is there all the same", async (
 });
 
 test("a hundred thousand MBeans are looked through", async ({ page }) => {
-  await logIn(page, "otto", 0, at("fixture:type=Thing"));
+  await logIn(page, "otto", 0, OPERATIONS);
   await page.getByRole("button", { name: "Run addMany" }).click();
   const dialog = page.getByRole("dialog", { name: /addMany on web00/ });
   await dialog.getByRole("textbox").fill("100000");
