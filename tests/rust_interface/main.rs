@@ -109,3 +109,16 @@ fn a_change_is_found_if_it_breaks_a_program() {
         assert_eq!(!lines(source).is_subset(&lines(&source.replace(old, new))), breaks, "{old} => {new}");
     }
 }
+
+#[test]
+fn a_copy_keeps_a_struct_but_not_the_items_that_take_the_grown_one() {
+    let lines =
+        |source, list| signatures::of(vec![syn::parse_file(source).unwrap()], syn::parse_file(list).ok());
+    let released =
+        lines("pub struct S { pub a: u8 } pub fn f(s: S) {} pub fn unlisted() {}", "pub use x::{S, f};");
+    let today = lines(
+        "pub struct S { pub a: u8, pub b: u8 } pub fn f(s: S) {}",
+        "pub use x::f; pub struct S { pub a: u8 }",
+    );
+    assert_eq!(released.difference(&today).collect::<Vec<_>>(), ["f(S) -> ()"]);
+}

@@ -18,6 +18,10 @@ pub(crate) fn of(files: Vec<syn::File>, list: Option<syn::File>) -> BTreeSet<Str
     }
     found.private.retain(|name| !found.offered.contains(name));
     if let Some(list) = list {
+        // If the list has a copy of a struct, the crate's own items mean another type by that name.
+        let copies: Vec<_> = list.items.iter().filter_map(defined_type).collect();
+        let is_copied = |word: &str| copies.iter().any(|copy| **copy == word);
+        found.facts.retain(|(subject, fact)| !words(subject).chain(words(fact)).any(is_copied));
         found.offered.clear();
         found.add(&list.items);
     }
@@ -27,6 +31,14 @@ pub(crate) fn of(files: Vec<syn::File>, list: Option<syn::File>) -> BTreeSet<Str
     };
     let facts = found.facts.iter().filter(|(subject, _)| is_offered(subject));
     facts.map(|(subject, fact)| format!("{subject}{fact}")).chain(found.offered.iter().cloned()).collect()
+}
+
+fn defined_type(item: &Item) -> Option<&syn::Ident> {
+    match item {
+        Item::Struct(it) => Some(&it.ident),
+        Item::Enum(it) => Some(&it.ident),
+        _ => None,
+    }
 }
 
 #[derive(Default)]
