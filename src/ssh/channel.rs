@@ -25,7 +25,7 @@ const DATA_BYTES_MAX: usize = 32 << 10;
 pub struct ChannelReader {
     half: ChannelReadHalf,
     /// A message that was read ahead, or the rest of a large one.
-    unread: Option<ChannelMsg>,
+    unread: Option<Box<ChannelMsg>>,
 }
 
 impl From<ChannelReadHalf> for ChannelReader {
@@ -40,10 +40,10 @@ impl ChannelReader {
         // The library's queue does not yield to other futures while it has messages.
         tokio::task::coop::consume_budget().await;
         let mut message = match self.unread.take() {
-            Some(message) => message,
+            Some(message) => *message,
             None => self.half.wait().await?,
         };
-        self.unread = split_off_excess(&mut message);
+        self.unread = split_off_excess(&mut message).map(Box::new);
         Some(message)
     }
 }
@@ -159,7 +159,7 @@ impl Session {
                 Some(ChannelMsg::Eof | ChannelMsg::WindowAdjusted { .. }) => {}
                 Some(ChannelMsg::Close) | None => return false,
                 message => {
-                    read.unread = message;
+                    read.unread = message.map(Box::new);
                     return true;
                 }
             }

@@ -27,12 +27,12 @@ const CONNECTION_MAX: Duration = Duration::from_secs(10);
 
 /// Answers `/healthz` with 200 and everything else with 503, which says that `layer` is not ready and has the latest
 /// reason from `why`. Never returns. When it is dropped, its connections are closed and the listener stays open.
-pub fn answer_not_ready(
-    listener: &TcpListener,
+pub fn answer_not_ready<'a>(
+    listener: &'a TcpListener,
     tls: Option<Arc<rustls::ServerConfig>>,
     layer: &'static str,
     why: watch::Receiver<String>,
-) -> BoxFuture<'_, Infallible> {
+) -> BoxFuture<'a, Infallible> {
     Box::pin(async move {
         let tls = tls.map(TlsAcceptor::from);
         let mut connections = JoinSet::new();

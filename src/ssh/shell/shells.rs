@@ -37,7 +37,7 @@ impl Connection {
         limit: Duration,
         limits: CheckLimits,
     ) -> BoxFuture<'a, Result<CheckOutput, Error>> {
-        Box::pin(async move { run(self, script, limit, limits).await })
+        Box::pin(run(self, script, limit, limits))
     }
 }
 
