@@ -65,7 +65,9 @@ impl AttemptRunner {
         let _level = GaugeGuard::new(&self.metrics.attempts_running);
         tokio::select! {
             biased;
-            () = self.signals.revoke.cancelled() => _ = self.metrics.attempts_revoked.inc(),
+            () = self.signals.revoke.cancelled() => {
+                self.metrics.attempts_revoked.inc();
+            }
             () = self.permit.ended() => {
                 info!("stopped: this peer's session is over");
                 self.metrics.attempts_revoked.inc();
