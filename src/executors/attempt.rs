@@ -72,7 +72,9 @@ impl AttemptRunner {
                 info!("stopped: this peer's session is over");
                 self.metrics.attempts_revoked.inc();
             }
-            () = self.make() => _ = self.metrics.attempts.inc(),
+            () = self.make() => {
+                self.metrics.attempts.inc();
+            }
         }
     }
 
