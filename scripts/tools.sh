@@ -5,9 +5,13 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/rscaler
 system_path=$PATH:/usr/sbin:/sbin
 PATH=$cache/bin:$system_path
 
-# has PROGRAM-OR-FILE: whether this machine or the cache has it.
+# has PROGRAM-OR-FILE[|...]: whether this machine or the cache has one of them.
 has() {
-    if [[ $1 == /* ]]; then [ -e "$1" ]; else type -P "$1" >/dev/null; fi
+    case $1 in
+    *'|'*) has "${1%%|*}" || has "${1#*|}" ;;
+    /*) [ -e "$1" ] ;;
+    *) type -P "$1" >/dev/null ;;
+    esac
 }
 
 # locked COMMAND...: runs the command while no other script changes the cache.
