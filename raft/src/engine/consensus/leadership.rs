@@ -291,16 +291,21 @@ impl RaftEngine {
         }
         let mut leadership = self.leadership.subscribe();
         while Instant::now() < deadline && self.reaches_majority() {
-            self.note_handover(leadership.borrow().term);
+            let term = leadership.borrow().term;
+            self.note_handover(term);
             self.raft
                 .trigger()
                 .transfer_leader(to.0)
                 .await
                 .map_err(|error| EngineError::Unavailable(error.to_string()))?;
             let until = deadline.min(Instant::now() + TRANSFER_TRY);
-            let moved = leadership.wait_for(|now| now.leader.is_some_and(|leader| leader != self.local));
+            // If `to` is too slow, openraft starts an election, which this peer may win. Then try again.
+            let moved = leadership
+                .wait_for(|now| now.leader.is_some_and(|leader| leader != self.local || now.term > term));
             let moved = tokio::time::timeout_at(until, moved).await;
-            if let Some(leader) = moved.ok().and_then(|known| known.ok().and_then(|now| now.leader)) {
+            if let Some(leader) = moved.ok().and_then(|known| known.ok().and_then(|now| now.leader))
+                && leader != self.local
+            {
                 return if leader == to {
                     Ok(())
                 } else {
