@@ -422,7 +422,9 @@ async fn the_ssh_command_works_where_it_is_installed() {
     .kill_on_drop(true);
     let output = match tokio::time::timeout(DEADLINE, ssh.output()).await.expect("ssh ends") {
         Ok(output) => output,
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return,
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
+            return println!("skipped: ssh is not installed");
+        }
         Err(error) => panic!("{error}"),
     };
     assert_eq!(
