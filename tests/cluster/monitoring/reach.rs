@@ -117,7 +117,8 @@ async fn a_node_behind_a_bastion_is_watched_and_commanded_through_it() {
 #[tokio::test(flavor = "multi_thread")]
 async fn sudo_gets_its_password_from_a_secret_and_nobody_else_does() {
     let Some((host, user)) = Host::with_own_user(Setup::default(), "ALL=(ALL:ALL) ALL") else { return };
-    let plane = Plane::start(1).await;
+    // The libraries must not log the password either.
+    let plane = Plane::start_with(1, &[("RSCALER_SERVER_LOG", "info")]).await;
     let wrong = "quite-another-passw0rd";
     plane.apply(
         &[
