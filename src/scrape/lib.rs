@@ -1,7 +1,5 @@
 //! Scrapes exporters and probes URLs, over any stream of bytes.
 //!
-//! Of our crates it uses `labels`, `trust`.
-//!
 //! Start at [`Target`]. Nothing here has a timeout: the caller drops a future to end it, and that closes its connection.
 
 mod address;
@@ -13,6 +11,7 @@ mod number;
 mod parse;
 mod probe;
 mod scrape;
+mod series;
 mod target;
 mod tls;
 
@@ -22,8 +21,10 @@ mod parse_test;
 mod target_test;
 
 pub use dial::{Dial, Direct, Stream};
+pub use number::float;
 pub use parse::{BODY_BYTES_MAX, Format, LABEL_BYTES_MAX, LABELS_MAX, Scraped, parse};
 pub use probe::Probed;
+pub use series::{Expected, LabelPairs, split_series};
 pub use target::{Credentials, Target};
 pub use tls::Trust;
 

@@ -1,7 +1,7 @@
 //! Numbers, as Prometheus reads and writes them.
 
 /// A decimal number, `NaN` or an infinity. Unlike Rust, Prometheus refuses a signed `NaN` and a number that overflows.
-pub(crate) fn float(text: &str) -> Option<f64> {
+pub fn float(text: &str) -> Option<f64> {
     let number: f64 = text.parse().ok()?;
     if number.is_nan() {
         text.eq_ignore_ascii_case("nan").then_some(f64::NAN)

@@ -8,6 +8,7 @@ use rscaler_labels::{Labels, Metadata, NAME};
 
 use crate::cursor::Cursor;
 use crate::families::Families;
+use crate::series::{self, Dialect, Expected, LabelPairs};
 use crate::{Error, excerpt, number};
 
 /// The most bytes of an answer, packed or unpacked.
@@ -132,7 +133,7 @@ struct Parser<'a> {
     /// The last name of a metric, and whether it is kept. Most lines repeat it.
     last: (Cow<'a, str>, bool),
     /// The labels of this line, without the name of the metric.
-    labels: Vec<(Cow<'a, str>, Cow<'a, str>)>,
+    labels: LabelPairs<'a>,
     seen: HashSet<Labels, RandomState>,
     families: Families<'a>,
     out: Scraped,
@@ -221,14 +222,17 @@ impl<'a> Parser<'a> {
 
     fn sample(&mut self) -> Result<(), Error> {
         let start = self.at;
-        let mut name = self.at.name(true);
         self.labels.clear();
-        self.padding();
-        if self.at.eat("{") {
-            self.braces(&mut name)?;
-        }
-        let name =
-            name.filter(|name| !name.is_empty()).ok_or_else(|| start.expected("the name of a metric"))?;
+        let dialect = if self.is_text { Dialect::Text } else { Dialect::OpenMetrics };
+        let name = series::read(&mut self.at, dialect, &mut self.labels).map_err(|expected| {
+            self.at.expected(match expected {
+                Expected::MetricName => "the name of a metric",
+                Expected::LabelName => "the name of a label, or `}`",
+                Expected::EqualsSign => "`=` after the name of the label",
+                Expected::OpeningQuote | Expected::ClosingQuote => "the value of the label, in double quotes",
+                Expected::CommaOrBrace => "`,` or `}`",
+            })
+        })?;
         let (value, timestamp) = (self.value()?, self.timestamp()?);
         self.padding();
         if !self.is_text && self.at.eat(" # {") {
@@ -245,41 +249,6 @@ impl<'a> Parser<'a> {
             self.last = (name, is_kept);
         }
         if self.last.1 { self.add(start, value, timestamp) } else { Ok(()) }
-    }
-
-    /// Reads labels up to the closing brace. A quoted text without a value is the name of the metric.
-    fn braces(&mut self, metric: &mut Option<Cow<'a, str>>) -> Result<(), Error> {
-        loop {
-            self.padding();
-            if self.at.eat("}") {
-                return Ok(());
-            }
-            let start = self.at;
-            let name = self.at.name(false).or_else(|| self.at.quoted(true)).filter(|name| !name.is_empty());
-            let name = name.ok_or_else(|| start.expected("the name of a label, or `}`"))?;
-            self.padding();
-            if self.at.eat("=") {
-                self.padding();
-                let value = self.at.quoted(self.is_text);
-                let value =
-                    value.ok_or_else(|| self.at.expected("the value of the label, in double quotes"))?;
-                // With the name of the metric, this many exceed the limit already.
-                if self.labels.len() < LABELS_MAX {
-                    self.labels.push((name, value));
-                }
-            } else if metric.is_none()
-                && start.peek() == Some(b'"')
-                && matches!(self.at.peek(), Some(b',' | b'}'))
-            {
-                *metric = Some(name);
-            } else {
-                return Err(self.at.expected("`=` after the name of the label"));
-            }
-            self.padding();
-            if !self.at.eat(",") && !self.is_text && self.at.peek() != Some(b'}') {
-                return Err(self.at.expected("`,` or `}`"));
-            }
-        }
     }
 
     fn value(&mut self) -> Result<f64, Error> {

@@ -10,6 +10,8 @@
 
 use std::fmt::Write;
 
+use rscaler_scrape::{Expected, LabelPairs, float, split_series};
+
 use super::readings::Readings;
 use super::text::{excerpt, finite, lines};
 use super::{ParseError, Parsed};
@@ -42,16 +44,17 @@ pub(super) fn parse(stdout: &[u8]) -> Result<Parsed, ParseError> {
 
 /// Reads one line. Returns the sample's instance in canonical form and its value.
 fn sample(line: &str) -> Result<(String, f64), &'static str> {
-    let mut cursor = Cursor { rest: line };
-    let mut metric = cursor.name(is_metric_byte).map(str::to_owned);
-    cursor.skip_blanks();
     let mut labels = Vec::new();
-    if cursor.take('{') {
-        labels = label_set(&mut cursor, &mut metric)?;
-    }
-    let metric = metric.ok_or("expected a metric's name")?;
-    let mut words = cursor.rest.split_ascii_whitespace();
-    let value = number(words.next().ok_or("the value is missing")?).ok_or("the value is not a number")?;
+    let (metric, rest) = split_series(line, &mut labels).map_err(|expected| match expected {
+        Expected::MetricName => "expected a metric's name",
+        Expected::LabelName => "expected a label's name",
+        Expected::EqualsSign => "expected = after a label's name",
+        Expected::OpeningQuote => "expected a quote",
+        Expected::ClosingQuote => "a quote is not closed",
+        Expected::CommaOrBrace => "expected , or } after a label",
+    })?;
+    let mut words = rest.split_ascii_whitespace();
+    let value = float(words.next().ok_or("the value is missing")?).ok_or("the value is not a number")?;
     if let Some(word) = words.next()
         && word != "#"
         && finite(word).is_none()
@@ -64,43 +67,7 @@ fn sample(line: &str) -> Result<(String, f64), &'static str> {
     Ok((canonical(&metric, labels)?, value))
 }
 
-/// Reads the labels after `{`, up to and including `}`. If the metric's name is quoted among them, stores it in `metric`.
-fn label_set(
-    cursor: &mut Cursor<'_>,
-    metric: &mut Option<String>,
-) -> Result<Vec<(String, String)>, &'static str> {
-    let mut labels = Vec::new();
-    loop {
-        cursor.skip_blanks();
-        if cursor.take('}') {
-            return Ok(labels);
-        }
-        let quoted = cursor.rest.starts_with('"');
-        let name = if quoted {
-            cursor.quoted()?
-        } else {
-            cursor.name(is_label_byte).ok_or("expected a label's name")?.to_owned()
-        };
-        cursor.skip_blanks();
-        if cursor.take('=') {
-            cursor.skip_blanks();
-            labels.push((name, cursor.quoted()?));
-        } else if quoted && metric.is_none() {
-            *metric = Some(name);
-        } else {
-            return Err("expected = after a label's name");
-        }
-        cursor.skip_blanks();
-        if !cursor.take(',') && !cursor.rest.starts_with('}') {
-            return Err("expected , or } after a label");
-        }
-    }
-}
-
-fn canonical(metric: &str, mut labels: Vec<(String, String)>) -> Result<String, &'static str> {
-    if metric.is_empty() {
-        return Err("expected a metric's name");
-    }
+fn canonical(metric: &str, mut labels: LabelPairs<'_>) -> Result<String, &'static str> {
     labels.sort();
     if labels.windows(2).any(|pair| pair[0].0 == pair[1].0) {
         return Err("a label appears twice");
@@ -129,68 +96,6 @@ impl std::fmt::Display for Escaped<'_> {
             '\n' => f.write_str("\\n"),
             c => f.write_char(c),
         })
-    }
-}
-
-/// A decimal number, or one of the names that Go prints for NaN and infinity.
-fn number(text: &str) -> Option<f64> {
-    finite(text).or_else(|| match text.to_ascii_lowercase().as_str() {
-        "nan" => Some(f64::NAN),
-        "inf" | "+inf" | "infinity" | "+infinity" => Some(f64::INFINITY),
-        "-inf" | "-infinity" => Some(f64::NEG_INFINITY),
-        _ => None,
-    })
-}
-
-fn is_metric_byte(b: u8, first: bool) -> bool {
-    b == b':' || is_label_byte(b, first)
-}
-
-fn is_label_byte(b: u8, first: bool) -> bool {
-    b == b'_' || b.is_ascii_alphabetic() || (!first && b.is_ascii_digit())
-}
-
-/// The part of a line that is not read yet.
-struct Cursor<'a> {
-    rest: &'a str,
-}
-
-impl<'a> Cursor<'a> {
-    fn skip_blanks(&mut self) {
-        self.rest = self.rest.trim_start_matches([' ', '\t']);
-    }
-
-    fn take(&mut self, c: char) -> bool {
-        let rest = self.rest.strip_prefix(c);
-        self.rest = rest.unwrap_or(self.rest);
-        rest.is_some()
-    }
-
-    /// Reads an unquoted name. `None` if there is none here. Names are ASCII, so the split is at a character boundary.
-    fn name(&mut self, is_name_byte: fn(u8, bool) -> bool) -> Option<&'a str> {
-        let bytes = self.rest.bytes().enumerate().take_while(|(i, b)| is_name_byte(*b, *i == 0)).count();
-        let (name, rest) = self.rest.split_at(bytes);
-        self.rest = rest;
-        (!name.is_empty()).then_some(name)
-    }
-
-    /// Reads a quoted text. The escapes `\\`, `\"` and `\n` are resolved; any other backslash is kept.
-    fn quoted(&mut self) -> Result<String, &'static str> {
-        let mut chars = self.rest.strip_prefix('"').ok_or("expected a quote")?.chars();
-        let mut out = String::new();
-        loop {
-            match chars.next().ok_or("a quote is not closed")? {
-                '"' => break,
-                '\\' => match chars.next().ok_or("a quote is not closed")? {
-                    'n' => out.push('\n'),
-                    c @ ('\\' | '"') => out.push(c),
-                    c => out.extend(['\\', c]),
-                },
-                c => out.push(c),
-            }
-        }
-        self.rest = chars.as_str();
-        Ok(out)
     }
 }
 
