@@ -149,42 +149,6 @@ fn apply_reads_no_clock_and_no_unordered_map() {
     assert!(impure.is_empty(), "{impure:#?}");
 }
 
-/// Otherwise a renamed field would get another tag, and no test would notice.
-#[test]
-fn each_tagged_field_has_golden_bytes() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("raft/tests/golden");
-    let golden: String = folder
-        .read_dir()
-        .unwrap()
-        .map(|file| std::fs::read_to_string(file.unwrap().path()).unwrap())
-        .collect();
-    let mut tags = Vec::new();
-    for (_, text) in all().iter().filter(|(path, text)| !is_test(path) && text.contains("#[since(")) {
-        for item in syn::parse_file(text).unwrap().items {
-            match item {
-                syn::Item::Struct(it) => tags.extend(tags_of(&it.ident.to_string(), &it.fields)),
-                syn::Item::Enum(it) => {
-                    for variant in &it.variants {
-                        tags.extend(tags_of(&format!("{}.{}", it.ident, variant.ident), &variant.fields));
-                    }
-                }
-                _ => {}
-            }
-        }
-    }
-    assert!(!tags.is_empty(), "no tagged field was found");
-    tags.retain(|tag| !golden.contains(&format!("ff{:02x}{}", tag.len(), hex::encode(tag))));
-    assert!(tags.is_empty(), "no golden line has {tags:?}; see docs/compatibility.md");
-}
-
-/// A field that names its tag had golden bytes before it was renamed.
-fn tags_of(owner: &str, fields: &syn::Fields) -> Vec<String> {
-    let is_only_a_level =
-        |attr: &syn::Attribute| attr.path().is_ident("since") && attr.parse_args::<syn::Expr>().is_ok();
-    let tagged = fields.iter().filter(|field| field.attrs.iter().any(is_only_a_level));
-    tagged.flat_map(|field| &field.ident).map(|name| format!("+{owner}.{name}")).collect()
-}
-
 #[test]
 fn folders_stay_small() {
     let mut counts = BTreeMap::<&Path, usize>::new();

@@ -223,7 +223,7 @@ pub(crate) fn family() -> Vec<Entry> {
             origin: rscaler_model::testing::origin(rscaler_model::testing::actors().remove(at % 4)),
             kind,
             message,
-            revision: access::revisions().into_iter().nth(at),
+            revision: access::revisions().into_iter().filter(|it| it.feature_level() == level::FIRST).nth(at),
             link: (at == 1).then(|| Box::new(access::link())),
         };
         all.push(row(&format!("event-{at}"), prefix::EVENTS, id, event));

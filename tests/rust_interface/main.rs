@@ -1,14 +1,27 @@
-//! Holds the public Rust items against those of each release: their paths, fields, signatures and traits.
+//! Holds the Rust source against each release: its public items, and its stored types.
 #![allow(clippy::unwrap_used)]
 
 mod paths;
 mod signatures;
+mod stored_types;
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 const RELEASES: &str = "tests/fixtures/releases";
+
+fn releases() -> impl Iterator<Item = PathBuf> {
+    fs::read_dir(RELEASES).unwrap().map(|entry| entry.unwrap().path())
+}
+
+/// Writes a file of the release that `RECORD_RELEASE` names, if it is set.
+fn record(file: &str, lines: &BTreeSet<String>) {
+    let Ok(release) = std::env::var("RECORD_RELEASE") else { return };
+    let folder = Path::new(RELEASES).join(release);
+    fs::create_dir_all(&folder).unwrap();
+    fs::write(folder.join(file), lines.iter().map(|line| format!("{line}\n")).collect::<String>()).unwrap();
+}
 
 fn read_sources(folder: &Path, files: &mut Vec<syn::File>) {
     for entry in fs::read_dir(folder).unwrap() {
@@ -53,14 +66,9 @@ fn interface() -> BTreeSet<String> {
 #[test]
 fn todays_rust_items_are_what_each_release_offered() {
     let today = interface();
-    if let Ok(release) = std::env::var("RECORD_RELEASE") {
-        let folder = Path::new(RELEASES).join(release);
-        fs::create_dir_all(&folder).unwrap();
-        fs::write(folder.join("rust.txt"), today.iter().map(|line| format!("{line}\n")).collect::<String>())
-            .unwrap();
-    }
+    record("rust.txt", &today);
     let mut compared = 0;
-    for release in fs::read_dir(RELEASES).unwrap().map(|entry| entry.unwrap().path()) {
+    for release in releases() {
         let read = |name| fs::read_to_string(release.join(name)).unwrap_or_default();
         let offered = read("rust.txt");
         let exceptions = read("rust-exceptions.txt");

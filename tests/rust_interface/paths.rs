@@ -377,3 +377,20 @@ mod api_types {
         UniqueFields, Usage, UsedProject, User, WebhookAction, When, WindowPart, read_document,
     };
 }
+
+/// A macro declares these types, so `signatures.rs` does not see them.
+mod kinds {
+    use std::fmt::Debug;
+    use std::hash::Hash;
+
+    use rscaler_raft::model::{Kind, KindInfo, Spec};
+    use serde::Serialize;
+    use serde::de::DeserializeOwned;
+
+    const fn is_data<T: Clone + PartialEq + Debug + Serialize + DeserializeOwned>() {}
+    const fn is_key<T: Copy + Ord + Hash>() {}
+
+    const _: [(); 3] = [is_data::<Spec>(), is_data::<Kind>(), is_key::<Kind>()];
+    const _: &[Kind] = &Kind::ALL;
+    const _: fn(Kind) -> KindInfo = Kind::info;
+}

@@ -67,7 +67,7 @@ impl Interface {
                 Item::Type(it) => {
                     self.declare(&it.attrs, &it.vis, &it.ident, [format!(" = {}", text(&it.ty))])
                 }
-                Item::Use(it) if is_public(&it.attrs, &it.vis) => self.offer(&it.tree),
+                Item::Use(it) if is_public(&it.attrs, &it.vis) => self.offer(&it.tree, ""),
                 Item::Mod(it) if !is_hidden(&it.attrs) => {
                     self.add(it.content.as_ref().map_or(&[], |it| &it.1))
                 }
@@ -96,13 +96,14 @@ impl Interface {
         }
     }
 
-    fn offer(&mut self, tree: &UseTree) {
+    fn offer(&mut self, tree: &UseTree, module: &str) {
         match tree {
-            UseTree::Path(path) => self.offer(&path.tree),
-            UseTree::Group(group) => group.items.iter().for_each(|tree| self.offer(tree)),
+            UseTree::Path(path) => self.offer(&path.tree, &path.ident.to_string()),
+            UseTree::Group(group) => group.items.iter().for_each(|tree| self.offer(tree, module)),
             UseTree::Name(it) if it.ident != "self" => self.offered.extend([it.ident.to_string()]),
+            UseTree::Name(_) => self.offered.extend([module.to_string()]),
             UseTree::Rename(it) => self.offered.extend([it.rename.to_string()]),
-            UseTree::Name(_) | UseTree::Glob(_) => {}
+            UseTree::Glob(_) => {}
         }
     }
 
@@ -201,7 +202,7 @@ fn is_hidden(attrs: &[Attribute]) -> bool {
 }
 
 /// Code without modules, lifetimes and needless blanks.
-fn text(code: &impl ToTokens) -> String {
+pub(crate) fn text(code: &impl ToTokens) -> String {
     static LEFT_OUT: LazyLock<Regex> =
         LazyLock::new(|| Regex::new(r"(?-u)\b[a-z_0-9]+ :: |'\w+( ,)?").unwrap());
     let code = code.to_token_stream().to_string();

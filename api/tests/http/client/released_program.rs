@@ -4,12 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use rscaler_api::client::{Client, Error, Listing, RunFilter, Trust};
+use rscaler_api::client::{Client, Error, RunFilter, Trust};
 use rscaler_api::types::{
     Action, ActionKind, ActionOptions, Aggregate, ApplyOptions, Cluster, CommandAction, Condition, Counter,
-    CounterOptions, CounterSource, ExecutorLoss, Kind, Labels, List, Match, NoData, Node, OnFailure,
-    Operator, Percent, PushCounter, Pushed, Resource, Retry, RunRequest, RunStarted, Sample, Span, Step,
-    Target, Text, Trigger, When,
+    CounterOptions, CounterSource, ExecutorLoss, Kind, Labels, Match, NoData, Node, OnFailure, Operator,
+    Percent, PushCounter, Pushed, Resource, Retry, RunRequest, RunStarted, Sample, Span, Step, Target, Text,
+    Trigger, When,
 };
 
 use crate::support::{ADMIN, name, start};
@@ -140,10 +140,8 @@ async fn a_program_for_an_earlier_release_compiles_and_works() -> Result<(), Err
     read.spec.when[0].threshold = 99.0;
     assert_eq!(client.put(Kind::Trigger, "long", &read, Some(read.version)).await?.spec, read.spec);
 
-    let listing =
-        Listing { selector: None, cluster: Some("shop".to_string()), limit: Some(10), cursor: None };
-    let nodes: List<Resource<Node>> = client.list(Kind::Node, &listing).await?;
-    assert_eq!(nodes.items[0].spec, node());
+    let nodes: Vec<Resource<Node>> = client.list(Kind::Node, None, 10).await?;
+    assert_eq!(nodes[0].spec, node());
 
     let sample =
         Sample { counter: "queue".into(), node: "shop01".into(), jvm: None, instance: None, t: None, v: 3.0 };
@@ -152,7 +150,7 @@ async fn a_program_for_an_earlier_release_compiles_and_works() -> Result<(), Err
     let RunStarted { run } = client.run_on_cluster("shop", &run_request()).await?;
     let filter = RunFilter {
         state: None,
-        cluster: listing.cluster,
+        cluster: Some("shop".to_string()),
         node: None,
         trigger: None,
         schedule: None,
