@@ -31,6 +31,7 @@ tables! {
 }
 
 impl Tables {
+    #[cfg(any(test, feature = "testing"))]
     pub(crate) fn checks(&self) -> &Table<(Name, Name), CheckStatus> {
         &self.checks
     }
