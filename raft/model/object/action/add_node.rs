@@ -39,10 +39,6 @@ impl ActionContent for AddNodeAction {
         Duration::from_secs(300)
     }
 
-    fn level(&self) -> u16 {
-        crate::level::FIRST
-    }
-
     fn summarize(&self, summary: &mut Summary) {
         summary.push(&format!("add the node at ${}", self.hostname_from));
     }

@@ -53,10 +53,6 @@ impl ActionContent for AnsibleAction {
         Duration::from_secs(300)
     }
 
-    fn level(&self) -> u16 {
-        crate::level::FIRST
-    }
-
     fn summarize(&self, summary: &mut Summary) {
         summary.push(if self.check { "ansible-playbook --check " } else { "ansible-playbook " });
         match &self.playbook {

@@ -34,10 +34,6 @@ impl ActionContent for CommandAction {
         true
     }
 
-    fn level(&self) -> u16 {
-        crate::level::FIRST
-    }
-
     fn summarize(&self, summary: &mut Summary) {
         if self.sudo {
             summary.push("sudo ");

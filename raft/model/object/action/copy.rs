@@ -37,10 +37,6 @@ impl ActionContent for CopyAction {
         true
     }
 
-    fn level(&self) -> u16 {
-        crate::level::FIRST
-    }
-
     fn summarize(&self, summary: &mut Summary) {
         summary.push(&format!("copy of {} to {}", self.file, self.to));
     }

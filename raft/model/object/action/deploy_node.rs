@@ -67,10 +67,6 @@ impl ActionContent for DeployNodeAction {
         &self.steps
     }
 
-    fn level(&self) -> u16 {
-        crate::level::FIRST
-    }
-
     fn summarize(&self, summary: &mut Summary) {
         match (self.part, &self.source) {
             (DeployPart::Launch, MachineSource::Ec2(profile)) => {

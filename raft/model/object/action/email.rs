@@ -56,10 +56,6 @@ impl ActionContent for EmailAction {
         true
     }
 
-    fn level(&self) -> u16 {
-        crate::level::FIRST
-    }
-
     fn summarize(&self, summary: &mut Summary) {
         summary.push(&format!("mail to {}", self.to.join(", ")));
     }

@@ -33,10 +33,6 @@ impl ActionContent for FabricAction {
         BTreeSet::from([Need::Label(Capabilities::PYTHON.to_string())])
     }
 
-    fn level(&self) -> u16 {
-        crate::level::FIRST
-    }
-
     fn summarize(&self, summary: &mut Summary) {
         summary.push(&format!("fab {}", self.tasks.join(" ")));
     }

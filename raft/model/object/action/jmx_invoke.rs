@@ -34,10 +34,6 @@ impl ActionContent for JmxInvokeAction {
         BTreeSet::from([Need::Jvm(self.jvm.clone())])
     }
 
-    fn level(&self) -> u16 {
-        crate::level::FIRST
-    }
-
     fn summarize(&self, summary: &mut Summary) {
         summary.push(&self.operation);
         summary.push("(");

@@ -1,8 +1,7 @@
 //! Actions: named, reusable work for runs and triggers.
 //!
 //! Each kind of action has its own file here, which implements [`ActionContent`]. To add a kind, add such a file, a
-//! variant of [`ActionKind`] and a line in [`ActionKind::content`]. Its [`ActionContent::level`] must be the newest
-//! feature level, or peers that are not upgraded yet would have to stop.
+//! variant of [`ActionKind`] and a line in [`ActionKind::content`].
 
 mod add_node;
 mod ansible;
@@ -167,10 +166,10 @@ pub enum ActionKind {
     /// Sends a message by mail.
     Email(EmailAction),
     /// Runs Fabric, Ansible or Puppet with a script of a project.
-    #[since(_0.level())]
+    #[since(level::PROJECTS)]
     InProject(Box<ProjectAction>),
     /// Fetches the repository of a project.
-    #[since(_0.level())]
+    #[since(level::PROJECTS)]
     SyncProject(SyncProjectAction),
 }
 
@@ -237,8 +236,10 @@ pub trait ActionContent {
         Duration::ZERO
     }
 
-    /// The feature level that a peer must support for it. A new kind of action gets the newest level.
-    fn level(&self) -> u16;
+    /// The feature level of its variant of [`ActionKind`], for other programs.
+    fn level(&self) -> u16 {
+        level::FIRST
+    }
 
     /// Adds a short description of what it does.
     fn summarize(&self, summary: &mut Summary);

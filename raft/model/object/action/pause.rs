@@ -34,10 +34,6 @@ impl ActionContent for PauseAction {
         self.time.saturating_add(SLACK)
     }
 
-    fn level(&self) -> u16 {
-        crate::level::FIRST
-    }
-
     fn summarize(&self, summary: &mut Summary) {
         summary.push(&format!("pause of {:?}", self.time));
     }

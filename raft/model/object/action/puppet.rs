@@ -48,10 +48,6 @@ impl ActionContent for PuppetAction {
         true
     }
 
-    fn level(&self) -> u16 {
-        crate::level::FIRST
-    }
-
     fn summarize(&self, summary: &mut Summary) {
         summary.push(if self.noop { "puppet apply --noop " } else { "puppet apply " });
         match &self.manifest {

@@ -79,10 +79,6 @@ impl ActionContent for RemoveNodeAction {
         &self.steps
     }
 
-    fn level(&self) -> u16 {
-        crate::level::FIRST
-    }
-
     fn summarize(&self, summary: &mut Summary) {
         summary.push(match self.part {
             RemovePart::LeaveService => "take the node out of service",

@@ -39,10 +39,6 @@ impl ActionContent for TerminalAction {
         true
     }
 
-    fn level(&self) -> u16 {
-        crate::level::FIRST
-    }
-
     fn summarize(&self, summary: &mut Summary) {
         match &self.command {
             Some(command) => summary.push(command),

@@ -73,10 +73,6 @@ impl ActionContent for WebhookAction {
         true
     }
 
-    fn level(&self) -> u16 {
-        crate::level::FIRST
-    }
-
     fn summarize(&self, summary: &mut Summary) {
         summary.push(
             &self.preset.map_or("post a message".to_string(), |preset| format!("message to {preset:?}")),
