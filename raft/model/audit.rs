@@ -85,11 +85,11 @@ impl Link {
 pub enum Revision {
     /// An object, without its sealed values. `None` before it was created, and after it was deleted.
     Object(Option<Arc<Object>>, Option<Arc<Object>>),
-    /// The settings before and after, below the feature level [`TAGS`].
+    /// The basic settings before and after.
     Settings(Arc<(Settings, Settings)>),
     /// The steps of a run that was started. The run itself is not kept for as long.
     Steps(Vec<StartedStep>),
-    /// The settings before and after.
+    /// All settings before and after, if not only basic ones have changed.
     #[since(TAGS)]
     PlaneSettings(Arc<(PlaneSettings, PlaneSettings)>),
 }

@@ -85,7 +85,10 @@ impl State {
     }
 
     pub(crate) fn settings_revision(&self, before: PlaneSettings, after: PlaneSettings) -> Revision {
-        if self.uses_tags() {
+        // Programs for earlier releases know only the old variant, so it is used if it says all.
+        let mut others = after.clone();
+        others.basic = before.basic.clone();
+        if self.uses_tags() && others != before {
             Revision::PlaneSettings(Arc::new((before, after)))
         } else {
             Revision::Settings(Arc::new((before.basic, after.basic)))
