@@ -7,9 +7,10 @@
 //! | `files/projects` | `GET /api/v1/project-states`, `/projects/{name}/state`, `/files`, `/content`; `POST .../versions`, `/pieces`, `/sync` |
 //! | `files/puts` | `POST /api/v1/puts`: contents of files, one after the other |
 //! | `fleet/cluster_failures` | `GET /api/v1/cluster-failures` |
-//! | `fleet/connection_test` | `POST /api/v1/nodes/test-connection`, `/nodes/{name}/test-connection` |
+//! | `fleet/connection_check` | `POST /api/v1/nodes/test-connection`, `/nodes/{name}/test-connection` |
 //! | `fleet/counter_trial` | `POST /api/v1/counters/try` |
 //! | `fleet/ec2_profiles` | `POST /api/v1/ec2-profiles/{name}/check`, `GET …/policy`, `GET …/instances` |
+//! | `fleet/host_lists` | `POST /api/v1/host-lists/parse` |
 //! | `fleet/jvms` | `GET /api/v1/nodes/{name}/jvms/{jvm}/mbeans` |
 //! | `fleet/node_states` | `GET /api/v1/node-states` |
 //! | `fleet/nodes` | `GET PUT DELETE /api/v1/nodes/{name}/host-keys`, `GET /api/v1/nodes/{name}/checks`, `GET /api/v1/checks` |
@@ -87,7 +88,8 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         files::puts::endpoints(),
         fleet::nodes::endpoints(),
         fleet::node_states::endpoints(),
-        fleet::connection_test::endpoints(),
+        fleet::connection_check::endpoints(),
+        fleet::host_lists::endpoints(),
         fleet::counter_trial::endpoints(),
         fleet::cluster_failures::endpoints(),
         runs::terminals::endpoints(),

@@ -71,3 +71,13 @@ async fn one_request_says_how_all_nodes_stand() {
         assert_eq!(checks["items"].as_array().unwrap().len(), count, "{node}");
     }
 }
+
+#[tokio::test]
+async fn a_pasted_inventory_is_read_and_its_passwords_are_not_returned() {
+    let fixture = start().await;
+    let text = "[web]\nbox ansible_host=192.0.2.1 ansible_port=23 ansible_password=hunter2";
+    let list = fixture.post("/api/v1/host-lists/parse", json!({"text": text})).await.json();
+    let host = json!({"alias": "box", "hostname": "192.0.2.1", "port": 23, "user": null, "groups": ["web"]});
+    assert_eq!(list, json!({"hosts": [host], "left_out": ["Variables: ansible_password"]}));
+    assert_eq!(fixture.post("/api/v1/host-lists/parse", json!({})).await.status, 422);
+}

@@ -51,7 +51,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             "/api/v1/scaling-policies/{name}/test",
             Access::VIEWER.of(Kind::ScalingPolicy),
             "Finds out what a scaling policy would have done",
-            super::scaling_test::test,
+            super::scaling_replay::test,
         )
         .describe(
             "It replays the load that the cluster had, as if it had been spread over the nodes that there would have been. For times at \

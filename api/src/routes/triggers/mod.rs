@@ -2,8 +2,8 @@
 
 mod computed_past;
 pub(super) mod deliveries;
+pub(super) mod replay;
 mod tested;
-pub(super) mod trigger_test;
 
 use std::sync::Arc;
 
@@ -45,7 +45,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             .describe("The trigger then neither repeats its message nor escalates, until it fires for another node.")
             .body_as::<Acknowledge>(&["application/json"], Required::False)
             .answers::<TriggerState>(200, "Its state."),
-        Endpoint::post("/api/v1/triggers/{name}/test", Access::VIEWER.somewhere(), "Tests when a trigger would have fired", trigger_test::test)
+        Endpoint::post("/api/v1/triggers/{name}/test", Access::VIEWER.somewhere(), "Tests when a trigger would have fired", replay::test)
             .describe(
                 "Evaluates stored samples in the same way as new ones. It changes nothing and runs no actions. With `trigger` in \
                  the body, you can test a definition before you save it.",

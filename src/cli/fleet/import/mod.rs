@@ -5,7 +5,7 @@
 
 pub(super) mod documents;
 mod grafana;
-pub(super) mod hosts;
+mod hosts;
 mod prometheus;
 mod pyscaler;
 

@@ -3,13 +3,12 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
+use rscaler_host_lists::{
+    GROUP_LABEL, Host, HostKey, Notes, Route, Secret, is_secret_name, is_secret_value, local,
+};
 use rscaler_types::{Cluster, Kind, Name, Node, SshProfile};
 use serde_json::{Value, json};
 
-use super::host::{GROUP_LABEL, Host, HostKey, Route};
-use super::local;
-use super::notes::Notes;
-use super::secrets::{Secret, is_secret_name, is_secret_value};
 use crate::fleet::import::documents::{Import, check};
 use crate::values;
 
@@ -65,7 +64,8 @@ pub(super) fn convert(hosts: &[Host], options: &Options, local_user: Option<&str
         converter.node(host);
     }
     let Converter { mut import, notes, .. } = converter;
-    notes.add_to(&mut import);
+    import.left_out.extend(notes.left_out());
+    import.differences.extend(notes.remarks());
     import
 }
 

@@ -1,29 +1,15 @@
 //! `import ssh-config`, `import ansible-inventory` and `import hosts`.
 //!
-//! [`ssh_config`], [`ansible`], [`list`] and [`table`] each read one format into [`Host`]s, and [`convert`] turns these into
-//! clusters, SSH profiles and nodes. None of them runs a command from a file, opens a key file, or prints a password.
+//! [`rscaler_host_lists`] reads [`Host`]s, and [`convert`] turns these into clusters, SSH profiles and nodes.
 
-pub(crate) mod address;
-mod algorithms;
-mod ansible;
 mod convert;
-mod files;
-mod host;
-mod list;
-pub(crate) mod local;
-mod notes;
-mod proxy;
-mod secrets;
-mod ssh_config;
-mod table;
 
 use std::path::PathBuf;
 
 use clap::Args;
+use rscaler_host_lists::{Host, Notes, local, read_ansible, read_list, read_ssh_config};
 
 use self::convert::Options;
-use self::host::Host;
-use self::notes::Notes;
 use super::documents::{Import, Titles};
 use crate::failure::{Done, Failure};
 use crate::output;
@@ -75,25 +61,18 @@ pub(super) fn import_ssh_config(format: Format, args: &SshConfigArgs) -> Done {
     let file = args.file.clone().unwrap_or_else(|| local::path("~/.ssh/config"));
     let local_user = local::user();
     import(format, &args.options, local_user.as_deref(), |notes| {
-        ssh_config::read(&file, args.options.user.as_deref(), local_user.as_deref(), notes)
+        read_ssh_config(&file, args.options.user.as_deref(), local_user.as_deref(), notes)
     })
 }
 
 pub(super) fn import_ansible(format: Format, args: &AnsibleArgs) -> Done {
     import(format, &args.options, local::user().as_deref(), |notes| {
-        ansible::read(&args.inventories, args.playbook_dir.as_deref(), args.labels.as_deref(), notes)
+        read_ansible(&args.inventories, args.playbook_dir.as_deref(), args.labels.as_deref(), notes)
     })
 }
 
 pub(super) fn import_list(format: Format, args: &ListArgs) -> Done {
-    import(format, &args.options, None, |notes| {
-        let file = files::Reader::default().read(&args.file, notes)?;
-        let hosts = match table::read(&file, args.columns.as_deref(), notes)? {
-            Some(hosts) => hosts,
-            None => list::read(&file, notes)?,
-        };
-        Ok(host::link_jumps(&host::without_repeated(hosts, notes), notes))
-    })
+    import(format, &args.options, None, |notes| read_list(&args.file, args.columns.as_deref(), notes))
 }
 
 /// Prints the documents for the hosts that `read` returns. `local_user` is the user of hosts that have none, if the tool that

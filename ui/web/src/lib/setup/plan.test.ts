@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { readInventory } from "./inventory";
+import type { Listed } from "./address";
 import { errorsOf, type HostsForm, planOf } from "./plan";
 
 const keyWith = (cipher: string) => {
@@ -15,11 +15,18 @@ const FORM: HostsForm = {
   passphrase: "",
   collects: true,
 };
+const host = (hostname: string, more?: Partial<Listed>): Listed => ({ hostname, groups: [], ...more });
 const profiles = [{ name: "ops", user: "ops" }];
 const nodes = [{ name: "web01", cluster: "old", hostname: "10.0.0.1", ssh_profile: "ops" }];
 
 it("uses no name that exists, and adds no address twice", () => {
-  const { hosts } = readInventory("10.0.0.1:22\n10.0.0.2 Web01\n10.0.0.2\nroot@::1\nroot@[::1]:23");
+  const hosts = [
+    host("10.0.0.1", { port: 22 }),
+    host("10.0.0.2", { alias: "Web01" }),
+    host("10.0.0.2"),
+    host("::1", { user: "root" }),
+    host("::1", { user: "root", port: 23 }),
+  ];
   const plan = planOf(FORM, hosts, { nodes, profiles });
   expect(plan.hosts.map(({ node, exists }) => [node.name, node.ssh_profile, exists])).toEqual([
     ["web01", "ops", true],
@@ -32,11 +39,11 @@ it("uses no name that exists, and adds no address twice", () => {
 });
 
 it("names all errors of the form at once", () => {
-  const errors = (text: string, more: Partial<HostsForm>) =>
-    errorsOf({ ...FORM, ...more }, readInventory(text).hosts, profiles);
-  expect(errors("me@web", { user: "" })).toEqual({});
-  expect(Object.keys(errors("web", { user: "", cluster: "My web", key: "" }))).toEqual(["cluster", "user", "key"]);
-  expect(errors("web", { key: "ssh-ed25519 AAAA" }).key).toContain("public key");
-  expect(errors("web", { key: keyWith("aes256-ctr") }).passphrase).toContain("encrypted");
-  expect(errors("root@web", { profile: "ops" })).toEqual({ profile: "It logs in as ops, but the list has root@web." });
+  const errors = (user: string | null, more: Partial<HostsForm>) =>
+    errorsOf({ ...FORM, ...more }, [host("web", { user })], profiles);
+  expect(errors("me", { user: "" })).toEqual({});
+  expect(Object.keys(errors(null, { user: "", cluster: "My web", key: "" }))).toEqual(["cluster", "user", "key"]);
+  expect(errors(null, { key: "ssh-ed25519 AAAA" }).key).toContain("public key");
+  expect(errors(null, { key: keyWith("aes256-ctr") }).passphrase).toContain("encrypted");
+  expect(errors("root", { profile: "ops" })).toEqual({ profile: "It logs in as ops, but the list has root@web." });
 });

@@ -116,7 +116,7 @@ export function planOf(form: HostsForm, listed: readonly Listed[], existing: Exi
   const hosts = new Map<string, Planned>();
   const repeated: string[] = [];
   for (const host of listed) {
-    const { hostname, port, alias, groups = [] } = host;
+    const { hostname, port, alias, groups } = host;
     const place = placeOf(host, form.profile);
     const user = host.user ?? stored.get(form.profile ?? "")?.user ?? form.user;
     const there = known.get(place);

@@ -1,6 +1,6 @@
 import { Autocomplete, Button, Checkbox, Textarea } from "@mantine/core";
 import { type UseMutationResult, useQuery } from "@tanstack/react-query";
-import { useMemo, useState } from "react";
+import { useState } from "react";
 import { Link } from "react-router";
 import { objects } from "../../api/queries";
 import { MONO } from "../../components/form/field";
@@ -9,10 +9,10 @@ import { Trouble } from "../../components/parts";
 import { isReadOn } from "../../lib/fleet/fleet";
 import { plural } from "../../lib/graphs/value";
 import type { Listed } from "../../lib/setup/address";
-import { readInventory } from "../../lib/setup/inventory";
 import { type Existing, errorsOf, type FormErrors, type HostsForm, planOf } from "../../lib/setup/plan";
 import { LoginFields } from "./LoginFields";
 import { Preview } from "./Preview";
+import { useHostList } from "./useHostList";
 
 interface Props {
   form: HostsForm;
@@ -31,7 +31,7 @@ export function Form({ form, onChange, profiles, refused, begin }: Props) {
     (one) => one.type === "linux" && isReadOn(one, form.cluster),
   );
   const [wasSent, setSent] = useState(false);
-  const { hosts, leftOut } = useMemo(() => readInventory(form.text), [form.text]);
+  const { hosts, leftOut, isCurrent, error } = useHostList(form.text);
   const plan = planOf(form, hosts, { nodes, profiles });
   const count = plan.hosts.filter(({ exists }) => !exists).length;
   const found = errorsOf(form, hosts, profiles);
@@ -53,7 +53,7 @@ export function Form({ form, onChange, profiles, refused, begin }: Props) {
     >
       <Textarea
         label="Hosts"
-        description="One address on each line. Or paste an Ansible inventory or /etc/hosts."
+        description="One address on each line. Or paste an Ansible inventory, ~/.ssh/config, /etc/hosts or CSV."
         placeholder={"ops@10.0.0.11\nweb[01:20].example.org\nops@[2001:db8::1]:2222"}
         value={form.text}
         onChange={(event) => onChange({ text: event.currentTarget.value })}
@@ -90,9 +90,10 @@ export function Form({ form, onChange, profiles, refused, begin }: Props) {
           checked={form.collects || Boolean(collector)}
           onChange={(event) => onChange({ collects: event.currentTarget.checked })}
         />
+        {error && <Trouble error={error} />}
         {begin.error && <Trouble error={begin.error} />}
         <div className="row wide">
-          <Button type="submit" variant="filled" size="sm" loading={begin.isPending}>
+          <Button type="submit" variant="filled" size="sm" loading={begin.isPending} disabled={!isCurrent}>
             {count > 0 ? `Connect to ${plural(count, "host")}` : "Connect"}
           </Button>
           <Link className="link small" to="/admin/nodes/+new">

@@ -41,8 +41,7 @@ export function Preview({ hosts, leftOut }: { hosts: Planned[]; leftOut: string[
             {leftOut.length > LEFT_OUT_MAX && <li>and {leftOut.length - LEFT_OUT_MAX} more</li>}
           </ul>
           <p className="small">
-            The command <code>rscaler import</code> reads more: variables, jump hosts, ~/.ssh/config, spreadsheets and
-            large fleets.
+            The command <code>rscaler import</code> reads more: labels, keys, jump hosts and large fleets.
           </p>
         </div>
       )}

@@ -3,7 +3,8 @@
 use std::rc::Rc;
 
 use super::inventory::{Inventory, UNGROUPED, Value, Variable, Variables};
-use crate::fleet::import::hosts::files::File;
+use crate::address::is_ip;
+use crate::files::File;
 
 #[derive(Clone, Copy)]
 enum Section {
@@ -65,9 +66,19 @@ pub(super) fn read(file: &File, inventory: &mut Inventory) -> Result<(), String>
     Ok(())
 }
 
+pub(crate) fn is_section(line: &str) -> bool {
+    matches!(header(line), Some(Ok(_)))
+}
+
 /// Reads `[group]` or `[group:type]`. `None` if the line is no header; a host may begin with a bracket too.
 fn header(line: &str) -> Option<Result<(&str, Section), &'static str>> {
-    let inner = line.split('#').next()?.trim_end().strip_prefix('[')?.strip_suffix(']')?;
+    let inner = line
+        .split('#')
+        .next()?
+        .trim_end()
+        .strip_prefix('[')?
+        .strip_suffix(']')
+        .filter(|inner| !is_ip(inner))?;
     let header = match inner.split_once(':').unwrap_or((inner, "hosts")) {
         (name, "hosts") => Some((name, Section::Hosts)),
         (name, "vars") => Some((name, Section::Variables)),

@@ -1,12 +1,13 @@
 //! The variables with which Ansible's plugin `ssh` reaches a host.
 
 use super::scope::Scope;
-use crate::fleet::import::hosts::host::{Host, HostKey, Login};
-use crate::fleet::import::hosts::notes::Notes;
-use crate::fleet::import::hosts::proxy;
-use crate::fleet::import::hosts::proxy::Arguments;
-use crate::fleet::import::hosts::secrets::Secret;
-use crate::fleet::import::hosts::{address, algorithms};
+use crate::files::Origin;
+use crate::host::{Host, HostKey, Login};
+use crate::notes::Notes;
+use crate::proxy;
+use crate::proxy::Arguments;
+use crate::secrets::Secret;
+use crate::{address, algorithms};
 
 const CONNECTION: &[&str] = &["ansible_connection"];
 const HOST: &[&str] = &["ansible_host", "ansible_ssh_host"];
@@ -25,22 +26,29 @@ const SSH_PLUGINS: [&str; 5] = ["ssh", "smart", "paramiko", "paramiko_ssh", "lib
 /// The options of `ssh` that have an effect on the documents.
 const OPTIONS: [&str; 6] =
     ["user", "port", "identityfile", "proxyjump", "proxycommand", "stricthostkeychecking"];
+/// How the other options begin that don't change which machine is reached.
+const HARMLESS: [&str; 7] =
+    ["userknownhostsfile", "identitiesonly", "forwardagent", "connect", "loglevel", "control", "serveralive"];
 
 /// Whether [`host`] reads this variable.
 pub(super) fn is_read(name: &str) -> bool {
-    [CONNECTION, HOST, PORT, USER, KEY_FILE, KEY, PASSPHRASE, PASSWORD, SUDO_PASSWORD, ARGUMENTS]
-        .iter()
-        .any(|names| names.contains(&name))
+    is_of_address(name)
+        || [KEY_FILE, KEY, PASSPHRASE, PASSWORD, SUDO_PASSWORD].iter().any(|names| names.contains(&name))
+}
+
+/// Whether this variable says which machine is reached, or as whom.
+pub(super) fn is_of_address(name: &str) -> bool {
+    [CONNECTION, HOST, PORT, USER, ARGUMENTS].iter().any(|names| names.contains(&name))
 }
 
 /// A host with its address and login. The error says why it is left out.
-pub(super) fn host(scope: &Scope<'_>, notes: &mut Notes) -> Result<Host, String> {
+pub(super) fn host(scope: &Scope<'_>, origin: Origin, notes: &mut Notes) -> Result<Host, String> {
     if let Some(plugin) = scope.text(CONNECTION)?
         && !plugin.rsplit('.').next().is_some_and(|name| SSH_PLUGINS.contains(&name))
     {
         return Err(format!("its connection is `{plugin}`, not SSH"));
     }
-    let arguments = arguments(scope, notes)?;
+    let arguments = arguments(scope, origin, notes)?;
     let text = |names: &[&'static str], option: &str| {
         scope.text(names).map(|text| text.or_else(|| arguments.get(option).map(str::to_string)))
     };
@@ -81,7 +89,7 @@ pub(super) fn host(scope: &Scope<'_>, notes: &mut Notes) -> Result<Host, String>
     Ok(host)
 }
 
-fn arguments(scope: &Scope<'_>, notes: &mut Notes) -> Result<Arguments, String> {
+fn arguments(scope: &Scope<'_>, origin: Origin, notes: &mut Notes) -> Result<Arguments, String> {
     let mut words = Vec::new();
     for &name in ARGUMENTS {
         let text = scope.text(&[name])?.unwrap_or_default();
@@ -90,6 +98,10 @@ fn arguments(scope: &Scope<'_>, notes: &mut Notes) -> Result<Arguments, String> 
     let arguments = Arguments::parse(words);
     let is_read = |option: &str| OPTIONS.contains(&option) || algorithms::OPTIONS.contains(&option);
     for (option, _) in arguments.options.iter().filter(|(option, _)| !is_read(option)) {
+        // Peers connect to a pasted host before anybody has read a document for it.
+        if origin == Origin::Pasted && !HARMLESS.iter().any(|start| option.starts_with(start)) {
+            return Err("it needs options of ssh".to_string());
+        }
         notes.leave_out(option, "this option of ssh is not imported");
     }
     Ok(arguments)

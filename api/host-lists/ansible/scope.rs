@@ -1,7 +1,7 @@
 //! The variables of one host. Of templates, only `{{ name }}` is filled in: others could run commands.
 
 use super::inventory::{Value, Variable, Variables};
-use crate::fleet::import::hosts::secrets::{Secret, is_key_path, is_secret_name};
+use crate::secrets::{Secret, is_key_path, is_secret_name};
 
 /// The most variables that one value may refer to, also through others.
 const REFERENCES_MAX: usize = 32;

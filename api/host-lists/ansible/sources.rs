@@ -6,8 +6,9 @@ use std::rc::Rc;
 
 use super::inventory::{Inventory, Variables};
 use super::{ini, tree, yaml};
-use crate::fleet::import::hosts::files::{File, Reader};
-use crate::fleet::import::hosts::notes::Notes;
+use crate::address::is_ip;
+use crate::files::{File, Reader};
+use crate::notes::Notes;
 
 /// How deep directories may be nested.
 const DEPTH_MAX: usize = 16;
@@ -151,9 +152,11 @@ fn extension(path: &Path) -> &str {
     path.extension().and_then(|extension| extension.to_str()).unwrap_or_default()
 }
 
-/// In INI, no line begins with `---` or `{`, or with a word that ends in a colon.
-fn begins_like_yaml(file: &File) -> bool {
+/// In INI, no line begins with `---` or `{`, or with a name that ends in a colon.
+pub(crate) fn begins_like_yaml(file: &File) -> bool {
     let first = file.lines().find(|(_, line)| !line.starts_with(['#', ';']));
     let word = first.and_then(|(_, line)| line.split_whitespace().next());
-    word.is_some_and(|word| word == "---" || word.starts_with(['{', '%']) || word.ends_with(':'))
+    word.is_some_and(|word| {
+        word == "---" || word.starts_with(['{', '%']) || word.ends_with(':') && !is_ip(word)
+    })
 }

@@ -1,6 +1,6 @@
 //! A host as any of the formats describes it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use clap::ValueEnum;
 
@@ -15,41 +15,43 @@ pub(super) const JUMPS_MAX: usize = 8;
 /// Why a host with more jump hosts is left out.
 pub(super) const TOO_MANY_JUMPS: &str = "its jump hosts form a loop, or there are more than 8 in a row";
 /// How the labels begin that say in which groups a host is.
-pub(super) const GROUP_LABEL: &str = "group.";
+pub const GROUP_LABEL: &str = "group.";
 const SSH_PORT: u16 = 22;
 
 /// What a file says about a host. Nothing is checked yet, and no default is filled in.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Host {
-    pub(super) name: String,
-    pub(super) hostname: String,
-    pub(super) port: Option<u16>,
-    pub(super) login: Login,
-    pub(super) cluster: Option<String>,
+#[allow(missing_docs)]
+pub struct Host {
+    pub name: String,
+    pub hostname: String,
+    pub port: Option<u16>,
+    pub login: Login,
+    pub cluster: Option<String>,
     /// If there are too many, the first ones are kept.
-    pub(super) labels: Vec<(String, String)>,
-    pub(super) description: Option<String>,
+    pub labels: Vec<(String, String)>,
+    pub description: Option<String>,
 }
 
 /// How to log in to a host.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Login {
+#[allow(missing_docs)]
+pub struct Login {
     /// An SSH profile that exists already, and replaces all other fields.
-    pub(super) profile: Option<String>,
-    pub(super) user: Option<String>,
-    pub(super) key: Option<Secret>,
-    pub(super) certificate: Option<Secret>,
-    pub(super) passphrase: Option<Secret>,
-    pub(super) password: Option<Secret>,
-    pub(super) sudo_password: Option<Secret>,
-    pub(super) host_key: Option<HostKey>,
-    pub(super) legacy_algorithms: Vec<&'static str>,
-    pub(super) jump: Option<Box<Host>>,
+    pub profile: Option<String>,
+    pub user: Option<String>,
+    pub key: Option<Secret>,
+    pub certificate: Option<Secret>,
+    pub passphrase: Option<Secret>,
+    pub password: Option<Secret>,
+    pub sudo_password: Option<Secret>,
+    pub host_key: Option<HostKey>,
+    pub legacy_algorithms: Vec<&'static str>,
+    pub jump: Option<Box<Host>>,
 }
 
 /// Which host keys are trusted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
-pub(super) enum HostKey {
+pub enum HostKey {
     /// Only those that were recorded with `rscaler host-keys set`
     Strict,
     /// Also the one that a host shows at the first connection
@@ -65,14 +67,26 @@ impl HostKey {
 }
 
 /// Hosts with the same route are one host under several names.
-pub(super) type Route<'a> = (&'a str, u16, &'a Login);
+pub type Route<'a> = (&'a str, u16, &'a Login);
 
 impl Host {
-    pub(super) fn port_or_default(&self) -> u16 {
+    /// Its name, if that is more than its address with or without a user.
+    pub fn alias(&self) -> Option<&str> {
+        (self.name.rsplit('@').next() != Some(self.hostname.as_str())).then_some(self.name.as_str())
+    }
+
+    /// The groups that its labels name.
+    pub fn groups(&self) -> BTreeSet<&str> {
+        self.labels.iter().filter_map(|(key, _)| key.strip_prefix(GROUP_LABEL)).collect()
+    }
+
+    /// Its port, or else 22.
+    pub fn port_or_default(&self) -> u16 {
         self.port.unwrap_or(SSH_PORT)
     }
 
-    pub(super) fn route(&self) -> Route<'_> {
+    /// How it is reached.
+    pub fn route(&self) -> Route<'_> {
         (&self.hostname, self.port_or_default(), &self.login)
     }
 

@@ -13,9 +13,12 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
+pub(crate) use self::ini::is_section;
 use self::inventory::{ALL, Inventory, Member, Membership, UNGROUPED};
 use self::scope::Scope;
+pub(crate) use self::sources::begins_like_yaml;
 use self::sources::{Found, Sources};
+use super::files::{File, Origin};
 use super::host::{GROUP_LABEL, Host, link_jumps};
 use super::notes::Notes;
 
@@ -23,7 +26,7 @@ use super::notes::Notes;
 const LABEL_VARIABLES_MAX: usize = 256;
 
 /// The hosts of inventories. `labels` are the variables that become labels; by default those that the inventories set.
-pub(super) fn read(
+pub fn read(
     paths: &[PathBuf],
     playbook_dir: Option<&Path>,
     labels: Option<&[String]>,
@@ -53,16 +56,29 @@ pub(super) fn read(
         group_vars: existing("group_vars"),
         host_vars: existing("host_vars"),
         labels,
-        seen: BTreeSet::new(),
-        names: BTreeSet::new(),
-        notes,
+        ..Importer::new(Origin::Local, notes)
     };
-    let mut hosts = Vec::new();
-    for (member, membership) in inventory.hosts.iter().zip(inventory.memberships()?) {
-        hosts.extend(importer.host(member, &membership)?);
-    }
+    let hosts = importer.hosts(&inventory)?;
     importer.note_unused();
     Ok(link_jumps(&hosts, notes))
+}
+
+/// The hosts of a pasted inventory. Only their groups become labels.
+pub(super) fn read_pasted(file: &File, notes: &mut Notes) -> Result<Vec<Host>, String> {
+    let mut inventory = Inventory::new();
+    if begins_like_yaml(file) {
+        yaml::read(file, &mut inventory, notes)?;
+    } else {
+        ini::read(file, &mut inventory)?;
+    }
+    let hosts = Importer::new(Origin::Pasted, notes).hosts(&inventory)?;
+    // Only their names, because values may be passwords.
+    let unused: Vec<&str> =
+        inventory.variable_names().into_iter().filter(|name| !connection::is_of_address(name)).collect();
+    if !unused.is_empty() {
+        notes.leave_out("Variables", &unused.join(", "));
+    }
+    Ok(hosts)
 }
 
 /// Whether a variable is meant for Ansible itself. One in capitals has no effect there, and should not pass as a label.
@@ -71,6 +87,7 @@ fn is_setting(name: &str) -> bool {
 }
 
 struct Importer<'a> {
+    origin: Origin,
     sources: Sources,
     group_vars: Vec<PathBuf>,
     host_vars: Vec<PathBuf>,
@@ -83,7 +100,28 @@ struct Importer<'a> {
     notes: &'a mut Notes,
 }
 
-impl Importer<'_> {
+impl<'a> Importer<'a> {
+    fn new(origin: Origin, notes: &'a mut Notes) -> Self {
+        Importer {
+            origin,
+            sources: Sources::default(),
+            group_vars: Vec::new(),
+            host_vars: Vec::new(),
+            labels: BTreeSet::new(),
+            seen: BTreeSet::new(),
+            names: BTreeSet::new(),
+            notes,
+        }
+    }
+
+    fn hosts(&mut self, inventory: &Inventory) -> Result<Vec<Host>, String> {
+        let mut hosts = Vec::new();
+        for (member, membership) in inventory.hosts.iter().zip(inventory.memberships()?) {
+            hosts.extend(self.host(member, &membership)?);
+        }
+        Ok(hosts)
+    }
+
     /// `None` if the host is left out.
     fn host(&mut self, member: &Member, membership: &Membership<'_>) -> Result<Option<Host>, String> {
         let groups = &membership.groups;
@@ -116,7 +154,7 @@ impl Importer<'_> {
             layers: shared.map(|(_, variables)| variables).chain(own).collect(),
             vaults: found.flat_map(|found| &found.vaults).map(String::as_str).collect(),
         };
-        match connection::host(&scope, self.notes) {
+        match connection::host(&scope, self.origin, self.notes) {
             Ok(host) => Ok(Some(self.with_groups_and_labels(host, membership, &scope))),
             Err(why) => {
                 self.notes.leave_out(&member.name, &why);

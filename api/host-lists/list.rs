@@ -1,17 +1,29 @@
 //! Lists with a host on each line, and files like `/etc/hosts`.
 
 use std::net::IpAddr;
+use std::path::Path;
 
 use super::address::{self, Address, is_ip};
-use super::files::File;
-use super::host::{Host, check_count};
+use super::files::{File, Reader};
+use super::host::{Host, check_count, link_jumps, without_repeated};
 use super::notes::Notes;
+use super::table;
 
 /// The names that `/etc/hosts` has on every machine.
 const OWN_NAMES: [&str; 3] = ["localhost", "ip6-", "broadcasthost"];
 
+/// The hosts of a list or a CSV file. `columns` are the titles of a file without a header.
+pub fn read(path: &Path, columns: Option<&[String]>, notes: &mut Notes) -> Result<Vec<Host>, String> {
+    let file = Reader::default().read(path, notes)?;
+    let hosts = match table::read(&file, columns, notes)? {
+        Some(hosts) => hosts,
+        None => read_lines(&file, notes)?,
+    };
+    Ok(link_jumps(&without_repeated(hosts, notes), notes))
+}
+
 /// The hosts of a list, each after its place in the file.
-pub(super) fn read(file: &File, notes: &mut Notes) -> Result<Vec<(String, Host)>, String> {
+fn read_lines(file: &File, notes: &mut Notes) -> Result<Vec<(String, Host)>, String> {
     let mut hosts = Vec::new();
     for (place, line) in file.lines() {
         // A spreadsheet fills short rows with separators, and may quote every cell.
@@ -35,7 +47,7 @@ pub(super) fn read(file: &File, notes: &mut Notes) -> Result<Vec<(String, Host)>
     Ok(hosts)
 }
 
-fn hosts_of(line: &str) -> Result<Vec<Host>, String> {
+pub(super) fn hosts_of(line: &str) -> Result<Vec<Host>, String> {
     let (name, ip) = match line.split_whitespace().collect::<Vec<_>>()[..] {
         [] => return Ok(Vec::new()),
         [one] => {

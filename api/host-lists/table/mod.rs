@@ -50,6 +50,10 @@ pub(super) fn read(
     Ok(Some(hosts))
 }
 
+pub(super) fn is_known_title(title: &str) -> bool {
+    Column::of(title) != Column::Label
+}
+
 struct Header {
     titles: Vec<String>,
     /// Of several columns with the same meaning, all but the first are labels.

@@ -7,8 +7,8 @@ use std::rc::Rc;
 use rscaler_documents::{Event, Events, Style, Token};
 
 use super::inventory::Value;
-use crate::fleet::import::hosts::files::File;
-use crate::fleet::import::hosts::notes::Notes;
+use crate::files::File;
+use crate::notes::Notes;
 
 /// How deep lists and maps may be nested. A group takes two levels.
 const DEPTH_MAX: usize = 100;

@@ -2,33 +2,35 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::fleet::import::documents::Import;
-
 /// How many subjects a remark names. What was left out is always named in full.
 const SUBJECTS_SHOWN_MAX: usize = 5;
 
 /// Texts, each with the hosts, lines or variables that it is about.
 #[derive(Default)]
-pub(super) struct Notes {
+pub struct Notes {
     left_out: BTreeMap<String, BTreeSet<String>>,
     remarks: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl Notes {
     /// Says that something is not in the documents.
-    pub(super) fn leave_out(&mut self, subject: &str, why: &str) {
+    pub fn leave_out(&mut self, subject: &str, why: &str) {
         self.left_out.entry(why.to_string()).or_default().insert(subject.to_string());
     }
 
     /// Says what was assumed, or what works differently in rscaler.
-    pub(super) fn remark(&mut self, subject: &str, text: &str) {
+    pub fn remark(&mut self, subject: &str, text: &str) {
         self.remarks.entry(text.to_string()).or_default().insert(subject.to_string());
     }
 
-    /// Adds the notes to the report of an import.
-    pub(super) fn add_to(&self, import: &mut Import) {
-        import.left_out.extend(lines(&self.left_out, usize::MAX));
-        import.differences.extend(lines(&self.remarks, SUBJECTS_SHOWN_MAX));
+    /// What was left out, with one line for each reason.
+    pub fn left_out(&self) -> Vec<String> {
+        lines(&self.left_out, usize::MAX)
+    }
+
+    /// One line for each remark.
+    pub fn remarks(&self) -> Vec<String> {
+        lines(&self.remarks, SUBJECTS_SHOWN_MAX)
     }
 }
 

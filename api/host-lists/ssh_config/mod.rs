@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use self::options::{Lookup, Options};
+use super::files::{File, Origin, Reader};
 use super::host::{Host, HostKey, JUMPS_MAX, TOO_MANY_JUMPS};
 use super::notes::Notes;
 use super::secrets::Secret;
@@ -17,15 +18,31 @@ const GIT_SERVERS: [&str; 6] =
     ["github.com", "ssh.github.com", "gitlab.com", "bitbucket.org", "codeberg.org", "ssh.dev.azure.com"];
 
 /// The hosts of a configuration. `user` is for those that name none.
-pub(super) fn read(
+pub fn read(
     path: &Path,
     user: Option<&str>,
     local_user: Option<&str>,
     notes: &mut Notes,
 ) -> Result<Vec<Host>, String> {
-    let config = parse::parse(path, notes)?;
+    let mut reader = Reader::default();
+    let file = reader.read(path, notes)?;
+    hosts_of(&file, reader, user, local_user, notes)
+}
+
+pub(super) fn read_pasted(file: &File, notes: &mut Notes) -> Result<Vec<Host>, String> {
+    hosts_of(file, Reader::default(), None, None, notes)
+}
+
+fn hosts_of(
+    file: &File,
+    reader: Reader,
+    user: Option<&str>,
+    local_user: Option<&str>,
+    notes: &mut Notes,
+) -> Result<Vec<Host>, String> {
+    let config = parse::parse(file, reader, notes)?;
     let local_user = local_user.unwrap_or_default();
-    let lookup = Lookup::new(&config, user.unwrap_or(local_user), local_user)?;
+    let lookup = Lookup::new(&config, user.unwrap_or(local_user), local_user, file.origin)?;
     let mut hosts = Vec::new();
     for alias in &config.aliases {
         let wanted = Host { name: alias.clone(), ..Host::default() };
@@ -85,22 +102,21 @@ fn resolve(
     let (port, id) = (host.port_or_default().to_string(), rustix::process::getuid().as_raw().to_string());
     let home = local::path("~/");
     let home = home.to_string_lossy();
-    let mut tokens = vec![
-        ('d', home.trim_end_matches('/')),
-        ('h', hostname.as_str()),
-        ('i', id.as_str()),
-        ('k', alias),
-        ('n', alias),
-        ('p', port.as_str()),
-        ('u', lookup.local_user),
-    ];
-    let user = options.get("user").map(|user| expand(user, &tokens)).transpose()?;
+    let mut tokens = vec![('h', hostname.as_str()), ('k', alias), ('n', alias), ('p', port.as_str())];
+    if lookup.origin == Origin::Local {
+        tokens.extend([('d', home.trim_end_matches('/')), ('i', id.as_str()), ('u', lookup.local_user)]);
+    }
+    let user = options.get("user").map(|user| expand(user, &tokens, lookup.origin)).transpose()?;
     let remote_user = user.as_deref().unwrap_or(lookup.default_user);
     tokens.push(('r', remote_user));
-    if uses_keys(&options) {
+    if lookup.origin == Origin::Pasted {
+        // The files of its keys are on another machine.
+        host.login.key = options.keys.first().cloned().map(Secret::File);
+    } else if uses_keys(&options) {
         host.login.key = key(alias, &options, &tokens, notes)?;
         let certificate = options.get("certificatefile").filter(|path| !path.eq_ignore_ascii_case("none"));
-        host.login.certificate = certificate.map(|path| expand(path, &tokens)).transpose()?.map(Secret::File);
+        host.login.certificate =
+            certificate.map(|path| expand(path, &tokens, lookup.origin)).transpose()?.map(Secret::File);
     } else {
         let origin = format!("the password of {remote_user} on {hostname}");
         host.login.password =
@@ -109,7 +125,7 @@ fn resolve(
     let hops = match (options.get("proxycommand"), options.get("proxyjump")) {
         _ if !outer.is_empty() => outer.to_vec(),
         (Some(command), _) => proxy::of_command(&command.replace("%r", remote_user))?,
-        (None, Some(jump)) => proxy::of_jump(&expand(jump, &tokens)?)?,
+        (None, Some(jump)) => proxy::of_jump(&expand(jump, &tokens, lookup.origin)?)?,
         (None, None) => Vec::new(),
     };
     if let Some((last, outer)) = hops.split_last() {
@@ -138,8 +154,9 @@ fn key(
     let keys: Vec<&String> = options.keys.iter().filter(|path| !path.eq_ignore_ascii_case("none")).collect();
     let Some(first) = keys.first() else { return Ok(None) };
     // A public key stands for its private one in an agent.
-    let private =
-        |path: &str| expand(path, tokens).map(|path| path.strip_suffix(".pub").unwrap_or(&path).to_string());
+    let private = |path: &str| {
+        expand(path, tokens, Origin::Local).map(|path| path.strip_suffix(".pub").unwrap_or(&path).to_string())
+    };
     if keys.iter().all(|other| other == first) {
         return Ok(Some(Secret::File(private(first)?)));
     }
@@ -150,7 +167,7 @@ fn key(
 }
 
 /// Replaces tokens such as `%h`, and variables of the environment such as `${HOME}`.
-fn expand(text: &str, tokens: &[(char, &str)]) -> Result<String, String> {
+fn expand(text: &str, tokens: &[(char, &str)], origin: Origin) -> Result<String, String> {
     let mut expanded = String::new();
     let mut chars = text.chars();
     while let Some(c) = chars.next() {
@@ -165,6 +182,9 @@ fn expand(text: &str, tokens: &[(char, &str)]) -> Result<String, String> {
         } else if c == '$'
             && let Some((name, rest)) = chars.as_str().strip_prefix('{').and_then(|rest| rest.split_once('}'))
         {
+            if origin == Origin::Pasted {
+                return Err(format!("the variable {name} in `{text}` can't be replaced"));
+            }
             expanded +=
                 &std::env::var(name).map_err(|_| format!("the variable {name} in `{text}` is not set"))?;
             chars = rest.chars();

@@ -29,7 +29,7 @@ const PATH_BYTES_MAX: usize = 150;
 
 /// A key or a password that the user has to store. It has no `Debug`, so that no message can contain it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Secret {
+pub enum Secret {
     /// It is in the file with this path.
     File(String),
     /// It has to be typed.
@@ -40,12 +40,13 @@ pub(super) enum Secret {
         origin: String,
     },
     /// Like [`Secret::Typed`], for a key. It has several lines, so it has to come from a file.
+    #[allow(missing_docs)]
     UnknownFile { identity: String, origin: String },
 }
 
 impl Secret {
     /// What two secrets have in common if they are the same.
-    pub(super) fn without_origin(&self) -> Secret {
+    pub fn without_origin(&self) -> Secret {
         let mut secret = self.clone();
         if let Secret::Typed { origin, .. } | Secret::UnknownFile { origin, .. } = &mut secret {
             origin.clear();
@@ -54,7 +55,7 @@ impl Secret {
     }
 
     /// The line for a shell that stores it.
-    pub(super) fn command(&self, name: &Name) -> String {
+    pub fn command(&self, name: &Name) -> String {
         let command = match self {
             Secret::File(path) => {
                 // In quotes, a shell would not replace the tilde.
@@ -74,14 +75,14 @@ pub(super) fn is_key_path(text: &str) -> bool {
 }
 
 /// Whether the name of a variable or a column suggests a secret.
-pub(super) fn is_secret_name(name: &str) -> bool {
+pub fn is_secret_name(name: &str) -> bool {
     let name = name.to_lowercase();
     SECRET_PARTS.iter().any(|part| name.contains(part))
         || name.split(|c: char| !c.is_alphabetic()).any(|word| SECRET_WORDS.contains(&word))
 }
 
 /// Whether a text looks like a key, a token or a password hash, or contains a password.
-pub(super) fn is_secret_value(value: &str) -> bool {
+pub fn is_secret_value(value: &str) -> bool {
     let is_token = |run: &str| {
         let kinds = [char::is_ascii_lowercase, char::is_ascii_uppercase, char::is_ascii_digit];
         run.len() >= TOKEN_CHARS_MIN && kinds.iter().all(|is_kind| run.chars().any(|c| is_kind(&c)))

@@ -7,13 +7,13 @@ use std::process::Command;
 const DEFAULT_KEYS: [&str; 3] = ["~/.ssh/id_rsa", "~/.ssh/id_ecdsa", "~/.ssh/id_ed25519"];
 
 /// The name of the account. Like OpenSSH, this asks the system, because `USER` may be missing or left over from `su`.
-pub(super) fn user() -> Option<String> {
+pub fn user() -> Option<String> {
     let output = Command::new("id").arg("-un").output().ok().filter(|output| output.status.success())?;
     Some(String::from_utf8(output.stdout).ok()?.trim().to_string())
 }
 
 /// A path in which a leading `~/` is replaced by the home directory.
-pub(crate) fn path(text: &str) -> PathBuf {
+pub fn path(text: &str) -> PathBuf {
     match (text.strip_prefix("~/"), std::env::home_dir()) {
         (Some(rest), Some(home)) => home.join(rest),
         _ => PathBuf::from(text),
@@ -21,6 +21,6 @@ pub(crate) fn path(text: &str) -> PathBuf {
 }
 
 /// The first of OpenSSH's default keys that exists.
-pub(crate) fn default_key() -> Option<&'static str> {
+pub fn default_key() -> Option<&'static str> {
     DEFAULT_KEYS.into_iter().find(|key| path(key).is_file())
 }

@@ -4,8 +4,8 @@ use std::rc::Rc;
 
 use super::inventory::{Inventory, Value, Variable, Variables};
 use super::tree::{self, Entry, Node};
-use crate::fleet::import::hosts::files::File;
-use crate::fleet::import::hosts::notes::Notes;
+use crate::files::{File, Origin};
+use crate::notes::Notes;
 
 /// Why an inventory that is a program, or the settings of one, is left out.
 pub(super) const DYNAMIC: &str =
@@ -22,14 +22,28 @@ pub(super) fn read(file: &File, inventory: &mut Inventory, notes: &mut Notes) ->
         notes.leave_out(&file.name, DYNAMIC);
         return Ok(());
     }
-    if groups.iter().any(|entry| &*entry.key == "_meta") {
+    let meta = child(&groups, "_meta");
+    if meta.is_some() && file.origin == Origin::Local {
         return Err(format!(
             "{} is the JSON of a dynamic inventory: add `--yaml` to `ansible-inventory --list`",
             file.name
         ));
     }
     let mut reader = GroupReader { file, inventory, notes };
-    groups.iter().try_for_each(|group| reader.group(group, 0))
+    for group in groups.iter().filter(|group| &*group.key != "_meta") {
+        reader.group(group, 0)?;
+    }
+    // `ansible-inventory --list` prints the variables of all hosts in one place.
+    let of_hosts = meta.and_then(|meta| child(meta, "hostvars")).unwrap_or_default();
+    for host in &mut inventory.hosts {
+        host.variables.extend(variables(file, child(of_hosts, &host.name).unwrap_or_default()));
+    }
+    Ok(())
+}
+
+/// The entries of the map under a key.
+fn child<'a>(map: &'a [Entry], key: &str) -> Option<&'a [Entry]> {
+    entries(&map.iter().find(|entry| &*entry.key == key)?.value)
 }
 
 /// The entries of a map as variables.
@@ -67,18 +81,19 @@ impl GroupReader<'_> {
                     .leave_out(&place, "a group has `hosts`, `children` and `vars`; Ansible skips this too");
                 continue;
             }
-            let items = match &*section.value {
-                Node::Scalar(Value::Text(one)) => {
-                    vec![Entry {
-                        key: one.as_str().into(),
-                        line: section.line,
-                        value: Rc::new(Node::Scalar(Value::Null)),
-                    }]
-                }
-                other => entries(other)
-                    .ok_or_else(|| format!("{place}: write each entry as `name:`, without `-`"))?
-                    .to_vec(),
+            let bare_name = |node: &Rc<Node>| {
+                let Node::Scalar(Value::Text(name)) = &**node else { return None };
+                let value = Rc::new(Node::Scalar(Value::Null));
+                Some(Entry { key: name.as_str().into(), line: section.line, value })
             };
+            let items: Option<Vec<Entry>> = match &*section.value {
+                Node::Scalar(Value::Text(_)) => bare_name(&section.value).map(|one| vec![one]),
+                Node::List(names) if self.file.origin == Origin::Pasted => {
+                    names.iter().map(bare_name).collect()
+                }
+                other => entries(other).map(<[Entry]>::to_vec),
+            };
+            let items = items.ok_or_else(|| format!("{place}: write each entry as `name:`, without `-`"))?;
             for item in &items {
                 let place = self.file.place(item.line);
                 match &*section.key {

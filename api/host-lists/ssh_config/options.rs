@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::expand;
 use super::parse::{Condition, Config, Criterion};
-use crate::fleet::import::hosts::address::is_ip;
-use crate::fleet::import::hosts::notes::Notes;
+use crate::address::is_ip;
+use crate::files::Origin;
+use crate::notes::Notes;
 
 /// The most hosts times patterns that have to be tried for every host.
 const COMPARISONS_MAX: usize = 50_000_000;
@@ -44,8 +45,8 @@ impl Options {
             .is_some_and(|value| !["no", "false"].contains(&value.to_lowercase().as_str()))
     }
 
-    fn hostname(&self, alias: &str) -> Result<String, String> {
-        let hostname = expand(self.get("hostname").unwrap_or("%h"), &[('h', alias)])?;
+    fn hostname(&self, alias: &str, origin: Origin) -> Result<String, String> {
+        let hostname = expand(self.get("hostname").unwrap_or("%h"), &[('h', alias)], origin)?;
         Ok(if is_ip(&hostname) { hostname } else { hostname.to_lowercase() })
     }
 }
@@ -60,6 +61,7 @@ pub(super) struct Lookup<'a> {
     /// The user of hosts that name none.
     pub(super) default_user: &'a str,
     pub(super) local_user: &'a str,
+    pub(super) origin: Origin,
 }
 
 /// One pass through the configuration.
@@ -75,9 +77,16 @@ impl<'a> Lookup<'a> {
         config: &'a Config,
         default_user: &'a str,
         local_user: &'a str,
+        origin: Origin,
     ) -> Result<Self, String> {
-        let mut lookup =
-            Lookup { config, by_name: BTreeMap::new(), general: Vec::new(), default_user, local_user };
+        let mut lookup = Lookup {
+            config,
+            by_name: BTreeMap::new(),
+            general: Vec::new(),
+            default_user,
+            local_user,
+            origin,
+        };
         let mut names_of: Vec<Option<&BTreeSet<String>>> = Vec::new();
         let mut comparisons = 0;
         for (position, block) in config.blocks.iter().enumerate() {
@@ -121,7 +130,7 @@ impl<'a> Lookup<'a> {
         notes: &mut Notes,
     ) -> Result<String, String> {
         self.apply(&Pass { alias, name: alias, is_final: false }, options, notes)?;
-        let hostname = options.hostname(alias)?;
+        let hostname = options.hostname(alias, self.origin)?;
         if self.config.has_final || options.canonicalizes() {
             self.apply(&Pass { alias, name: &hostname, is_final: true }, options, notes)?;
         }
@@ -142,8 +151,11 @@ impl<'a> Lookup<'a> {
                 Condition::Always => true,
                 Condition::Host(patterns) => patterns.matches(pass.name),
                 Condition::Match { criteria, place } => {
-                    let host =
-                        if pass.is_final { pass.name.to_string() } else { options.hostname(pass.alias)? };
+                    let host = if pass.is_final {
+                        pass.name.to_string()
+                    } else {
+                        options.hostname(pass.alias, self.origin)?
+                    };
                     let holds = |criterion: &Criterion| self.holds(criterion, pass, &host, options);
                     let may_hold = criteria.iter().all(|criterion| holds(criterion) != Some(false));
                     let unknown = criteria.iter().find(|criterion| holds(criterion).is_none());

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use crate::fleet::import::hosts::address;
-use crate::fleet::import::hosts::host::check_count;
+use crate::address;
+use crate::host::check_count;
 
 /// The group that contains all others.
 pub(super) const ALL: &str = "all";

@@ -14,15 +14,16 @@ const RANGE_FORM: &str = "write a range like `[01:20]`, `[a:f]` or, with a step,
 
 /// A host, and the user and the port that were written with it.
 #[derive(Clone)]
-pub(crate) struct Address {
-    pub(crate) user: Option<String>,
+#[allow(missing_docs)]
+pub struct Address {
+    pub user: Option<String>,
     /// It may contain ranges.
-    pub(crate) host: String,
-    pub(crate) port: Option<u16>,
+    pub host: String,
+    pub port: Option<u16>,
 }
 
 /// Reads `[ssh://][user@]host[:port]`.
-pub(crate) fn parse(text: &str) -> Result<Address, String> {
+pub fn parse(text: &str) -> Result<Address, String> {
     let text = match text.split_once("://") {
         None => text,
         Some((scheme, rest)) if scheme.eq_ignore_ascii_case("ssh") => rest.trim_end_matches('/'),
@@ -94,7 +95,7 @@ fn has_bare_colon(text: &str) -> bool {
 }
 
 /// All names that a name with Ansible's ranges stands for.
-pub(crate) fn expand(pattern: &str) -> Result<Vec<String>, String> {
+pub fn expand(pattern: &str) -> Result<Vec<String>, String> {
     if pattern.len() > PATTERN_BYTES_MAX {
         return Err(format!("the name of a host is longer than {PATTERN_BYTES_MAX} bytes"));
     }

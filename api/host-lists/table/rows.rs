@@ -1,8 +1,8 @@
 //! Splits a CSV file into rows, and finds its separator and its header.
 
 use super::columns::{Column, names_host};
-use crate::fleet::import::hosts::address::is_ip;
-use crate::fleet::import::hosts::files::File;
+use crate::address::is_ip;
+use crate::files::File;
 
 const SEPARATORS: [u8; 4] = *b",;\t|";
 /// The header is among so many first rows that are not empty.

@@ -14,14 +14,28 @@ const FILES_MAX: usize = 100_000;
 /// The characters of the bytes 0x80 to 0x9f in Windows-1252. All other bytes are their own code points.
 const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
 
+/// Where a text comes from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Origin {
+    /// A file of this machine. It may refer to other files and to environment variables.
+    Local,
+    /// A request to a peer. It must not learn anything about the peer's machine.
+    Pasted,
+}
+
 /// A file whose lines end with `\n`.
 pub(super) struct File {
     /// Its path, for messages.
     pub(super) name: String,
     pub(super) text: String,
+    pub(super) origin: Origin,
 }
 
 impl File {
+    pub(super) fn pasted(text: &str) -> File {
+        File { name: "The text".to_string(), text: normalize(text), origin: Origin::Pasted }
+    }
+
     /// Its lines without surrounding blanks, each after its place: `hosts.ini:3`.
     pub(super) fn lines(&self) -> impl Iterator<Item = (String, &str)> {
         let lines = (1..).zip(self.text.lines().map(str::trim));
@@ -29,7 +43,10 @@ impl File {
     }
 
     pub(super) fn place(&self, line: usize) -> String {
-        format!("{}:{line}", self.name)
+        match self.origin {
+            Origin::Local => format!("{}:{line}", self.name),
+            Origin::Pasted => format!("Line {line}"),
+        }
     }
 }
 
@@ -69,13 +86,11 @@ impl Reader {
         if text.contains('\0') {
             return Err(format!("{name} is not text: save it as UTF-8"));
         }
-        // Files that were joined have byte order marks in the middle. DOS ends a file with Ctrl-Z.
-        let text =
-            text.replace("\r\n", "\n").replace('\r', "\n").replace(['\u{feff}', '\u{200b}', '\x1a'], "");
+        let text = normalize(&text);
         if ["-----BEGIN ", "PuTTY-User-Key-File"].iter().any(|start| text.trim_start().starts_with(start)) {
             return Err(format!("{name} is a key, not a file with hosts"));
         }
-        Ok(File { name, text })
+        Ok(File { name, text, origin: Origin::Local })
     }
 
     /// The entries of a directory that are not hidden, in the order of their names.
@@ -100,6 +115,11 @@ impl Reader {
         }
         Ok(())
     }
+}
+
+/// Files that were joined have byte order marks in the middle. DOS ends a file with Ctrl-Z.
+fn normalize(text: &str) -> String {
+    text.replace("\r\n", "\n").replace('\r', "\n").replace(['\u{feff}', '\u{200b}', '\x1a'], "")
 }
 
 fn windows_1252(byte: u8) -> char {

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use wildmatch::WildMatch;
 
-use crate::fleet::import::hosts::files::Reader;
-use crate::fleet::import::hosts::host::check_count;
-use crate::fleet::import::hosts::notes::Notes;
-use crate::fleet::import::hosts::proxy::split_keyword;
-use crate::fleet::import::hosts::{address, local};
+use crate::files::{File, Origin, Reader};
+use crate::host::check_count;
+use crate::notes::Notes;
+use crate::proxy::split_keyword;
+use crate::{address, local};
 
 /// How deep files may include each other, as in OpenSSH.
 const INCLUDE_DEPTH_MAX: usize = 16;
@@ -98,16 +98,11 @@ impl Patterns {
     }
 }
 
-pub(super) fn parse(path: &Path, notes: &mut Notes) -> Result<Config, String> {
-    let base = if path.starts_with("/etc/ssh") { "/etc/ssh" } else { "~/.ssh" };
-    let mut parser = Parser {
-        config: Config::default(),
-        aliases: BTreeSet::new(),
-        reader: Reader::default(),
-        base,
-        notes,
-    };
-    parser.file(path, None, 0)?;
+/// `reader` has read `file`, and reads the files that it includes.
+pub(super) fn parse(file: &File, reader: Reader, notes: &mut Notes) -> Result<Config, String> {
+    let base = if Path::new(&file.name).starts_with("/etc/ssh") { "/etc/ssh" } else { "~/.ssh" };
+    let mut parser = Parser { config: Config::default(), aliases: BTreeSet::new(), reader, base, notes };
+    parser.file(file, None, 0)?;
     Ok(parser.config)
 }
 
@@ -121,8 +116,7 @@ struct Parser<'a> {
 }
 
 impl Parser<'_> {
-    fn file(&mut self, path: &Path, parent: Option<usize>, depth: usize) -> Result<(), String> {
-        let file = self.reader.read(path, self.notes)?;
+    fn file(&mut self, file: &File, parent: Option<usize>, depth: usize) -> Result<(), String> {
         let mut block = self.begin(parent, Condition::Always);
         for (place, line) in file.lines().filter(|(_, line)| !line.starts_with('#')) {
             let here = |why: String| format!("{place}: {why}");
@@ -143,6 +137,9 @@ impl Parser<'_> {
                         criteria.iter().any(|one| one.name == "final" && !one.is_negated);
                     block = self.begin(parent, Condition::Match { criteria, place });
                 }
+                "include" if file.origin == Origin::Pasted => {
+                    self.notes.leave_out(&place, "included files are not read; paste them too");
+                }
                 "include" if depth == INCLUDE_DEPTH_MAX => {
                     return Err(here(format!(
                         "files include each other in a loop, or more than {INCLUDE_DEPTH_MAX} deep"
@@ -151,6 +148,7 @@ impl Parser<'_> {
                 "include" => {
                     for pattern in &words {
                         for included in self.included(pattern, &place) {
+                            let included = self.reader.read(&included, self.notes)?;
                             self.file(&included, Some(block), depth + 1)?;
                         }
                     }
@@ -194,7 +192,7 @@ impl Parser<'_> {
 
     /// The files that an `Include` names, in the order of their names.
     fn included(&mut self, pattern: &str, place: &str) -> Vec<PathBuf> {
-        let Ok(pattern) = super::expand(pattern, &[('d', "~")]) else {
+        let Ok(pattern) = super::expand(pattern, &[('d', "~")], Origin::Local) else {
             self.notes
                 .leave_out(place, "the path of this Include has a token, or a variable that is not set");
             return Vec::new();

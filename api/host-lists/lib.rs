@@ -1,0 +1,29 @@
+//! Reads the hosts in Ansible inventories, configurations of OpenSSH, lists and CSV files.
+//!
+//! `rscaler import` reads files with [`read_ansible`], [`read_ssh_config`] and [`read_list`]. The web page
+//! sends a text, which [`pasted`] gives to the same parsers. Nothing here runs a command from a file, opens a
+//! key file, or prints a password.
+
+pub mod address;
+mod algorithms;
+mod ansible;
+mod files;
+mod host;
+mod list;
+pub mod local;
+mod notes;
+pub mod pasted;
+mod proxy;
+mod secrets;
+mod ssh_config;
+mod table;
+
+#[cfg(test)]
+mod pasted_test;
+
+pub use ansible::read as read_ansible;
+pub use host::{GROUP_LABEL, Host, HostKey, Login, Route};
+pub use list::read as read_list;
+pub use notes::Notes;
+pub use secrets::{Secret, is_secret_name, is_secret_value};
+pub use ssh_config::read as read_ssh_config;

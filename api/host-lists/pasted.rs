@@ -1,0 +1,151 @@
+//! Reads a text of unknown format. Peers will connect to its hosts, so what is uncertain is left out and named.
+
+use std::net::IpAddr;
+
+use crate::address::is_ip;
+use crate::files::File;
+use crate::host::{Host, Login};
+use crate::notes::Notes;
+use crate::{ansible, list, proxy, ssh_config, table};
+
+const HOSTS_MAX: usize = 500;
+const TEXT_BYTES_MAX: usize = 200_000;
+const HOSTNAME_BYTES_MAX: usize = 253;
+/// Lines of a key in Base64 would pass for host names.
+const KEY_STARTS: [&str; 4] = ["-----BEGIN ", "PuTTY-User-Key-File", "ssh-rsa ", "ssh-ed25519 "];
+/// Titles of columns that are also common names of hosts.
+const LIKELY_HOSTS: [&str; 4] = ["server", "node", "machine", "computer"];
+
+/// The hosts of a text that are reached without a jump host. No file and no environment variable is read.
+///
+/// # Errors
+/// Nothing of the text can be used.
+pub fn read(text: &str, notes: &mut Notes) -> Result<Vec<Host>, String> {
+    if text.len() > TEXT_BYTES_MAX {
+        return Err("The text is too long for the page".to_string());
+    }
+    let listed = read_any_format(&File::pasted(text), notes)?;
+    check_count(listed.len())?;
+    let mut hosts = Vec::new();
+    for (place, host) in listed {
+        match check(&host) {
+            Ok(()) => hosts.push(host),
+            Err(why) => notes.leave_out(&place, why),
+        }
+    }
+    Ok(hosts)
+}
+
+/// Each host comes after its name or its line, for messages.
+fn read_any_format(file: &File, notes: &mut Notes) -> Result<Vec<(String, Host)>, String> {
+    let named = |hosts: Vec<Host>| hosts.into_iter().map(|host| (host.name.clone(), host)).collect();
+    let has_line = |is_wanted: fn(&str) -> bool| content(file).any(|(_, line)| is_wanted(line));
+    if has_line(|line| KEY_STARTS.iter().any(|start| line.starts_with(start))) {
+        return Err("This is a key, not a list of hosts".to_string());
+    }
+    if ansible::begins_like_yaml(file) || has_line(ansible::is_section) {
+        return ansible::read_pasted(file, notes).map(named);
+    }
+    let hosts = if has_line(begins_ssh_block) {
+        named(ssh_config::read_pasted(file, notes)?)
+    } else if content(file).next().is_some_and(|(_, line)| !LIKELY_HOSTS.contains(&line))
+        && let Some(hosts) = table::read(file, None, notes)?
+    {
+        hosts
+    } else if has_line(|line| line.split_whitespace().skip(1).any(|word| word.contains('='))) {
+        return ansible::read_pasted(file, notes).map(named);
+    } else {
+        read_list(file, notes)?
+    };
+    for (_, host) in &hosts {
+        note_unused(host, notes);
+    }
+    Ok(hosts)
+}
+
+/// The lines of a text without its comments.
+fn content(file: &File) -> impl Iterator<Item = (String, &str)> {
+    let lines = file.lines().filter(|(_, line)| !line.starts_with(['#', ';']));
+    lines.map(|(place, line)| (place, line.split('#').next().unwrap_or_default().trim_end()))
+}
+
+/// The header of a table may begin with `Host`, too.
+fn begins_ssh_block(line: &str) -> bool {
+    let (keyword, rest) = proxy::split_keyword(line);
+    let is_header = rest.contains([',', ';', '|']) || line.split('\t').skip(1).any(table::is_known_title);
+    keyword.eq_ignore_ascii_case("host") && !rest.is_empty() && !rest.contains('=') && !is_header
+}
+
+fn read_list(file: &File, notes: &mut Notes) -> Result<Vec<(String, Host)>, String> {
+    let mut hosts = Vec::new();
+    for (place, line) in content(file) {
+        let entries = entries(line).map_err(|why| notes.leave_out(&place, why));
+        for entry in entries.unwrap_or_default() {
+            match list::hosts_of(entry) {
+                Ok(found) => hosts.extend(found.into_iter().map(|host| (place.clone(), host))),
+                Err(why) => notes.leave_out(&place, &why),
+            }
+            check_count(hosts.len())?;
+        }
+    }
+    Ok(hosts)
+}
+
+/// Splits a line that has several hosts. A line of `/etc/hosts` stays whole.
+fn entries(line: &str) -> Result<Vec<&str>, &'static str> {
+    let words: Vec<&str> = line.split(',').flat_map(str::split_whitespace).collect();
+    let is_address = |word: &&str| is_ip(word) || word.contains(['@', ':']);
+    if words.len() > 1
+        && let Ok(ip) = words[0].parse::<IpAddr>()
+        && !line.contains(',')
+        && !words[1..].iter().any(is_address)
+    {
+        let is_machine = !ip.is_loopback() && !ip.is_multicast();
+        return if is_machine { Ok(vec![line]) } else { Err("this address is no other machine") };
+    }
+    // `web01 10.0.0.1` may be one host or two, and `ssh web01` is a command.
+    let is_name = |word: &&str| !is_address(word) && word.contains(|c: char| c.is_ascii_digit() || c == '.');
+    if words.len() > 1 && !words.iter().all(is_name) && !words.iter().all(is_address) {
+        return Err("write one host on a line, or an IP address and then its name");
+    }
+    Ok(words)
+}
+
+fn note_unused(host: &Host, notes: &mut Notes) {
+    if (Login { user: None, jump: None, ..host.login.clone() }) != Login::default() {
+        notes.leave_out("Keys, passwords and other settings of the log-in", "only the user is read");
+    }
+    if host.cluster.is_some() || host.description.is_some() || !host.labels.is_empty() {
+        notes.leave_out("Other columns", "only name, address, port and user are read");
+    }
+}
+
+fn check_count(hosts: usize) -> Result<(), String> {
+    if hosts > HOSTS_MAX {
+        return Err(format!("The page adds at most {HOSTS_MAX} hosts at once"));
+    }
+    Ok(())
+}
+
+fn check(host: &Host) -> Result<(), &'static str> {
+    let hostname = host.hostname.strip_suffix('.').unwrap_or(&host.hostname);
+    // A name needs a letter, because resolvers read `010.0.0.1` as an address in octal.
+    let is_name = hostname.len() <= HOSTNAME_BYTES_MAX
+        && hostname.split('.').all(|label| is_word(label, "-"))
+        && hostname.contains(char::is_alphabetic);
+    if !is_name && !is_ip(&host.hostname) {
+        Err("this is neither a host name nor an IP address")
+    } else if host.login.user.as_ref().is_some_and(|user| !is_word(user, ".@\\$-")) {
+        Err("the user's name is not valid")
+    } else if host.login.jump.is_some() {
+        Err("it needs a jump host")
+    } else {
+        Ok(())
+    }
+}
+
+/// Whether it consists of letters, digits and `_`, and after its first character also of `punctuation`.
+fn is_word(text: &str, punctuation: &str) -> bool {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '_';
+    text.starts_with(is_plain) && text.chars().all(|c| is_plain(c) || punctuation.contains(c))
+}
