@@ -1,7 +1,7 @@
 //! Builds the npm project in `web/` into `OUT_DIR/ui`, which the crate embeds.
 //!
 //! Without the feature `web`, or without npm, a page that says so is embedded in its place, so that the other
-//! packages build on machines without Node.js.
+//! packages build on machines without Node.js. With `RSCALER_REQUIRE_UI`, a failure of npm fails the build.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -29,6 +29,9 @@ fn main() {
     if env::var_os("CARGO_FEATURE_WEB").is_none() {
         say_instead(&out, "This peer was built without its web interface.");
     } else if let Err(why) = build(&web, &out) {
+        assert!(env::var_os("RSCALER_REQUIRE_UI").is_none(), "the web interface is not built: {why}");
+        // Cargo remembers this result, and must not use it for a package.
+        println!("cargo::rerun-if-env-changed=RSCALER_REQUIRE_UI");
         println!("cargo::warning=the web interface is not built: {why}");
         say_instead(
             &out,

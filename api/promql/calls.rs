@@ -137,7 +137,8 @@ fn of_value(name: &str) -> Option<fn(f64) -> f64> {
         "sinh" => f64::sinh,
         "cosh" => f64::cosh,
         "tanh" => f64::tanh,
-        "asinh" => f64::asinh,
+        // `f64::asinh` calls `hypot`, with which the program would need glibc 2.35.
+        "asinh" => libm::asinh,
         "acosh" => f64::acosh,
         "atanh" => f64::atanh,
         "rad" => |value| value * PI / 180.0,
