@@ -9,6 +9,7 @@ import socket
 import subprocess
 import time
 import urllib.error
+import urllib.parse
 import urllib.request
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -18,6 +19,7 @@ from typing import Any
 
 WAIT_TIMEOUT = 180
 REQUEST_TIMEOUT = 20
+CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "rscaler"
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
@@ -59,17 +61,17 @@ def free_ports() -> Iterator[int]:
 
 
 @contextmanager
-def sshd(directory: Path, address: str) -> Iterator[None]:
+def sshd(directory: Path, *addresses: str) -> Iterator[None]:
     """Runs a host that lets this user in with the key `client`."""
-    program = shutil.which("sshd", path=f"{os.environ['PATH']}:/usr/sbin")
+    program = shutil.which("sshd", path=f"{CACHE}/bin:{os.environ['PATH']}:/usr/sbin")
     if program is None:
-        raise Failure("there is no sshd: install openssh-server")
+        raise Failure("there is no sshd: `scripts/test tools` unpacks one")
     for key in ("host", "client"):
-        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", directory / key], check=True)
-    if os.geteuid() == 0:
+        subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", key, "-f", directory / key], check=True)
+    if os.geteuid() == 0 and not program.startswith(str(CACHE)):
         Path("/run/sshd").mkdir(exist_ok=True)
     options = [
-        f"ListenAddress={address}",
+        *(f"ListenAddress={address}" for address in addresses),
         f"HostKey={directory}/host",
         f"AuthorizedKeysFile={directory}/client.pub",
         "PasswordAuthentication=no",
@@ -83,6 +85,14 @@ def sshd(directory: Path, address: str) -> Iterator[None]:
             yield
         finally:
             process.terminate()
+
+
+def certify(directory: Path) -> str:
+    """Signs the key `client` of `sshd` with its key `host`, and returns the certificate."""
+    subprocess.run(
+        ["ssh-keygen", "-q", "-s", "host", "-I", "ops", "-n", "ops", "client.pub"], cwd=directory, check=True
+    )
+    return (directory / "client-cert.pub").read_text().strip()
 
 
 @dataclass
@@ -128,9 +138,12 @@ class Peer:
             self.process.wait()
 
     def send(self, method: str, path: str, body: object = None, key: str | None = None) -> Any:
-        headers = {"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"}
+        headers = {"Content-Type": "application/json"}
         headers |= {"Idempotency-Key": key} if key else {}
-        data = None if body is None else json.dumps(body).encode()
+        return self.exchange(method, path, None if body is None else json.dumps(body).encode(), headers)
+
+    def exchange(self, method: str, path: str, data: bytes | None, headers: dict[str, str]) -> Any:
+        headers = headers | {"Authorization": f"Bearer {self.token}"}
         request = urllib.request.Request(f"http://{self.api}{path}", data, headers, method=method)
         try:
             try:
@@ -145,7 +158,16 @@ class Peer:
             raise Unavailable(f"{self.name}: {error}") from None
 
     def read(self, path: str) -> Any:
-        return self.send("GET", f"/api/v1/{path}{'&' if '?' in path else '?'}consistency=linearizable")
+        path = urllib.parse.urljoin("/api/v1/", path)
+        return self.send("GET", f"{path}{'&' if '?' in path else '?'}consistency=linearizable")
+
+    def schemas(self) -> Any:
+        """The types of this version's API, by name."""
+        return self.send("GET", "/api/openapi.json")["components"]["schemas"]
+
+    def cli(self, binary: Path, *arguments: str) -> None:
+        environment = os.environ | {"RSCALER_API": f"http://{self.api}", "RSCALER_TOKEN": self.token}
+        subprocess.run([binary, *arguments], env=environment, stdin=subprocess.DEVNULL, check=True)
 
     def read_all(self, path: str) -> list[Any]:
         page = self.read(f"{path}?limit=500")

@@ -84,17 +84,36 @@ fn lines(text: &str) -> BTreeSet<String> {
     text.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).map(String::from).collect()
 }
 
+fn releases() -> Vec<PathBuf> {
+    let entries = fs::read_dir(RELEASES).unwrap().map(|entry| entry.unwrap().path());
+    let releases: Vec<PathBuf> = entries.filter(|path| path.is_dir()).collect();
+    assert!(releases.len() >= 2, "{releases:?}");
+    releases
+}
+
+#[test]
+fn the_version_is_above_that_of_every_release_and_the_manual_lists_them() {
+    let numbers = |version: &str| version.split('.').map(|it| it.parse().unwrap()).collect::<Vec<u32>>();
+    let manual = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/upgrade.md")).unwrap();
+    let today = env!("CARGO_PKG_VERSION");
+    assert!(manual.contains(&format!("| {today} |")), "docs/upgrade.md lacks {today}");
+    for release in releases() {
+        let openapi = Interface::read(&release).openapi;
+        let version = openapi["info"]["version"].as_str().unwrap();
+        let commit = release.file_name().unwrap().display();
+        assert!(numbers(today) > numbers(version), "raise the version in Cargo.toml: {commit} was {version}");
+        assert!(manual.contains(&format!("| {version} | `{commit}` |")), "docs/upgrade.md lacks {commit}");
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn todays_interface_keeps_that_of_every_release() {
     let today = Interface::of_today().await;
     if let Some(commit) = std::env::var_os("RECORD_RELEASE") {
         today.record(&Path::new(RELEASES).join(commit));
     }
-    let entries = fs::read_dir(RELEASES).unwrap().map(|entry| entry.unwrap().path());
-    let releases: Vec<PathBuf> = entries.filter(|path| path.is_dir()).collect();
-    assert!(releases.len() >= 2, "{releases:?}");
     let mut wrong = Vec::new();
-    for release in releases {
+    for release in releases() {
         let then = Interface::read(&release);
         let mut breaks = openapi::breaks(&then.openapi, &today.openapi);
         breaks.extend(offers::breaks(&then.offers, &today.offers));

@@ -2,6 +2,7 @@
 
 pub(super) mod compatibility;
 pub(super) mod format;
+mod services;
 
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -11,6 +12,7 @@ use reqwest::Method;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
+use self::services::Services;
 use rscaler_test_support::plane::{Plane, STARTING, binary};
 use rscaler_test_support::wait::until;
 
@@ -26,8 +28,17 @@ struct Release {
     /// Its task was running when the peers were killed.
     interrupted_run: u64,
     documents: Vec<Value>,
+    /// In YAML.
+    more_documents: Option<String>,
     /// What its API answered, by path.
     answers: Map<String, Value>,
+    /// More of its answers. A restore cancels open runs, forgets peers, and makes machines ordinary nodes.
+    #[serde(default)]
+    answers_unless_restored: Map<String, Value>,
+    services: Option<Services>,
+    /// By the path of each run that waits for approval, the address that its first step has printed.
+    #[serde(default)]
+    waiting_runs: Map<String, Value>,
 }
 
 impl Release {
@@ -64,7 +75,7 @@ impl Release {
     /// Checks that a peer answers all that the release answered.
     async fn is_served_by(&self, plane: &Plane, place: usize) {
         let mut wrong = Vec::new();
-        for (path, then) in &self.answers {
+        for (path, then) in self.answers.iter().chain(&self.answers_unless_restored) {
             let fresh =
                 format!("{path}{}consistency=linearizable", if path.contains('?') { '&' } else { '?' });
             let now = until(path, STARTING, || plane.ask(place, Method::GET, &fresh, None)).await;
@@ -92,6 +103,13 @@ impl Release {
         let changed = changes.iter().filter(|change| change["effect"] != "unchanged");
         let changed: Vec<Value> = changed.map(|change| json!([change["name"], change["diff"]])).collect();
         assert_eq!(changed, self.changed_defaults());
+        if let Some(yaml) = &self.more_documents {
+            let file = plane.path("recorded.yaml");
+            std::fs::write(&file, yaml).unwrap();
+            let report = plane.cli_ok(&["apply", "--dry-run", "-f", file.to_str().unwrap()]);
+            let unchanged = report.lines().filter(|line| line.contains('/') && line.contains(" unchanged"));
+            assert_eq!(unchanged.count(), yaml.matches("\n- ").count(), "{report}");
+        }
         for user in ["ada", "bob"] {
             plane.post("login", json!({"user": user, "password": self.password})).await.unwrap();
         }
@@ -117,9 +135,25 @@ impl Release {
         plane.token = admin;
     }
 
+    /// No answer shows the result of a step, but the next step makes a node of it.
+    async fn waiting_runs_go_on_in(&self, plane: &Plane) {
+        for (run, address) in &self.waiting_runs {
+            plane.post(&format!("{run}/approve"), json!({})).await.unwrap();
+            until("a node with the printed address", STARTING, || async {
+                let nodes = plane.get("nodes").await.map_err(|(_, body)| body)?;
+                let exists = nodes["items"].as_array().unwrap().iter().any(|it| it["hostname"] == *address);
+                if exists { Ok(()) } else { Err(nodes) }
+            })
+            .await;
+        }
+    }
+
     async fn directories_open(&self) {
         let _addresses = self.reserve_addresses();
         let mut plane = self.unpack();
+        if let Some(services) = &self.services {
+            services.listen().await;
+        }
         // Two are enough, and the third comes when they have gone on.
         plane.peers[0].restart();
         plane.peers[1].restart();
@@ -145,15 +179,39 @@ impl Release {
                 Command::new("grep").args(["-rl", "typed into a profile"]).arg(data).output().unwrap();
             assert_eq!(String::from_utf8_lossy(&found.stdout), "", "a password is left in plain text");
         }
+
+        // After an orderly stop, peers start from checkpoints that today's version has written.
+        for peer in &mut plane.peers {
+            assert_eq!(peer.stop(), Some(0));
+        }
+        plane.peers.iter_mut().for_each(|peer| peer.restart());
+        for place in 0..3 {
+            plane.ready(place).await;
+        }
         plane.join().await;
         plane.voters(4).await;
+        for place in 0..4 {
+            self.is_served_by(&plane, place).await;
+        }
+        self.works_in(&mut plane).await;
+        if let Some(services) = &self.services {
+            services.are_called_by(&plane).await;
+        }
+        self.waiting_runs_go_on_in(&plane).await;
         plane.apply("{kind: node, name: absolute, cluster: today, hostname: localhost.}");
     }
 
-    async fn backup_is_restored(&self) {
+    async fn backup_is_restored(mut self) {
+        // Its calls must not reach the services of another test.
+        let _addresses = self.services.is_some().then(|| self.reserve_addresses());
+        self.answers_unless_restored.clear();
         let mut plane = Plane::restore(&self.unpack(), &self.fixtures.join("data.backup")).await;
         self.is_served_by(&plane, 0).await;
         self.works_in(&mut plane).await;
+        assert_eq!(plane.peers[0].stop(), Some(0));
+        plane.peers[0].restart();
+        plane.ready(0).await;
+        self.is_served_by(&plane, 0).await;
     }
 }
 
@@ -223,7 +281,7 @@ macro_rules! releases {
     };
 }
 
-releases!(of_a0cde41 "a0cde41", of_5917102 "5917102");
+releases!(of_a0cde41 "a0cde41", of_5917102 "5917102", of_03bca96 "03bca96");
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_peer_of_the_first_release_keeps_its_data_while_it_waits_for_others_and_can_go_on_alone() {

@@ -1,0 +1,136 @@
+"""What recorded peers call: an EC2 API, receivers of messages and an exporter, at one address on loopback."""
+
+import re
+import socket
+import subprocess
+import threading
+import urllib.error
+import urllib.parse
+import urllib.request
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+
+from control_plane import CACHE, HTTP, Failure, until
+
+REQUIREMENTS = Path(__file__).resolve().parents[2] / "tests/support/ec2/requirements.txt"
+REGION = "eu-west-1"
+PORT = 7790
+MOTO_PORT = 7791
+METRICS = """# HELP shop_orders_total Orders so far.
+# TYPE shop_orders_total counter
+shop_orders_total{country="de",payment="card"} 17
+shop_orders_total{country="es",payment="débito"} 4.5
+"""
+
+
+class Services(ThreadingHTTPServer):
+    def __init__(self, ip: str) -> None:
+        super().__init__((ip, PORT), Handler)
+        self.ip = ip
+        self.address = f"{ip}:{PORT}"
+        self.ec2_answers: dict[str, str] = {}
+        self.draining: set[str] = set()
+        self.called_hooks: set[str] = set()
+
+    def ask_moto(self, body: str, authorization: str) -> tuple[int, str]:
+        request = urllib.request.Request(
+            f"http://{self.ip}:{MOTO_PORT}/", body.encode(), {"Authorization": authorization}
+        )
+        try:
+            with HTTP.open(request) as response:
+                return 200, response.read().decode()
+        except urllib.error.HTTPError as error:
+            return error.code, error.read().decode()
+
+    def answer_as_aws(self, body: str, authorization: str) -> tuple[int, str]:
+        """moto lets a target go at once. Here it drains for ever."""
+        parameters = dict(urllib.parse.parse_qsl(body))
+        target = parameters.get("Targets.member.1.Id", "")
+        if parameters["Action"] == "DeregisterTargets":
+            self.draining.add(target)
+            status = 200
+            xml = "<DeregisterTargetsResponse><DeregisterTargetsResult/></DeregisterTargetsResponse>"
+        else:
+            status, xml = self.ask_moto(body, authorization)
+        if target in self.draining:
+            xml = xml.replace("<State>healthy<", "<State>draining<")
+        if status == 200:
+            self.ec2_answers[body] = xml
+        return status, xml
+
+    def create(self, service: str, element: str, **parameters: str) -> str:
+        """Returns the text of an element of the answer."""
+        scope = f"Credential=test/20260101/{REGION}/{service}/aws4_request"
+        _, xml = self.ask_moto(urllib.parse.urlencode(parameters), f"AWS4-HMAC-SHA256 {scope}, Signature=0")
+        if found := re.search(f"<{element}>(.*?)<", xml):
+            return found[1]
+        raise Failure(f"moto answered {parameters} with {xml}")
+
+    def create_network(self, net: str) -> tuple[list[str], str]:
+        """Returns two subnets for `machine_addresses`, and a target group."""
+        vpc = self.create("ec2", "vpcId", Action="CreateVpc", CidrBlock=f"{net}.0/24")
+        subnets = [
+            self.create(
+                "ec2",
+                "subnetId",
+                Action="CreateSubnet",
+                VpcId=vpc,
+                CidrBlock=block,
+                AvailabilityZone=REGION + zone,
+            )
+            for zone, block in (("a", f"{net}.16/28"), ("b", f"{net}.32/28"))
+        ]
+        group = {"Version": "2015-12-01", "Name": "shop", "Protocol": "HTTP", "Port": "80", "VpcId": vpc}
+        return subnets, self.create(
+            "elasticloadbalancing", "TargetGroupArn", Action="CreateTargetGroup", **group
+        )
+
+
+def machine_addresses(net: str) -> list[str]:
+    return [f"{net}.{first + number}" for first in (20, 36) for number in range(5)]
+
+
+class Handler(BaseHTTPRequestHandler):
+    server: Services
+
+    def do_GET(self) -> None:
+        self.reply(200, METRICS)
+
+    def do_POST(self) -> None:
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        if self.path.startswith("/hooks/"):
+            self.server.called_hooks.add(self.path)
+            self.reply(200, "")
+        else:
+            self.reply(*self.server.answer_as_aws(body.decode(), self.headers["Authorization"]))
+
+    def reply(self, status: int, text: str) -> None:
+        self.send_response_only(status)
+        self.send_header("Content-Length", str(len(text.encode())))
+        self.end_headers()
+        self.wfile.write(text.encode())
+
+
+@contextmanager
+def serve(ip: str) -> Iterator[Services]:
+    def moto_listens() -> bool:
+        with socket.socket() as probe:
+            return probe.connect_ex((ip, MOTO_PORT)) == 0
+
+    version = REQUIREMENTS.read_text().split("moto==")[1].split()[0]
+    python = CACHE / f"moto-{version}/bin/python"
+    if not python.exists():
+        raise Failure(f"{python} is missing: `scripts/test tools` installs it")
+    with ExitStack() as cleanup:
+        command = [str(python), "-m", "moto.server", "-H", ip, "-p", str(MOTO_PORT)]
+        moto = cleanup.enter_context(
+            subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        )
+        cleanup.callback(moto.kill)
+        until("moto to listen", moto_listens)
+        services = cleanup.enter_context(Services(ip))
+        threading.Thread(target=services.serve_forever).start()
+        cleanup.callback(services.shutdown)
+        yield services
