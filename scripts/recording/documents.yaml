@@ -93,11 +93,12 @@
   overlap: allow
   notify: [$phase-hook]
   steps:
-    - {action: $phase-build, target: {labels: role=db}, with: {version: "1.4", word: {secret: $phase}}, timeout: 1h,
+    - {action: $phase-build, target: {node: $phase-host}, with: {version: "1.4", word: {secret: $phase}}, timeout: 1h,
        approve: true}
     - {action: $phase-add, target: cluster, approve: true, approve_role: admin, approve_within: 30d}
     - {action: $phase-pause, when: failed, on_failure: continue, retry: {attempts: 2}}
-- {kind: schedule, name: $phase-off, every: 1h, enabled: false, steps: [{action: $phase-sync}]}
+- {kind: schedule, name: $phase-off, every: 1h, enabled: false,
+   steps: [{action: $phase-sync}, {action: greet, target: {labels: role=db}}]}
 
 # Alerts
 - {kind: action, name: $phase-hook, type: webhook, url: "$url/hooks/$phase/plain", headers: {x-word: {secret: $phase}}}
