@@ -60,11 +60,18 @@ export async function barriers(page: Page, rules?: string[]): Promise<string[]> 
   const runOnly: Axe.RunOnly = rules
     ? { type: "rule", values: rules }
     : { type: "tag", values: ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"] };
-  // By default, axe also describes each element that passes, which is slow.
-  const violations = await page.evaluate(
-    async (runOnly) => (await axe.run({ runOnly, resultTypes: ["violations"] })).violations,
-    runOnly,
-  );
+  const violations = await page.evaluate(async (runOnly) => {
+    // A change of the theme reaches the page with its next frame, and colours then fade. Only the final ones count.
+    const still = new CSSStyleSheet();
+    still.replaceSync("*, ::before, ::after { transition-property: none !important }");
+    document.adoptedStyleSheets.push(still);
+    await new Promise(requestAnimationFrame);
+    await new Promise(requestAnimationFrame);
+    // By default, axe also describes each element that passes, which is slow.
+    const found = await axe.run({ runOnly, resultTypes: ["violations"] });
+    document.adoptedStyleSheets.pop();
+    return found.violations;
+  }, runOnly);
   const serious = violations.filter((one) => one.impact === "serious" || one.impact === "critical");
   const where = new URL(page.url()).pathname;
   return serious.map((one) => `${where} ${one.id}: ${one.help}\n  ${one.nodes.map((node) => node.html).join("\n  ")}`);
