@@ -79,6 +79,10 @@ impl Checks {
         }
         seen.wall_ms = wall_ms;
         host.log.look(|content| {
+            // The state came from a snapshot. The peer has not applied the entries that wait to be purged.
+            if content.entry(applied).is_none() {
+                return Ok(());
+            }
             for index in seen.compared..=applied {
                 let Some((position, record)) = content.entry(index) else { continue };
                 let entry = (*position, checksum(record));
