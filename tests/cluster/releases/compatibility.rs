@@ -100,6 +100,8 @@ fn the_version_is_above_that_of_every_release_and_the_manual_lists_them() {
     for release in releases() {
         let openapi = Interface::read(&release).openapi;
         let version = openapi["info"]["version"].as_str().unwrap();
+        // The first release wrote its commit after a plus sign.
+        let version = version.split('+').next().unwrap();
         let commit = release.file_name().unwrap().display();
         assert!(numbers(today) > numbers(version), "raise the version in Cargo.toml: {commit} was {version}");
         assert!(manual.contains(&format!("| {version} | `{commit}` |")), "docs/upgrade.md lacks {commit}");
