@@ -366,6 +366,10 @@ fn handshake_error(endpoint: &Endpoint, error: russh::Error) -> Failed {
         russh::Error::NoCommonAlgo { kind, theirs, .. } => {
             Failed::Otherwise(Error::Protocol { host, detail: algorithms::none_in_common(&kind, &theirs) })
         }
+        russh::Error::WrongServerSig => {
+            let detail = "the server's signature is wrong, or its RSA host key has fewer than 1024 bits";
+            Failed::Otherwise(Error::Protocol { host, detail: detail.to_string() })
+        }
         error => Failed::Otherwise(Error::Protocol { host, detail: error.to_string() }),
     }
 }

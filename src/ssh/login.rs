@@ -17,7 +17,7 @@ use russh::{MethodKind, MethodSet};
 use super::algorithms::{self, LEGACY_RSA};
 use super::endpoint::Endpoint;
 use super::error::Error;
-use super::keys::certificates;
+use super::keys::{certificates, wide_rsa};
 
 /// A decrypted key with its certificate.
 pub(super) struct UserKey {
@@ -196,7 +196,9 @@ impl russh::Signer for BlockingSigner {
 
 fn append_signature(key: &PrivateKey, hash: Option<HashAlg>, mut data: Vec<u8>) -> Option<Vec<u8>> {
     let signature: Signature = match key.key_data() {
-        KeypairData::Rsa(pair) => (pair, hash).try_sign(&data).ok()?,
+        KeypairData::Rsa(pair) => {
+            (pair, hash).try_sign(&data).ok().or_else(|| wide_rsa::sign(pair, hash, &data))?
+        }
         other => other.try_sign(&data).ok()?,
     };
     signature.encode_prefixed(&mut data).ok()?;

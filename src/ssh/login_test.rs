@@ -8,8 +8,11 @@ use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
+use russh::keys::signature::Verifier as _;
+use russh::keys::{HashAlg, PrivateKey};
 
 use super::exec::{CommandEnd, Request};
+use super::keys::wide_rsa;
 use super::testing::{pool, quick_options, run_in};
 use super::{
     Auth, CheckEnd, CheckLimits, Endpoint, Error, HostKeyPolicy, HostKeys, HostKeysUnavailable, HostPath,
@@ -95,6 +98,26 @@ async fn weak_algorithms_are_only_used_if_the_endpoint_names_them() {
         log_in(sshd.endpoint()).await,
         "no common cipher: the server offers 3des-cbc; rscaler has none",
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_rsa_key_whose_primes_differ_in_length_logs_in() {
+    // Made only for this test. Its primes have 1,088 and 960 bits.
+    let key = include_str!("../../tests/fixtures/unbalanced-rsa.key");
+    let parsed = PrivateKey::from_openssh(key).unwrap();
+    // sshd announces SHA-512 even if it refuses it, so it can't be made to ask for SHA-256.
+    let pair = parsed.key_data().rsa().unwrap();
+    let signature = wide_rsa::sign(pair, Some(HashAlg::Sha256), b"text").unwrap();
+    pair.public().verify(b"text", &signature).unwrap();
+
+    let public = parsed.public_key().to_openssh().unwrap();
+    for algorithm in ["rsa-sha2-512", "ssh-rsa"] {
+        let sshd = server(&format!("PubkeyAcceptedAlgorithms {algorithm}"));
+        fs::write(sshd.dir().join("authorized_keys"), &public).unwrap();
+        let auth = Auth { key_pem: Some(key.to_owned().into()), ..Auth::default() };
+        let endpoint = Endpoint { auth, legacy_algorithms: vec!["ssh-rsa".to_owned()], ..sshd.endpoint() };
+        assert_eq!(log_in(endpoint).await, Ok(()), "{algorithm}");
+    }
 }
 
 /// Notes the thread on which a session has checked its host key, at the end of the key exchange.

@@ -6,6 +6,7 @@
 pub(super) mod certificates;
 pub(super) mod key_file;
 pub(super) mod pem_ciphers;
+pub(super) mod wide_rsa;
 
 use std::collections::HashMap;
 use std::sync::Arc;
