@@ -49,6 +49,9 @@ struct Place {
     last_counts_ms: Option<i64>,
 }
 
+/// How long the last sample of a deleted counter counts. Another counter may go on with the same labels.
+const DELETED_COUNTS_MS: i64 = 1000;
+
 impl Place {
     fn ended_ms(&self, state: &State, id: SeriesId) -> Option<i64> {
         self.left_ms.or_else(|| Some(self.last_counts_ms? + state.series().latest(id)?.0))
@@ -121,10 +124,13 @@ impl Selection<'_> {
             matches!(counter.source, CounterSource::Query(_))
                 || counter.is_labelled() && owner.cluster().is_some_and(|cluster| !counter.covers(cluster))
         };
-        let counter = || Name::new(counter).ok().and_then(|name| state.counter(&name)).filter(is_unmarked);
-        (!is_other && (self.querier.sees)(state, owner)).then(|| Place {
+        let last_counts_ms = || match state.counter(&Name::new(counter).ok()?) {
             // The next result may take an interval to be due, and its timeout to come.
-            last_counts_ms: counter().map(|it| (it.interval + it.timeout).as_millis() as i64),
+            Some(it) => Some(it).filter(is_unmarked).map(|it| (it.interval + it.timeout).as_millis() as i64),
+            None => Some(DELETED_COUNTS_MS),
+        };
+        (!is_other && (self.querier.sees)(state, owner)).then(|| Place {
+            last_counts_ms: last_counts_ms(),
             cluster: owner.cluster().cloned(),
             left_ms: if let Owner::Former(former) = owner { Some(former.left.0) } else { None },
         })
@@ -225,7 +231,7 @@ impl Selection<'_> {
         let counters: Vec<Name> = match self.exact(NAME) {
             Some(metric) => Name::new(metric).into_iter().collect(),
             None => {
-                self.step(|state| state.objects_of(Kind::Counter).map(|(name, _)| name.clone()).collect())?
+                self.step(|state| state.series().counters().filter_map(|it| Name::new(it).ok()).collect())?
             }
         };
         let mut matching = counters
@@ -236,8 +242,9 @@ impl Selection<'_> {
 
     fn of_counter(&self, counter: &Name, visit: Visitor<'_>) -> Result<(), StorageError> {
         let mut places: Vec<Arc<str>> = self.step(|state| match state.counter(counter) {
-            Some(it) if !it.is_labelled() => state.series().places_of(counter.as_str()).cloned().collect(),
-            _ => Vec::new(),
+            Some(it) if it.is_labelled() => Vec::new(),
+            // A deleted counter keeps its samples.
+            _ => state.series().places_of(counter.as_str()).cloned().collect(),
         })?;
         places.retain(|place| self.accepts("node", node_of(place)));
         let mut at = 0;

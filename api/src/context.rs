@@ -41,6 +41,14 @@ pub trait Backup: Send + Sync + 'static {
     /// # Errors
     /// Why no backup is possible now, as a message for the client.
     async fn begin(&self) -> Result<CopyStream, String>;
+
+    /// Starts a backup of what this peer has, even without a majority.
+    ///
+    /// # Errors
+    /// Like [`Backup::begin`].
+    async fn begin_stale(&self) -> Result<CopyStream, String> {
+        self.begin().await
+    }
 }
 
 /// A part of the peer that can be unable to serve requests.

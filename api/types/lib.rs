@@ -88,13 +88,14 @@ pub use objects::token::{Expiry, Token};
 pub use objects::trigger::{Aggregate, Condition, Escalation, Match, NoData, Operator, Per, Trigger};
 pub use objects::user::User;
 pub use plane::event::{AuditLink, Event, EventType, Evidence};
+pub use plane::history::{HistoryEntry, Undo};
 pub use plane::login::{
     Identity, Login, LoginAnswer, LoginProvider, LoginProviders, NewSession, PasswordChange, ProviderAnswer,
     Redirect, Session,
 };
 pub use plane::peer::*;
 pub use plane::rights::{GivenRights, Grant, Role};
-pub use plane::settings::Settings;
+pub use plane::settings::{AllSettings, Settings};
 pub use plane::steadiness::{LikelyCause, Steadiness};
 pub use plane::usage::{Counts, Usage};
 pub use plane::watch::{Change, Changes};

@@ -60,7 +60,7 @@ impl Refusals {
     pub const TEXT_BYTES_MAX: usize = 512;
 }
 
-/// Something that a client does without changing the replicated state.
+/// Something that is recorded as an event, and changes nothing else. Most are what a client does.
 #[stored(variants = 3)]
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Activity {
@@ -77,5 +77,13 @@ pub enum Activity {
         counter: Name,
         /// Where it is read and what it does; at most 1 KiB is kept.
         what: String,
+    },
+    /// A peer has found that its disk will be full soon.
+    #[since(level::FULL_DISKS, fields = 2)]
+    DiskFilling {
+        /// The peer with that disk.
+        peer: PeerId,
+        /// How long the free space lasts at the present rate.
+        seconds_left: u32,
     },
 }

@@ -389,12 +389,44 @@ pub enum Command {
         /// As in [`Command::ChangeSettings`].
         version: Option<u64>,
     },
+    /// Lets a shorter retention or a lower `keep_bytes` begin now, instead of an hour after it was set.
+    #[since(level::SLIPS)]
+    EndDeletionDelay,
+    /// Deletes expired samples as a tick would, but leaves the clock alone. The leader proposes it while its ticks are refused.
+    #[since(level::FULL_DISKS, fields = 1)]
+    FreeSpace {
+        /// The time since the previous one, in ms. It counts towards the delay of a shorter retention.
+        delta_ms: u32,
+    },
 }
 
 impl Command {
     /// The feature level that a peer must support to apply this command.
     pub fn level(&self) -> u16 {
         self.feature_level()
+    }
+
+    /// Whether it is taken although the disks are nearly full: it frees space, or an operator needs it to do that.
+    #[doc(hidden)]
+    pub fn may_use_reserve(&self) -> bool {
+        match self {
+            Command::Configure(changes) => changes.iter().all(|change| match change {
+                Change::Put { spec, .. } => spec.kind().is_of_access(),
+                Change::Delete { .. } => true,
+            }),
+            Command::PutSettings { .. }
+            | Command::ChangeSettings { .. }
+            | Command::ChangeSettingsAndLimit { .. }
+            | Command::EndDeletionDelay
+            | Command::DeleteSamples { .. }
+            | Command::CutSamples { .. }
+            | Command::FreeSpace { .. }
+            | Command::ChangeLogins { .. }
+            // A control plane that has filled up under an older version needs these two for `FreeSpace`.
+            | Command::AnnouncePeer { .. }
+            | Command::UseLevel(_) => true,
+            _ => false,
+        }
     }
 }
 

@@ -252,12 +252,15 @@ variants!(pub commands: Command {
     Command::ClusterReading { .. } => Command::ClusterReading { counter: name("cpu"), cluster: name("web"), failure: Some("why".to_string()) },
     Command::ExecuteSchedule(_) => Command::ExecuteSchedule(name("nightly")),
     Command::PutSettings { .. } => Command::PutSettings { settings: Box::new(rscaler_model::testing::plane_settings()), version: Some(3) },
+    Command::EndDeletionDelay => Command::EndDeletionDelay,
+    Command::FreeSpace { .. } => Command::FreeSpace { delta_ms: 500 },
 });
 variants!(activities: Activity {
     Activity::Answer(_) => Activity::Answer(TaskId(8)),
     Activity::Backup => Activity::Backup,
     Activity::LeaderTransfer(_) => Activity::LeaderTransfer(PeerId(3)),
     Activity::CounterTrial { .. } => Activity::CounterTrial { counter: name("load"), what: "on node `web01`".to_string() },
+    Activity::DiskFilling { .. } => Activity::DiskFilling { peer: PeerId(2), seconds_left: 86_400 },
 });
 
 pub fn capabilities() -> Capabilities {

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::level::TAGS;
 use super::{
-    Action, Argument, Arguments, Credential, Event, File, Object, PlaneSettings, RunStep, Sealed, Settings,
-    Spec, TokenHash, stored,
+    Action, Argument, Arguments, Credential, Event, File, Name, Object, PlaneSettings, RunStep, Sealed,
+    Settings, Spec, TokenHash, stored,
 };
 use rscaler_codec::sha256;
 
@@ -110,6 +110,27 @@ impl Revision {
     /// The largest object that is kept.
     const OBJECT_BYTES_MAX: usize = 128 << 10;
 
+    /// What is kept in place of the content of a large file.
+    #[doc(hidden)]
+    pub fn summary_of(content: &[u8]) -> String {
+        format!("({} bytes with SHA-256 {})", content.len(), hex::encode(sha256(&[content])))
+    }
+
+    /// Whether this content of a file in a revision is a [summary](Revision::summary_of).
+    #[doc(hidden)]
+    pub fn is_summary(content: &[u8]) -> bool {
+        let text = str::from_utf8(content).ok().and_then(|text| text.strip_prefix('(')?.strip_suffix(')'));
+        let parts = text.and_then(|text| text.split_once(" bytes with SHA-256 "));
+        parts.is_some_and(|(bytes, hash)| bytes.parse::<usize>().is_ok() && hash.len() == 64)
+    }
+
+    /// Whether an object has the same sealed values before and after this revision.
+    #[doc(hidden)]
+    pub fn keeps_sealed_values(&self, name: &Name) -> bool {
+        let Revision::Object(Some(before), Some(after)) = self else { return false };
+        before.spec.sealed(name) == after.spec.sealed(name)
+    }
+
     /// `None` if the steps are too large.
     pub fn of_steps<'a>(steps: impl Iterator<Item = (&'a RunStep, &'a Arc<Action>)>) -> Option<Revision> {
         let started = |(step, action): (&RunStep, &Arc<Action>)| {
@@ -147,9 +168,7 @@ fn masked(object: &Arc<Object>, earlier: Option<&Arc<Object>>) -> Arc<Object> {
         Spec::Token(token) => token.hash = TokenHash { key_id: 0, mac: [0; 32] },
         Spec::User(user) => user.password.mark = [0; 8],
         Spec::File(File { content }) if content.len() > Revision::CONTENT_BYTES_MAX => {
-            let summary =
-                format!("({} bytes with SHA-256 {})", content.len(), hex::encode(sha256(&[content])));
-            *content = summary.into_bytes().into();
+            *content = Revision::summary_of(content).into_bytes().into();
         }
         _ => {}
     }

@@ -237,6 +237,19 @@ pub enum EventKind {
     ClusterReading(Name),
 }
 
+impl EventKind {
+    /// The object that was created, changed or deleted.
+    #[doc(hidden)]
+    pub fn changed_object(&self) -> Option<(Kind, &Name)> {
+        match self {
+            EventKind::Created(kind, name)
+            | EventKind::Updated(kind, name)
+            | EventKind::Deleted(kind, name) => Some((*kind, name)),
+            _ => None,
+        }
+    }
+}
+
 /// A sample that made a trigger fire.
 #[stored(fields = 3)]
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]

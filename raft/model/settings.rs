@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::level::TAGS;
+use super::level::{STALL_SETTING, TAGS};
 use super::{DAY, Name, stored};
 
 /// All settings of the whole control plane. A new setting is a field of this struct.
@@ -15,6 +15,9 @@ pub struct PlaneSettings {
     /// How many bytes the samples may take on each peer. `None` is no limit.
     #[since(TAGS)]
     pub keep_bytes: Option<u64>,
+    /// How long a peer that does not answer keeps its running tasks. `None` is 40 s.
+    #[since(STALL_SETTING)]
+    pub stall_grace: Option<Duration>,
 }
 
 impl From<Settings> for PlaneSettings {

@@ -198,6 +198,10 @@ impl Dictionary {
         self.by_counter.get(counter).into_iter().flat_map(|of_counter| of_counter.nodes.keys())
     }
 
+    pub(super) fn counters(&self) -> impl Iterator<Item = &Arc<str>> {
+        self.by_counter.keys()
+    }
+
     pub(super) fn entry(&self, id: SeriesId) -> Option<&Entry> {
         self.entries.get(id)
     }

@@ -15,6 +15,9 @@ pub const LOOKED_AT_MAX: usize = if cfg!(test) { 1_024 } else { 8_192 };
 /// The most series that one call seals or removes. It also stops deleting blocks after this many.
 pub const EXPIRE_MAX: usize = 1_024;
 
+/// Only for series without a sample for this long is the counter looked up, which would be too slow for all.
+const ABANDONED_MS: i64 = 120_000;
+
 /// The most series that one call of [`SeriesStore::set_future_aside`] sets aside.
 const SET_ASIDE_MAX: usize = 2_000;
 
@@ -48,6 +51,18 @@ impl SeriesStore {
     /// without a sample for [`super::SEAL_SPAN_MS`]. Must only be called when a command is applied: at ticks of the
     /// replicated clock until all series were looked at, and again about every ten seconds.
     pub fn expire(&mut self, at: At, retention: &Retention, from: SeriesId) -> Expired {
+        self.expire_abandoned(at, retention, from, &|_| false)
+    }
+
+    /// Like [`SeriesStore::expire`]. If a quota is nearly full, the series of counters that are `deleted` make room at once.
+    #[doc(hidden)]
+    pub fn expire_abandoned(
+        &mut self,
+        at: At,
+        retention: &Retention,
+        from: SeriesId,
+        deleted: &dyn Fn(&str) -> bool,
+    ) -> Expired {
         let floors = retention.floors(at.now_ms);
         if self.floors.of(Resolution::Raw) > at.now_ms {
             // The clock was ahead for so long that present samples would count as expired.
@@ -75,9 +90,12 @@ impl SeriesStore {
                 let is_full = memory > MEMORY_MAX / 16 * 15;
                 is_full || self.is_crowded(id)
             };
-            if is_unheard_since(self.floors.of(series.coarsest()))
-                || is_unheard_since(at.now_ms.saturating_sub(SILENT_MS)) && makes_room()
-            {
+            let is_abandoned = || {
+                is_unheard_since(at.now_ms.saturating_sub(SILENT_MS))
+                    || is_unheard_since(at.now_ms.saturating_sub(ABANDONED_MS))
+                        && self.key(id).is_some_and(|key| deleted(&key.counter))
+            };
+            if is_unheard_since(self.floors.of(series.coarsest())) || is_abandoned() && makes_room() {
                 expired.series.extend(self.key(id).map(|key| (id, Arc::clone(key))));
                 self.remove(id);
                 continue;

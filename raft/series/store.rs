@@ -229,6 +229,12 @@ impl SeriesStore {
         self.dictionary.count_of_counter(counter)
     }
 
+    /// The names of all counters that have series, ascending. Some may be deleted.
+    #[doc(hidden)]
+    pub fn counters(&self) -> impl Iterator<Item = &Arc<str>> {
+        self.dictionary.counters()
+    }
+
     /// The nodes and other places at which a counter has series, ascending.
     pub fn places_of(&self, counter: &str) -> impl Iterator<Item = &Arc<str>> + use<'_> {
         self.dictionary.places_of(counter)

@@ -29,8 +29,8 @@ use tracing::{info, warn};
 pub use backups::Backups;
 pub use config::PeerConfig;
 pub use error::{Error, Stopped};
-pub use recover::{Survivor, recover, survey};
-pub use restore::{read_keyring, restore};
+pub use recover::{LogDamage, Survivor, recover, survey, survey_with_damage};
+pub use restore::{read_keyring, restore, verify};
 
 use self::start::start;
 use crate::engine::consensus::{RaftEngine, RaftRuntime, Upkeep};
@@ -238,6 +238,12 @@ impl Peer {
     /// `host:port` where other peers reach it.
     pub fn addr(&self) -> &str {
         &self.addr
+    }
+
+    /// Adds an address at which it looks for peers that do not answer at their recorded ones.
+    #[doc(hidden)]
+    pub fn look_for_peers_at(&self, addr: &str) {
+        self.consensus.look_for_peers_at(addr);
     }
 
     /// The path of its data directory.

@@ -95,6 +95,8 @@ impl State {
             Command::ChangeSettingsAndLimit { settings, keep_bytes, version } => {
                 self.change_settings(origin, &self.settings_with(settings, *keep_bytes), *version)
             }
+            Command::EndDeletionDelay => self.end_deletion_delay(origin),
+            Command::FreeSpace { delta_ms } => self.free_space(index, *delta_ms),
             Command::DeleteSamples { series, what } => self.delete_samples(origin, series, what),
             Command::CutSamples { before, keep_bytes } => self.cut_samples(*before, *keep_bytes),
             Command::ChangeLogins { event, changes } => self.change_logins(index, origin, *event, changes),

@@ -45,6 +45,7 @@ impl State {
             self.extend_sessions();
         }
         self.convert_old_forms();
+        self.count_down_deletion_delay(step);
         self.expire_sessions();
         self.expire_tasks();
         self.expire_requests();
@@ -68,6 +69,18 @@ impl State {
         self.scale_by_time(before);
         self.record_scaling(index, before);
         self.dispatch();
+        Ok(Reply::Done)
+    }
+
+    /// The part of a tick that deletes samples. A whole tick would fire triggers for the samples that full disks refuse.
+    pub(super) fn free_space(&mut self, index: u64, delta_ms: u32) -> Outcome {
+        self.count_down_deletion_delay(Duration::from_millis(u64::from(delta_ms.min(DELTA_MAX_MS))));
+        self.globals.expire_next.get_or_insert(SeriesId(0));
+        self.globals_changed.set();
+        self.expire_samples(index);
+        self.delete_some_samples();
+        self.delete_some();
+        self.settle_triggers();
         Ok(Reply::Done)
     }
 

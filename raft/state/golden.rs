@@ -13,7 +13,7 @@ use super::storage::table::{RowKey, Rows, Table};
 use super::triggers::due::DueRun;
 use super::triggers::forget::{AlarmsLeft, Forgetting};
 use super::triggers::watches::NextPart;
-use super::{FileVersion, Globals, State, prefix};
+use super::{DeletionDelay, FileVersion, Globals, KeepLimits, State, prefix};
 use rscaler_codec::golden::{Entry, entry, raw, variants};
 use rscaler_command::Reply;
 use rscaler_model::testing::{access, action, name};
@@ -91,6 +91,7 @@ fn globals() -> Globals {
         settings_version: 3,
         keys: KeyInUse { current: 2, current_digest: Some([1; 32]), wanted: 3, wanted_digest: Some([2; 32]) },
         feature_level: 1,
+        deletion_delay: None,
     }
 }
 
@@ -402,6 +403,7 @@ pub(crate) fn family() -> Vec<Entry> {
         receivers: [name("tell")].into(),
     };
     all.push(row("announcement", prefix::ANNOUNCEMENTS, (name("hot"), 1u64), announcement));
+    all.push(row("batch", prefix::BATCHES, EventId(9), EventId(7)));
 
     // Every table needs a row here, also a new one.
     let state = State::new();
@@ -412,6 +414,9 @@ pub(crate) fn family() -> Vec<Entry> {
     assert_eq!(tables.len(), state.tables().count(), "two tables have one prefix");
     assert!(b"dghis".iter().all(|taken| !tables.contains(taken)), "a table has a prefix that is taken");
     all.push(entry("globals", &globals()));
+    let limits = KeepLimits::of(&rscaler_model::testing::plane_settings());
+    let deletion_delay = Some(DeletionDelay { limits, left: std::time::Duration::from_secs(60) });
+    all.push(entry("globals-with-deletion-delay", &Globals { deletion_delay, ..globals() }));
     all.push(raw("prefix-of-globals", vec![prefix::GLOBALS], |bytes| Ok(bytes.to_vec())));
     all
 }

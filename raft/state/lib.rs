@@ -74,6 +74,8 @@ pub use messages::announcements::{Announcement, Resending};
 pub use messages::deliveries::DeliveryTrouble;
 pub use notice::Notice;
 pub use objects::config::{After, Before, Preview};
+use objects::deletion_delay::DeletionDelay;
+pub use objects::deletion_delay::KeepLimits;
 pub use runs::schedules::ScheduleProgress;
 pub use samples::sample_room::SampleRoom;
 pub use scaling::machines::ClusterSize;
@@ -89,13 +91,13 @@ use storage::views::{GlobalsChanged, Views};
 use rscaler_command::Command;
 use rscaler_command::{Rejection, RejectionKind};
 use rscaler_model::{
-    Clock, Elapsed, KeyInUse, Link, PeerClocks, PlaneSettings, SeriesId, Settings, Timestamp, stored,
+    Clock, Elapsed, KeyInUse, Link, PeerClocks, PlaneSettings, SeriesId, Settings, Timestamp, level, stored,
 };
 use rscaler_series::{BlockMeta, MakeValue, RowChange, SeriesStore};
 
 /// A peer's session is stalled if it is not renewed for this long.
 pub const SESSION_TTL: std::time::Duration = std::time::Duration::from_secs(2);
-/// How long a stalled session keeps its running tasks.
+/// How long a stalled session keeps its running tasks, unless the setting `stall_grace` says otherwise.
 pub const STALL_GRACE: std::time::Duration = std::time::Duration::from_secs(40);
 
 /// The whole replicated state of the control plane. See the module's documentation for what may change it.
@@ -158,6 +160,8 @@ struct Globals {
     /// The highest [`Command::level`] of all entries so far. A peer that does not know it can't read the log, so it must not
     /// join.
     feature_level: u16,
+    #[since(level::SLIPS)]
+    deletion_delay: Option<DeletionDelay>,
 }
 
 /// Stored rows can't be loaded.

@@ -175,6 +175,8 @@ pub fn check(command: &Command) -> Result<(), Rejection> {
         | Command::ChangeSettingsAndLimit { .. }
         | Command::DeleteSamples { .. }
         | Command::CutSamples { .. }
+        | Command::EndDeletionDelay
+        | Command::FreeSpace { .. }
         | Command::VerifyDigest { .. } => None,
     };
     too_large.map_or(Ok(()), |field| Err(rejection(field)))

@@ -3,8 +3,11 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod bounds;
+
 use std::sync::Arc;
 
+pub use self::bounds::rows_max;
 use super::testing::*;
 use crate::limits;
 use rscaler_command::*;
@@ -30,87 +33,6 @@ struct Workload<'a> {
     driver: Driver,
     fleet: Fleet,
     measure: &'a mut Measure<'a>,
-}
-
-/// The most rows that a command may read or change. A fleet has as many series as nodes times counters, and as many checks.
-/// No bound may grow with that product.
-pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
-    let nodes = fleet.nodes as u64;
-    // Work that earlier entries have left for later ones: see `pending_deletions`, `watches`, `runs`, and
-    // `rscaler_series::LOOKED_AT_MAX`.
-    let left_work = if cfg!(test) { 3_000 } else { 120_000 };
-    // Tasks that peers have not begun may all come back at once.
-    let held_tasks = 3 * 64;
-    match command {
-        Command::Tick { .. } => left_work + 20 * nodes + 60 * held_tasks,
-        Command::Configure(changes) | Command::ChangeLogins { changes, .. } => {
-            left_work + 12 * nodes + 40 * changes.len() as u64
-        }
-        Command::Samples(batch) => left_work + 100 * (batch.rows.len() + batch.keys.len()) as u64,
-        Command::Checks(batch) => 20 + (20 + 2 * fleet.counters as u64) * batch.reports.len() as u64,
-        Command::Collected(Collected { samples, checks }) => {
-            let rows: usize = samples.iter().map(|batch| batch.rows.len() + batch.keys.len()).sum();
-            let reports: usize = checks.iter().map(|batch| batch.reports.len()).sum();
-            left_work + 100 * rows as u64 + (40 + 2 * fleet.counters as u64) * reports as u64
-        }
-        Command::DescribeMetrics { metrics, .. } => 20 + 10 * metrics.len() as u64,
-        Command::Packed(packed) => rows_max(&packed.readings().clone().into(), fleet),
-        // All nodes may move to other peers.
-        Command::OpenSession { .. }
-        | Command::CloseSession { .. }
-        | Command::DrainPeer { .. }
-        | Command::RemovePeer(_) => left_work + 20 * nodes,
-        // A step has a task for each node.
-        Command::StartRun(_)
-        | Command::ExecuteTrigger { .. } | Command::ExecuteSchedule(_)
-        | Command::RetryRun(_)
-        | Command::CancelRun(_)
-        | Command::DecideStep { .. }
-        | Command::PauseRun { .. }
-        | Command::Acknowledge { .. }
-        // All nodes of a cluster are read.
-        | Command::SetDesired { .. }
-        | Command::Renew { .. }
-        | Command::ScheduleScaling { .. }
-        | Command::SeeMachines(_) => left_work + 30 * nodes,
-        Command::TaskReports(reports) => {
-            let pieces = reports.iter().map(|report| match &report.progress {
-                Progress::Output { chunks, .. } => chunks.len() as u64,
-                _ => 0,
-            });
-            left_work + 60 * reports.len() as u64 + 4 * pieces.sum::<u64>()
-        }
-        Command::RunSchedules(due) => left_work + 30 * nodes + 100 * due.len() as u64,
-        Command::CancelTask(_) => left_work,
-        Command::DeleteSamples { series, .. } => left_work + series.len() as u64 / 8,
-        Command::Project(_) => 50 + 5 * rscaler_model::ProjectVersion::PIECES_MAX as u64,
-        Command::PutFiles(puts) => 20 + 40 * puts.len() as u64,
-        Command::Reseal(objects) => 20 + 4 * objects.len() as u64,
-        Command::RecordRefusals(all) => 20 + 4 * all.len() as u64,
-        Command::RecordAcknowledged(peers) => 20 + 4 * peers.len() as u64,
-        // If the node was another host before, the keys of that host may move to any node with the same address.
-        Command::RecordHostKey { .. } | Command::SetHostKeys { .. } => 50 + 20 * nodes,
-        // A run with one task.
-        Command::OpenTerminal { .. } => left_work,
-        Command::RenewSession { .. }
-        | Command::CreateJoinToken { .. }
-        | Command::AdmitPeer { .. }
-        | Command::SetPeerRole { .. }
-        | Command::AnnouncePeer { .. }
-        | Command::PutSettings { .. }
-        | Command::ChangeSettings { .. }
-        | Command::ChangeSettingsAndLimit { .. }
-        | Command::CutSamples { .. }
-        | Command::Resent { .. }
-        | Command::ClusterReading { .. }
-        | Command::RotateKeys
-        | Command::UseLevel(_)
-        | Command::HoldKey { .. }
-        | Command::GoOnAlone { .. }
-        | Command::RecordFailedLogins(_)
-        | Command::RecordActivity(_)
-        | Command::VerifyDigest { .. } => 50,
-    }
 }
 
 /// Applies every command in its most expensive form.
@@ -547,6 +469,8 @@ impl Workload<'_> {
         let mut settings = Box::new(self.driver.state.plane_settings());
         settings.keep_bytes = Some(1 << 19);
         self.apply("all settings", Command::PutSettings { settings, version: None }).unwrap();
+        self.apply("no delay", Command::EndDeletionDelay).unwrap();
+        self.apply("space is freed", Command::FreeSpace { delta_ms: 500 }).unwrap();
         let resent = Command::Resent { action: name("tidy"), failure: Some("why".to_string()) };
         self.apply("alerts are not taken", resent).unwrap();
         self.read_with_labels();
@@ -693,6 +617,11 @@ impl Workload<'_> {
         self.configure("the other counters are deleted", rest);
         let window = delete(Kind::MaintenanceWindow, "upgrade");
         self.configure("the cluster is deleted", vec![window, delete(Kind::Cluster, "web")]);
+        let store = self.driver.state.series();
+        let series = store.counters().flat_map(|counter| store.of_counter(counter)).collect();
+        self.apply("what is left is deleted", Command::DeleteSamples { series, what: String::new() })
+            .unwrap();
+        self.settle("what is left is deleted");
         assert_eq!(self.driver.state.series().status().series, 0);
         assert_eq!(self.driver.state.samples.checks().len(), 0);
     }

@@ -20,6 +20,10 @@ pub enum FleetCommand {
     Delete(objects::DeleteArgs),
     /// Change an object in $EDITOR
     Edit(objects::edit::EditArgs),
+    /// Show the changes of objects, and their earlier versions
+    History(objects::history::HistoryArgs),
+    /// Undo your last change or another one, or bring back an earlier version of an object
+    Undo(objects::history::UndoArgs),
     /// Run a command or an action on nodes or a whole cluster
     Run(runs::run::RunArgs),
     /// Show, follow, approve, pause, cancel and retry runs
@@ -106,6 +110,10 @@ impl FleetCommand {
                 }
                 FleetCommand::Delete(args) => objects::delete(&connect()?, args).await,
                 FleetCommand::Edit(args) => objects::edit::edit(&connect()?, args).await,
+                FleetCommand::History(args) => {
+                    shown(&connect()?, async |to| objects::history::history(to, format, args).await).await
+                }
+                FleetCommand::Undo(args) => objects::history::undo(&connect()?, format, args).await,
                 FleetCommand::Run(args) => runs::run::run(&connect()?, format, args).await,
                 FleetCommand::Runs(command) => {
                     shown(&connect()?, async |to| runs::runs(to, format, command).await).await

@@ -36,7 +36,7 @@ pub(super) struct Signals {
     pub(super) revoke: CancellationToken,
     /// The peer will stop soon: hand back the task if it has not started.
     pub(super) drain: CancellationToken,
-    /// The peer stops now: end the task if it has started.
+    /// The peer stops now: end the task if it has started, unless another peer can take it over.
     pub(super) stop: CancellationToken,
 }
 
@@ -179,13 +179,13 @@ impl AttemptRunner {
         let mut pump = std::pin::pin!(self.pump(&work.output, &sending));
         let mut end_by = work.deadline + OVERTIME;
         let mut asked: Option<EndingResult> = None;
-        let mut stops = false;
+        let mut ends_at_stop = !self.action.kind.content().is_resumable();
         let ended = loop {
             tokio::select! {
                 biased;
                 ending = &mut execution => break self.judge(asked, ending),
-                () = self.signals.stop.cancelled(), if !stops => {
-                    stops = true;
+                () = self.signals.stop.cancelled(), if ends_at_stop => {
+                    ends_at_stop = false;
                     work.cancel.cancel();
                     // If the task was cancelled before, it counts as cancelled.
                     asked.get_or_insert(EndingResult::Unknown);

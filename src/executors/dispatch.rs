@@ -86,7 +86,8 @@ impl Dispatcher {
     }
 
     /// Runs until `drain` is cancelled and no attempt is left. After `drain` it starts no task, and hands back those that have
-    /// not started. After `stop` it ends the tasks that have started.
+    /// not started. After `stop` it ends the tasks that have started, except for commands: those go on until
+    /// the session ends, and the next attempt attaches to them.
     pub fn run(mut self, drain: CancellationToken, stop: CancellationToken) -> BoxFuture<'static, ()> {
         Box::pin(async move {
             let Some(reports) = self.reports.take() else { return };

@@ -475,7 +475,7 @@ async fn a_flood_of_output_is_bounded_and_what_is_missing_is_counted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_draining_peer_lets_commands_finish_and_a_stopping_one_ends_them() {
+async fn a_draining_peer_lets_commands_finish_and_a_stopping_one_leaves_them_running() {
     let (host, world, dispatching) = world().await;
     let file = host.dir().join("drained");
     let task = world.run("web01", command(&long(&file, 900))).await;
@@ -485,11 +485,13 @@ async fn a_draining_peer_lets_commands_finish_and_a_stopping_one_ends_them() {
     assert!(is_alive(pid) && !dispatching.task.is_finished());
 
     dispatching.stop.cancel();
+    world.pass(Duration::from_secs(1)).await;
+    assert!(is_alive(pid) && !dispatching.task.is_finished());
+
+    world.handle.submit(Actor::System, Command::CancelTask(task)).await.unwrap();
     dispatching.task.await.unwrap();
     until("the process is gone", || !is_alive(pid), || pid).await;
-    let ended = world.ended(task).await;
-    assert_eq!(ended.state, TaskState::Lost);
-    assert!(ended.reason.as_ref().unwrap().contains("stopped"), "{:?}", ended.reason);
+    assert_eq!(world.ended(task).await.state, TaskState::Cancelled);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use rscaler_command::{Command, Reply};
 use rscaler_handle::Handle;
 use rscaler_model::{Actor, Name};
-use rscaler_state::{STALL_GRACE, State};
+use rscaler_state::State;
 use tokio::time::Duration;
 
 use rscaler_lease::awake;
@@ -66,7 +66,7 @@ impl HostKeys for ReplicatedHostKeys {
                 tokio::time::sleep(RETRY_PAUSE).await;
             }
         };
-        awake::timeout(STALL_GRACE, has_leader).await.is_ok()
+        awake::timeout(self.handle.read(State::stall_grace), has_leader).await.is_ok()
     }
 
     fn node(&self, host: &HostPath) -> Option<String> {

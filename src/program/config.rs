@@ -13,6 +13,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use crate::diagnosis::DiskTrend;
 use crate::telemetry::LogFormat;
 use rscaler_ssh::Secret;
 
@@ -35,7 +36,10 @@ pub const SETTINGS: &[(&str, &str)] = &[
     ("peer", "host:port on which this peer listens for other peers [default: 127.0.0.1:7701]"),
     ("peer_advertise", "host:port where other peers reach this one, if it differs from peer"),
     ("bootstrap", "create a new control plane (only at the first start)"),
-    ("join", "host:port of a peer of the control plane to join (only at the first start)"),
+    (
+        "join",
+        "host:port of a peer of the control plane: to join it at the first start, and later to find peers that have moved",
+    ),
     ("join_token", "join token from `rscaler peers token`"),
     ("join_token_file", "file with the join token; `-`: standard input"),
     ("log_format", "text or json [default: text]"),
@@ -88,6 +92,10 @@ pub(crate) struct Config {
     pub peer_advertise: Option<String>,
     /// Whether the peer starts with existing data, bootstraps or joins.
     pub start: Start,
+    /// The `host:port` of another peer, which is tried if peers do not answer at their recorded addresses.
+    pub contact: Option<String>,
+    /// Whether `bootstrap` is set although the peer has data.
+    pub has_stale_bootstrap: bool,
     /// The format of log lines.
     pub log_format: LogFormat,
     /// The filter for log lines.
@@ -169,7 +177,11 @@ impl Config {
     }
 
     /// The options for [`crate::server::run`]. `api_url` is where the API is reached.
-    pub(crate) fn server_options(&self, api_url: impl Into<String>) -> crate::server::Options {
+    pub(crate) fn server_options(
+        &self,
+        api_url: impl Into<String>,
+        disk: DiskTrend,
+    ) -> crate::server::Options {
         rscaler_sandbox::configure(&self.data_dir, self.allow_unconfined, self.script_limits);
         crate::server::Options {
             renew_every: self.renew_every,
@@ -182,7 +194,7 @@ impl Config {
             python: rscaler_sandbox::python::find(&self.python)
                 .filter(|_| rscaler_sandbox::may_run_scripts(&self.data_dir, self.allow_unconfined)),
             demo: std::env::var_os(rscaler_demo::SOCKET_VARIABLE).map(PathBuf::from),
-            machine: Some(crate::diagnosis::Machine::new(self)),
+            machine: Some(crate::diagnosis::Machine::new(self).with_trend(disk)),
             ..crate::server::Options::new(api_url)
         }
     }
@@ -222,7 +234,7 @@ pub(crate) struct Flags {
     /// Create a new control plane (only at the first start)
     #[arg(long)]
     pub bootstrap: bool,
-    /// Join the control plane of the peer at this address (only at the first start)
+    /// Join the control plane of the peer at this address. At later starts: look there for peers that have moved
     #[arg(long, value_name = "HOST:PORT")]
     pub join: Option<String>,
     /// File with the join token from `rscaler peers token`; `-`: ask for it, or read it from standard input

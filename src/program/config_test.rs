@@ -221,3 +221,27 @@ fn the_election_timeout_follows_a_given_heartbeat_and_leaves_room_for_four() {
     let refused = "`election_timeout` in x.yaml: `300ms` is not between 400ms and 900ms";
     assert_eq!(read("heartbeat: 100ms, election_timeout: 300ms"), Err(refused.to_string()));
 }
+
+#[test]
+fn settings_that_cannot_be_right_are_refused() {
+    let read = |line: &str| {
+        let mut layers = Layers::default();
+        layers.add_yaml(&format!("data_dir: /none\n{line}"), "peer.yaml");
+        layers.read().map(drop).map_err(|mistakes| mistakes.to_string())
+    };
+    for (line, said) in [
+        ("log: warning", "`warning` is not a log level"),
+        ("log: 'rscaler=debug,verbose'", "`verbose` is not a log level"),
+        ("peer_advertise: 0.0.0.0:7701", "others can't connect"),
+        ("peer_advertise: '[::]:7701'", "others can't connect"),
+        ("peer_advertise: p1:0", "others can't connect"),
+        ("api_url: https://0.0.0.0/", "others can't connect"),
+    ] {
+        assert!(read(line).is_err_and(|why| why.contains(said)), "{line}");
+    }
+    for line in
+        ["log: WARN", "log: 'info,openraft'", "log: some::module", "log: other=trace", "peer: 0.0.0.0:7701"]
+    {
+        assert_eq!(read(line), Ok(()), "{line}");
+    }
+}

@@ -4,6 +4,7 @@
 //! input but the state and their own clock. `rscaler::server::leadership` starts and stops them with the term.
 
 mod dead_peers;
+mod free_space;
 mod levels;
 pub(crate) mod reseal;
 mod sample_limit;
@@ -25,6 +26,7 @@ pub async fn run(handle: Handle, term: u64, wall: WallClock) {
         dead_peers::run(handle.clone()),
         reseal::run(handle.clone()),
         sample_limit::run(handle.clone()),
+        free_space::run(handle.clone()),
         scaling_times::run(handle.clone()),
         schedules::run(handle)
     );

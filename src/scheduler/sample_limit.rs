@@ -20,7 +20,7 @@ pub(crate) async fn run(handle: Handle) {
     let mut pause = PAUSE;
     loop {
         sleep(pause).await;
-        let (keep_bytes, now) = handle.read(|state| (state.sample_room().keep_bytes, state.clock().wall));
+        let (keep_bytes, now) = handle.read(|state| (state.keep_limits().bytes, state.clock().wall));
         let Some(keep_bytes) = keep_bytes else { continue };
         let begun = Instant::now();
         let mut used = DiskUse::new(now.0);

@@ -3,7 +3,6 @@
 use std::io;
 
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
 
 /// A connection, such as one of TCP or a channel of SSH. Dropping it closes it.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -22,7 +21,7 @@ pub struct Direct;
 
 impl Dial for Direct {
     async fn dial(&self, host: &str, port: u16) -> io::Result<Box<dyn Stream>> {
-        let stream = TcpStream::connect((host, port)).await?;
+        let stream = rscaler_sockets::connect(host, port).await?;
         stream.set_nodelay(true)?;
         Ok(Box::new(stream))
     }

@@ -297,7 +297,7 @@ impl Dialer {
 
     async fn connect(&self, endpoint: &Endpoint) -> Result<TcpStream, Error> {
         let after = self.options.connect_timeout;
-        match timeout(after, TcpStream::connect((endpoint.host.as_str(), endpoint.port))).await {
+        match timeout(after, rscaler_sockets::connect(&endpoint.host, endpoint.port)).await {
             Ok(Ok(stream)) => {
                 // Otherwise small requests wait for the acknowledgement of the previous one. If this fails, the connection
                 // is only slower.

@@ -30,6 +30,7 @@ mod members;
 mod nemesis;
 mod objects;
 mod peer;
+mod progress;
 mod scenario;
 mod spikes;
 mod stalls;

@@ -147,7 +147,7 @@ impl Host {
             id: self.id,
             log: Arc::clone(&self.log),
             medium: Arc::clone(&self.medium),
-            seeds: self.seeds.iter().map(|peer| (PeerId(*peer), addr(*peer))).collect(),
+            seeds: self.seeds.iter().map(|peer| (PeerId(*peer), common.net.addr_of(*peer))).collect(),
             is_first: self.is_first,
             boot: self.starts,
             fatal: fatal.clone(),
@@ -329,6 +329,7 @@ impl Start {
             seeds,
         };
         let consensus = RaftEngine::start(parts).await.map_err(|error| error.to_string())?;
+        consensus.advertise(&common.net.addr_of(id));
         service.start(Arc::clone(&consensus), Arc::new(NobodyJoins));
         if is_first {
             consensus.initialize(&addr(id)).await.map_err(|error| error.to_string())?;

@@ -5,7 +5,7 @@ use super::jobs::{Jobs, Tasks};
 use super::nemesis::{ALL, Fault, Nemesis};
 use super::spikes::Spikes;
 use super::world::{Setup, World};
-use super::{late, objects, trace};
+use super::{late, objects, progress, trace};
 use crate::simulated::{chance, clock};
 
 /// How long peers may take to agree after the last fault, in ms. A connection that transfers a snapshot and has lost a frame is
@@ -88,11 +88,20 @@ pub(crate) struct Plan {
     pub(crate) clients: usize,
     /// How long faults are caused, in ms.
     pub(crate) ms: u64,
+    /// Whether the troubles of [`progress`] come before the faults.
+    pub(crate) has_lasting_troubles: bool,
 }
 
 impl Default for Plan {
     fn default() -> Plan {
-        Plan { setup: Setup::default(), faults: ALL, fault_every: 1500, clients: 6, ms: 20_000 }
+        Plan {
+            setup: Setup::default(),
+            faults: ALL,
+            fault_every: 1500,
+            clients: 6,
+            ms: 20_000,
+            has_lasting_troubles: false,
+        }
     }
 }
 
@@ -102,6 +111,7 @@ impl Plan {
         Some(match name {
             "all" => Plan::default(),
             "calm" => Plan { faults: &[], fault_every: u64::MAX / 4, ms: 5_000, ..Plan::default() },
+            "progress" => Plan { faults: SESSIONS, ms: 3_000, has_lasting_troubles: true, ..Plan::default() },
             "power" => Plan { faults: POWER, fault_every: 700, ..Plan::default() },
             "elections" => Plan { faults: ELECTIONS, fault_every: 1000, ..Plan::default() },
             "five" => Plan { setup: Setup { voters: 5, ..Setup::default() }, ..Plan::default() },
@@ -159,6 +169,9 @@ fn run_here(seed: u64, plan: Plan) -> Report {
     let mut world = World::found(seed, plan.setup);
     if world.submit(1, objects::all()).is_none() {
         world.fail("the objects could not be made".to_string());
+    }
+    if plan.has_lasting_troubles {
+        progress::overcome_all(&mut world);
     }
     let mut work = Workload {
         clients: Clients::new(seed, plan.clients),

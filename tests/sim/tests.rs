@@ -13,6 +13,7 @@ pub(crate) const ALL: &[Test] = &[
     ("no_task_is_lost_where_peers_stall_or_starve", where_peers_stall),
     ("clocks_that_leap_by_weeks_mislead_nobody", clocks_leap),
     ("five_peers_survive_too", five_peers),
+    ("peers_that_can_reach_each_other_make_progress", lasting_troubles),
     ("the_same_seed_is_the_same_run", same_seed),
     ("a_write_acknowledged_before_it_is_synced_is_found", bugs::acknowledged_before_sync_is_found),
     ("a_vote_that_is_not_synced_is_found", bugs::vote_not_synced_is_found),
@@ -73,6 +74,10 @@ fn clocks_leap() {
 
 fn five_peers() {
     survive("five", 1..=2);
+}
+
+fn lasting_troubles() {
+    survive("progress", 1..=2);
 }
 
 /// In separate processes: earlier runs in the same process would affect tokio's random numbers.

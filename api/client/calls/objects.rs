@@ -89,6 +89,25 @@ impl Client {
         self.fetch(Call::post("/api/v1/apply").json(&documents)?.filter(options)?).await
     }
 
+    /// Up to `most` changes of objects, newest first. With `own`, only those of the caller.
+    #[doc(hidden)]
+    pub async fn history(
+        &self,
+        kind: Option<Kind>,
+        name: Option<&str>,
+        own: bool,
+        most: usize,
+    ) -> Result<Vec<rscaler_types::HistoryEntry>, Error> {
+        let filter = json!({"kind": kind.map(Kind::as_str), "name": name, "own": own});
+        self.read_list(Call::get("/api/v1/history").filter(&filter)?, most).await
+    }
+
+    /// Undoes a change, or brings back a version of an object.
+    #[doc(hidden)]
+    pub async fn undo(&self, undo: &rscaler_types::Undo) -> Result<ApplyAnswer, Error> {
+        self.fetch(Call::post("/api/v1/undo").json(undo)?).await
+    }
+
     /// The OpenAPI description of the peer's API, with the fields of every kind.
     pub async fn openapi(&self) -> Result<Value, Error> {
         self.fetch(Call::get("/api/openapi.json")).await

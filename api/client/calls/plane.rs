@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::{ByteStream, Call, Client, Error, ITEMS_MAX};
 use rscaler_types::{
-    Counts, Diagnosis, Event, Identity, IssuedToken, JoinToken, Login, LoginAnswer, NewLeader,
+    AllSettings, Counts, Diagnosis, Event, Identity, IssuedToken, JoinToken, Login, LoginAnswer, NewLeader,
     PasswordChange, Peer, Settings, Steadiness, Usage,
 };
 
@@ -59,12 +59,32 @@ impl Client {
 
     /// The settings of the control plane.
     pub async fn settings(&self) -> Result<Settings, Error> {
-        self.fetch(Call::get("/api/v1/settings")).await
+        Ok(self.all_settings().await?.0.into())
+    }
+
+    /// Like [`Client::settings`], with the newer settings, and with warnings of what will soon be deleted.
+    #[doc(hidden)]
+    pub async fn all_settings(&self) -> Result<(AllSettings, Vec<String>), Error> {
+        let answer = self.read(Call::get("/api/v1/settings")).await?;
+        Ok((answer.json()?, answer.warnings))
     }
 
     /// Changes the settings that a JSON merge patch (RFC 7396) names.
     pub async fn change_settings(&self, patch: &Value) -> Result<Settings, Error> {
-        self.fetch(Call::merge("/api/v1/settings", patch)).await
+        Ok(self.change_all_settings(patch, false).await?.0.into())
+    }
+
+    /// Like [`Client::change_settings`], and answers like [`Client::all_settings`]. With `now`, a shorter retention
+    /// does not wait for an hour.
+    #[doc(hidden)]
+    pub async fn change_all_settings(
+        &self,
+        patch: &Value,
+        now: bool,
+    ) -> Result<(AllSettings, Vec<String>), Error> {
+        let call = Call::merge("/api/v1/settings", patch);
+        let answer = self.read(if now { call.query("now", true) } else { call }).await?;
+        Ok((answer.json()?, answer.warnings))
     }
 
     /// The members of the control plane.
@@ -131,6 +151,12 @@ impl Client {
     /// Streams a consistent backup of the control plane.
     pub async fn backup(&self) -> Result<ByteStream, Error> {
         self.bytes(Call::get("/api/v1/backup").streams()).await
+    }
+
+    /// Like [`Client::backup`], of what the answering peer has. It needs no majority, and may lack the newest changes.
+    #[doc(hidden)]
+    pub async fn stale_backup(&self) -> Result<ByteStream, Error> {
+        self.bytes(Call::get("/api/v1/backup").query("stale", true).streams()).await
     }
 
     /// Exchanges a user's password for a token. The error has status 401 if the user or the password is wrong.

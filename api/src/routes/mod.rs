@@ -28,6 +28,7 @@
 //! | `plane/watch` | `GET /api/v1/watch` |
 //! | `prometheus` | `GET POST /prometheus/api/v1/query`, `/query_range`, `/series`, `/labels`, `/label/{label}/values`, `/metadata` and others |
 //! | `resources` | `GET POST /api/v1/{kind}`, `GET PUT PATCH DELETE /api/v1/{kind}/{name}`, `POST /api/v1/apply`, `/dashboards/convert-grafana` |
+//! | `resources/history` | `GET /api/v1/history`, `POST /api/v1/undo` |
 //! | `runs` | `GET /api/v1/runs`, `/runs/{id}`, `/tasks`, `/tasks/{id}`; `POST .../cancel`, `/runs/{id}/retry`, `/pause`, `/resume`, `/approve`, `/reject` |
 //! | `runs/act` | `POST /api/v1/clusters/{name}/run`, `/nodes/{name}/run`, `/nodes/run`, `GET /api/v1/selected-nodes` |
 //! | `runs/action_states` | `GET /api/v1/action-states` |

@@ -17,6 +17,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use hyper_util::server::graceful::GracefulShutdown;
 use hyper_util::service::TowerToHyperService;
+use rscaler_sockets::Purpose;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
@@ -146,7 +147,10 @@ async fn accept(
     idle: &Idle,
 ) -> Option<(TcpStream, SocketAddr, OwnedSemaphorePermit)> {
     let place = place(places, idle).await?;
-    match listener.accept().await {
+    let accepted = listener.accept().await;
+    match accepted
+        .and_then(|accepted| rscaler_sockets::check(&accepted.0, Purpose::Client).map(|()| accepted))
+    {
         Ok((stream, address)) => Some((stream, address, place)),
         Err(error) => {
             tracing::warn!(%error, "a connection could not be accepted");

@@ -9,6 +9,7 @@ mod consensus;
 mod dashboards;
 mod description;
 mod documents;
+mod history;
 mod limits;
 mod mistakes;
 mod nodes;

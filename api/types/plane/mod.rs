@@ -1,6 +1,7 @@
 //! The control plane itself: its peers, settings, events and logins.
 
 pub(super) mod event;
+pub(super) mod history;
 pub(super) mod login;
 pub(super) mod peer;
 pub(super) mod rights;

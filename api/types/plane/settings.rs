@@ -7,7 +7,9 @@ use crate::{Size, Span};
 /// Settings that apply to the whole control plane.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields, default)]
-pub struct Settings {
+#[schema(as = Settings)]
+#[non_exhaustive]
+pub struct AllSettings {
     /// How long each single sample is kept: 1h to 10 years.
     #[schema(default = "15d")]
     pub keep_raw: Span,
@@ -31,27 +33,25 @@ pub struct Settings {
     /// The address at which people reach the web page, such as `https://rscaler.example.com`. Messages link to it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub public_url: Option<String>,
+    /// How long a peer that does not answer keeps its running tasks, before other peers take them over: 10s to 10m. Absent: 40s.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stall_grace: Option<Span>,
     /// Increases with each change. Also used as the ETag. Ignored in requests.
     #[schema(read_only)]
     pub version: u64,
 }
 
-impl Default for Settings {
+impl Default for AllSettings {
     fn default() -> Self {
-        Settings::of(&PlaneSettings::default(), 0)
+        AllSettings::of(&PlaneSettings::default(), 0)
     }
 }
 
-impl Settings {
+impl AllSettings {
     /// Stored settings as the API shows them.
-    pub fn new(settings: &rscaler_model::Settings, keep_bytes: Option<u64>, version: u64) -> Self {
-        Settings { keep_bytes: keep_bytes.map(Size), ..Settings::of(&settings.clone().into(), version) }
-    }
-
-    #[doc(hidden)]
     pub fn of(all: &PlaneSettings, version: u64) -> Self {
         let settings = &all.basic;
-        Settings {
+        AllSettings {
             keep_raw: settings.keep_raw.into(),
             keep_five_minutes: settings.keep_five_minutes.into(),
             keep_hours: settings.keep_hours.into(),
@@ -59,17 +59,75 @@ impl Settings {
             keep_audit: settings.keep_audit.into(),
             notify: settings.notify.clone(),
             public_url: settings.public_url.clone(),
+            stall_grace: all.stall_grace.map(Span::from),
             version,
         }
     }
 }
 
-impl From<Settings> for PlaneSettings {
-    fn from(settings: Settings) -> Self {
+impl From<AllSettings> for PlaneSettings {
+    fn from(settings: AllSettings) -> Self {
         let mut all = PlaneSettings::default();
         all.keep_bytes = settings.keep_bytes.map(|size| size.0);
-        all.basic = settings.into();
+        all.stall_grace = settings.stall_grace.map(Into::into);
+        all.basic = Settings::from(settings).into();
         all
+    }
+}
+
+/// The oldest settings of the control plane. Other programs build this struct, so it can't get another field.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct Settings {
+    /// How long each single sample is kept.
+    pub keep_raw: Span,
+    /// How long one value per 5 minutes is kept.
+    pub keep_five_minutes: Span,
+    /// How long one value per hour is kept.
+    pub keep_hours: Span,
+    /// How much disk space the samples may take on each peer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub keep_bytes: Option<Size>,
+    /// How long the audit trail is kept.
+    pub keep_audit: Span,
+    /// The default receivers of messages.
+    #[schema(value_type = Vec<String>)]
+    pub notify: Vec<rscaler_model::Name>,
+    /// The address at which people reach the web page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub public_url: Option<String>,
+    /// Increases with each change.
+    pub version: u64,
+}
+
+impl Default for Settings {
+    fn default() -> Self {
+        AllSettings::default().into()
+    }
+}
+
+impl Settings {
+    /// Stored settings as the API shows them.
+    pub fn new(settings: &rscaler_model::Settings, keep_bytes: Option<u64>, version: u64) -> Self {
+        Settings {
+            keep_bytes: keep_bytes.map(Size),
+            ..AllSettings::of(&settings.clone().into(), version).into()
+        }
+    }
+}
+
+impl From<AllSettings> for Settings {
+    fn from(all: AllSettings) -> Self {
+        Settings {
+            keep_raw: all.keep_raw,
+            keep_five_minutes: all.keep_five_minutes,
+            keep_hours: all.keep_hours,
+            keep_bytes: all.keep_bytes,
+            keep_audit: all.keep_audit,
+            notify: all.notify,
+            public_url: all.public_url,
+            version: all.version,
+        }
     }
 }
 

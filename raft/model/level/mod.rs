@@ -52,3 +52,9 @@ pub const REMOTE_STORES: u16 = 8;
 pub const MANY_SERIES: u16 = 9;
 /// Fields may have tags. `keep_bytes` is stored with the other settings, and a machine has a single row.
 pub const TAGS: u16 = 10;
+/// The time for which a stalled peer keeps its tasks is a setting.
+pub const STALL_SETTING: u16 = 10;
+/// A deleted counter keeps its samples, a shorter retention begins later, and the events of one `apply` are grouped.
+pub const SLIPS: u16 = 10;
+/// Samples can be deleted while full disks keep the clock from advancing, and peers report disks that are filling up.
+pub const FULL_DISKS: u16 = 10;

@@ -938,6 +938,10 @@ pub fn family() -> Vec<Entry> {
         entries("host-key-policy", host_keys()),
         entries("ssh-profile-with-options", vec![ssh_profile_with_options()]),
         entries("ec2-profile-with-options", vec![ec2_profile_with_options()]),
+        entries(
+            "settings-with-stall-grace",
+            vec![PlaneSettings { stall_grace: Some(Duration::from_secs(15)), ..settings().into() }],
+        ),
         entries("window-scope", scopes()),
         entries("window-part", window_parts()),
         entries("window-for-steps", vec![window_for_steps()]),

@@ -28,8 +28,21 @@ impl Backups {
     /// # Errors
     /// [`EngineError::Unavailable`].
     pub async fn snapshot(&self) -> Result<SnapshotHandle, EngineError> {
+        let index = self.consensus.read_index(Instant::now() + rscaler_handle::TIMEOUT).await?;
+        self.snapshot_with(index).await
+    }
+
+    /// Returns a snapshot of what this peer has applied. It needs no other peer.
+    ///
+    /// # Errors
+    /// [`EngineError::Unavailable`].
+    #[doc(hidden)]
+    pub async fn stale_snapshot(&self) -> Result<SnapshotHandle, EngineError> {
+        self.snapshot_with(self.replica.applied()).await
+    }
+
+    async fn snapshot_with(&self, index: u64) -> Result<SnapshotHandle, EngineError> {
         let deadline = Instant::now() + BACKUP_TIMEOUT;
-        let index = self.consensus.read_index(deadline).await?;
         let unavailable = || EngineError::Unavailable("could not create a snapshot in time".to_string());
         if !self.replica.wait_applied(index, BACKUP_TIMEOUT).await {
             return Err(unavailable());

@@ -4,11 +4,15 @@
 //! this peer only, a request for a new key that no other peer has, and the removal of all others. The peer applies them
 //! like any other entries when it starts. So after an interruption the peer is either as before or recovered. The other
 //! peers are refused like any removed peer.
+//!
+//! If the log is damaged, its readable entries after the checkpoint are copied to a new log first. That one takes the
+//! place of the old one only with the entries above, because a peer that may have lost a vote must not vote among others.
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::sync::Arc;
 
+use rustix::fs::{CWD, RenameFlags, renameat_with};
 use tokio::sync::oneshot;
 use tracing::info;
 
@@ -17,8 +21,9 @@ use super::{Error, legacy};
 use crate::engine::consensus::read_state;
 use crate::engine::identity::{DataDir, Identity};
 use crate::engine::store;
-use crate::engine::store::wal::{Expected, Record, Vote, Wal};
-use crate::engine::store::{Fatal, MembershipRecord, Opened, Store};
+use crate::engine::store::wal::salvage::Remains;
+use crate::engine::store::wal::{Expected, Record, Vote, Wal, WalConfig};
+use crate::engine::store::{Fatal, MembershipRecord, Opened, Store, StoreConfig, files};
 use rscaler_codec::FormatKind;
 use rscaler_command::payload::Payload;
 use rscaler_command::{Command, Proposal};
@@ -27,6 +32,19 @@ use rscaler_state::State;
 
 /// How many bytes of the log are read at a time.
 const READ_BYTES_MAX: usize = 1 << 20;
+/// The folder of the log that is made from a damaged one.
+const SALVAGED_LOG: &str = "log.salvaged";
+
+/// What a damaged log has lost beyond [`Survivor::last`].
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct LogDamage {
+    /// How many entries are known to have followed.
+    pub entries_lost: u64,
+    /// Whether there may have been more, because the end of the log can't be read.
+    pub is_end_lost: bool,
+}
 
 /// What a stopped peer has in its data directory.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -54,15 +72,25 @@ impl Survivor {
 /// # Errors
 /// [`Error`], for example if the directory does not belong to a peer, the peer is running, or its data can't be opened.
 pub async fn survey(dir: &Path) -> Result<Survivor, Error> {
+    Ok(survey_with_damage(dir).await?.0)
+}
+
+/// Like [`survey`], and says what is lost if the log is damaged.
+///
+/// # Errors
+/// Like [`survey`].
+#[doc(hidden)]
+pub async fn survey_with_damage(dir: &Path) -> Result<(Survivor, Option<LogDamage>), Error> {
     let data = lock(dir)?;
     if let Some(identity) = legacy::identity(&data)? {
         let (state, last) = legacy::survey(&data, &identity).await?;
-        return Ok(Survivor::new(identity, last, &state));
+        return Ok((Survivor::new(identity, last, &state), None));
     }
     let stopped = StoppedPeer::open(data).await?;
-    let survivor = stopped.survivor();
-    stopped.close().await;
-    Ok(survivor)
+    let found = (stopped.survivor(), stopped.damage);
+    let data = stopped.close().await?;
+    files::remove_dir(&data.path().join(SALVAGED_LOG))?;
+    Ok(found)
 }
 
 /// Makes a stopped peer the only one of its control plane. It keeps all entries that it has. Then start it as usual.
@@ -73,10 +101,69 @@ pub async fn recover(dir: &Path) -> Result<Survivor, Error> {
     let stopped = StoppedPeer::open(lock(dir)?).await?;
     let survivor = stopped.survivor();
     let recovered = stopped.go_on_alone(&survivor).await;
-    stopped.close().await;
+    let is_salvaged = stopped.damage.is_some();
+    let data = stopped.close().await?;
     recovered?;
+    if is_salvaged {
+        use_salvaged_log(data.path(), survivor.last)?;
+    }
     info!(peer = %survivor.identity.peer, last = ?survivor.last, "this peer is now the only one of its control plane");
     Ok(survivor)
+}
+
+/// Puts the salvaged log in the place of the damaged one, which is kept aside.
+fn use_salvaged_log(dir: &Path, last: LogPosition) -> Result<(), store::Error> {
+    let log = dir.join("log");
+    let salvaged = dir.join(SALVAGED_LOG);
+    let aside = dir.join(format!("log.damaged-{}-{}", last.term, last.index));
+    files::create_dir(&log)?;
+    if renameat_with(CWD, &salvaged, CWD, &log, RenameFlags::EXCHANGE).is_ok() {
+        return files::rename(&salvaged, &aside);
+    }
+    // Some file systems can't swap in one step.
+    files::rename(&log, &aside)?;
+    files::rename(&salvaged, &log)
+}
+
+/// Opens the state without the damaged log, and makes a new log with the readable entries that follow the state.
+async fn salvage(dir: &Path) -> Result<(Arc<Wal>, Store, LogDamage), Error> {
+    let remains = Remains::read(&dir.join("log"))?;
+    let store = match Store::open(&StoreConfig::new(dir), &remains.state(), Fatal::new())? {
+        Opened::NeedsSnapshot { store, .. } if let Some(own) = store.current_snapshot() => {
+            store.install(own, read_state).await?;
+            store
+        }
+        // Without a checkpoint, the entries from the first one on may still be there.
+        Opened::Ready(store) | Opened::NeedsSnapshot { store, .. } => store,
+    };
+    let applied = store.load(|_, _, applied| Ok(applied.clone())).await?;
+    let vote = remains.vote;
+    let is_end_lost = remains.is_end_lost;
+    let readable = remains.last().unwrap_or_default();
+    let entries = remains.into_entries_from(applied.next_index());
+    let last = entries.last().map(|(position, _)| *position).or(applied.position).ok_or_else(|| {
+        Error::Recovery(
+            "nothing is left of this peer's data: use another surviving peer, or restore a backup"
+                .to_string(),
+        )
+    })?;
+
+    files::remove_dir(&dir.join(SALVAGED_LOG))?;
+    let wal = Wal::open(&WalConfig::new(dir.join(SALVAGED_LOG)), Expected::Nothing, Fatal::new())?;
+    if let Some(checkpoint) = applied.position {
+        wal.purge(checkpoint).map_err(|error| store::Error::io("writing to the log", error))?;
+    }
+    synced(|done| wal.save_vote(Vote { term: vote.term.max(readable.term), ..vote }, done)).await?;
+    synced(|done| wal.append(entries, done)).await?;
+    let damage = LogDamage { entries_lost: readable.index.saturating_sub(last.index), is_end_lost };
+    Ok((Arc::new(wal), store, damage))
+}
+
+async fn synced(write: impl FnOnce(store::wal::Completion) -> std::io::Result<()>) -> Result<(), Error> {
+    let failed = |error| Error::Store(store::Error::io("writing to the log", error));
+    let (done, synced) = oneshot::channel();
+    write(Box::new(move |result| drop(done.send(result)))).map_err(failed)?;
+    synced.await.unwrap_or_else(|error| Err(std::io::Error::other(error))).map_err(failed)
 }
 
 fn nobody(dir: &Path) -> Error {
@@ -106,6 +193,8 @@ struct StoppedPeer {
     state: State,
     last: LogPosition,
     vote: Vote,
+    /// Set if `wal` is the salvaged log.
+    damage: Option<LogDamage>,
     wal: Arc<Wal>,
     /// Kept open until the directory is unlocked.
     _store: Store,
@@ -116,7 +205,15 @@ impl StoppedPeer {
     async fn open(data: DataDir) -> Result<StoppedPeer, Error> {
         legacy::convert_alone(&data).await?;
         let identity = data.identity()?.ok_or_else(|| nobody(data.path()))?;
-        let (wal, opened) = open_store(&data, Expected::Log, Fatal::new()).await?;
+        let has_log = files::list(&data.path().join("log"))?.iter().any(|name| name.ends_with(".wal"));
+        let (wal, opened, damage) = match open_store(&data, Expected::Log, Fatal::new()).await {
+            Ok((wal, opened)) => (wal, opened, None),
+            Err(error) if !has_log || matches!(error, Error::Store(store::Error::Corrupt { .. })) => {
+                let (wal, store, damage) = salvage(data.path()).await?;
+                (wal, Opened::Ready(store), Some(damage))
+            }
+            Err(error) => return Err(error),
+        };
         let store = match opened {
             Opened::Ready(store) => store,
             Opened::NeedsSnapshot { store, .. } if let Some(own) = store.current_snapshot() => {
@@ -143,6 +240,7 @@ impl StoppedPeer {
             state,
             last,
             vote: held.vote.unwrap_or_default(),
+            damage,
             wal,
             _store: store,
             data,
@@ -182,25 +280,20 @@ impl StoppedPeer {
             // The checkpoint is ahead of the log, as after a conversion or a power failure. The log must not have a hole.
             self.wal.purge(self.last).map_err(|error| store::Error::io("writing to the log", error))?;
         }
-        self.synced(|done| self.wal.save_vote(Vote { term, committed: false, peer: own.0 }, done)).await?;
-        self.synced(|done| self.wal.append(entries, done)).await?;
+        synced(|done| self.wal.save_vote(Vote { term, committed: false, peer: own.0 }, done)).await?;
+        synced(|done| self.wal.append(entries, done)).await?;
         self.data.save_neighbours(&[])?;
         Ok(())
     }
 
-    async fn synced(
-        &self,
-        write: impl FnOnce(store::wal::Completion) -> std::io::Result<()>,
-    ) -> Result<(), Error> {
-        let failed = |error| Error::Store(store::Error::io("writing to the log", error));
-        let (done, synced) = oneshot::channel();
-        write(Box::new(move |result| drop(done.send(result)))).map_err(failed)?;
-        synced.await.unwrap_or_else(|error| Err(std::io::Error::other(error))).map_err(failed)
-    }
-
-    /// Drops the peer on a blocking thread, which unlocks its data directory.
-    async fn close(self) {
-        let _ = tokio::task::spawn_blocking(move || drop(self)).await;
+    /// Closes the log and the state on a blocking thread. The directory stays locked.
+    async fn close(self) -> Result<DataDir, Error> {
+        let closed = tokio::task::spawn_blocking(move || {
+            let StoppedPeer { wal, _store: store, data, .. } = self;
+            drop((wal, store));
+            data
+        });
+        closed.await.map_err(|error| Error::Recovery(error.to_string()))
     }
 }
 

@@ -103,6 +103,25 @@ async fn restore_into(
     Ok(identity)
 }
 
+/// Reads a backup of any release to its end, and checks that each piece is whole and none is missing.
+///
+/// # Errors
+/// [`Error::Backup`].
+#[doc(hidden)]
+pub async fn verify(source: Box<dyn Read + Send>) -> Result<(), Error> {
+    let (beginning, source) = peek(source).await?;
+    let read = tokio::task::spawn_blocking(move || {
+        let mut reader = if legacy::is_backup(&beginning) {
+            backup::Reader::begin_with_schema(source, legacy::BACKUP_SCHEMA)?.0
+        } else {
+            backup::Reader::begin(source)?.0
+        };
+        while reader.next_part()?.is_some() {}
+        Ok(())
+    });
+    read.await.map_err(|error| Error::Founding(error.to_string()))?.map_err(Error::Backup)
+}
+
 /// Returns the first bytes of a backup, which say what format it has, and the whole backup.
 async fn peek(mut source: Box<dyn Read + Send>) -> Result<(Vec<u8>, Box<dyn Read + Send>), Error> {
     let peeked = tokio::task::spawn_blocking(move || {

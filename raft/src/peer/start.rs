@@ -117,6 +117,7 @@ async fn start_parts(setup: PeerSetup, identity: Identity, expected: Expected) -
     };
     let consensus = raft_runtime.spawn(RaftEngine::start(parts)).await;
     let consensus = consensus.map_err(|error| Error::Founding(error.to_string()))??;
+    consensus.advertise(&addr);
 
     let (stopped_sender, stopped) = watch::channel(None);
     let own = Arc::new(loops::LoopContext {

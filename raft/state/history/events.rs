@@ -1,11 +1,13 @@
 //! Events: what people may want to look up later. Those of clients are chained, and form the audit trail.
 
-use std::ops::Bound;
+use std::ops::{Bound, RangeInclusive};
 use std::sync::Arc;
+use std::time::Duration;
 
+use crate::clock::in_words;
 use crate::{Notice, State};
 use rscaler_command::{Activity, Outcome, Refusals, Rejection, Reply};
-use rscaler_model::{Event, EventId, EventKind, Link, Origin, Revision, Timestamp};
+use rscaler_model::{Event, EventId, EventKind, Link, Origin, Revision, Timestamp, level};
 
 impl State {
     /// Records an event that happens now.
@@ -38,6 +40,23 @@ impl State {
         }
         let (id, at, origin) = (self.next_event(), self.globals.clock.wall, origin.clone());
         self.add_event(Event { id, at, origin, kind, message, revision: revision.flatten(), link: None });
+    }
+
+    /// Notes that the events which `record` records come from one request, so that they can be undone together.
+    pub(crate) fn record_batch(&mut self, origin: &Origin, record: impl FnOnce(&mut State)) {
+        let first = self.globals.next_event + 1;
+        record(self);
+        let last = self.globals.next_event;
+        if last > first && origin.actor.is_client() && self.level_in_log() >= level::SLIPS {
+            self.history.batches.insert(EventId(last), EventId(first));
+        }
+    }
+
+    /// The events of the request that has caused the event `id` by changing objects. Some may be deleted by now.
+    #[doc(hidden)]
+    pub fn batch_of(&self, id: EventId) -> RangeInclusive<EventId> {
+        let next = self.history.batches.range(id..).next();
+        next.map(|(last, first)| **first..=*last).filter(|batch| batch.contains(&id)).unwrap_or(id..=id)
     }
 
     fn next_event(&mut self) -> EventId {
@@ -82,6 +101,14 @@ impl State {
             Activity::CounterTrial { counter, what } => {
                 let what = &what[..what.floor_char_boundary(1024)];
                 (EventKind::CounterTried(counter.clone()), format!("counter `{counter}` was tried {what}"))
+            }
+            Activity::DiskFilling { peer, seconds_left } => {
+                let left = in_words(Duration::from_secs(u64::from(*seconds_left)));
+                let message = format!(
+                    "the disk of {} will be full in about {left}, and monitoring then stops: enlarge it, or lower `keep_bytes`",
+                    self.peer_called(*peer)
+                );
+                (EventKind::PeerChanged(*peer), message)
             }
             Activity::Backup => (EventKind::BackupTaken, "a backup was requested".to_string()),
             Activity::LeaderTransfer(peer) => {

@@ -144,7 +144,7 @@ impl State {
 
     /// Deletes the events of the audit trail that are older than the settings say.
     pub(super) fn expire_audit(&mut self) {
-        let oldest = self.globals.clock.expiry - self.settings().keep_audit;
+        let oldest = self.globals.clock.expiry - self.keep_limits().audit;
         let is_old = |id: &&EventId| self.history.events.get(*id).is_some_and(|event| event.at < oldest);
         let old = self.history.retention.audit_by_age.iter().take(FORGOTTEN_MAX / 4).take_while(is_old);
         for id in old.copied().collect::<Vec<_>>() {
@@ -155,6 +155,7 @@ impl State {
     fn forget_event(&mut self, id: EventId) {
         self.forget_details(id);
         let Some(event) = self.history.events.remove(&id) else { return };
+        self.history.batches.remove(&id);
         let Retention { events, audit, audit_by_age, .. } = &mut self.history.retention;
         let kept = if audit_by_age.remove(&id) { audit } else { events };
         kept.remove(&event.source(), id, event_bytes(&event));

@@ -10,6 +10,8 @@ use crate::storage::topic::tables;
 tables! {
     stored {
         events: Table<EventId, Event> = Table::new(prefix::EVENTS),
+        /// For each request that has changed several objects: its first event, by its last one.
+        batches: Table<EventId, EventId> = Table::new(prefix::BATCHES),
     }
     derived {
         /// Finished runs, their output and events by owner, to decide what is deleted first.

@@ -82,9 +82,11 @@ impl State {
     pub(crate) fn configure(&mut self, index: u64, origin: &Origin, changes: &[Change]) -> Outcome {
         self.check_machines(changes)?;
         let (preview, keys) = self.draft(index, changes)?;
-        for (changed, objects) in preview.changed.iter().zip(&preview.objects) {
-            self.record_change(origin, changed, objects);
-        }
+        self.record_batch(origin, |state| {
+            for (changed, objects) in preview.changed.iter().zip(&preview.objects) {
+                state.record_change(origin, changed, objects);
+            }
+        });
         self.count_nodes_of_people(&preview, &keys);
         Ok(self.put_drafted(preview, keys))
     }

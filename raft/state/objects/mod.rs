@@ -2,6 +2,7 @@
 
 pub(super) mod config;
 pub(super) mod config_size;
+pub(super) mod deletion_delay;
 pub(super) mod files;
 pub(super) mod host_keys;
 pub(super) mod logins;

@@ -1,5 +1,5 @@
-//! Deletes what is left of deleted nodes and counters: the results of their checks, and the samples of counters. The samples of
-//! a node stay (see `former_nodes`), unless it was deleted while some peer was too old for that.
+//! Deletes what is left of deleted nodes and counters: the results of their checks. Their samples stay until retention ends
+//! (for nodes, see `former_nodes`), unless they were deleted while some peer was too old for that.
 //!
 //! This can be a hundred times as much as the objects themselves, and more than one entry may delete. So the entry that
 //! deletes objects deletes a part of it, and later ticks delete the rest. Until that is done, no object may be created with
@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::State;
 use crate::triggers::forget::FORGOTTEN_MAX;
 use rscaler_command::{Rejection, RejectionKind};
-use rscaler_model::{Kind, Name, stored};
+use rscaler_model::{Kind, Name, level, stored};
 
 /// The most work that one entry does here, measured in rows of checks. Takes about 5 ms.
 const WORK_MAX: usize = if cfg!(test) { 64 } else { 4_096 };
@@ -29,6 +29,11 @@ impl State {
     /// Notes that a node or counter was deleted, so that its data is deleted, too.
     pub(crate) fn leave_for_deletion(&mut self, kind: Kind, name: &Name) {
         self.objects.pending_deletions.insert((kind, name.clone()), PendingDeletion::default());
+    }
+
+    /// Whether a deleted counter leaves its series to the next counter of its name.
+    pub(crate) fn keeps_samples_of_counters(&self) -> bool {
+        self.level_in_log() >= level::SLIPS
     }
 
     /// Deletes a part of what is left of deleted objects. What triggers have to forget comes first, because the triggers
@@ -73,6 +78,7 @@ impl State {
             let max = left.div_ceil(SERIES_COST);
             let series = match kind {
                 Kind::Node => self.series.remove_some_of_node(name.as_str(), max),
+                _ if self.keeps_samples_of_counters() => Vec::new(),
                 _ => self.series.remove_some_of_counter(name.as_str(), max),
             };
             *left = left.saturating_sub(series.len() * SERIES_COST);
@@ -101,7 +107,8 @@ impl State {
             Kind::Node => (self.checks_at(name).count(), self.series.count_of_node(name.as_str())),
             _ => {
                 let nodes = self.objects.nodes.values().map(std::collections::BTreeSet::len).sum();
-                (nodes, self.series.count_of_counter(name.as_str()))
+                let series = self.series.count_of_counter(name.as_str());
+                (nodes, if self.keeps_samples_of_counters() { 0 } else { series })
             }
         };
         checks + series * SERIES_COST + 2
@@ -198,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn a_counter_goes_from_all_nodes_and_leaves_nothing() {
+    fn in_an_older_log_a_counter_goes_from_all_nodes_and_leaves_nothing() {
         let (mut driver, _) = begin();
         driver.try_delete(Kind::Counter, "load1").unwrap();
         assert_eq!(checks_seen(&driver), 0);
@@ -207,5 +214,32 @@ mod tests {
             driver.restart();
         }
         assert_eq!((driver.state.series().status().series, driver.state.samples.checks().len()), (0, 0));
+    }
+
+    #[test]
+    fn a_counter_that_comes_back_has_its_series_again() {
+        let (mut driver, _) = begin();
+        driver.use_level();
+        let series = driver.state.series().of_counter("load1");
+        driver.try_delete(Kind::Counter, "load1").unwrap();
+        driver.pass(20_000);
+        driver.restart();
+        assert_eq!(driver.state.samples.checks().len(), 0);
+        driver.put("load1", counter(10));
+        assert_eq!(driver.push(&[("web00", 20, 2.0)]), 1);
+        assert_eq!((series.len(), driver.state.series().of_counter("load1")), (NODES, series));
+    }
+
+    #[test]
+    fn the_series_of_a_deleted_counter_make_room_if_a_quota_is_full() {
+        let (mut driver, _) = begin();
+        driver.use_level();
+        let series = |driver: &Driver| driver.state.series().count_of_counter("load1");
+        driver.state.series_mut().set_quotas(rscaler_series::Quotas { all: NODES, ..Default::default() });
+        driver.pass(200_000);
+        assert_eq!(series(&driver), NODES);
+        driver.try_delete(Kind::Counter, "load1").unwrap();
+        driver.pass(20_000);
+        assert!((1..NODES).contains(&series(&driver)), "{}", series(&driver));
     }
 }

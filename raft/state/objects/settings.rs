@@ -3,13 +3,16 @@
 use std::time::Duration;
 
 use super::validate::receivers;
-use crate::{SampleRoom, State};
+use crate::{KeepLimits, STALL_GRACE, SampleRoom, State};
 use rscaler_command::{FieldError, Outcome, Rejection, RejectionKind, Reply};
-use rscaler_model::{DAY, EventKind, Kind, Origin, PlaneSettings, Settings, ValidationErrors};
+use rscaler_model::{DAY, EventKind, Kind, Origin, PlaneSettings, ValidationErrors};
 use rscaler_series::{INDEX_MAX, Retention};
 
 const KEEP_LEAST: Duration = Duration::from_secs(3600);
 const KEEP_MOST: Duration = Duration::from_secs(3660 * 24 * 3600);
+/// A peer stops its work five seconds before the grace ends, and first asks for its session for five.
+const STALL_GRACE_MIN: Duration = Duration::from_secs(10);
+const STALL_GRACE_MAX: Duration = Duration::from_secs(600);
 
 impl State {
     pub(crate) fn change_settings(
@@ -40,14 +43,17 @@ impl State {
                 "samples are kept for an hour to ten years",
             );
         }
-        let index = self.series.index_bytes_under(&self.series_rules(retention(settings), keep_bytes));
+        let index =
+            self.series.index_bytes_under(&self.series_rules(KeepLimits::of(wanted).retention(), keep_bytes));
         if index > INDEX_MAX.max(self.series.index_reserved_bytes()) {
-            let Retention { raw, five_minutes, hour } = self.retention();
+            let Retention { raw, five_minutes, hour } = self.wanted_retention();
             let longer = kept.iter().zip([raw, five_minutes, hour]).find(|((_, new), old)| new > old);
             let (needed, max) = (index >> 20, INDEX_MAX >> 20);
             errors.fail(longer.map_or("/keep_raw", |((pointer, _), _)| pointer), format!("the index of the present series would take {needed} MiB of memory, and may take {max}: keep samples for a shorter time"));
         }
         errors.duration("/keep_audit", settings.keep_audit, DAY, KEEP_MOST);
+        let stall_grace = wanted.stall_grace.unwrap_or(STALL_GRACE);
+        errors.duration("/stall_grace", stall_grace, STALL_GRACE_MIN, STALL_GRACE_MAX);
         errors.require(
             keep_bytes.is_none_or(|bytes| bytes >= SampleRoom::KEEP_BYTES_MIN),
             "/keep_bytes",
@@ -75,6 +81,7 @@ impl State {
             let message = format!("{}: {}", fields[0].pointer, fields[0].detail);
             return Err(Rejection { kind: RejectionKind::Invalid, message, fields });
         }
+        self.check_stall_grace(stall_grace)?;
         let before = self.plane_settings();
         if before != *wanted {
             let mut message = "settings were changed".to_string();
@@ -85,6 +92,7 @@ impl State {
                 message +=
                     &format!(": `keep_bytes` from {} to {}", text(before.keep_bytes), text(keep_bytes));
             }
+            self.delay_deletions(origin, wanted);
             self.store_settings(wanted.clone());
             if before.basic.notify.is_empty() && !settings.notify.is_empty() {
                 let triggers: Vec<_> = self.objects_of(Kind::Trigger).map(|(name, _)| name.clone()).collect();
@@ -97,11 +105,8 @@ impl State {
         Ok(Reply::Settings { version: self.globals.settings_version })
     }
 
-    pub(crate) fn retention(&self) -> Retention {
-        retention(self.settings())
+    /// The retention that the settings ask for. What is deleted goes by [`State::keep_limits`].
+    pub(crate) fn wanted_retention(&self) -> Retention {
+        KeepLimits::of(&self.globals.settings).retention()
     }
-}
-
-fn retention(settings: &Settings) -> Retention {
-    Retention { raw: settings.keep_raw, five_minutes: settings.keep_five_minutes, hour: settings.keep_hours }
 }

@@ -1,7 +1,7 @@
 //! Sessions of peers that have stopped answering, but may come back.
 //!
 //! ```text
-//!           not renewed in time               STALL_GRACE is over, or its process is gone
+//!           not renewed in time               its grace is over, or its process is gone
 //!   live -------------------------> stalled ----------------------------------------------> ended
 //!     ^                                |
 //!     +---- opened with the same boot -+
@@ -11,8 +11,10 @@
 //! keeps the tasks that run.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::{Notice, SESSION_TTL, STALL_GRACE, State};
+use rscaler_command::Rejection;
 use rscaler_model::level;
 use rscaler_model::{Actor, EventKind, PeerId, Session};
 
@@ -20,6 +22,28 @@ impl State {
     /// Whether sessions outlast their leases, and lost commands are resumed. True once all peers know this.
     pub fn outlasts_stalls(&self) -> bool {
         self.level_in_log() >= level::STALLS
+    }
+
+    /// How long a stalled session keeps its running tasks.
+    #[doc(hidden)]
+    pub fn stall_grace(&self) -> Duration {
+        self.globals.settings.stall_grace.unwrap_or(STALL_GRACE)
+    }
+
+    /// Refuses a change of the grace while it applies to some task. A peer that is cut off at this moment would go on by the
+    /// old one, while another peer gets its task. A peer that takes a task later has applied the change before.
+    pub(crate) fn check_stall_grace(&self, wanted: Duration) -> Result<(), Rejection> {
+        let grace = self.stall_grace();
+        let sessions = self.peers.sessions.iter().chain(self.peers.stalled.iter());
+        let mut busy = sessions
+            .filter(|(peer, _)| wanted < grace || wanted > grace && self.peers.stalled.contains(peer));
+        match busy.find(|(_, session)| !self.tasks_of_session(session.epoch).is_empty()) {
+            None => Ok(()),
+            Some((peer, _)) => Err(Rejection::conflict(format!(
+                "`stall_grace` can't be changed while {} has tasks: try again when they have ended",
+                self.peer_called(*peer)
+            ))),
+        }
     }
 
     /// The sessions that were not renewed in time, and still have their running tasks.
@@ -38,7 +62,7 @@ impl State {
 
     pub(crate) fn stall_session(&mut self, peer: PeerId) {
         let Some(session) = self.peers.sessions.remove(&peer) else { return };
-        let expires = self.globals.clock.elapsed + STALL_GRACE;
+        let expires = self.globals.clock.elapsed + self.stall_grace();
         self.peers.stalled.insert(peer, Session { expires, ..Session::clone(&session) });
         let called = self.peer_called(peer);
         let message = format!("{called} does not answer: other peers take its nodes");
@@ -69,7 +93,7 @@ impl State {
         let now = self.globals.clock.elapsed;
         let over = self.peers.stalled.iter().filter(|(_, session)| session.expires <= now);
         for peer in over.map(|(peer, _)| *peer).collect::<Vec<_>>() {
-            self.lose_session(peer, &format!("it did not answer for {} s", STALL_GRACE.as_secs()));
+            self.lose_session(peer, &format!("it did not answer for {} s", self.stall_grace().as_secs()));
         }
     }
 

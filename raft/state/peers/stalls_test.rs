@@ -134,3 +134,25 @@ fn a_peer_does_not_read_on_past_a_level_that_it_does_not_know() {
     assert!(read(FEATURE_LEVEL).is_ok());
     assert!(matches!(read(FEATURE_LEVEL + 1), Err(rscaler_codec::Error::UnknownSchema { .. })));
 }
+
+#[test]
+fn the_grace_is_a_setting_that_is_not_shortened_under_a_running_task() {
+    let shorten = |driver: &mut Driver| {
+        let mut settings = Box::new(driver.state.plane_settings());
+        settings.stall_grace = Some(secs(10));
+        driver.apply(Command::PutSettings { settings, version: None })
+    };
+    let (mut driver, _) = with_task(pause());
+    driver.begin(1);
+    assert_eq!(shorten(&mut driver).unwrap_err().kind, RejectionKind::Conflict);
+    driver.finish(1, EndingResult::Succeeded);
+    shorten(&mut driver).unwrap();
+
+    driver.run_on_web(pause());
+    driver.begin(2);
+    let peer = driver.task(2).executor.unwrap().peer;
+    stall(&mut driver, peer, 11_000);
+    assert_eq!(driver.task(2).state, TaskState::Running);
+    driver.pass(1_000);
+    assert_eq!(driver.task(2).state, TaskState::Lost);
+}

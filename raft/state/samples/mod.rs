@@ -20,7 +20,7 @@ use std::time::Duration;
 pub(super) use tables::Tables;
 
 use super::tasks::shorten;
-use super::{Notice, State};
+use super::{Notice, SCALING_COUNTER, State};
 use rscaler_command::{
     CheckBatch, CheckReport, Collected, Outcome, Rejection, Reply, RowSeries, SampleBatch, SampleSource,
 };
@@ -248,9 +248,15 @@ impl State {
                 SeriesId(0)
             }
         };
-        let retention = self.retention();
+        let retention = self.keep_limits().retention();
         let at = At { index, now_ms: self.globals.clock.expiry.0 };
-        let expired = self.series.expire(at, &retention, from);
+        let counters = self.objects_of(Kind::Counter).map(|(name, _)| name.clone());
+        let counters: Option<Vec<Name>> = self.keeps_samples_of_counters().then(|| counters.collect());
+        let is_deleted = |counter: &str| {
+            let is_missing = |all: &Vec<Name>| all.binary_search_by(|it| it.as_str().cmp(counter)).is_err();
+            counter != SCALING_COUNTER && counters.as_ref().is_some_and(is_missing)
+        };
+        let expired = self.series.expire_abandoned(at, &retention, from, &is_deleted);
         self.globals.expire_next = expired.next;
         self.series_forgotten(&expired.series);
     }

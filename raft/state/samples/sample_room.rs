@@ -62,7 +62,7 @@ impl State {
     }
 
     pub(crate) fn follow_series_rules(&mut self) {
-        self.series.follow(self.series_rules(self.retention(), self.keep_bytes()));
+        self.series.follow(self.series_rules(self.wanted_retention(), self.keep_bytes()));
     }
 
     /// The rules that hold with these settings.
@@ -103,7 +103,7 @@ impl State {
 
     pub(crate) fn cut_samples(&mut self, before: Timestamp, keep_bytes: u64) -> Outcome {
         let mut room = self.room_row();
-        if self.keep_bytes() != Some(keep_bytes) {
+        if self.keep_limits().bytes != Some(keep_bytes) {
             return Err(Rejection::stale("`keep_bytes` was changed since the samples were measured"));
         }
         let Some(before) = self.effective_cut(before) else { return Ok(Reply::Done) };

@@ -46,3 +46,4 @@ pub(crate) const PROJECTS: u8 = b'w';
 pub(crate) const PROJECT_ARCHIVES: u8 = b'x';
 pub(crate) const PROJECT_PIECES: u8 = b'y';
 pub(crate) const USED_VERSIONS: u8 = b'z';
+pub(crate) const BATCHES: u8 = b'o';

@@ -296,7 +296,7 @@ impl State {
     }
 
     /// The tasks that a session has, oldest first.
-    fn tasks_of_session(&self, session: u64) -> Vec<Arc<Task>> {
+    pub(super) fn tasks_of_session(&self, session: u64) -> Vec<Arc<Task>> {
         let held = self.tasks.deadlines.iter().filter_map(|(_, id)| self.tasks.by_id.get(id));
         let mut tasks: Vec<Arc<Task>> =
             held.filter(|task| task.executor.is_some_and(|e| e.session == session)).cloned().collect();

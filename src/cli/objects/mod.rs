@@ -3,6 +3,7 @@
 pub(super) mod edit;
 pub(super) mod export;
 pub(super) mod files;
+pub(super) mod history;
 pub(super) mod kind;
 pub(super) mod projects;
 pub(super) mod sort;
@@ -13,7 +14,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use rscaler_client::{Client, Error, ITEMS_MAX};
-use rscaler_types::{ApplyOptions, Difference, Kind, Name};
+use rscaler_types::{Applied, ApplyAnswer, ApplyOptions, Difference, Kind, Name};
 use serde_json::{Value, json};
 
 use super::complete;
@@ -38,6 +39,9 @@ pub struct ApplyArgs {
     /// Delete objects that are not in the documents
     #[arg(long)]
     prune: bool,
+    /// With --prune: delete only objects with these labels, such as `app=web`
+    #[arg(short = 'l', long, value_name = "LABELS", requires = "prune")]
+    label: Option<String>,
     /// Do not ask for confirmation before pruning
     #[arg(long)]
     yes: bool,
@@ -82,31 +86,32 @@ pub(crate) async fn apply(client: &Client, format: Format, args: ApplyArgs) -> D
         return Ok(());
     }
     let documents = sources.documents();
-    let apply = async |options| {
+    let apply = async |dry_run| {
+        let options = ApplyOptions { dry_run, prune: args.prune, selector: args.label.clone() };
         client.apply_values(&documents, &options).await.map_err(|error| sources.explain(error.into()))
     };
-    if args.prune && !args.dry_run {
-        let plan = apply(ApplyOptions { dry_run: true, prune: true, selector: None }).await?;
-        let gone = plan.changes.iter().filter(|change| change.effect == "deleted").count();
-        if gone > 0 {
-            confirm(args.yes, &format!("delete {gone} objects that the documents do not have"))?;
+    if args.prune && !args.dry_run && !args.yes {
+        let plan = apply(true).await?;
+        let gone: Vec<&Applied> = plan.changes.iter().filter(|change| change.effect == "deleted").collect();
+        for change in &gone {
+            eprintln!("{}", heading(change, true));
+        }
+        if !gone.is_empty() {
+            let objects =
+                if gone.len() == 1 { "1 object".to_string() } else { format!("{} objects", gone.len()) };
+            confirm(args.yes, &format!("delete {objects} that the documents do not have"))?;
         }
     }
-    let answer = apply(ApplyOptions { dry_run: args.dry_run, prune: args.prune, selector: None }).await?;
+    print_applied(format, &apply(args.dry_run).await?)
+}
+
+fn print_applied(format: Format, answer: &ApplyAnswer) -> Done {
     warn(answer.changes.iter().flat_map(|change| &change.warnings));
     if format != Format::Table {
-        return output::object(format, &answer);
+        return output::object(format, answer);
     }
     for change in &answer.changes {
-        let effect = cell(&change.effect);
-        let words = if args.dry_run { format!("would be {effect}") } else { effect.clone() };
-        let shown = match effect.as_str() {
-            "created" => output::coloured(&words, 32),
-            "updated" => output::coloured(&words, 33),
-            "deleted" => output::coloured(&words, 31),
-            _ => effect,
-        };
-        output::say(&format!("{}/{} {shown}", cell(&change.kind), cell(&change.name)))?;
+        output::say(&heading(change, answer.dry_run))?;
         for difference in &change.diff {
             output::say(&format!("  {}", describe(difference)))?;
         }
@@ -114,10 +119,26 @@ pub(crate) async fn apply(client: &Client, format: Format, args: ApplyArgs) -> D
             output::say(&format!("  token: {token}"))?;
         }
     }
-    if args.dry_run {
+    if answer.dry_run {
         eprintln!("nothing was changed: this was a dry run");
     }
     Ok(())
+}
+
+/// `node/web01 would be deleted`
+fn heading(change: &Applied, dry_run: bool) -> String {
+    let effect = cell(&change.effect);
+    let words = if dry_run { format!("would be {effect}") } else { effect.clone() };
+    let shown = match effect.as_str() {
+        "created" => output::coloured(&words, 32),
+        "updated" => output::coloured(&words, 33),
+        "deleted" => output::coloured(&words, 31),
+        _ => effect,
+    };
+    match change.name.as_str() {
+        "" => format!("{} {shown}", cell(&change.kind)),
+        name => format!("{}/{} {shown}", cell(&change.kind), cell(&name)),
+    }
 }
 
 /// Prints what a peer has warned of.

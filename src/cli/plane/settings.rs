@@ -21,6 +21,9 @@ pub enum SettingsCommand {
         /// The settings to change, as NAME=VALUE
         #[arg(required = true, value_name = "NAME=VALUE")]
         changes: Vec<String>,
+        /// Delete at once what a shorter retention or a lower keep_bytes no longer keeps. Default: after an hour
+        #[arg(long)]
+        now: bool,
     },
 }
 
@@ -51,9 +54,9 @@ pub enum HostKeysCommand {
 }
 
 pub(crate) async fn settings(client: &Client, format: Format, command: SettingsCommand) -> Done {
-    match command {
-        SettingsCommand::Show => output::object(format, &client.settings().await?),
-        SettingsCommand::Set { changes } => {
+    let (settings, warnings) = match command {
+        SettingsCommand::Show => client.all_settings().await?,
+        SettingsCommand::Set { changes, now } => {
             let mut patch = Map::new();
             for change in changes {
                 let (name, value) = change.split_once('=').ok_or_else(|| {
@@ -66,9 +69,15 @@ pub(crate) async fn settings(client: &Client, format: Format, command: SettingsC
                 };
                 patch.insert(name.to_string(), value);
             }
-            output::object(format, &client.change_settings(&Value::Object(patch)).await?)
+            client.change_all_settings(&Value::Object(patch), now).await?
         }
+    };
+    output::object(format, &settings)?;
+    crate::objects::warn(&warnings);
+    if !warnings.is_empty() {
+        eprintln!("to delete them at once, give `rscaler settings set` the flag --now");
     }
+    Ok(())
 }
 
 pub(crate) async fn host_keys(client: &Client, format: Format, command: HostKeysCommand) -> Done {

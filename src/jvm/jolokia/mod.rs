@@ -108,6 +108,8 @@ impl Jolokia {
             };
             Fault::new(kind, format!("{}: {why}{hint}", self.url))
         };
+        rscaler_sockets::check_room()
+            .map_err(|error| Fault::new(FaultKind::Unavailable, error.to_string()))?;
         let mut response = request.send().await.map_err(|error| failed(error, FaultKind::Unreachable))?;
         let status = response.status();
         self.check_status(status)?;

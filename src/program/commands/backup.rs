@@ -1,28 +1,41 @@
 //! `backup` and `restore`.
 
 use std::fs::{File, OpenOptions};
-use std::io::{BufReader, Write};
+use std::io::{BufReader, IsTerminal, Read, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use futures::StreamExt;
 use rscaler_client::Client;
+use rscaler_model::secrets::Keyring;
 use rscaler_raft::peer::{self, PeerConfig};
 use rscaler_util::durable;
 use tokio::signal::unix::{SignalKind, signal};
 
+use crate::server::admin_token;
+use rscaler_cli::connection;
+use rscaler_cli::context::Where;
 use rscaler_cli::failure::{Done, Failure};
 
 #[derive(Args, Debug)]
 pub(crate) struct BackupArgs {
-    /// File to write; it must not exist yet
+    /// File to write, which must not exist yet; `-` is standard output
     file: PathBuf,
+    /// Back up what the answering peer has. This needs no majority, and may lack the newest changes
+    #[arg(long, conflicts_with = "verify")]
+    stale: bool,
+    /// Write nothing, but check that FILE is a whole backup; `-` is standard input
+    #[arg(long)]
+    verify: bool,
+    /// With --verify: also check that this keyring opens it, by restoring it into a temporary directory
+    #[arg(long, value_name = "FILE", requires = "verify")]
+    keyring: Option<PathBuf>,
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct RestoreArgs {
-    /// Backup file to restore
+    /// Backup file to restore; `-` is standard input
     file: PathBuf,
     /// The data directory of the new control plane's first peer; must be empty
     #[arg(long, value_name = "DIR")]
@@ -41,7 +54,36 @@ pub(crate) struct RestoreArgs {
     name: String,
 }
 
-pub(crate) async fn backup(client: &Client, args: BackupArgs) -> Done {
+pub(crate) async fn backup(at: &Where, args: BackupArgs) -> Done {
+    if args.verify {
+        return verify(&args).await;
+    }
+    let client = connection::open(at)?;
+    let is_stdout = [Path::new("-"), Path::new("/dev/stdout")].contains(&args.file.as_path());
+    if is_stdout {
+        to_stdout(&client, args.stale).await?
+    } else {
+        to_file(&client, &args).await?
+    }
+    eprintln!(
+        "to restore it, the keyring of one of the peers is needed too: keep a copy apart from this file"
+    );
+    Ok(())
+}
+
+async fn to_stdout(client: &Client, is_stale: bool) -> Done {
+    let mut out = std::io::stdout();
+    if out.is_terminal() {
+        return Err(Failure::Usage(
+            "a backup is not text: redirect standard output, or name a file".to_string(),
+        ));
+    }
+    let bytes = write_backup(client, is_stale, &mut out).await?;
+    eprintln!("{bytes} bytes written");
+    Ok(())
+}
+
+async fn to_file(client: &Client, args: &BackupArgs) -> Done {
     let cannot = |path: &Path, error: std::io::Error| {
         Failure::Failed(format!("cannot write {}: {error}", path.display()))
     };
@@ -62,8 +104,14 @@ pub(crate) async fn backup(client: &Client, args: BackupArgs) -> Done {
         .mode(0o600)
         .open(&partial)
         .map_err(|error| cannot(&partial, error))?;
+    let write = async {
+        let bytes = write_backup(client, args.stale, &mut out).await?;
+        out.sync_all().map_err(|error| cannot(&partial, error))?;
+        peer::verify(open(&partial)?).await.map_err(failed)?;
+        Ok(bytes)
+    };
     let written = tokio::select! {
-        written = write_backup(client, &mut out) => written,
+        written = write => written,
         _ = interrupt.recv() => Err(Failure::Status(130)),
         _ = terminate.recv() => Err(Failure::Status(143)),
     };
@@ -77,14 +125,11 @@ pub(crate) async fn backup(client: &Client, args: BackupArgs) -> Done {
         let _ = std::fs::remove_file(&partial);
     }
     eprintln!("{} bytes in {}", kept?, args.file.display());
-    eprintln!(
-        "to restore it, the keyring of one of the peers is needed too: keep a copy apart from this file"
-    );
     Ok(())
 }
 
-async fn write_backup(client: &Client, out: &mut File) -> Result<u64, Failure> {
-    let mut stream = client.backup().await?;
+async fn write_backup(client: &Client, is_stale: bool, out: &mut impl Write) -> Result<u64, Failure> {
+    let mut stream = if is_stale { client.stale_backup().await? } else { client.backup().await? };
     let mut bytes = 0;
     while let Some(piece) = stream.next().await {
         let piece = match piece {
@@ -98,27 +143,69 @@ async fn write_backup(client: &Client, out: &mut File) -> Result<u64, Failure> {
                 )));
             }
         };
-        out.write_all(&piece)?;
+        // Not with `?`, which takes a closed pipe for a reader that has seen enough.
+        out.write_all(&piece).and_then(|()| out.flush()).map_err(|error| {
+            Failure::Failed(format!("the backup can't be written after {bytes} bytes: {error}"))
+        })?;
         bytes += piece.len() as u64;
     }
-    out.sync_all()?;
     Ok(bytes)
 }
 
-pub(crate) async fn restore(args: RestoreArgs) -> Done {
-    let cannot = |what: &PathBuf, error: std::io::Error| {
-        Failure::Failed(format!("cannot read {}: {error}", what.display()))
+async fn verify(args: &BackupArgs) -> Done {
+    let source = open(&args.file)?;
+    let Some(keyring) = &args.keyring else {
+        peer::verify(source).await.map_err(failed)?;
+        eprintln!("the backup is whole; with --keyring, this also checks that the keyring opens it");
+        return Ok(());
     };
-    let keyring = std::fs::read(&args.keyring).map_err(|error| cannot(&args.keyring, error))?;
-    let keyring = peer::read_keyring(&keyring)
-        .map_err(|error| Failure::Failed(format!("{} is no keyring: {error}", args.keyring.display())))?;
-    let file = File::open(&args.file).map_err(|error| cannot(&args.file, error))?;
+    let keyring = read_keyring(keyring)?;
+    let dir = tempfile::tempdir()?;
+    eprintln!("restoring into {}, which is deleted afterwards", dir.path().display());
+    // The peer is never started, so it contacts nothing.
+    let config = PeerConfig::new(dir.path(), "trial", "127.0.0.1:0", "http://127.0.0.1:7700");
+    peer::restore(config, &keyring, source).await.map_err(failed)?;
+    eprintln!("the backup is whole, and the keyring opens it");
+    Ok(())
+}
+
+fn failed(error: peer::Error) -> Failure {
+    let error = match error {
+        // Its own words are about restoring, which is wrong for a backup that is written or verified.
+        peer::Error::Backup(cause) => anyhow::Error::from(cause).context("the backup can't be used"),
+        other => other.into(),
+    };
+    Failure::Failed(format!("{error:#}"))
+}
+
+fn unreadable(path: &Path, error: &std::io::Error) -> Failure {
+    Failure::Failed(format!("cannot read {}: {error}", path.display()))
+}
+
+fn open(path: &Path) -> Result<Box<dyn Read + Send>, Failure> {
+    if path == Path::new("-") {
+        return Ok(Box::new(std::io::stdin()));
+    }
+    let file = File::open(path).map_err(|error| unreadable(path, &error))?;
+    Ok(Box::new(BufReader::new(file)))
+}
+
+fn read_keyring(path: &Path) -> Result<Keyring, Failure> {
+    let bytes = std::fs::read(path).map_err(|error| unreadable(path, &error))?;
+    peer::read_keyring(&bytes)
+        .map_err(|error| Failure::Failed(format!("{} is no keyring: {error}", path.display())))
+}
+
+pub(crate) async fn restore(args: RestoreArgs) -> Done {
+    let keyring = read_keyring(&args.keyring)?;
+    let source = open(&args.file)?;
     let api_url = format!("http://{}", args.api);
     let config = PeerConfig::new(&args.data_dir, &args.name, &args.peer, api_url);
-    let identity = peer::restore(config, &keyring, BufReader::new(file))
-        .await
-        .map_err(|error| Failure::Failed(format!("{:#}", anyhow::Error::from(error))))?;
-    eprintln!("restored as peer {} of a new control plane; start it with", identity.peer);
+    let identity = peer::restore(config, &keyring, source).await.map_err(failed)?;
+    admin_token::request(&args.data_dir)?;
+    let token = args.data_dir.join(admin_token::FILE);
+    eprintln!("restored as peer {} of a new control plane", identity.peer);
+    eprintln!("it writes a new admin token to {} when you start it with", token.display());
     println!(
         "rscaler server --data-dir {} --api {} --peer {} --name {}",
         args.data_dir.display(),

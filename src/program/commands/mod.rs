@@ -3,6 +3,7 @@
 //!
 //! Exit status: 0 done, 1 failed, 2 wrong usage, 3 no peer answered. `run` exits with the status of its worst task.
 
+mod admin_token;
 mod backup;
 mod doctor;
 mod man;
@@ -16,7 +17,7 @@ use std::process::ExitCode;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{CommandFactory, Parser, Subcommand};
 use clap_complete::Shell;
-use rscaler_cli::{AdminCommand, FleetCommand, complete, connection, output};
+use rscaler_cli::{AdminCommand, FleetCommand, complete, output};
 
 use rscaler_cli::context::Where;
 use rscaler_cli::failure::Done;
@@ -59,12 +60,14 @@ enum Command {
     Fleet(Box<FleetCommand>),
     /// Look for problems of the peers and their work, and say what to do about them
     Doctor(doctor::DoctorArgs),
-    /// Write a backup to a file
+    /// Write a backup to a file, or verify one
     Backup(backup::BackupArgs),
     /// Start a new control plane from a backup
     Restore(backup::RestoreArgs),
-    /// Continue with one peer after most peers are permanently lost
+    /// Continue with one peer after most peers are permanently lost, or with a damaged log
     Recover(recover::RecoverArgs),
+    /// Print a new admin token, if all tokens and passwords are lost. Needs root on a peer
+    AdminToken(admin_token::AdminTokenArgs),
     #[command(flatten)]
     Admin(AdminCommand),
     /// Run the child process that talks to JVMs. Started by a peer
@@ -159,7 +162,8 @@ pub fn main() -> ExitCode {
     if let Command::JvmShop { libjvm, port } = &cli.command {
         return rscaler_jvm::run_shop(libjvm, *port);
     }
-    if matches!(cli.command, Command::Server(_) | Command::Demo(_) | Command::Restore(_)) {
+    if matches!(cli.command, Command::Server(_) | Command::Demo(_) | Command::Restore(_) | Command::Backup(_))
+    {
         keep_files_private();
     }
     if matches!(&cli.command, Command::Fleet(command) if matches!(**command, FleetCommand::Ssh(_) | FleetCommand::Cp(_)))
@@ -238,7 +242,8 @@ async fn dispatch(cli: Cli) -> Done {
         Command::Restore(args) => backup::restore(args).await,
         Command::Recover(args) => recover::recover(format, args).await,
         Command::Completions { shell } => output::say(&complete::script(shell)?),
-        Command::Backup(args) => backup::backup(&connection::open(&at)?, args).await,
+        Command::AdminToken(args) => admin_token::run(args).await,
+        Command::Backup(args) => backup::backup(&at, args).await,
     }
 }
 

@@ -1,10 +1,11 @@
-//! `recover`: continues the control plane with one surviving peer after most peers are lost.
+//! `recover`: continues the control plane with one surviving peer after most peers are lost, or with what is left
+//! of a damaged log.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use rscaler_raft::peer::{self, Survivor};
+use rscaler_raft::peer::{self, LogDamage, Survivor};
 use serde_json::json;
 use tokio::net::TcpStream;
 
@@ -34,14 +35,17 @@ pub(crate) async fn recover(format: Format, args: RecoverArgs) -> Done {
     if !args.dry_run {
         check_can_ask(args.yes, "go on with this survivor alone")?;
     }
-    let survivor = peer::survey(&args.data_dir).await.map_err(failed)?;
-    let found = describe(&survivor);
+    let (survivor, damage) = peer::survey_with_damage(&args.data_dir).await.map_err(failed)?;
+    let mut found = describe(&survivor);
+    if let Some(damage) = damage {
+        found["damage"] = json!(describe_damage(damage));
+    }
     if args.dry_run {
         return output::object(format, &found);
     }
     let own = survivor.identity.peer;
     let others: Vec<_> = survivor.peers.iter().filter(|(id, _)| *id != own).collect();
-    if others.is_empty() {
+    if others.is_empty() && damage.is_none() {
         return Err(Failure::Failed(format!("peer {own} is the only one already: start it")));
     }
     for (id, other) in &others {
@@ -56,19 +60,39 @@ pub(crate) async fn recover(format: Format, args: RecoverArgs) -> Done {
     let names: Vec<String> = others.iter().map(|(id, other)| format!("{id} (`{}`)", other.name)).collect();
     eprintln!(
         "WARNING: the control plane goes on with what peer {own} (`{}`) has: entries up to {} of term {}, the last of {}.\n\
-         What was acknowledged after that is lost for good. If there are other survivors, look at them first with --dry-run,\n\
-         and take the one with the highest term and, among those, the highest index.\n\
-         Removed for good: {}. Never start them again: let them join anew, with empty data directories.",
+         What was acknowledged after that is lost for good.",
         survivor.identity.name,
         survivor.last.index,
         survivor.last.term,
         found["last_entry"].as_str().unwrap_or_default(),
-        names.join(", ")
     );
+    if let Some(damage) = damage {
+        eprintln!(
+            "Its log is damaged: {}. The damaged log is kept as log.damaged-*.",
+            describe_damage(damage)
+        );
+    }
+    if !others.is_empty() {
+        eprintln!(
+            "If there are other survivors, look at them first with --dry-run, and take the one with the highest term and,\n\
+             among those, the highest index.\n\
+             Removed for good: {}. Never start them again: let them join anew, with empty data directories.",
+            names.join(", ")
+        );
+    }
     confirm(args.yes, &format!("go on with peer {own} alone"))?;
     peer::recover(&args.data_dir).await.map_err(failed)?;
     eprintln!("done: start peer {own} as always, and let others join with `rscaler peers token`");
     Ok(())
+}
+
+fn describe_damage(damage: LogDamage) -> String {
+    match (damage.entries_lost, damage.is_end_lost) {
+        (0, false) => "no entry is missing, because the state already has the damaged part".to_string(),
+        (0, true) => "its end can't be read, so later entries may be lost".to_string(),
+        (lost, false) => format!("{lost} later entries are lost"),
+        (lost, true) => format!("at least {lost} later entries are lost"),
+    }
 }
 
 fn describe(survivor: &Survivor) -> serde_json::Value {

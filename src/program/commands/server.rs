@@ -6,6 +6,7 @@ use clap::Args;
 use rscaler_raft::engine::identity::DataDir;
 
 use crate::config::{Config, Flags, Start};
+use crate::server::reload::Reloader;
 use crate::server::{peer, systemd};
 use crate::telemetry;
 use rscaler_cli::failure::{Done, Failure};
@@ -20,11 +21,17 @@ pub(crate) struct ServerArgs {
 }
 
 pub(crate) async fn run(args: ServerArgs) -> Done {
+    let reloader = Reloader::new(args.flags.clone())?;
     let config = Config::read(&args.flags).map_err(|mistakes| Failure::Usage(mistakes.to_string()))?;
     telemetry::init(config.log_format, &config.log).map_err(Failure::Usage)?;
     if args.flags.join_token.is_some() {
         tracing::warn!(
             "everybody on this machine can read --join-token in the list of processes: --join-token-file keeps it secret"
+        );
+    }
+    if config.has_stale_bootstrap {
+        tracing::warn!(
+            "remove `bootstrap`: if this peer loses its data, it would create a second control plane"
         );
     }
     if args.exit_on_stdin_eof {
@@ -36,7 +43,9 @@ pub(crate) async fn run(args: ServerArgs) -> Done {
         Start::Bootstrap => "creating a control plane",
         Start::Join { .. } => "joining the control plane",
     });
-    peer::run(config, args.flags.resume).await.map_err(|error| Failure::Failed(format!("{error:#}")))
+    peer::run(config, reloader, args.flags.resume)
+        .await
+        .map_err(|error| Failure::Failed(format!("{error:#}")))
 }
 
 /// A peer whose settings were lost would tell peers on other machines to look for it on their own loopback.

@@ -3,6 +3,7 @@
 //! A peer that runs does this itself, because only it has its own user and its own sandbox. If none answers, the command line
 //! does it. Nothing is changed, and no other machine is contacted.
 
+mod disk_trend;
 mod memory;
 mod programs;
 mod storage;
@@ -13,7 +14,9 @@ use rscaler_api::server::{Certificate, server_config};
 use rscaler_model::Timestamp;
 use rscaler_types::{Diagnosis, DiagnosisFinding as Finding, Time};
 
+pub(crate) use self::disk_trend::DiskTrend;
 pub(crate) use self::memory::Demand as MemoryDemand;
+pub(crate) use self::storage::free_bytes;
 use crate::config::{Config, TlsFiles};
 use rscaler_jvm::JavaChoice;
 use rscaler_sandbox::python;
@@ -33,6 +36,8 @@ pub(crate) struct Machine {
     /// A peer looks for Java and Python only when it starts.
     had_java: bool,
     had_python: bool,
+    /// Empty unless the peer itself examines its machine.
+    trend: DiskTrend,
 }
 
 impl Machine {
@@ -45,14 +50,20 @@ impl Machine {
             allow_unconfined: config.allow_unconfined,
             had_java: rscaler_jvm::libjvm(&config.java).is_some(),
             had_python: python::find(&config.python).is_some(),
+            trend: DiskTrend::default(),
         }
+    }
+
+    pub(crate) fn with_trend(self, trend: DiskTrend) -> Machine {
+        Machine { trend, ..self }
     }
 
     /// Takes about as long as Java needs to start.
     pub(crate) async fn diagnose(&self) -> Diagnosis {
         let machine = self.clone();
         let of_files = tokio::task::spawn_blocking(move || {
-            let mut findings = storage::check(&machine.data_dir);
+            let mut findings = storage::check(&machine.data_dir, &machine.trend);
+            findings.extend(storage::check_open_files());
             findings.extend(machine.api_tls.as_ref().map(check_certificate_files));
             (findings, programs::check_confinement(&machine))
         });
@@ -93,7 +104,7 @@ fn check_certificate_files(files: &TlsFiles) -> Finding {
 
 /// Judges how long a certificate is still valid. `what` names it.
 pub(crate) fn check_expiry(what: &str, certificate: &Certificate) -> Finding {
-    let renew = "renew it if it is your own, and restart the peer";
+    let renew = "renew it if it is your own, and reload the peer (`systemctl reload rscaler`, or SIGHUP)";
     let ends = match certificate.ends() {
         Ok(ends) => ends,
         Err(error) => return Finding::failed("certificates", format!("{what}: {error}"), renew),

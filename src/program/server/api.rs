@@ -1,6 +1,7 @@
 //! Serves the HTTP API of this peer: its address, its certificate, and the functions that only the peer can provide.
 
 mod certificates;
+mod shown;
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -19,7 +20,7 @@ use rscaler_api::server::{Server, server_config};
 use rscaler_forward::Forwarder;
 use rscaler_handle::Handle;
 use rscaler_model::secrets::Keyring;
-use rscaler_raft::engine::store::{Blocks, Space};
+use rscaler_raft::engine::store::{Blocks, SnapshotHandle, Space};
 use rscaler_raft::peer::{Backups, Peer};
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
@@ -27,8 +28,10 @@ use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use self::certificates::Names;
+pub(super) use self::shown::ShownCertificate;
 use super::{Api, open_files};
 use crate::config::{Config, TlsFiles};
+use crate::diagnosis::DiskTrend;
 use crate::steadiness::Observer;
 use rscaler_metrics::{Metrics, encode};
 
@@ -73,11 +76,12 @@ impl Bound {
 
     /// Has the control plane's authority sign this peer's certificate, unless one is configured or none is needed. A new peer has
     /// the keyring only once it has started.
-    pub(super) fn certify(&mut self, config: &Config, keyring: &Keyring) -> anyhow::Result<()> {
+    pub(super) fn certify(&mut self, config: &Config, keyring: &Keyring) -> anyhow::Result<ShownCertificate> {
         if let Some(names) = &self.names {
             self.tls = Some(server_config(&certificates::install(&config.data_dir, names, keyring)?)?);
         }
-        Ok(())
+        let names = names_of(config, self.listener.local_addr()?, &self.url);
+        Ok(ShownCertificate::of(self.tls.as_mut(), config.data_dir.clone(), names))
     }
 
     /// The URL for clients.
@@ -102,8 +106,9 @@ impl Bound {
         metrics: Arc<Metrics>,
         observer: Arc<Observer>,
         damaged_states: usize,
+        disk: DiskTrend,
     ) -> Serving {
-        let metrics = OwnMetrics { metrics, observer, blocks: peer.blocks().clone(), damaged_states };
+        let metrics = OwnMetrics { metrics, observer, blocks: peer.blocks().clone(), damaged_states, disk };
         Serving { bound: self, backups: peer.backups(), space: peer.space(), handle, metrics }
     }
 }
@@ -205,7 +210,17 @@ struct StreamedBackups(Backups);
 #[async_trait]
 impl Backup for StreamedBackups {
     async fn begin(&self) -> Result<CopyStream, String> {
-        let snapshot = self.0.snapshot().await.map_err(|error| error.to_string())?;
+        let snapshot = self.0.snapshot().await;
+        self.stream(snapshot.map_err(|error| format!("{error}. `rscaler backup --stale` needs no majority"))?)
+    }
+
+    async fn begin_stale(&self) -> Result<CopyStream, String> {
+        self.stream(self.0.stale_snapshot().await.map_err(|error| error.to_string())?)
+    }
+}
+
+impl StreamedBackups {
+    fn stream(&self, snapshot: SnapshotHandle) -> Result<CopyStream, String> {
         let pieces = self.0.pieces(&snapshot).map_err(|error| error.to_string())?;
         let (sender, receiver) = mpsc::channel(PIECES_AHEAD);
         // Pieces are read from disk as the client receives them. If the client disconnects, reading stops.
@@ -265,6 +280,7 @@ struct OwnMetrics {
     observer: Arc<Observer>,
     blocks: Blocks,
     damaged_states: usize,
+    disk: DiskTrend,
 }
 
 impl std::fmt::Debug for OwnMetrics {
@@ -304,6 +320,14 @@ impl Collector for OwnMetrics {
         let help = "Memory in which the storage lists its blocks.";
         let catalog_bytes = ConstGauge::new(self.blocks.catalog_bytes() as u64);
         encode(&mut encoder, "storage_catalog_bytes", help, &catalog_bytes)?;
+        if let Some(bytes) = self.disk.spare_bytes() {
+            let help = "Free space in the data directory beyond what the peer needs. At 0 it refuses writes.";
+            encode(&mut encoder, "disk_spare_bytes", help, &ConstGauge::new(bytes))?;
+        }
+        if let Some(left) = self.disk.time_left() {
+            let help = "How long the spare disk space lasts at the rate of the last days. Absent if it does not shrink.";
+            encode(&mut encoder, "disk_left_seconds", help, &ConstGauge::new(left.as_secs()))?;
+        }
         let help = "Whether this is a likely cause of rscaler_steadiness_warning.";
         let mut causes = encoder.encode_descriptor("steadiness_cause", help, None, MetricType::Gauge)?;
         for (cause, is_warned) in self.observer.warned_causes() {

@@ -3,12 +3,14 @@
 //! Only this module starts futures that live as long as the process. Each has a name and ends when it is told to
 //! ([`shutdown`]). If one ends by itself, the whole peer stops, because without it the peer would only seem to work.
 
+pub(crate) mod admin_token;
 mod api;
 pub(crate) mod leadership;
 mod node_access;
-mod open_files;
+pub(crate) mod open_files;
 pub(crate) mod peer;
 mod questions;
+pub(crate) mod reload;
 mod room;
 mod services;
 pub(crate) mod session;
@@ -20,6 +22,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use futures::future::BoxFuture;
 use rscaler_api::node_access::NodeAccess;
 use rscaler_forward::Forwarder;
 use rscaler_handle::Handle;
@@ -80,6 +83,8 @@ pub(crate) struct Parts {
     /// The metrics of this package, which the API shows.
     pub metrics: Arc<Metrics>,
     pub observer: Arc<Observer>,
+    /// Further loops with their names. They run until the peer has stopped.
+    pub loops: Vec<(&'static str, BoxFuture<'static, ()>)>,
 }
 
 /// The settings of a running peer.
@@ -180,12 +185,13 @@ pub(crate) struct Running {
 
 impl Running {
     pub(crate) fn start(parts: Parts, options: Options) -> Running {
-        let Parts { handle, control_plane, control_plane_id, api, metrics, observer } = parts;
+        let Parts { handle, control_plane, control_plane_id, api, metrics, observer, loops } = parts;
         let stops = Stops::default();
         let (keeper, lease) = rscaler_lease::lease();
         let pool = Pool::new(options.ssh, Arc::new(ReplicatedHostKeys::new(handle.clone())));
         let targets = Arc::new(Targets::new(handle.clone()));
         let mut services = Services::default();
+        loops.into_iter().for_each(|(name, future)| services.start_plain(name, future));
 
         let (java, java_loop) = rscaler_jvm::java(options.java);
         let has_java = java.has_java();

@@ -1,10 +1,10 @@
-//! Raises the limit for open files of this process.
+//! Raises the limit for open files of this process, and keeps a part of them for storage.
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tracing::{info, warn};
 
 /// If the limit is lower, the log contains a warning: each node, client and peer needs an open connection.
-const ENOUGH: u64 = 4096;
+pub(crate) const ENOUGH: u64 = 4096;
 
 /// Raises the limit as far as the system allows, and returns it. Many systems start processes with a limit of 1024, for old
 /// programs that can't handle more.
@@ -19,6 +19,7 @@ pub(super) fn raise() -> u64 {
             before
         }
     };
+    rscaler_sockets::set_limit(now);
     if now < ENOUGH {
         warn!(open_files_max = now, "few files may be open: large fleets need more (ulimit -n, LimitNOFILE)");
     } else {

@@ -6,31 +6,28 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use async_trait::async_trait;
+use futures::FutureExt;
 use rscaler_api::server::answer_not_ready;
-use rscaler_command::{Change, Command, Expect};
 use rscaler_handle::Handle;
-use rscaler_model::secrets;
+use rscaler_model::Actor;
 use rscaler_model::secrets::join_token::JoinToken;
-use rscaler_model::{Actor, Kind, Name, Role, Spec, Token};
 use rscaler_raft::engine::identity::Origin;
 use rscaler_raft::engine::store::damaged_states;
 use rscaler_raft::peer::{Peer, PeerConfig, Stopped};
-use rscaler_util::durable;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::api::Bound;
+use super::reload::Reloader;
 use super::room::{self, Room};
-use super::{ControlPlane, Parts};
+use super::{ControlPlane, Parts, admin_token};
 use crate::config::{Config, Start};
+use crate::diagnosis::DiskTrend;
 use crate::steadiness::Observer;
 use rscaler_metrics::Metrics;
 
-/// The name of the first token. The file in the data directory contains its text.
-const ADMIN_TOKEN: &str = "admin";
-const ADMIN_TOKEN_FILE: &str = "admin.token";
 /// How long a peer may take to start before its API's port answers that it is not ready. Until then requests wait.
 const ANSWERED_WITHOUT: Duration = Duration::from_secs(1);
 
@@ -39,9 +36,9 @@ const ANSWERED_WITHOUT: Duration = Duration::from_secs(1);
 ///
 /// # Errors
 /// Why it could not start, or had to stop.
-pub(crate) async fn run(config: Config, resumes: bool) -> anyhow::Result<()> {
+pub(crate) async fn run(config: Config, reloader: Reloader, resumes: bool) -> anyhow::Result<()> {
     let may_wait = config.start == Start::Open;
-    let ended = run_once(config, resumes).await;
+    let ended = run_once(config, reloader, resumes).await;
     let is_full =
         ended.as_ref().is_err_and(|error| error.is::<DiskFull>() || may_wait && room::is_full(error));
     if is_full {
@@ -55,7 +52,7 @@ pub(crate) async fn run(config: Config, resumes: bool) -> anyhow::Result<()> {
 #[error("{0}")]
 struct DiskFull(String);
 
-async fn run_once(config: Config, resumes: bool) -> anyhow::Result<()> {
+async fn run_once(config: Config, reloader: Reloader, resumes: bool) -> anyhow::Result<()> {
     let mut api = Bound::bind(&config).await?;
     if config.start == Start::Open
         && room::wait(&config.data_dir, Some(&api), resumes).await? == Room::Stopped
@@ -69,17 +66,34 @@ async fn run_once(config: Config, resumes: bool) -> anyhow::Result<()> {
     };
     let peer = visibly(api.listener(), api.tls(), begin(&config.start, peer_config)).await?;
     let handle = peer.handle(Arc::new(peer.blocks().clone()));
-    api.certify(&config, &handle.keyring())?;
-    if peer.identity().origin == Origin::Bootstrap {
-        give_admin_token(&handle, &config.data_dir).await?;
+    let certificate = api.certify(&config, &handle.keyring())?;
+    if let Some(contact) = &config.contact {
+        peer.look_for_peers_at(contact);
+    }
+    if peer.identity().origin == Origin::Bootstrap && admin_token::is_first(&handle) {
+        limit_samples(&handle, &config.data_dir).await?;
+        admin_token::make_first(&handle, &config.data_dir).await?;
     }
     info!(peer = %peer.identity().peer, name = peer.identity().name, api = api.url(), addr = peer.addr(), "running");
+    if let Some(left) = handle.read(rscaler_state::State::deletion_delay) {
+        let minutes = left.as_secs() / 60;
+        warn!(minutes, "a lowered limit will soon delete samples or events: see `rscaler settings show`");
+    }
     let stopped = peer.stopped();
     let metrics = Arc::new(Metrics::default());
-    let options = config.server_options(api.url());
+    let disk = DiskTrend::default();
+    let options = config.server_options(api.url(), disk.clone());
+    let data_dir = &config.data_dir;
+    let requests =
+        admin_token::grant_requests(handle.clone(), data_dir.clone(), peer.identity().name.clone());
+    let loops = vec![
+        ("reload", reloader.run(certificate, handle.clone()).boxed()),
+        ("admin-token", requests.boxed()),
+        ("disk", disk.clone().watch(handle.clone(), data_dir.clone()).boxed()),
+    ];
     let observer = Observer::new(handle.clone(), Arc::clone(&metrics), Some(peer.sync_times()));
     let damaged = damaged_states(&config.data_dir)?;
-    let api = api.serving(&peer, handle.clone(), Arc::clone(&metrics), Arc::clone(&observer), damaged);
+    let api = api.serving(&peer, handle.clone(), Arc::clone(&metrics), Arc::clone(&observer), damaged, disk);
     let control_plane_id = peer.identity().control_plane.to_string();
     let parts = Parts {
         handle,
@@ -88,6 +102,7 @@ async fn run_once(config: Config, resumes: bool) -> anyhow::Result<()> {
         api: Box::new(api),
         metrics,
         observer,
+        loops,
     };
     let ended = super::run(parts, options).await;
     match &*stopped.borrow() {
@@ -149,38 +164,16 @@ impl ControlPlane for Peer {
     }
 }
 
-/// Creates the control plane's first token if there is no token and no user, and writes it to the data directory. The file is
-/// written before the token's hash is proposed, so that a crash in between locks nobody out.
-async fn give_admin_token(handle: &Handle, data_dir: &Path) -> anyhow::Result<()> {
-    let somebody = handle.read(|state| {
-        state.objects_of(Kind::Token).next().is_some() || state.objects_of(Kind::User).next().is_some()
+/// Gives the samples of a new control plane half of the free disk space, so that they can't fill the disk.
+async fn limit_samples(handle: &Handle, data_dir: &Path) -> anyhow::Result<()> {
+    let half = crate::diagnosis::free_bytes(data_dir)? / 2;
+    let unit = if half < 8 << 30 { 1 << 20 } else { 1 << 30 };
+    let command = handle.read(|state| {
+        let mut settings = state.plane_settings();
+        settings.keep_bytes = Some((half / unit).max(1) * unit);
+        state.settings_command(settings, state.settings_version())
     });
-    if somebody {
-        return Ok(());
-    }
-    let path = data_dir.join(ADMIN_TOKEN_FILE);
-    let text = match std::fs::read_to_string(&path) {
-        Ok(text) => text.trim().to_string(),
-        Err(_) => {
-            let text = secrets::random_token()?;
-            durable::write(&path, format!("{text}\n").as_bytes())?;
-            text
-        }
-    };
-    let name = Name::new(ADMIN_TOKEN).expect("`admin` follows the grammar of names");
-    let token = Box::new(Token::new(Role::Admin, handle.keyring().token_hash(&text), None));
-    let put = Change::Put {
-        name,
-        spec: Spec::Token(token),
-        labels: [(Token::PEER_LABEL.to_string(), handle.local().0.to_string())].into(),
-        description: "the first token, made when this control plane began".to_string(),
-        expect: Expect::Absent,
-    };
-    handle
-        .submit(Actor::System, Command::Configure(vec![put]))
-        .await
-        .context("cannot make the first token")?;
-    eprintln!("the first admin token is in {}", path.display());
+    handle.submit(Actor::System, command).await.context("cannot set `keep_bytes`")?;
     Ok(())
 }
 

@@ -102,6 +102,13 @@ async fn look(data: &DataDir, had_none: bool) -> anyhow::Result<(u64, u64)> {
 }
 
 fn in_words(free: u64, enough: u64) -> String {
+    if free >= enough {
+        return format!(
+            "a write found no space although {} MiB are free: look at the inodes (`df -i`) and at quotas. No acknowledged \
+             data is lost",
+            free >> 20
+        );
+    }
     format!(
         "the disk is full: {} MiB are free, and this peer waits until {} MiB are free. No acknowledged data is lost",
         free >> 20,

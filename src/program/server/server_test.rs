@@ -62,6 +62,7 @@ async fn start() -> Peer {
         api: Box::new(NoApi),
         metrics: Arc::default(),
         observer: Observer::new(handle.clone(), Arc::default(), None),
+        loops: Vec::new(),
     };
     let options = Options { grace: Duration::from_secs(20), ..Options::new("http://127.0.0.1:1") };
     let running = Running::start(parts, options);

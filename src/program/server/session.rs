@@ -18,7 +18,7 @@ use std::time::Duration;
 use rscaler_command::{Command, RejectionKind, Reply};
 use rscaler_handle::{Handle, SubmitError};
 use rscaler_model::{Actor, Capabilities};
-use rscaler_state::{SESSION_TTL, STALL_GRACE};
+use rscaler_state::{SESSION_TTL, State};
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
@@ -36,8 +36,8 @@ const RETRY_PAUSE: Duration = Duration::from_millis(100);
 const REFUSED_PAUSE: Duration = Duration::from_secs(1);
 /// The longest time until a suspension of the machine is noticed.
 const PULSE: Duration = Duration::from_millis(500);
-/// How long work goes on after the lease has run out. It must end before the control plane gives it to another peer.
-const STALL_MAX: Duration = STALL_GRACE.saturating_sub(Duration::from_secs(5));
+/// Work without a lease ends this long before the control plane gives it to another peer.
+const STALL_MARGIN: Duration = Duration::from_secs(5);
 /// How long a peer asks for its session after a longer stall. If the others stood still too, they still have it.
 const ASK_MIN: Duration = Duration::from_secs(5);
 /// How long to try to close the session.
@@ -127,7 +127,9 @@ impl Session {
     /// Waits until another peer may soon get the work of a session whose lease was valid until this time.
     async fn give_up(&self, valid_until: Moment) {
         awake::sleep(ASK_MIN).await;
-        while self.keeper.now() < valid_until + STALL_MAX {
+        while self.keeper.now()
+            < valid_until + self.handle.read(State::stall_grace).saturating_sub(STALL_MARGIN)
+        {
             sleep(PULSE).await;
         }
     }

@@ -5,8 +5,8 @@
 //!  2 drain        the session gets no new work: nodes move to other peers at once, tasks that have not started are handed back
 //!  3 leadership   moves to another voter, so that the replicated clock advances while this peer stops
 //!  4 collection   stops; samples that were already read are sent
-//!  5 attempts     may finish while there is time, then they are ended
-//!  6 session      is closed, so that nobody has to wait until it expires
+//!  5 attempts     may finish while there is time; then those are ended that no other peer can take over
+//!  6 session      is closed: commands go on at their nodes, and their next attempts attach to them
 //!  7 forwarding   sends what waits for remote stores
 //!  8 connections  to nodes are closed
 //!  9 stores       are closed with the replicated part
@@ -19,7 +19,7 @@
 use std::time::Duration;
 
 use rscaler_handle::Handle;
-use rscaler_model::PeerId;
+use rscaler_model::{PeerId, TaskId, TaskState};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -27,6 +27,7 @@ use tracing::{info, warn};
 
 use super::Running;
 use super::services::Services;
+use super::systemd;
 
 /// The grace period of a peer that has failed.
 const FAILED_GRACE: Duration = Duration::from_secs(3);
@@ -120,16 +121,59 @@ async fn in_order(
     services.ended("collectors", limits.step()).await;
 
     let for_attempts = limits.left().saturating_sub(REST.min(limits.grace / 2));
+    announce_wait(&running_tasks(handle), for_attempts);
+    // Commands get this time, too, because a handover loses their result and some of their output.
     if !services.ended("executors", for_attempts).await {
         stops.attempts.cancel();
+        let only_commands = async {
+            while running_tasks(handle).iter().any(|task| !task.is_resumable) {
+                sleep(LOOK_EVERY).await;
+            }
+        };
         let for_the_last = LAST_STEPS.min(limits.grace / 4);
-        services.ended("executors", limits.left().saturating_sub(for_the_last)).await;
+        if timeout(limits.left().saturating_sub(for_the_last), only_commands).await.is_err() {
+            warn!("not all tasks have ended in time");
+        }
     }
 
     stops.session.cancel();
     services.ended("session", limits.step()).await;
     stops.leadership.cancel();
     services.ended("leadership", limits.step()).await;
+}
+
+struct RunningTask {
+    id: TaskId,
+    /// Whether another attempt can attach to it.
+    is_resumable: bool,
+}
+
+fn running_tasks(handle: &Handle) -> Vec<RunningTask> {
+    let local = handle.local();
+    handle.read(|state| {
+        let running = state.open_tasks().filter(|task| task.state == TaskState::Running);
+        let here = running.filter(|task| task.executor.is_some_and(|executor| executor.peer == local));
+        let is_resumable =
+            |id| state.action_of(id).is_some_and(|action| action.kind.content().is_resumable());
+        here.map(|task| RunningTask { id: task.id, is_resumable: is_resumable(task.id) }).collect()
+    })
+}
+
+fn announce_wait(tasks: &[RunningTask], limit: Duration) {
+    if tasks.is_empty() {
+        return;
+    }
+    let describe = |task: &RunningTask| {
+        format!("{} (then {})", task.id, if task.is_resumable { "handed over" } else { "ended" })
+    };
+    let tasks: Vec<String> = tasks.iter().map(describe).collect();
+    let status = format!(
+        "stopping: waiting up to {} s (setting `grace`) for tasks {}",
+        limit.as_secs(),
+        tasks.join(", ")
+    );
+    info!("{status}");
+    systemd::status(&status);
 }
 
 /// Returns when so many voters are disconnected that nothing can be committed, and this lasts for [`ALONE_AFTER`].

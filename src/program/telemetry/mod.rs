@@ -4,13 +4,15 @@ mod targets;
 
 use std::io::IsTerminal;
 use std::str::FromStr;
+use std::sync::OnceLock;
 
 use tracing::Subscriber;
+use tracing::level_filters::LevelFilter;
 use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::SubscriberInitExt;
-use tracing_subscriber::{EnvFilter, Layer};
+use tracing_subscriber::{EnvFilter, Layer, Registry, reload};
 
 use targets::WithTargets;
 
@@ -39,12 +41,57 @@ impl FromStr for LogFormat {
 /// message that a silent peer does not get, about 40 per second. rscaler itself logs that a peer is silent.
 pub const DEFAULT_FILTER: &str = "warn,openraft=error,rscaler=info,rscaler_raft=info,rscaler_api=info";
 
+/// How the names of the crates begin that write to the log.
+const CRATES: &[&str] = &[
+    "aws",
+    "chunked_wal",
+    "h2",
+    "hyper",
+    "jni",
+    "lettre",
+    "mio",
+    "openraft",
+    "raft_log",
+    "reqwest",
+    "rscaler",
+    "russh",
+    "rustls",
+    "sled",
+    "tokio",
+    "tower",
+    "tungstenite",
+    "warp",
+];
+
+static FILTER: OnceLock<reload::Handle<EnvFilter, Registry>> = OnceLock::new();
+
 /// Checks a filter such as `info,rscaler::ssh=debug`.
 ///
 /// # Errors
 /// Why it is invalid.
 pub(crate) fn check_filter(filter: &str) -> Result<(), String> {
-    EnvFilter::try_new(filter).map(|_| ()).map_err(|error| format!("`{filter}` is not a log filter: {error}"))
+    EnvFilter::try_new(filter).map_err(|error| format!("`{filter}` is not a log filter: {error}"))?;
+    // Any other word is taken for the name of a module, and switches off the lines of all others.
+    let is_unknown = |word: &&str| {
+        let is_bare =
+            !word.is_empty() && word.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '-' | ' '));
+        is_bare && word.parse::<LevelFilter>().is_err() && !CRATES.iter().any(|known| word.starts_with(known))
+    };
+    match filter.split(',').map(str::trim).find(is_unknown) {
+        None => Ok(()),
+        Some(word) => Err(format!(
+            "`{word}` is not a log level: use error, warn, info, debug or trace. If it is a module, write `{word}=trace`"
+        )),
+    }
+}
+
+/// Replaces the filter of the log.
+///
+/// # Errors
+/// The log was not started with [`init`].
+pub(crate) fn set_filter(filter: &str) -> Result<(), String> {
+    let handle = FILTER.get().ok_or("the log has no filter")?;
+    handle.reload(EnvFilter::new(targets::with_module_paths(filter))).map_err(|error| error.to_string())
 }
 
 /// Starts to log to stderr. Uses colours only on a terminal, and not if `NO_COLOR` is set. Further calls do nothing.
@@ -53,7 +100,8 @@ pub(crate) fn check_filter(filter: &str) -> Result<(), String> {
 /// Why `filter` is invalid.
 pub(crate) fn init(format: LogFormat, filter: &str) -> Result<(), String> {
     check_filter(filter)?;
-    let filter = EnvFilter::new(targets::with_module_paths(filter));
+    let (filter, handle) = reload::Layer::new(EnvFilter::new(targets::with_module_paths(filter)));
+    let _ = FILTER.set(handle);
     let is_coloured =
         std::io::stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|v| v.is_empty());
     // This fails if a subscriber exists already, for example in a test.

@@ -43,7 +43,7 @@ async fn the_samples_of_a_removed_node_stay_until_the_limit_or_a_person_deletes_
     let table = plane.cli_ok(&["query", "noise", "--node", "web01", "--since", "2h", "--until", "1h"]);
     assert!(table.starts_with("noise web01 (in web until "), "{table}");
 
-    plane.cli_ok(&["settings", "set", "keep_bytes=100kB"]);
+    plane.cli_ok(&["settings", "set", "keep_bytes=100kB", "--now"]);
     until("the limit to cut", TIMEOUT, || async {
         let usage = plane.get("samples/usage").await.unwrap();
         let fits = usage["cut_before"].is_string() && usage["bytes"].as_u64() <= Some(100_000);

@@ -6,6 +6,7 @@ use std::process::{Child, Command, Output, Stdio};
 
 use rscaler_api::server::{Authority, Certificate};
 use rscaler_model::secrets::Keyring;
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
 use rscaler_test_support::plane::{HEARTBEAT, STARTING, binary, free_address};
@@ -252,6 +253,17 @@ async fn a_configured_certificate_is_shown_as_it_is_and_the_authoritys_counts_on
     assert_eq!(peer.accepted_by(&token, &trusted), EVERY_CLIENT);
     assert_eq!(peer.accepted_by(&token, &unrelated), [""; 0]);
     assert!(!peer.file("ca.crt").exists() && !peer.file("api.crt").exists());
+
+    let renewed = Certificate::self_signed(&names).unwrap();
+    std::fs::write(&chain, &renewed.certificate_pem).unwrap();
+    std::fs::write(&key, &renewed.key_pem).unwrap();
+    kill_process(Pid::from_child(peer.process.as_ref().unwrap()), Signal::HUP).unwrap();
+    until("the renewed certificate", STARTING, || async {
+        let accepted = peer.accepted_by(&token, &chain);
+        if accepted == EVERY_CLIENT { Ok(()) } else { Err(accepted) }
+    })
+    .await;
+    assert_eq!(peer.accepted_by(&token, &trusted), [""; 0]);
 }
 
 /// Clients keep their copy of `ca.crt` through every upgrade. The name ends with a hash of the public key.

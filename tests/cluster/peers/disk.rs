@@ -233,3 +233,60 @@ async fn a_control_plane_without_room_says_so_and_when_to_ask_again() {
     .await;
     drop(disk);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_disk_that_samples_have_filled_is_emptied_by_a_lower_limit() {
+    let mut plane = Plane::start(1).await;
+    let limit = plane.get("settings").await.unwrap()["keep_bytes"].clone();
+    assert!(limit.is_string(), "a new control plane has a limit");
+    plane.peers[0].stop();
+    let Some(disk) = SmallDisk::in_place_of(&plane.peers[0].data) else { return };
+    plane.peers[0].restart();
+    plane.ready(0).await;
+    plane.apply(
+        "{kind: cluster, name: web}\n---\n{kind: node, name: web01, cluster: web, hostname: 127.0.0.1}\n---\n\
+         {kind: counter, name: noise, type: push, clusters: [web]}",
+    );
+    let now = jiff::Timestamp::now().as_millisecond();
+    for series in 0..10 {
+        let sample = |at: i64| {
+            json!({"counter": "noise", "node": "web01", "instance": format!("i{series}"), "t": now - at * 60_000,
+                "v": ((at + series) as f64).sin()})
+        };
+        plane
+            .post("samples", json!({"samples": (1..=5000).rev().map(sample).collect::<Vec<_>>()}))
+            .await
+            .unwrap();
+    }
+    // The snapshot of a backup holds on to the blocks.
+    plane.cli_ok(&["backup", plane.path("backup").to_str().unwrap()]);
+    let stored = || async { plane.get("samples/usage").await.unwrap()["bytes"].as_u64().unwrap() };
+    assert!(stored().await > 300_000);
+    disk.fill_to(48 * MIB);
+    let mut number = 0;
+    until("a write to be refused", STARTING, || {
+        number += 1;
+        let write = plane.post("clusters", json!({"name": format!("c{number}")}));
+        async move { write.await.err().ok_or("it was taken") }
+    })
+    .await;
+
+    plane.cli_ok(&["settings", "set", "keep_bytes=100kB", "--now"]);
+    until("samples to go", STARTING, || async {
+        let bytes = stored().await;
+        if bytes <= 100_000 { Ok(()) } else { Err(bytes) }
+    })
+    .await;
+    let snapshots = || {
+        let files = std::fs::read_dir(plane.peers[0].data.join("snapshots")).unwrap();
+        files.map(|file| file.unwrap().file_name()).min()
+    };
+    let before = snapshots();
+    plane.cli_ok(&["samples", "delete", "--counter", "noise", "--yes"]);
+    until("a snapshot without the deleted blocks", STARTING, || async {
+        if snapshots() == before { Err(before.clone()) } else { Ok(()) }
+    })
+    .await;
+    plane.cli_ok(&["delete", "counter", "noise", "--yes"]);
+    assert_eq!(plane.post("clusters", json!({"name": "db"})).await.unwrap_err().0, 503);
+}

@@ -3,7 +3,6 @@
 use std::time::{Duration, Instant};
 
 use reqwest::Method;
-use rscaler_state::STALL_GRACE;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
@@ -270,6 +269,7 @@ timeout: 60s
 async fn a_peer_that_stands_still_is_replaced_and_does_no_harm_when_it_goes_on() {
     let hosts: Vec<Host> = (0..3).map(|_| Host::start()).collect();
     let mut plane = Plane::start(3).await;
+    plane.cli_ok(&["settings", "set", "stall_grace=10s"]);
     plane.apply(&(nodes(&hosts) + SLOW));
     let leader = plane.leader().await;
     for (round, still) in [(leader + 1) % 3, leader].into_iter().enumerate() {
@@ -303,12 +303,14 @@ async fn a_peer_that_stands_still_is_replaced_and_does_no_harm_when_it_goes_on()
         let began = Instant::now();
         writer.goes_on(20).await;
         println!("20 writes after {:?} of standing still", began.elapsed());
-        let takeover = until("its task to be taken over", STALL_GRACE + STARTING, || async {
+        let takeover = until("its task to be taken over", STARTING, || async {
             let tasks = tasks_of(&plane, asked, run).await?;
             let now = tasks.into_iter().find(|now| now["id"] == task["id"]).unwrap_or_default();
             if now["peer"] != json!(id) && now["attempt"] != task["attempt"] { Ok(now) } else { Err(now) }
         });
         let taken = writer.slowly_during(takeover).await;
+        let reason = taken["history"][0]["reason"].as_str().unwrap_or_default();
+        assert!(reason.contains("did not answer for 10 s"), "{taken}");
         println!("taken over by peer {} after {:?}", taken["peer"], began.elapsed());
 
         plane.peers[still].signal(Signal::CONT);

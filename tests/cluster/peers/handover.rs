@@ -17,15 +17,12 @@ const ACTIONS: &str = r#"---
 kind: action
 name: wait
 type: command
-script: 'while [ -d "$RSCALER_DIR" ] && [ ! -e "$RSCALER_DIR/go" ]; do sleep 0.1; done'
+script: 'echo begun >>"$RSCALER_DIR/begun"; while [ -d "$RSCALER_DIR" ] && [ ! -e "$RSCALER_DIR/go" ]; do sleep 0.1; done'
 timeout: 10m
 ---
-kind: action
-name: again
-type: command
-script: 'while [ -d "$RSCALER_DIR" ] && [ ! -e "$RSCALER_DIR/go" ]; do sleep 0.1; done'
-timeout: 10m
-on_executor_loss: retry
+{kind: action, name: once, type: pause, time: 9m, timeout: 10m, on_executor_loss: fail}
+---
+{kind: action, name: again, type: pause, time: 9m, timeout: 10m, on_executor_loss: retry}
 "#;
 
 /// Starts three peers and a host for each. Returns when all hosts are being read.
@@ -68,6 +65,21 @@ async fn run_there(plane: &Plane, action: &str, peer: u64) -> Value {
         let all = tasks["items"].as_array().unwrap();
         let there = all.iter().find(|task| task["peer"] == json!(peer)).cloned();
         there.filter(|_| all.iter().all(|task| task["state"] == "running")).ok_or(tasks)
+    })
+    .await
+}
+
+/// Runs an action without a node until one of its tasks is at this peer, and returns that.
+async fn pause_there(plane: &Plane, action: &str, peer: u64) -> Value {
+    until("a task to run at the peer", STARTING, || async {
+        let run = plane.post("clusters/web/run", json!({"action": action})).await.unwrap()["run"].clone();
+        let task = until("the task to run", STARTING, || async {
+            let task =
+                plane.get(&format!("tasks?run={run}")).await.map_err(|(_, body)| body)?["items"][0].clone();
+            if task["state"] == "running" { Ok(task) } else { Err(task) }
+        })
+        .await;
+        if task["peer"] == json!(peer) { Ok(task) } else { Err(task) }
     })
     .await
 }
@@ -135,13 +147,19 @@ async fn a_peer_is_drained_before_it_is_removed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_a_stopped_peer_can_not_finish_is_told_and_begun_again_elsewhere() {
-    let (mut plane, _hosts) = start(&[("RSCALER_SERVER_GRACE", "6s")]).await;
+async fn a_stopped_peer_hands_over_its_commands_and_tells_what_it_had_to_end() {
+    let (mut plane, hosts) = start(&[("RSCALER_SERVER_GRACE", "6s")]).await;
     let stops = plane.leader().await;
     let (id, asked) = (plane.id(stops).await, (stops + 1) % 3);
-    let (once, again) = (run_there(&plane, "wait", id).await, run_there(&plane, "again", id).await);
+    let command = run_there(&plane, "wait", id).await;
+    let (once, again) = (pause_there(&plane, "once", id).await, pause_there(&plane, "again", id).await);
 
     assert_eq!(plane.peers[stops].stop(), Some(0), "{}", plane.peers[stops].log());
+    let log = plane.peers[stops].log();
+    assert!(
+        log.contains(&format!("{} (then ended)", once["id"])) && log.contains("(then handed over)"),
+        "{log}"
+    );
     let task = async |task: &Value| {
         plane.ask(asked, Method::GET, &format!("tasks/{}", task["id"]), None).await.map_err(|(_, body)| body)
     };
@@ -158,6 +176,16 @@ async fn what_a_stopped_peer_can_not_finish_is_told_and_begun_again_elsewhere() 
     assert!(first["reason"].as_str().unwrap().contains("was stopped in the middle"), "{taken}");
     assert_eq!(taken["attempt"], 2, "{taken}");
     assert_nothing_missed(&plane).await;
+
+    hosts.iter().for_each(|host| host.write("go", ""));
+    until("the command to succeed", STARTING, || async {
+        let now = task(&command).await?;
+        if now["state"] == "succeeded" && now["peer"] != json!(id) { Ok(()) } else { Err(now) }
+    })
+    .await;
+    for host in &hosts {
+        assert_eq!(host.read("begun").as_deref(), Some("begun\n"));
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -14,3 +14,4 @@ pub(super) mod rolling;
 pub(super) mod spans;
 pub(super) mod stalls;
 pub(super) mod steadiness;
+pub(super) mod ways_out;

@@ -95,6 +95,10 @@ struct Inner {
     fair: Weather,
     weather: BTreeMap<(u64, u64), Weather>,
     cut: BTreeSet<(u64, u64)>,
+    /// Peers behind a firewall that drops what others have begun.
+    closed: BTreeSet<u64>,
+    /// The addresses of peers that have moved.
+    moved: BTreeMap<u64, String>,
     /// Keyed by peer.
     ports: BTreeMap<u64, UnboundedSender<Arrived>>,
     connections: BTreeMap<u64, Connection>,
@@ -114,6 +118,8 @@ impl Net {
                 fair: Weather::FAIR,
                 weather: BTreeMap::new(),
                 cut: BTreeSet::new(),
+                closed: BTreeSet::new(),
+                moved: BTreeMap::new(),
                 ports: BTreeMap::new(),
                 connections: BTreeMap::new(),
                 ends: BTreeMap::new(),
@@ -130,10 +136,26 @@ impl Net {
         self.inner.lock().cut.insert((from, to));
     }
 
+    /// Drops all connections to this peer, but not those that it makes itself.
+    pub(crate) fn close_port(&self, peer: u64) {
+        self.inner.lock().closed.insert(peer);
+    }
+
+    /// Gives a peer another address.
+    pub(crate) fn move_peer(&self, peer: u64, addr: String) {
+        self.inner.lock().moved.insert(peer, addr);
+    }
+
+    /// Where a peer listens now.
+    pub(crate) fn addr_of(&self, peer: u64) -> String {
+        self.inner.lock().moved.get(&peer).cloned().unwrap_or_else(|| crate::peer::addr(peer))
+    }
+
     /// Ends all cuts and restores a good network.
     pub(crate) fn heal(&self) {
         let mut inner = self.inner.lock();
         inner.cut.clear();
+        inner.closed.clear();
         inner.weather.clear();
         inner.fair = Weather::FAIR;
     }
@@ -197,7 +219,8 @@ impl Net {
     /// Whether the peer `to` listens, as seen from `from`. `None` if the link is cut, because no answer arrives.
     fn door(&self, from: u64, to: u64) -> Option<bool> {
         let inner = self.inner.lock();
-        let is_cut = inner.cut.contains(&(from, to)) || inner.cut.contains(&(to, from));
+        let is_cut =
+            inner.cut.contains(&(from, to)) || inner.cut.contains(&(to, from)) || inner.closed.contains(&to);
         (!is_cut).then(|| inner.ports.contains_key(&to))
     }
 
@@ -227,7 +250,7 @@ impl Inner {
             (connection.client, connection.server)
         };
         self.frames += 1;
-        if self.cut.contains(&way) {
+        if self.cut.contains(&way) || self.closed.contains(&connection.server) {
             self.lost += 1;
             return;
         }
@@ -324,8 +347,7 @@ impl Wire for SimWire {
         addr: &'a str,
     ) -> BoxFuture<'a, Result<Connected, String>> {
         async move {
-            let expected = crate::peer::addr(target.0);
-            if addr != expected {
+            if addr != self.net.addr_of(target.0) {
                 return Err(format!("nobody listens at {addr}"));
             }
             // The handshake needs a round trip. It is repeated until the network lets it pass.

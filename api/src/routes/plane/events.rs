@@ -154,6 +154,29 @@ fn next_matches<'a>(
     (found, last)
 }
 
+/// The newest `most` events before `before` that pass, and that the caller may see.
+pub(crate) async fn newest_matches(
+    request: &Request,
+    mut before: Option<EventId>,
+    most: usize,
+    passes: impl Fn(&State, &rscaler_model::Event) -> bool,
+) -> Result<Vec<Arc<rscaler_model::Event>>, Problem> {
+    let caller = request.caller()?;
+    let mut found = Vec::new();
+    while found.len() < most {
+        let (more, last) = request.ctx.handle().read(|state| {
+            next_matches(state.events_before(before), most - found.len(), |event| {
+                passes(state, event) && caller.sees_event(state, event)
+            })
+        });
+        found.extend(more);
+        let Some(last) = last else { break };
+        before = Some(last);
+        tokio::task::yield_now().await;
+    }
+    Ok(found)
+}
+
 fn show(event: &rscaler_model::Event) -> Result<Event, Problem> {
     let mut shown = Event::from(event);
     if let Some(revision) = &event.revision {
@@ -165,24 +188,14 @@ fn show(event: &rscaler_model::Event) -> Result<Event, Problem> {
 async fn list(request: Request) -> Answer {
     let mut query = request.query()?;
     let limit = query.limit()?;
-    let mut before = cursor::<EventId>(&mut query)?;
+    let before = cursor::<EventId>(&mut query)?;
     let only_audit = query.flag("audit")?;
     let filter = Filter::read(&mut query, request.ctx.now().0)?;
     query.finish()?;
-    let (caller, mut found) = (request.caller()?, Vec::new());
-    while found.len() <= limit {
-        let (more, last) = request.ctx.handle().read(|state| {
-            next_matches(state.events_before(before), limit + 1 - found.len(), |event| {
-                (!only_audit || event.link.is_some())
-                    && filter.passes(state, event)
-                    && caller.sees_event(state, event)
-            })
-        });
-        found.extend(more);
-        let Some(last) = last else { break };
-        before = Some(last);
-        tokio::task::yield_now().await;
-    }
+    let found = newest_matches(&request, before, limit + 1, |state, event| {
+        (!only_audit || event.link.is_some()) && filter.passes(state, event)
+    })
+    .await?;
     let (mut items, mut bytes) = (Vec::new(), 0);
     for event in &found {
         if items.len() == limit || bytes > PAGE_BYTES_MAX {

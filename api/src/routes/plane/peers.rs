@@ -110,6 +110,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             backup,
         )
         .within(BACKUP_MAX)
+        .query("stale", "`true`: back up what this peer has, without a majority. It may lack the newest changes.")
         .describe(
             "For `rscaler restore`. Secrets in it are encrypted. If the transfer is aborted, the backup is incomplete.",
         )
@@ -346,19 +347,17 @@ async fn join_token(mut request: Request) -> Answer {
 }
 
 async fn backup(request: Request) -> Answer {
-    request.query()?.finish()?;
+    let mut query = request.query()?;
+    let is_stale = query.flag("stale")?;
+    query.finish()?;
     let stream_permit = reserve(&request)?;
     // A backup is needed most when the control plane is broken, so it does not depend on its event.
     if !matches!(tokio::time::timeout(RECORDING_MAX, request.record(Activity::Backup)).await, Ok(Ok(()))) {
         tracing::warn!(caller = %request.caller()?.actor, "a backup is taken, which could not be recorded as an event");
     }
-    let copy = request
-        .ctx
-        .hooks()
-        .backup
-        .begin()
-        .await
-        .map_err(|why| Problem::unavailable(format!("no backup is possible now: {why}")))?;
+    let backups = &request.ctx.hooks().backup;
+    let copy = if is_stale { backups.begin_stale().await } else { backups.begin().await };
+    let copy = copy.map_err(|why| Problem::unavailable(format!("no backup is possible now: {why}")))?;
     let copy = copy.map(|chunk| chunk.map_err(|error| -> StreamError { Box::new(error) }));
     let mut response = stream_permit.answer(Form::Bytes, Box::pin(copy));
     response.headers_mut().insert(

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rscaler_access::caller;
 use rscaler_command::{Change, Changed, Command, Effect, Expect, Reply};
 use rscaler_handle::SubmitError;
-use rscaler_model::{Kind, LabelSelector, Name, Spec};
+use rscaler_model::{Kind, LabelSelector, MaintenanceWindow, Name, Object, Spec};
 use serde_json::Value;
 use utoipa::openapi::Required;
 
@@ -34,7 +34,7 @@ pub(super) fn endpoints() -> Vec<Endpoint> {
                  have changed the object since then, nothing is applied, and the answer is 409 with the fields that differ. So \
                  a document with `version` 0 can only create its object. With \
                  `dry_run`, nothing is changed, and the answer has the differences. With `prune`, objects that no document names \
-                 are deleted; users, tokens, groups, identity providers and nodes \
+                 are deleted; users, tokens, groups, identity providers, mutes that have not ended, and nodes \
                  that the control plane has launched are never deleted, and secrets only if the documents contain secrets.",
             )
             .query("dry_run", "`true`: only return what would change.")
@@ -80,9 +80,19 @@ async fn apply(mut request: Request) -> Answer {
         };
         match answer {
             Err(problem) if problem.is_version_moved() && tried + 1 < TRIES_MAX => tried += 1,
-            other => return other,
+            other => return plan.answer(dry_run, other?),
         }
     }
+}
+
+/// Makes changes that the caller may make, or with `dry_run` only says what they would do.
+pub(super) async fn apply_changes(
+    request: &Request,
+    changes: Vec<Change>,
+    dry_run: bool,
+) -> Result<Vec<Applied>, Problem> {
+    let plan = Plan { changes, ..Plan::default() };
+    if dry_run { preview(request, &plan) } else { carry_out(request, &plan, 0).await }
 }
 
 /// The changes to submit. Those of the documents come first, in their order.
@@ -192,6 +202,7 @@ fn deletions(request: &Request, wanted: &[Wanted], selector: &LabelSelector) -> 
             .flat_map(|kind| state.objects_of(kind).map(move |(name, object)| (kind, name, object)))
             .filter(|(kind, name, _)| !named.contains(&(*kind, *name)))
             .filter(|(_, _, object)| selector.matches(&object.meta.labels) && !caller::is_login(object))
+            .filter(|(_, name, object)| !is_mute_in_effect(state, name, object))
             .filter(|(kind, name, _)| *kind != Kind::Node || state.machine(name).is_none())
             .map(|(kind, name, object)| Change::Delete {
                 kind,
@@ -200,6 +211,16 @@ fn deletions(request: &Request, wanted: &[Wanted], selector: &LabelSelector) -> 
             })
             .collect()
     })
+}
+
+/// Whether this is a window as `rscaler mute` and the web page make them. Those are never in anybody's files.
+fn is_mute_in_effect(state: &rscaler_state::State, name: &Name, object: &Object) -> bool {
+    let window = object.spec.get::<MaintenanceWindow>();
+    let is_hash = |text: &str| text.len() == 12 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let is_mute = name.as_str().strip_prefix("mute-").is_some_and(|rest| {
+        is_hash(rest) || ["trigger-", "node-", "cluster-"].iter().any(|what| rest.starts_with(what))
+    });
+    is_mute && window.is_some_and(|window| window.to > state.clock().wall)
 }
 
 /// Refuses documents that would undo changes that others made since the documents were read. An outdated document that
@@ -242,7 +263,7 @@ fn brief(value: Option<&Value>) -> String {
     }
 }
 
-fn preview(request: &Request, plan: &Plan) -> Answer {
+fn preview(request: &Request, plan: &Plan) -> Result<Vec<Applied>, Problem> {
     let preview =
         request.ctx.handle().read(|state| state.preview(&plan.changes)).map_err(Problem::of_documents)?;
     let mut changes = Vec::new();
@@ -253,10 +274,10 @@ fn preview(request: &Request, plan: &Plan) -> Answer {
         }
         changes.push(applied);
     }
-    plan.answer(true, changes)
+    Ok(changes)
 }
 
-async fn carry_out(request: &Request, plan: &Plan, tried: u32) -> Answer {
+async fn carry_out(request: &Request, plan: &Plan, tried: u32) -> Result<Vec<Applied>, Problem> {
     let reply = match request.propose(tried, Command::Configure(plan.changes.clone())).await? {
         Ok(reply) => reply,
         Err(SubmitError::Rejected(rejection)) => return Err(Problem::of_documents(rejection)),
@@ -285,7 +306,7 @@ async fn carry_out(request: &Request, plan: &Plan, tried: u32) -> Answer {
             applied.token = Some(text.clone());
         }
     }
-    plan.answer(false, changes)
+    Ok(changes)
 }
 
 fn is_text_of(request: &Request, name: &Name, text: &str) -> bool {

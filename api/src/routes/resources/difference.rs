@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 use super::convert::{self, Detail};
 use super::credentials::hidden_changes;
 use rscaler_types::Problem;
-use rscaler_types::{Difference, Settings, show_arguments};
+use rscaler_types::{AllSettings, Difference, show_arguments};
 
 /// The fields that a person has changed. `name` is that of the object.
 pub(crate) fn revised_fields(name: Option<&Name>, revision: &Revision) -> Result<Vec<Difference>, Problem> {
@@ -28,9 +28,9 @@ pub(crate) fn revised_fields(name: Option<&Name>, revision: &Revision) -> Result
     }
 }
 
-fn of_settings(before: &PlaneSettings, after: &PlaneSettings) -> Vec<Difference> {
+pub(super) fn of_settings(before: &PlaneSettings, after: &PlaneSettings) -> Vec<Difference> {
     let mut out = Vec::new();
-    compare("", &json!(Settings::of(before, 0)), &json!(Settings::of(after, 0)), &mut out);
+    compare("", &json!(AllSettings::of(before, 0)), &json!(AllSettings::of(after, 0)), &mut out);
     out
 }
 

@@ -8,6 +8,7 @@ mod documents;
 #[cfg(any(test, feature = "fuzz"))]
 mod fuzz;
 mod grafana;
+mod history;
 mod kinds;
 mod mbean_names;
 mod secret;
@@ -51,7 +52,12 @@ pub(super) const PAGE_BYTES_MAX: usize = 8 << 20;
 /// The routes of all kinds, and `POST /api/v1/apply`.
 pub(crate) fn endpoints() -> Vec<Endpoint> {
     let of_kinds = Kind::ALL.into_iter().flat_map(|kind| (DocumentType::of(kind).endpoints)());
-    apply::endpoints().into_iter().chain(grafana::endpoints()).chain(of_kinds).collect()
+    apply::endpoints()
+        .into_iter()
+        .chain(history::endpoints())
+        .chain(grafana::endpoints())
+        .chain(of_kinds)
+        .collect()
 }
 
 fn endpoints_of<T: Document>() -> Vec<Endpoint> {

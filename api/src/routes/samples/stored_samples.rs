@@ -161,7 +161,9 @@ fn places(state: &State, caller: &Caller, asked: &DeleteSamples) -> Result<(Vec<
     });
     former.retain(|former| is_meant(&former.cluster) && caller.has_for_former(state, VIEW, former));
     // If nothing matches, a name may be mistyped, or belong to others.
-    let mut named = vec![(Kind::Counter, &asked.counter)];
+    let has_series = |counter: &Name| state.series().places_of(counter.as_str()).next().is_some();
+    let counter = asked.counter.clone().filter(|counter| !has_series(counter));
+    let mut named = vec![(Kind::Counter, &counter)];
     if present.is_empty() && former.is_empty() {
         named.extend([(Kind::Cluster, &asked.cluster), (Kind::Node, &asked.node)]);
     }

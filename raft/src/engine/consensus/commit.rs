@@ -14,6 +14,7 @@ use tokio::sync::oneshot;
 use super::convert::to_position;
 use super::engine::{Raft, RaftEngine};
 use super::wire::Proposed;
+use crate::engine::store::{Space, SpaceWatch};
 use rscaler_command::payload::Payload;
 use rscaler_model::level;
 
@@ -50,9 +51,12 @@ impl RaftEngine {
             waiting.into_iter().filter(|(_, answer)| !answer.is_closed()).unzip();
         let count = payloads.len();
         all.extend(payloads);
-        let refusal = self.refuses_to_commit().map(Proposed::Refused);
-        let refused =
-            all.iter().map(|payload| refusal.clone().or_else(|| self.refuse_too_new(payload))).collect();
+        let no_room = self.refuses_to_commit().map(Proposed::Refused);
+        let refusal = |payload: &Payload| {
+            let no_room = no_room.clone().filter(|_| !self.may_use_reserve(payload));
+            no_room.or_else(|| self.refuse_too_new(payload))
+        };
+        let refused = all.iter().map(refusal).collect();
         let is_alone = answers.is_empty();
         let written = write(self.raft.clone(), all, refused, answers);
         if is_alone {
@@ -60,6 +64,12 @@ impl RaftEngine {
         }
         // The others need their answers even if this caller stops waiting.
         tokio::spawn(written).await.unwrap_or_else(|_| vec![no_outcome(); count])
+    }
+
+    /// Whether this payload is committed although the disks are nearly full.
+    fn may_use_reserve(&self, payload: &Payload) -> bool {
+        let is_spent = matches!(*self.space.borrow(), Space::Low { free_bytes, .. } if free_bytes < SpaceWatch::START_BYTES);
+        !is_spent && payload.decode().is_ok_and(|proposal| proposal.command.may_use_reserve())
     }
 
     /// Returns the refusal if some peer could not read this payload. Called before the payload is in the log.

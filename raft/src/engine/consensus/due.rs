@@ -11,6 +11,8 @@ const SMALL_SNAPSHOT_BYTES: u64 = 8 << 20;
 const SERIES_A_CHECKPOINT: usize = 1 << 17;
 /// Checkpoints come this many times as often while more blocks wait than one deletes. They take memory and disk until then.
 const HURRY: u32 = 10;
+/// How often snapshots are made to release deleted blocks while the disk is nearly full.
+const RELEASE_EVERY: Duration = Duration::from_secs(5);
 
 /// When checkpoints, snapshots and digests are due.
 #[derive(Clone, Debug)]
@@ -52,7 +54,7 @@ pub(super) struct Since {
     pub(super) bytes: u64,
     /// The number of series after the last of them.
     pub(super) series: usize,
-    /// The number of blocks that waited to be deleted then.
+    /// The number of blocks that waited to be deleted then. Since a snapshot: the most that have waited at once.
     pub(super) deletions: usize,
 }
 
@@ -92,8 +94,8 @@ impl UpkeepConfig {
         self.is_checkpoint_due_by_size(since) || since.entries > 0 && elapsed >= every
     }
 
-    /// If the disk is nearly full, a snapshot is due earlier, because the log before it can then be deleted. But not if
-    /// the snapshot itself would fill the disk.
+    /// If the disk is nearly full, a snapshot is due earlier, because the log before it can then be deleted, and the
+    /// blocks that only the last snapshot has. But not if the snapshot itself would fill the disk.
     pub(super) fn is_snapshot_due(
         &self,
         since: &Since,
@@ -108,7 +110,9 @@ impl UpkeepConfig {
                     || since.entries >= self.snapshot_entries_min && elapsed >= every
             }
             Space::Low { free_bytes, .. } => {
-                since.bytes >= self.snapshot_bytes && free_bytes > last_bytes + since.bytes
+                let frees_space =
+                    since.bytes >= self.snapshot_bytes || since.deletions > 0 && elapsed >= RELEASE_EVERY;
+                frees_space && free_bytes > last_bytes + since.bytes
             }
         }
     }

@@ -1,6 +1,6 @@
 //! The data that all loops and services of one peer of the Raft group share.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -49,6 +49,7 @@ pub struct RaftEngine {
     pub(super) handed_over_term: AtomicU64,
     pub(super) statuses: Mutex<BTreeMap<PeerId, Status>>,
     pub(super) seeds: BTreeMap<PeerId, String>,
+    pub(super) addresses: Mutex<Addresses>,
     /// Answers questions of other peers that this package only carries.
     pub(super) answerer: OnceLock<Arc<dyn Answerer>>,
     /// Proposals that wait here, at the leader, for the next write to the log.
@@ -61,6 +62,16 @@ pub struct RaftEngine {
     pub(super) fatal: Fatal,
     pub(super) stop: CancellationToken,
     pub(super) loops: TaskTracker,
+}
+
+/// Addresses that are not recorded.
+#[derive(Default)]
+pub(super) struct Addresses {
+    pub(super) own: Option<String>,
+    /// Where the operator says that some peer is.
+    pub(super) given: BTreeSet<String>,
+    /// What peers have told of themselves.
+    pub(super) told: BTreeMap<PeerId, String>,
 }
 
 /// The latest status report of another peer.
@@ -94,7 +105,7 @@ pub(super) struct ReadRequest {
 
 impl RaftEngine {
     /// The members of the Raft group, as this peer knows them.
-    pub fn member_ids(&self) -> std::collections::BTreeSet<PeerId> {
+    pub fn member_ids(&self) -> BTreeSet<PeerId> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
         metrics.membership_config.membership().nodes().map(|(id, _)| PeerId(*id)).collect()
@@ -193,16 +204,21 @@ impl RaftEngine {
         }
     }
 
-    /// The connection to another peer. Its address comes from Raft's membership, the state, or the list from the time
-    /// of joining.
+    /// The connection to another peer. `None` if its address is not known.
     pub(super) fn link(&self, peer: PeerId, lane: Lane) -> Option<Link> {
+        // A leader that has joined after the last entry here is only known from what it tells.
+        let addr = self.recorded_address(peer).or_else(|| self.told_address(peer))?;
+        Some(self.links.get(peer, &addr, lane))
+    }
+
+    /// The address of a peer in Raft's membership, in the state, or in the list from the time of joining.
+    pub(super) fn recorded_address(&self, peer: PeerId) -> Option<String> {
         let member =
             self.raft.metrics().borrow_watched().membership_config.membership().get_node(&peer.0).cloned();
-        let addr = member
+        member
             .map(|member| member.addr)
             .or_else(|| self.replica.read(|state| state.peer(peer).map(|peer| peer.peer_addr.clone())))
-            .or_else(|| self.seeds.get(&peer).cloned())?;
-        Some(self.links.get(peer, &addr, lane))
+            .or_else(|| self.seeds.get(&peer).cloned())
     }
 
     /// Confirms that this peer still leads. Returns the index up to which the state must be applied for a linearizable

@@ -195,6 +195,47 @@ impl RaftEngine {
         }
     }
 
+    /// Hands over leadership if most other voters get this peer's heartbeats, but can't connect to it. They start no
+    /// election then, and can neither write nor get work.
+    pub(super) async fn hand_over_when_unreachable(self: Arc<Self>) {
+        let mut reached = Instant::now();
+        loop {
+            wakeups::next(PING_INTERVAL).await;
+            if !self.is_unreachable_leader() {
+                reached = Instant::now();
+            } else if reached.elapsed() > ALIVE_WITHIN
+                && let Some(to) = self.best_successor()
+            {
+                warn!(%to, "most voters can't connect to this peer, handing over leadership: check its firewall and address");
+                if let Err(error) = self.transfer_here(to, Instant::now() + REFUSING_TIMEOUT).await {
+                    info!(%error, "could not hand over leadership");
+                }
+                reached = Instant::now();
+            }
+        }
+    }
+
+    fn is_unreachable_leader(&self) -> bool {
+        let leadership = *self.leadership.borrow();
+        if !leadership.is_local() {
+            return false;
+        }
+        let metrics = self.raft.metrics();
+        let voters: Vec<u64> = metrics.borrow_watched().membership_config.membership().voter_ids().collect();
+        let statuses = self.statuses.lock();
+        // A follower hides a leader that does not answer it; see `is_cut_off`.
+        let hides_leader =
+            |status: &&Status| status.pong.term == leadership.term && status.pong.leader.is_none();
+        let alive: Vec<&Status> = voters
+            .iter()
+            .filter_map(|voter| statuses.get(&PeerId(*voter)))
+            .filter(|it| it.is_alive())
+            .collect();
+        let cut_off = alive.iter().copied().filter(hides_leader).count();
+        // Without this peer, the next leader needs a majority of its own.
+        cut_off * 2 > alive.len() && alive.len() * 2 > voters.len()
+    }
+
     /// The leader according to other peers. Needed if the leader can't reach this peer, for example because this peer
     /// has a new address.
     pub(super) fn leader_hint(&self) -> Option<PeerId> {

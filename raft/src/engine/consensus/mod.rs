@@ -5,6 +5,7 @@
 //! [`RaftEngine`], at `machine` and `log` for the parts that openraft calls, and at `network` and `service` for the two
 //! ends of the transport.
 
+mod addresses;
 mod commit;
 mod commit_notices;
 mod convert;

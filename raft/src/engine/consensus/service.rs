@@ -22,13 +22,12 @@ use super::wire::{
 use crate::engine::network::client::Lane;
 use crate::engine::network::frame::Kind;
 use crate::engine::network::message::{
-    AskKeys, AskPeers, Blob, Failure, FailureCode, Join, Joined, Ping, Pong,
+    AskKeys, AskPeers, Blob, Failure, FailureCode, Join, Joined, Ping, Pong, TellAddress,
 };
 use crate::engine::network::server::{Incoming, Service};
 use rscaler_command::payload::Payload;
 use rscaler_handle::EngineError;
 use rscaler_model::secrets::SecretBytes;
-use rscaler_state::State;
 
 /// How many batches of entries are passed to openraft before the first one is answered.
 const APPENDS_UNDER_WAY_MAX: usize = 64;
@@ -106,6 +105,7 @@ impl Service for PeerService {
                 Kind::Rows => self.rows(request).await,
                 Kind::Ask => self.ask(request).await,
                 Kind::Peers => self.peers(request).await,
+                Kind::Address => self.address(request).await,
                 Kind::Keys => self.keys(request).await,
                 Kind::SnapshotOffer => self.snapshot_offer(request).await,
                 Kind::SnapshotPart => self.snapshot_part(request).await,
@@ -318,8 +318,16 @@ impl PeerService {
     }
 
     async fn peers(&self, request: Incoming) {
-        let answer = self.consensus().map(|consensus| consensus.replica.read(State::neighbours));
+        let answer = self.consensus().map(|consensus| consensus.neighbours());
         request.answer::<AskPeers>(answer).await;
+    }
+
+    async fn address(&self, mut request: Incoming) {
+        let answer = request.read::<TellAddress>().and_then(|told| {
+            self.consensus()?.hear_address(request.from, told.addr);
+            Ok(())
+        });
+        request.answer::<TellAddress>(answer).await;
     }
 
     /// Checks the requesting peer against the state itself: a removed peer must not get the keys that were created

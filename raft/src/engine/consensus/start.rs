@@ -25,7 +25,7 @@ use super::network::NetworkFactory;
 use super::timers::Timers;
 use super::transfer::Snapshots;
 use super::types::PeerAddress;
-use super::{forward, membership, reads};
+use super::{addresses, forward, membership, reads};
 use crate::engine::network::links::Links;
 use crate::engine::store::{Fatal, Space};
 use rscaler_handle::Leadership;
@@ -106,6 +106,7 @@ impl RaftEngine {
             handed_over_term: AtomicU64::new(0),
             statuses: Mutex::default(),
             seeds: parts.seeds,
+            addresses: Mutex::default(),
             answerer: OnceLock::new(),
             unhurried: Mutex::default(),
             last_forwarded,
@@ -120,6 +121,8 @@ impl RaftEngine {
         consensus.spawn(Arc::clone(&consensus).follow_raft());
         consensus.spawn(Arc::clone(&consensus).ask_around());
         consensus.spawn(Arc::clone(&consensus).hand_over_when_refusing());
+        consensus.spawn(Arc::clone(&consensus).hand_over_when_unreachable());
+        consensus.spawn(addresses::run(Arc::clone(&consensus)));
         consensus.spawn(forward::run(Arc::clone(&consensus), forwarded));
         consensus.spawn(reads::run(Arc::clone(&consensus), read_requests));
         consensus.spawn(membership::run(Arc::clone(&consensus)));

@@ -69,6 +69,8 @@ pub enum Kind {
     ProposeUnhurried = 56,
     /// Asks a peer that converts the data of an earlier release how far its log reaches, and whom it supports.
     Conversion = 57,
+    /// Tells the address at which the sender can be reached.
+    Address = 58,
     /// Asks to join the control plane. A client that is not a peer can send only this, and [`Kind::Challenge`] before
     /// it.
     Join = 64,
@@ -77,7 +79,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    const ALL: [Kind; 22] = [
+    const ALL: [Kind; 23] = [
         Kind::Hello,
         Kind::Failure,
         Kind::Ping,
@@ -100,6 +102,7 @@ impl Kind {
         Kind::Challenge,
         Kind::ProposeUnhurried,
         Kind::Conversion,
+        Kind::Address,
     ];
 
     /// Whether a peer that is missing in the state here may send it, because Raft needs it. All other kinds would give
@@ -111,6 +114,7 @@ impl Kind {
             | Kind::Vote
             | Kind::PreVote
             | Kind::TransferLeader
+            | Kind::Address
             | Kind::SnapshotOffer => true,
             Kind::Hello
             | Kind::Failure

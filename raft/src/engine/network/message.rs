@@ -206,6 +206,18 @@ impl Request for AskKeys {
     type Answer = SecretBytes;
 }
 
+/// Tells another peer where the sender listens, because the other one may not have that in its state.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct TellAddress {
+    /// `host:port`.
+    pub(crate) addr: String,
+}
+
+impl Request for TellAddress {
+    const KIND: Kind = Kind::Address;
+    type Answer = ();
+}
+
 impl fmt::Debug for Join {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Join")

@@ -18,7 +18,7 @@ mod disk;
 mod disk_test;
 mod error;
 mod fatal;
-mod files;
+pub(crate) mod files;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzz;
 #[cfg(test)]

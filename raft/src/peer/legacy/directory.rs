@@ -26,7 +26,7 @@ use rscaler_codec::FormatKind;
 use rscaler_model::{LogPosition, PeerId};
 
 /// The schema of everything in an envelope.
-pub(super) const SCHEMA: u16 = 1;
+pub(in crate::peer) const SCHEMA: u16 = 1;
 const RECORD_KEY: &[u8] = b"\0\0\0\0checkpoint";
 const CACHE_BYTES: u64 = 4 << 20;
 /// How many bytes of the log or of blocks are in memory at a time.

@@ -34,6 +34,7 @@ use tracing::info;
 
 pub(super) use self::backup::{is_backup, receive};
 use self::directory::Original;
+pub(super) use self::directory::SCHEMA as BACKUP_SCHEMA;
 pub(super) use self::directory::identity;
 use self::election::{Election, Rank, Won};
 pub(super) use self::keys::read_keyring;

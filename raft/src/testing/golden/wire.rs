@@ -4,7 +4,7 @@ use crate::engine::identity::ControlPlaneId;
 use crate::engine::network::frame;
 use crate::engine::network::frame::{Frame, Kind};
 use crate::engine::network::message::{
-    AskKeys, AskPeers, Challenge, Failure, FailureCode, Hello, Join, Joined, Ping, Pong, Welcome,
+    AskKeys, AskPeers, Challenge, Failure, FailureCode, Hello, Join, Joined, Ping, Pong, TellAddress, Welcome,
 };
 use rscaler_codec::golden::{Entry, entries, entry, raw, variants};
 use rscaler_model::secrets::SecretBytes;
@@ -43,6 +43,7 @@ variants!(frame_kinds: Kind {
     Kind::Challenge => Kind::Challenge,
     Kind::ProposeUnhurried => Kind::ProposeUnhurried,
     Kind::Conversion => Kind::Conversion,
+    Kind::Address => Kind::Address,
 });
 
 fn block_on<T>(future: impl Future<Output = T>) -> T {
@@ -109,6 +110,7 @@ pub(super) fn family() -> Vec<Entry> {
         entry("joined", &joined),
         entry("ask-peers", &AskPeers {}),
         entry("ask-keys", &AskKeys {}),
+        entry("tell-address", &TellAddress { addr: "10.0.0.2:7701".to_string() }),
         entry("failure", &Failure { code: FailureCode::Busy, message: "later".to_string() }),
     ];
     all.extend(entries("failure-code", failure_codes()));

@@ -31,6 +31,7 @@ pub(super) async fn check(client: &Client, abilities: Abilities) -> Vec<Finding>
         ("java", check_need_for_java(client, abilities).await),
         ("python", check_need_for_python(client, abilities).await),
         ("disks", check_budget(client).await),
+        ("disks", check_coming_deletions(client).await),
     ];
     let found = results.map(|(check, result)| result.unwrap_or_else(|error| vec![unanswered(check, &error)]));
     found.concat()
@@ -183,6 +184,13 @@ async fn check_need_for_python(client: &Client, abilities: Abilities) -> Result<
     );
     let advice = "install it on a peer (Debian: `apt install python3-venv`), and restart that peer";
     Ok(Vec::from_iter((!actions.is_empty()).then(|| Finding::failed("python", message, advice))))
+}
+
+/// A restored backup brings these along, and the person who restores it may not know.
+async fn check_coming_deletions(client: &Client) -> Result<Vec<Finding>, Error> {
+    let (_, warnings) = client.all_settings().await?;
+    let advice = "if that is a mistake, correct it with `rscaler settings set`";
+    Ok(warnings.into_iter().map(|warning| Finding::warning("disks", warning, advice)).collect())
 }
 
 /// Other data makes room by itself, but changes of a full configuration are refused.

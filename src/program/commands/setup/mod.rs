@@ -304,7 +304,8 @@ impl Installation {
             None if config.api.ip().is_loopback() => None,
             None => {
                 // There is no `ca.crt` if somebody has put a certificate of their own into the data directory.
-                let trusted = read_of_peer(config, "ca.crt").or_else(|_| read_of_peer(config, "api.crt"))?;
+                let trusted = read_of_peer(&config.data_dir, "ca.crt")
+                    .or_else(|_| read_of_peer(&config.data_dir, "api.crt"))?;
                 self.write(AUTHORITY_FILE, &trusted)?;
                 Some(self.path(AUTHORITY_FILE))
             }
@@ -364,8 +365,8 @@ async fn wait_for<T>(what: &str, look: impl AsyncFn() -> Result<T, Failure>) -> 
 }
 
 /// Reads a file of the data directory. Its owner must not be able to make root read another file by a link.
-fn read_of_peer(config: &Config, name: &str) -> anyhow::Result<String> {
-    let (path, mut text) = (config.data_dir.join(name), String::new());
+pub(super) fn read_of_peer(data_dir: &Path, name: &str) -> anyhow::Result<String> {
+    let (path, mut text) = (data_dir.join(name), String::new());
     let file = OpenOptions::new().read(true).custom_flags(libc::O_NOFOLLOW).open(&path);
     file.and_then(|mut file| file.read_to_string(&mut text))
         .with_context(|| format!("cannot read {}", path.display()))?;
@@ -374,7 +375,7 @@ fn read_of_peer(config: &Config, name: &str) -> anyhow::Result<String> {
 
 /// The first token, and a client with it. Only the first peer has it, and it may have been deleted.
 async fn as_admin(place: &Context, config: &Config) -> Result<Option<(String, Client)>, Failure> {
-    let Ok(token) = read_of_peer(config, "admin.token") else { return Ok(None) };
+    let Ok(token) = read_of_peer(&config.data_dir, crate::server::admin_token::FILE) else { return Ok(None) };
     let token = token.trim().to_string();
     let client = connection::connect(Context { token: Some(token.clone()), ..place.clone() })?;
     match client.whoami().await {

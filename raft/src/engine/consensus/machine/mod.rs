@@ -304,6 +304,8 @@ impl Core {
             self.apply_run(&mut run, last, &mut replies);
             progress.since_checkpoint.series = self.replica.series();
             progress.since_checkpoint.deletions = self.replica.deletions();
+            progress.since_snapshot.deletions =
+                progress.since_snapshot.deletions.max(self.replica.deletions());
             self.replica.set_storage_behind(self.config.is_storage_behind(&progress.since_checkpoint));
             if self.config.is_checkpoint_due_by_size(&progress.since_checkpoint) {
                 self.wake.notify_one();

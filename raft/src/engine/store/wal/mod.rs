@@ -7,6 +7,7 @@
 
 mod codec;
 mod flusher;
+pub(crate) mod salvage;
 mod tail;
 #[cfg(test)]
 mod wal_test;
@@ -37,6 +38,11 @@ pub type Completion = Box<dyn FnOnce(io::Result<()>) + Send>;
 
 /// The format of the log. It is stored in the log itself.
 const FORMAT: u64 = 1;
+
+/// What to do about a log that is damaged or missing.
+const REMEDY: &str = "This peer may have lost votes or entries that it acknowledged. If most other voters are sound, remove it \
+from the control plane, and let it join again as a new peer with an empty data directory. If not, `rscaler recover` continues \
+with what is left";
 
 /// The configuration of the log.
 #[derive(Clone, Debug)]
@@ -144,13 +150,15 @@ impl Wal {
         let known = files::list(&config.dir)?.iter().any(|name| name.ends_with(".wal"));
         if expected == Expected::Log && !known {
             return Err(Error::Refused(format!(
-                "this peer has an identity but no log in {}: it may have lost votes or entries that it acknowledged. \
-                 Remove it from the control plane, and let it join again as a new peer with an empty data directory",
+                "this peer has an identity but no log in {}. {REMEDY}",
                 config.dir.display()
             )));
         }
         files::create_dir(&config.dir)?;
-        let raft_log = open_raft_log(config)?;
+        let raft_log = match open_raft_log(config) {
+            Err(Error::Corrupt { .. }) if salvage::cut_zeroed_end(&config.dir)? => open_raft_log(config)?,
+            opened => opened?,
+        };
         let mut log = Log { raft_log, tail: Tail::new(config.cache_bytes_max / 2) };
         check_format(&mut log.raft_log, &config.dir)?;
         check_complete(&log.raft_log, &config.dir)?;
@@ -408,17 +416,12 @@ fn open_raft_log(config: &WalConfig) -> Result<RaftLog<Types>, Error> {
         .join()
         .unwrap_or_else(|_| Err(io::Error::new(io::ErrorKind::InvalidData, "a file of it is empty")));
     opened.map_err(|error| match error.kind() {
-        io::ErrorKind::WouldBlock => Error::Refused(format!(
-            "the log in {} is in use by another process",
-            config.dir.display()
-        )),
-        io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof | io::ErrorKind::Other => Error::corrupt(
-            format!("the log in {}", config.dir.display()),
-            format!(
-                "{error}. This peer may have lost votes or entries that it acknowledged: remove it from the control plane, and let it join \
-                 again as a new peer with an empty data directory"
-            ),
-        ),
+        io::ErrorKind::WouldBlock => {
+            Error::Refused(format!("the log in {} is in use by another process", config.dir.display()))
+        }
+        io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof | io::ErrorKind::Other => {
+            Error::corrupt(format!("the log in {}", config.dir.display()), format!("{error}. {REMEDY}"))
+        }
         _ => Error::io(opening, error),
     })
 }
@@ -472,11 +475,7 @@ fn check_complete(raft_log: &RaftLog<Types>, dir: &Path) -> Result<(), Error> {
         if !matches!(found, Some(Ok((LogId(position), _))) if position.index == index) {
             return Err(Error::corrupt(
                 format!("the log in {}", dir.display()),
-                format!(
-                    "entry {index} of {first} to {} is missing. Remove this peer from the control plane, and let \
-                     it join again as a new peer with an empty data directory",
-                    next - 1
-                ),
+                format!("entry {index} of {first} to {} is missing. {REMEDY}", next - 1),
             ));
         }
     }

@@ -221,6 +221,80 @@ fn a_torn_tail_is_cut_and_what_stood_before_it_stays() {
     }
 }
 
+#[test]
+fn sectors_that_a_power_failure_left_empty_are_cut_but_no_damage_before_them() {
+    let dir = tempfile::tempdir().unwrap();
+    let (whole, torn) = (dir.path().join("whole"), dir.path().join("torn"));
+    let wal = open(&whole, Expected::Nothing).unwrap();
+    append_range(&wal, 1, 0..3);
+    vote(&wal, 7);
+    let acknowledged = wal.state();
+    append(&wal, vec![(at(7, 3), normal([b'x'; 3000]))]);
+    drop(wal);
+    let [file] = &chunks(&whole)[..] else { panic!("one file") };
+    let bytes = std::fs::read(file).unwrap();
+    let reopen = |change: &dyn Fn(&mut [u8])| {
+        let _ = std::fs::remove_dir_all(&torn);
+        copy(&whole, &torn);
+        let mut changed = bytes.clone();
+        change(&mut changed);
+        std::fs::write(torn.join(file.file_name().unwrap()), changed).unwrap();
+        open(&torn, Expected::Log).ok().map(|wal| wal.state())
+    };
+    for sector in [512, 1024, 3072] {
+        assert_eq!(reopen(&|bytes| bytes[sector..].fill(0)), Some(acknowledged), "from {sector}");
+    }
+    assert_eq!(reopen(&|bytes| bytes[1024..1536].fill(0)), None, "what follows may have been synced");
+    let also_flipped = reopen(&|bytes| {
+        bytes[1024..].fill(0);
+        bytes[100] ^= 1;
+    });
+    assert_eq!(also_flipped, None);
+}
+
+#[test]
+fn the_entries_on_both_sides_of_damage_can_be_salvaged() {
+    let dir = tempfile::tempdir().unwrap();
+    let wal = open(dir.path(), Expected::Nothing).unwrap();
+    append_range(&wal, 1, 0..120);
+    wal.truncate_from(110).unwrap();
+    vote(&wal, 2);
+    append_range(&wal, 2, 110..115);
+    drop(wal);
+    let first = &chunks(dir.path())[0];
+    let mut bytes = std::fs::read(first).unwrap();
+    let place = bytes.windows(8).position(|text| text == b"entry 20").unwrap();
+    bytes[place] ^= 1;
+    std::fs::write(first, bytes).unwrap();
+    assert!(open(dir.path(), Expected::Log).is_err());
+
+    let remains = || salvage::Remains::read(dir.path()).unwrap();
+    assert_eq!((remains().last(), remains().vote.term, remains().is_end_lost), (Some(at(2, 114)), 2, false));
+    assert_eq!([10, 20, 21].map(|first| remains().into_entries_from(first).len()), [10, 0, 94]);
+}
+
+#[test]
+fn entries_that_were_replaced_are_not_salvaged_in_place_of_their_damaged_successors() {
+    let dir = tempfile::tempdir().unwrap();
+    let wal = open(dir.path(), Expected::Nothing).unwrap();
+    append_range(&wal, 1, 0..14);
+    wal.save_committed(at(1, 9)).unwrap();
+    vote(&wal, 2);
+    let [file] = &chunks(dir.path())[..] else { panic!("one file") };
+    let size = || std::fs::read(file).unwrap().len();
+    let from = size();
+    wal.truncate_from(10).unwrap();
+    append_range(&wal, 2, 10..12);
+    let to = size();
+    append_range(&wal, 2, 12..15);
+    drop(wal);
+    let mut bytes = std::fs::read(file).unwrap();
+    bytes[from..to].fill(0xff);
+    std::fs::write(file, bytes).unwrap();
+    let entries = salvage::Remains::read(dir.path()).unwrap().into_entries_from(0);
+    assert_eq!(entries.last().unwrap().0, at(1, 9));
+}
+
 /// After each acknowledgement, the files on disk contain everything that was acknowledged, even if they also contain an
 /// incomplete record.
 #[test]

@@ -1,0 +1,274 @@
+//! Finds the changes that bring back earlier versions, and applies them with the caller's rights.
+
+use std::sync::Arc;
+
+use rscaler_access::ADMINISTER;
+use rscaler_command::{Change, Expect};
+use rscaler_model::{Event, EventId, EventKind, File, Kind, Name, Object, Revision, Spec};
+use rscaler_state::State;
+use rscaler_types::{Applied, ApplyAnswer, FieldError, Problem, Undo};
+
+use super::{kind_of, settings};
+use crate::request::Request;
+use crate::routes::endpoint::Answer;
+use crate::routes::plane::events::newest_matches;
+use crate::routes::reply;
+use crate::routes::resources::apply::apply_changes;
+
+/// How far back the changes of one object are searched for a version.
+const CHANGES_MAX: usize = 10_000;
+const NOT_KEPT: &str = "its earlier fields are not kept";
+/// What deleted objects come back without.
+const LOSSES: [(Kind, &str); 3] = [
+    (Kind::Project, "projects come back without their files: push or sync them again"),
+    (
+        Kind::Node,
+        "nodes come back without their host keys: if you had set some, use `rscaler host-keys set` again",
+    ),
+    (
+        Kind::Trigger,
+        "triggers come back without their alerts and cooldowns, so their steps may run again soon",
+    ),
+];
+
+/// What is done about one object.
+struct Reversal {
+    kind: Kind,
+    name: Name,
+    /// The error says why the object stays as it is.
+    change: Result<Change, String>,
+}
+
+pub(super) async fn undo(mut request: Request) -> Answer {
+    request.query()?.finish()?;
+    let asked: Undo = request.json().await?;
+    // Otherwise the last change may not be the one that the caller means.
+    request.ctx.handle().linearize().await.map_err(Problem::from)?;
+    let reversals = match (asked.change.map(EventId), &asked.kind, &asked.name) {
+        (Some(change), None, None) if asked.version.is_none() => {
+            let event = visible_event(&request, change)?;
+            match (&event.kind, &event.revision) {
+                (EventKind::SettingsChanged, Some(revision)) => {
+                    let changes = vec![settings::undo(&request, revision, asked.dry_run).await?];
+                    return reply::ok(&ApplyAnswer { dry_run: asked.dry_run, changes });
+                }
+                (EventKind::SamplesDeleted, _) => {
+                    return Err(Problem::conflict("deleted samples can only be restored from a backup"));
+                }
+                (kind, _) if kind.changed_object().is_some() => of_change(&request, change)?,
+                _ => return Err(Problem::not_found("change", change)),
+            }
+        }
+        (change, Some(kind), Some(name)) if change.is_none() || asked.version.is_some() => {
+            vec![of_object(&request, kind_of(kind)?, name, asked.version, change).await?]
+        }
+        _ => return Err(Problem::malformed("say what to undo: either `change`, or `kind` and `name`")),
+    };
+    let mut changes = Vec::new();
+    let mut objects = Vec::new();
+    let mut left = Vec::new();
+    for Reversal { kind, name, change } in reversals {
+        match change {
+            Ok(change) => {
+                changes.push(change);
+                objects.push(format!("{kind} `{name}`"));
+            }
+            Err(why) => left.push(unchanged(&request, kind, &name, &why)),
+        }
+    }
+    request.authorize(&mut changes)?;
+    let mut applied = Vec::new();
+    if !changes.is_empty() {
+        let result = apply_changes(&request, changes, asked.dry_run).await;
+        applied = result.map_err(|problem| explain(problem, &objects, &left, asked.change))?;
+    }
+    for (kind, loss) in LOSSES {
+        if let Some(first) = applied.iter_mut().find(|it| it.kind == kind.as_str() && it.effect == "created")
+        {
+            first.warnings.push(loss.to_string());
+        }
+    }
+    applied.append(&mut left);
+    reply::ok(&ApplyAnswer { dry_run: asked.dry_run, changes: applied })
+}
+
+/// Says why the changes are refused. Its pointers are replaced by objects, because the caller has sent no documents.
+fn explain(mut problem: Problem, objects: &[String], left: &[Applied], change: Option<u64>) -> Problem {
+    let describe = |error: FieldError| {
+        let position = error.pointer.split('/').nth(1).and_then(|it| it.parse::<usize>().ok());
+        let object = position.and_then(|position| objects.get(position));
+        object.map_or(error.detail.clone(), |object| format!("{object}: {}", error.detail))
+    };
+    let mut reasons: Vec<String> = problem.errors.drain(..).take(3).map(describe).collect();
+    if reasons.is_empty() {
+        reasons.push(problem.detail);
+    }
+    // The others often fail because they refer to one of these.
+    reasons.extend(left.iter().flat_map(|object| &object.warnings).take(3).cloned());
+    reasons.extend(change.map(|change| format!("mend that, and then run `rscaler undo --change {change}`")));
+    problem.detail = reasons.join("; ");
+    problem
+}
+
+fn visible_event(request: &Request, id: EventId) -> Result<Arc<Event>, Problem> {
+    let caller = request.caller()?;
+    let found =
+        request.ctx.handle().read(|state| state.event(id).filter(|it| caller.sees_event(state, it)).cloned());
+    found.ok_or_else(|| Problem::not_found("change", id))
+}
+
+fn unchanged(request: &Request, kind: Kind, name: &Name, why: &str) -> Applied {
+    let version = request.ctx.handle().read(|state| state.object(kind, name).map(|it| it.meta.version));
+    Applied {
+        kind: kind.as_str().to_string(),
+        name: name.to_string(),
+        effect: "unchanged".to_string(),
+        version: version.unwrap_or(0),
+        diff: Vec::new(),
+        token: None,
+        warnings: vec![format!("{kind} `{name}` stays as it is: {why}")],
+    }
+}
+
+/// Reverses each change of the request that has caused this event.
+fn of_change(request: &Request, id: EventId) -> Result<Vec<Reversal>, Problem> {
+    let caller = request.caller()?;
+    request.ctx.handle().read(|state| {
+        let batch = state.batch_of(id);
+        let mut reversals = Vec::new();
+        for id in batch.start().0..=batch.end().0 {
+            let Some(event) = state.event(EventId(id)) else {
+                return Err(Problem::conflict(
+                    "the history has only a part of this change: undo its objects one by one",
+                ));
+            };
+            if !caller.sees_event(state, event) {
+                caller.need(ADMINISTER)?;
+            }
+            let Some((kind, name)) = event.kind.changed_object() else { continue };
+            reversals.push(Reversal { kind, name: name.clone(), change: reverse(state, kind, name, event) });
+        }
+        Ok(reversals)
+    })
+}
+
+/// Brings back a version of an object, or reverses its last change.
+async fn of_object(
+    request: &Request,
+    kind: Kind,
+    name: &Name,
+    version: Option<u64>,
+    made_by: Option<EventId>,
+) -> Result<Reversal, Problem> {
+    let most = if version.is_some() { CHANGES_MAX } else { 1 };
+    let is_its = |_: &State, event: &Event| event.kind.changed_object() == Some((kind, name));
+    let events = newest_matches(request, None, most, is_its).await?;
+    let last = events.first().ok_or_else(|| Problem::not_found(format!("history of {kind}"), name))?;
+    let change = match version {
+        None => request.ctx.handle().read(|state| reverse(state, kind, name, last)),
+        Some(version) => {
+            let unknown = || Problem::not_found(format!("version {version} in the history of {kind}"), name);
+            let batch = made_by.map(|id| request.ctx.handle().read(|state| state.batch_of(id)));
+            let is_meant = |event: &Event| batch.as_ref().is_none_or(|batch| batch.contains(&event.id));
+            let mut found = versions(&events, version).filter(|(event, ..)| is_meant(event));
+            let (_, earlier, since) = found.next().ok_or_else(unknown)?;
+            if found.any(|(_, other, _)| other.meta.uid != earlier.meta.uid) {
+                return Err(Problem::conflict(format!(
+                    "{kind} `{name}` was deleted and created again, and had a version {version} each time: \
+                     add --change with its number from `rscaler history {kind} {name}`"
+                )));
+            }
+            request.ctx.handle().read(|state| put_back(state, name, earlier, since))
+        }
+    };
+    Ok(Reversal { kind, name: name.clone(), change })
+}
+
+/// Each mention of this version in events that are ordered newest first: the event, the object, and the events after it.
+fn versions(
+    events: &[Arc<Event>],
+    version: u64,
+) -> impl Iterator<Item = (&Event, &Arc<Object>, &[Arc<Event>])> {
+    events.iter().enumerate().filter_map(move |(position, event)| {
+        let Some(Revision::Object(before, after)) = &event.revision else { return None };
+        let sides = [(after, &events[..position]), (before, &events[..=position])];
+        sides.into_iter().find_map(|(object, since)| {
+            Some((&**event, object.as_ref().filter(|object| object.meta.version == version)?, since))
+        })
+    })
+}
+
+/// The change that reverses an event, unless it would also reverse what was done later.
+fn reverse(state: &State, kind: Kind, name: &Name, event: &Arc<Event>) -> Result<Change, String> {
+    let Some(Revision::Object(before, after)) = &event.revision else { return Err(NOT_KEPT.to_string()) };
+    let present = state.object(kind, name);
+    let is_as_left = match (present, after) {
+        (Some(present), Some(after)) => is_same(present, after),
+        (present, after) => present.is_none() && after.is_none(),
+    };
+    if !is_as_left {
+        return Err(format!("it was changed again later; see `rscaler history {kind} {name}`"));
+    }
+    match (before, present) {
+        (Some(before), _) => put_back(state, name, before, std::slice::from_ref(event)),
+        (None, Some(created)) if after.as_ref().is_some_and(|it| can_come_back(name, it)) => {
+            Ok(Change::Delete { kind, name: name.clone(), expect: Expect::Version(created.meta.version) })
+        }
+        (None, _) => Err("deleting it could not be undone; use `rscaler delete`".to_string()),
+    }
+}
+
+/// Equal fields count too, so that changes can be undone one after the other, the newest first.
+fn is_same(present: &Object, earlier: &Object) -> bool {
+    let (now, then) = (&present.meta, &earlier.meta);
+    let has_same_fields =
+        present.spec == earlier.spec && now.labels == then.labels && now.description == then.description;
+    (now.uid, now.version) == (then.uid, then.version) || has_same_fields
+}
+
+fn can_come_back(name: &Name, object: &Object) -> bool {
+    match &object.spec {
+        Spec::Project(_) => false,
+        Spec::File(File { content }) => !Revision::is_summary(content),
+        spec => !spec.kind().is_of_access() && spec.sealed(name).is_empty(),
+    }
+}
+
+/// The change that makes an object what it was in a revision. `since` are its changes after that.
+fn put_back(state: &State, name: &Name, earlier: &Object, since: &[Arc<Event>]) -> Result<Change, String> {
+    let kind = earlier.spec.kind();
+    if kind.is_of_access() {
+        return Err("access that was changed or revoked is never brought back".to_string());
+    }
+    let present = state.object(kind, name);
+    let mut spec = earlier.spec.clone();
+    if !spec.sealed(name).is_empty() {
+        // The present values may only be used if they are the very ones that this version had.
+        let kept = since
+            .iter()
+            .filter(|event| event.revision.as_ref().is_some_and(|it| it.keeps_sealed_values(name)));
+        let versions = kept.count() as u64;
+        let same = present.filter(|it| {
+            it.meta.uid == earlier.meta.uid && it.meta.version == earlier.meta.version + versions
+        });
+        let same = same.ok_or("its earlier secret or password is not kept; enter it again")?;
+        for (value, (_, present)) in spec.sealed_mut().into_iter().zip(same.spec.sealed(name)) {
+            value.clone_from(present);
+        }
+    }
+    if let Spec::File(File { content }) = &mut spec
+        && Revision::is_summary(content)
+    {
+        let mut versions = state.file_versions(name);
+        let found = versions.find(|(version, _)| *version == earlier.meta.version).map(|(_, it)| it.content);
+        let found = found.filter(|found| Revision::summary_of(found).as_bytes() == &content[..]);
+        *content = found.ok_or("its earlier content was too large to be kept")?;
+    }
+    Ok(Change::Put {
+        name: name.clone(),
+        spec,
+        labels: earlier.meta.labels.clone(),
+        description: earlier.meta.description.clone(),
+        expect: present.map_or(Expect::Absent, |present| Expect::Version(present.meta.version)),
+    })
+}

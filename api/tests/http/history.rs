@@ -1,0 +1,264 @@
+//! Slips and their undoing: the history of objects, deleted counters, and shorter retention.
+
+use reqwest::Method;
+use rscaler_command::Command;
+use rscaler_model::Actor;
+use rscaler_model::level::FEATURE_LEVEL;
+use serde_json::{Value, json};
+
+use crate::support::{ADMIN, Answer, Fixture, start};
+
+async fn seeded() -> Fixture {
+    let fixture = start().await;
+    fixture.handle.submit(Actor::System, Command::UseLevel(FEATURE_LEVEL)).await.unwrap();
+    fixture.seed().await;
+    fixture
+}
+
+async fn last_change(fixture: &Fixture) -> Value {
+    fixture.get("/api/v1/history?limit=1").await.json()["items"][0]["change"].clone()
+}
+
+async fn undo(fixture: &Fixture, body: Value) -> Answer {
+    fixture.post("/api/v1/undo", body).await
+}
+
+async fn patch(fixture: &Fixture, object: &str, fields: Value) {
+    let answer = fixture.send(Method::PATCH, &format!("/api/v1/{object}"), fields).await;
+    assert_eq!(answer.status, 200, "{}", answer.text());
+}
+
+/// The documents of some kinds, without what differs for an object that was made again.
+async fn documents(fixture: &Fixture) -> Vec<Value> {
+    let mut all = Vec::new();
+    for kind in ["files", "ssh-profiles", "clusters", "nodes", "counters", "actions", "triggers"] {
+        for mut item in
+            fixture.get(&format!("/api/v1/{kind}")).await.json()["items"].as_array().unwrap().clone()
+        {
+            item.as_object_mut()
+                .unwrap()
+                .retain(|field, _| !["version", "created", "updated"].contains(&&**field));
+            all.push(item);
+        }
+    }
+    all
+}
+
+fn why_unchanged(answer: &Answer) -> String {
+    let change = &answer.json()["changes"][0];
+    assert_eq!(change["effect"], "unchanged", "{}", answer.text());
+    change["warnings"][0].as_str().unwrap().to_string()
+}
+
+#[tokio::test]
+async fn a_prune_with_the_wrong_file_is_undone_with_the_samples_of_its_counters() {
+    let fixture = seeded().await;
+    let pushed =
+        fixture.post("/api/v1/samples", json!({"samples": [{"counter": "queue", "node": "web01", "v": 3}]}));
+    assert_eq!(pushed.await.json()["accepted"], 1);
+    let before = documents(&fixture).await;
+    let wrong = json!([{"kind": "cluster", "name": "web"}, {"kind": "cluster", "name": "db"}]);
+    assert_eq!(fixture.post("/api/v1/apply?prune=true", wrong).await.status, 200);
+    // The series of removed nodes are renamed at the next tick.
+    let wall = fixture.handle.read(|state| state.clock().wall);
+    let tick = Command::Tick { term: 1, first: false, delta_ms: 0, wall };
+    fixture.handle.submit(Actor::System, tick).await.unwrap();
+    let count = "/prometheus/api/v1/query?query=count_over_time(queue[1h])";
+    assert_eq!(fixture.get(count).await.json()["data"]["result"][0]["value"][1], "1");
+    let change = last_change(&fixture).await;
+    fixture.put("/api/v1/clusters/later", json!({})).await;
+
+    let plan = undo(&fixture, json!({"change": change, "dry_run": true})).await;
+    assert_eq!((plan.status, fixture.get("/api/v1/nodes/web01").await.status), (200, 404), "{}", plan.text());
+    assert_eq!(undo(&fixture, json!({"change": change})).await.status, 200);
+    assert_eq!(
+        undo(&fixture, json!({"kind": "cluster", "name": "later"})).await.json()["changes"][0]["effect"],
+        "deleted"
+    );
+    assert_eq!(documents(&fixture).await, before);
+    assert_eq!(fixture.get(count).await.json()["data"]["result"][0]["value"][1], "1");
+}
+
+#[tokio::test]
+async fn the_samples_of_a_deleted_counter_can_still_be_deleted() {
+    let fixture = seeded().await;
+    fixture.put("/api/v1/counters/spare", json!({"type": "push", "clusters": ["web"]})).await;
+    fixture
+        .post("/api/v1/samples", json!({"samples": [{"counter": "spare", "node": "web01", "v": 3}]}))
+        .await;
+    let delete = async |path: &str| {
+        Answer::read(fixture.request(Method::DELETE, path, ADMIN).send().await.unwrap()).await
+    };
+    assert_eq!(delete("/api/v1/counters/spare").await.status, 204);
+    assert_eq!(delete("/api/v1/samples?counter=spare").await.json()["series"], 1);
+    assert_eq!(delete("/api/v1/samples?counter=spare").await.status, 404);
+}
+
+#[tokio::test]
+async fn an_earlier_version_comes_back_but_an_old_change_does_not_overwrite_a_newer_one() {
+    let fixture = seeded().await;
+    patch(&fixture, "nodes/web01", json!({"hostname": "10.0.0.2"})).await;
+    let second = last_change(&fixture).await;
+    patch(&fixture, "nodes/web01", json!({"hostname": "10.0.0.3"})).await;
+    let history = fixture.get("/api/v1/history?kind=node&name=web01").await;
+    assert_eq!(history.each("version"), [3, 2, 1]);
+    assert_eq!(
+        history.each("diff")[0],
+        json!([{"pointer": "/hostname", "before": "10.0.0.2", "after": "10.0.0.3"}])
+    );
+
+    assert!(why_unchanged(&undo(&fixture, json!({"change": second})).await).contains("changed again later"));
+    undo(&fixture, json!({"kind": "node", "name": "web01", "version": 1})).await;
+    assert_eq!(fixture.get("/api/v1/nodes/web01").await.json()["hostname"], "10.0.0.11");
+    assert_eq!(undo(&fixture, json!({"kind": "node", "name": "web01", "version": 9})).await.status, 404);
+    assert_eq!(undo(&fixture, json!({})).await.status, 400);
+}
+
+#[tokio::test]
+async fn a_large_file_gets_its_content_back_and_never_its_summary() {
+    let fixture = seeded().await;
+    let large = "x".repeat(40_000);
+    fixture.put("/api/v1/files/large", json!({"content": large})).await;
+    fixture.put("/api/v1/files/large", json!({"content": "oops"})).await;
+    undo(&fixture, json!({"kind": "file", "name": "large"})).await;
+    assert_eq!(fixture.get("/api/v1/files/large/content").await.text(), large);
+    fixture.request(Method::DELETE, "/api/v1/files/large", ADMIN).send().await.unwrap();
+    assert!(
+        why_unchanged(&undo(&fixture, json!({"kind": "file", "name": "large"})).await).contains("too large")
+    );
+}
+
+#[tokio::test]
+async fn nothing_that_was_revoked_comes_back() {
+    let fixture = seeded().await;
+    let token = fixture.token("leaked", json!({"role": "viewer"})).await;
+    fixture.request(Method::DELETE, "/api/v1/tokens/leaked", ADMIN).send().await.unwrap();
+    assert!(
+        why_unchanged(&undo(&fixture, json!({"kind": "token", "name": "leaked"})).await).contains("never")
+    );
+    assert_eq!(fixture.client(&token).whoami().await.unwrap_err().status(), Some(401));
+
+    fixture.put("/api/v1/ssh-profiles/own", json!({"user": "a", "password": "first"})).await;
+    patch(&fixture, "ssh-profiles/own", json!({"user": "b"})).await;
+    let own = json!({"kind": "ssh-profile", "name": "own"});
+    assert_eq!(undo(&fixture, own.clone()).await.json()["changes"][0]["effect"], "updated");
+    let again = json!([{"kind": "ssh-profile", "name": "own", "user": "a", "password": "first"}]);
+    assert_eq!(fixture.post("/api/v1/apply", again).await.json()["changes"][0]["effect"], "unchanged");
+
+    patch(&fixture, "ssh-profiles/own", json!({"password": "second"})).await;
+    assert!(why_unchanged(&undo(&fixture, own).await).contains("is not kept"));
+    let first = json!({"kind": "ssh-profile", "name": "own", "version": 2});
+    assert!(why_unchanged(&undo(&fixture, first).await).contains("is not kept"));
+}
+
+#[tokio::test]
+async fn an_admin_of_one_cluster_sees_and_undoes_only_what_belongs_to_it() {
+    let fixture = seeded().await;
+    fixture
+        .apply("{kind: cluster, name: db}\n---\n{kind: node, name: db01, cluster: db, hostname: 10.0.1.1}")
+        .await;
+    let token = fixture.token("dba", json!({"grants": [{"role": "admin", "clusters": ["db"]}]})).await;
+    fixture
+        .apply("{kind: node, name: db01, cluster: db, hostname: 10.0.1.2}\n---\n{kind: cluster, name: web}")
+        .await;
+    let both = fixture.get("/api/v1/history?name=db01").await.each("event")[0].clone();
+    let undo = async |body| fixture.send_as(&token, Method::POST, "undo", body).await.status;
+    assert_eq!(undo(json!({"change": both})).await, 403);
+    assert_eq!(undo(json!({"kind": "cluster", "name": "web"})).await, 404);
+    assert_eq!(undo(json!({"kind": "node", "name": "db01"})).await, 200);
+    let seen = fixture.client(&token).history(None, None, false, 100).await.unwrap();
+    assert!(!seen.is_empty() && seen.iter().all(|entry| !entry.name.starts_with("web")), "{seen:?}");
+}
+
+#[tokio::test]
+async fn a_mute_is_not_pruned() {
+    let fixture = seeded().await;
+    let window = json!({"cluster": "web", "from": "2020-01-01T00:00:00Z", "to": "2020-01-02T00:00:00Z"});
+    let now = fixture.handle.read(|state| state.clock().wall);
+    let lasting = json!({"cluster": "web", "from": rscaler_types::Time(now), "to": rscaler_types::Time(now + rscaler_model::DAY)});
+    for (name, window) in
+        [("mute-node-web01", &window), ("mute-cluster-web", &lasting), ("mute-weekend", &lasting)]
+    {
+        assert_eq!(
+            fixture.put(&format!("/api/v1/maintenance-windows/{name}"), window.clone()).await.status,
+            201
+        );
+    }
+    fixture.post("/api/v1/apply?prune=true", json!([{"kind": "cluster", "name": "web"}])).await;
+    assert_eq!(fixture.get("/api/v1/maintenance-windows").await.each("name"), ["mute-cluster-web"]);
+}
+
+#[tokio::test]
+async fn a_shorter_retention_says_what_it_will_delete_until_it_begins() {
+    let fixture = seeded().await;
+    let shorter = fixture.send(Method::PATCH, "/api/v1/settings", json!({"keep_raw": "3h"})).await;
+    let said = "in 60 min, the single samples older than 3h will be deleted. To keep them, set keep_raw=15d";
+    assert!(shorter.header("warning").unwrap().contains(said), "{:?}", shorter.header("warning"));
+    assert!(fixture.get("/api/v1/settings").await.header("warning").is_some());
+    let other = fixture.send(Method::PATCH, "/api/v1/settings?now=true", json!({"keep_bytes": "5GB"})).await;
+    assert!(other.status == 409 && other.text().contains("keep_raw"), "{}", other.text());
+    let now = fixture.send(Method::PATCH, "/api/v1/settings?now=true", json!({"keep_raw": "3h"})).await;
+    assert_eq!((now.header("warning"), &now.json()["keep_raw"]), (None, &json!("3h")));
+}
+
+#[tokio::test]
+async fn the_last_change_may_be_one_of_the_settings_or_of_samples() {
+    let fixture = seeded().await;
+    fixture.send(Method::PATCH, "/api/v1/settings", json!({"keep_raw": "3h"})).await;
+    let slip = json!({"change": last_change(&fixture).await});
+    assert_eq!(undo(&fixture, slip.clone()).await.json()["changes"][0]["kind"], "settings");
+    let settings = fixture.get("/api/v1/settings").await;
+    assert_eq!((settings.header("warning"), &settings.json()["keep_raw"]), (None, &json!("15d")));
+    assert_eq!(undo(&fixture, slip).await.status, 409);
+
+    fixture
+        .post("/api/v1/samples", json!({"samples": [{"counter": "queue", "node": "web01", "v": 3}]}))
+        .await;
+    fixture.request(Method::DELETE, "/api/v1/samples?counter=queue", ADMIN).send().await.unwrap();
+    let refused = undo(&fixture, json!({"change": last_change(&fixture).await})).await;
+    assert!(refused.text().contains("from a backup"), "{}", refused.text());
+}
+
+#[tokio::test]
+async fn changes_are_undone_one_after_the_other() {
+    let fixture = seeded().await;
+    let mut changes = Vec::new();
+    for hostname in ["10.0.0.2", "10.0.0.3"] {
+        patch(&fixture, "nodes/web01", json!({"hostname": hostname})).await;
+        changes.push(last_change(&fixture).await);
+    }
+    for change in changes.iter().rev() {
+        undo(&fixture, json!({"change": change})).await;
+    }
+    assert_eq!(fixture.get("/api/v1/nodes/web01").await.json()["hostname"], "10.0.0.11");
+}
+
+#[tokio::test]
+async fn a_version_that_two_objects_of_one_name_had_needs_its_change() {
+    let fixture = seeded().await;
+    fixture.put("/api/v1/clusters/twice", json!({"description": "old"})).await;
+    let old = last_change(&fixture).await;
+    fixture.request(Method::DELETE, "/api/v1/clusters/twice", ADMIN).send().await.unwrap();
+    fixture.put("/api/v1/clusters/twice", json!({"description": "new"})).await;
+    assert_eq!(undo(&fixture, json!({"kind": "cluster", "name": "twice", "version": 1})).await.status, 409);
+    undo(&fixture, json!({"kind": "cluster", "name": "twice", "version": 1, "change": old})).await;
+    assert_eq!(fixture.get("/api/v1/clusters/twice").await.json()["description"], "old");
+}
+
+#[tokio::test]
+async fn an_undo_names_the_object_that_is_refused_and_what_does_not_come_back() {
+    let fixture = seeded().await;
+    fixture
+        .apply("{kind: cluster, name: db}\n---\n{kind: node, name: db01, cluster: db, hostname: 10.0.1.1}")
+        .await;
+    fixture.request(Method::DELETE, "/api/v1/nodes/db01", ADMIN).send().await.unwrap();
+    let change = last_change(&fixture).await;
+    fixture.request(Method::DELETE, "/api/v1/clusters/db", ADMIN).send().await.unwrap();
+    let refused = undo(&fixture, json!({"change": change})).await.text();
+    assert!(
+        refused.contains("node `db01`: ") && refused.contains(&format!("undo --change {change}")),
+        "{refused}"
+    );
+    fixture.put("/api/v1/clusters/db", json!({})).await;
+    assert!(undo(&fixture, json!({"change": change})).await.text().contains("without their host keys"));
+}

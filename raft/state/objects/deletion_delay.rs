@@ -1,0 +1,214 @@
+//! Delays what a change of the settings deletes, so that a typing error can be corrected.
+//!
+//! The settings show the new values at once. Code that deletes asks [`State::keep_limits`], which has the old
+//! ones until the delay is over.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::State;
+use rscaler_command::{Outcome, Reply};
+use rscaler_model::{EventKind, Origin, PlaneSettings, level, stored};
+use rscaler_series::Retention;
+
+const DELAY: Duration = Duration::from_secs(3600);
+
+/// The settings that decide what is deleted.
+#[stored(fields = 5)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct KeepLimits {
+    /// The setting `keep_raw`.
+    pub raw: Duration,
+    /// The setting `keep_five_minutes`.
+    pub five_minutes: Duration,
+    /// The setting `keep_hours`.
+    pub hours: Duration,
+    /// The setting `keep_audit`.
+    pub audit: Duration,
+    /// The setting `keep_bytes`.
+    pub bytes: Option<u64>,
+}
+
+impl KeepLimits {
+    /// The limits that these settings ask for.
+    pub fn of(settings: &PlaneSettings) -> KeepLimits {
+        KeepLimits {
+            raw: settings.basic.keep_raw,
+            five_minutes: settings.basic.keep_five_minutes,
+            hours: settings.basic.keep_hours,
+            audit: settings.basic.keep_audit,
+            bytes: settings.keep_bytes,
+        }
+    }
+
+    /// The limits that keep all that either of the two keeps.
+    fn union(self, other: KeepLimits) -> KeepLimits {
+        KeepLimits {
+            raw: self.raw.max(other.raw),
+            five_minutes: self.five_minutes.max(other.five_minutes),
+            hours: self.hours.max(other.hours),
+            audit: self.audit.max(other.audit),
+            bytes: self.bytes.zip(other.bytes).map(|(own, other)| own.max(other)),
+        }
+    }
+
+    fn keeps_less_than(self, other: KeepLimits) -> bool {
+        self.union(other) != self
+    }
+
+    pub(crate) fn retention(self) -> Retention {
+        Retention { raw: self.raw, five_minutes: self.five_minutes, hour: self.hours }
+    }
+}
+
+/// Limits that still hold although the settings have lower ones.
+#[stored(fields = 2)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct DeletionDelay {
+    pub(crate) limits: KeepLimits,
+    /// Not a deadline, because the clock stands still while the disks are full.
+    pub(crate) left: Duration,
+}
+
+impl State {
+    /// The limits by which data is deleted now.
+    #[doc(hidden)]
+    pub fn keep_limits(&self) -> KeepLimits {
+        self.globals
+            .deletion_delay
+            .map_or_else(|| KeepLimits::of(&self.plane_settings()), |delay| delay.limits)
+    }
+
+    /// The time until the limits of the settings begin to hold. `None` if they do.
+    #[doc(hidden)]
+    pub fn deletion_delay(&self) -> Option<Duration> {
+        self.globals.deletion_delay.map(|delay| delay.left)
+    }
+
+    /// Must be called before the settings become `wanted`.
+    pub(crate) fn delay_deletions(&mut self, origin: &Origin, wanted: &PlaneSettings) {
+        if self.level_in_log() < level::SLIPS {
+            return;
+        }
+        let wanted = KeepLimits::of(wanted);
+        let is_lowered =
+            origin.actor.is_client() && wanted.keeps_less_than(KeepLimits::of(&self.plane_settings()));
+        let left = if is_lowered { Some(DELAY) } else { self.deletion_delay() };
+        let limits = self.keep_limits().union(wanted);
+        self.globals.deletion_delay =
+            left.filter(|_| limits != wanted).map(|left| DeletionDelay { limits, left });
+        self.globals_changed.set();
+    }
+
+    pub(crate) fn count_down_deletion_delay(&mut self, step: Duration) {
+        let Some(delay) = self.globals.deletion_delay else { return };
+        let left = delay.left.saturating_sub(step);
+        self.globals.deletion_delay = (!left.is_zero()).then_some(DeletionDelay { left, ..delay });
+        self.globals_changed.set();
+    }
+
+    pub(crate) fn end_deletion_delay(&mut self, origin: &Origin) -> Outcome {
+        if self.globals.deletion_delay.take().is_some() {
+            self.globals_changed.set();
+            let message = "the lower limits of the settings were put into effect at once".to_string();
+            self.record(origin.clone(), EventKind::SettingsChanged, message);
+        }
+        Ok(Reply::Done)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+    use crate::testing::*;
+    use rscaler_command::{Command, Proposal};
+    use rscaler_model::{Actor, DAY, Timestamp};
+
+    /// A state with one series, whose only sample is five hours old.
+    fn begin() -> Driver {
+        let mut driver = Driver::with_peers(1);
+        driver.use_level();
+        driver.fleet(&["web01"]);
+        assert_eq!(driver.push(&[("web01", -5 * 3600, 1.0)]), 1);
+        driver
+    }
+
+    fn set(driver: &mut Driver, change: impl FnOnce(&mut PlaneSettings)) {
+        let mut settings = Box::new(driver.state.plane_settings());
+        change(&mut settings);
+        let command = Command::PutSettings { settings, version: None };
+        driver.propose(Proposal { request: None, origin: Actor::User(name("ada")).into(), command }).unwrap();
+    }
+
+    fn keep_for(driver: &mut Driver, time: Duration) {
+        set(driver, |it| {
+            (it.basic.keep_raw, it.basic.keep_five_minutes, it.basic.keep_hours) = (time, time, time)
+        });
+    }
+
+    fn has_lost_samples(driver: &Driver) -> bool {
+        driver.state.series().kept_since() > (BEGIN - 5 * 3600) * 1000
+    }
+
+    #[test]
+    fn a_shorter_retention_begins_after_an_hour() {
+        let mut driver = begin();
+        keep_for(&mut driver, secs(3 * 3600));
+        driver.until(3590);
+        driver.restart();
+        assert!(!has_lost_samples(&driver));
+        driver.until(3620);
+        assert!(has_lost_samples(&driver));
+    }
+
+    #[test]
+    fn a_corrected_slip_deletes_nothing() {
+        let mut driver = begin();
+        keep_for(&mut driver, secs(3 * 3600));
+        driver.until(30);
+        keep_for(&mut driver, DAY * 730);
+        assert_eq!(driver.state.deletion_delay(), None);
+        driver.until(3700);
+        assert!(!has_lost_samples(&driver));
+    }
+
+    #[test]
+    fn only_a_further_cut_begins_the_hour_again() {
+        let mut driver = begin();
+        keep_for(&mut driver, DAY);
+        driver.until(600);
+        set(&mut driver, |it| it.basic.public_url = Some("https://example.com".to_string()));
+        assert_eq!(driver.state.deletion_delay(), Some(secs(3000)));
+        set(&mut driver, |it| it.basic.keep_audit = DAY);
+        assert_eq!(driver.state.deletion_delay(), Some(DELAY));
+        assert_eq!(driver.state.keep_limits(), KeepLimits::of(&PlaneSettings::default()));
+    }
+
+    #[test]
+    fn a_lower_limit_in_bytes_cuts_nothing_until_it_is_wanted_now() {
+        let mut driver = begin();
+        set(&mut driver, |it| it.keep_bytes = Some(1 << 20));
+        let cut = Command::CutSamples { before: Timestamp(BEGIN * 1000), keep_bytes: 1 << 20 };
+        assert!(driver.apply(cut.clone()).is_err() && !has_lost_samples(&driver));
+        driver.apply(Command::EndDeletionDelay).unwrap();
+        assert!(driver.apply(cut).is_ok() && has_lost_samples(&driver));
+    }
+
+    #[test]
+    fn the_hour_passes_and_samples_go_while_the_clock_stands_still() {
+        let mut driver = begin();
+        keep_for(&mut driver, secs(3 * 3600));
+        let clock = driver.state.clock();
+        for _ in 0..3599 {
+            driver.apply(Command::FreeSpace { delta_ms: 1000 }).unwrap();
+        }
+        assert!(!has_lost_samples(&driver));
+        driver.apply(Command::FreeSpace { delta_ms: 1000 }).unwrap();
+        driver.restart();
+        assert!(has_lost_samples(&driver));
+        assert_eq!(driver.state.clock(), clock);
+    }
+}

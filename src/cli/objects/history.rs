@@ -1,0 +1,156 @@
+//! `history` and `undo`.
+
+use clap::Args;
+use rscaler_client::Client;
+use rscaler_types::{HistoryEntry, Kind, Name, Undo};
+
+use super::{describe, heading, kind, print_applied, warn};
+use crate::failure::{Done, Failure};
+use crate::output::{self, Column, Format, cell, moment, shortened};
+use crate::{complete, confirm, values};
+
+/// The most characters of the changed fields in a row of the table.
+const FIELDS_SHOWN_MAX: usize = 120;
+/// Deletions that follow each other this closely, in milliseconds, may be those of one `rscaler delete`.
+const SAME_COMMAND_MS: i64 = 5000;
+/// How many of the caller's changes are searched for such deletions.
+const DELETIONS_MAX: usize = 100;
+
+#[derive(Args, Debug)]
+pub struct HistoryArgs {
+    /// The kind of the objects. Default: all kinds
+    #[arg(value_parser = kind::parser())]
+    kind: Option<Kind>,
+    /// The name of one object, which may be deleted
+    #[arg(value_parser = values::name, add = complete::names_of_kind())]
+    name: Option<Name>,
+    /// How many changes to show
+    #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u16).range(1..))]
+    limit: u16,
+}
+
+#[derive(Args, Debug)]
+pub struct UndoArgs {
+    /// The kind of the objects. Default: all objects of your last change
+    #[arg(value_parser = kind::parser(), requires = "names")]
+    kind: Option<Kind>,
+    /// The names of these objects
+    #[arg(value_parser = values::name, add = complete::names_of_kind(), value_name = "NAME")]
+    names: Vec<Name>,
+    /// Bring back this version of the object. Default: undo its last change
+    #[arg(long, value_name = "VERSION", requires = "names")]
+    to: Option<u64>,
+    /// Undo the change with this number in `rscaler history`, such as one `apply`. With --to: the change that made the version
+    #[arg(long, value_name = "NUMBER")]
+    change: Option<u64>,
+    /// Show what would change, without changing it
+    #[arg(long)]
+    dry_run: bool,
+    /// Do not ask for confirmation
+    #[arg(long)]
+    yes: bool,
+}
+
+const COLUMNS: &[Column<HistoryEntry>] = &[
+    ("CHANGE", |entry| entry.change.to_string()),
+    ("TIME", |entry| moment(&entry.at)),
+    ("BY", |entry| cell(&entry.actor)),
+    ("OBJECT", |entry| cell(&format!("{}/{}", entry.kind, entry.name).trim_end_matches('/'))),
+    ("EFFECT", |entry| cell(&entry.effect)),
+    ("VERSION", |entry| cell(&entry.version)),
+    ("FIELDS", |entry| {
+        let fields: Vec<String> =
+            entry.diff.iter().filter(|_| entry.effect == "updated").map(describe).collect();
+        shortened(&cell(&fields.join(", ")), FIELDS_SHOWN_MAX)
+    }),
+];
+
+pub(crate) async fn history(client: &Client, format: Format, args: HistoryArgs) -> Done {
+    let name = args.name.as_ref().map(Name::as_str);
+    let entries = client.history(args.kind, name, false, usize::from(args.limit)).await?;
+    output::items(format, &entries, COLUMNS)
+}
+
+pub(crate) async fn undo(client: &Client, format: Format, args: UndoArgs) -> Done {
+    let mut undo = Undo::default();
+    undo.kind = args.kind.map(|kind| kind.as_str().to_string());
+    undo.version = args.to;
+    undo.change = args.change;
+    if undo.kind.is_none() {
+        if undo.change.is_none() {
+            undo.change = Some(last_own_change(client).await?);
+        }
+        return undo_one(client, format, &args, undo).await;
+    }
+    if undo.change.is_some() && undo.version.is_none() {
+        return Err(Failure::Usage("give either --change or an object, or both with --to".to_string()));
+    }
+    for name in &args.names {
+        undo.name = Some(name.clone());
+        undo_one(client, format, &args, undo.clone()).await?;
+    }
+    Ok(())
+}
+
+async fn undo_one(client: &Client, format: Format, args: &UndoArgs, mut undo: Undo) -> Done {
+    if !args.dry_run && !args.yes {
+        undo.dry_run = true;
+        let plan = client.undo(&undo).await?;
+        if plan.changes.iter().any(|change| change.effect != "unchanged") {
+            warn(plan.changes.iter().flat_map(|change| &change.warnings));
+            for change in &plan.changes {
+                eprintln!("{}", heading(change, true));
+                change
+                    .diff
+                    .iter()
+                    .for_each(|difference| eprintln!("  {}", output::printable(&describe(difference))));
+            }
+            confirm(args.yes, "make these changes")?;
+            if client.undo(&undo).await? != plan {
+                return Err(Failure::Failed(
+                    "the objects were changed meanwhile, so nothing was done".to_string(),
+                ));
+            }
+        }
+    }
+    undo.dry_run = args.dry_run;
+    let answer = client.undo(&undo).await?;
+    print_applied(format, &answer)?;
+    let is_partial = answer.changes.iter().any(|it| it.effect == "unchanged" && !it.warnings.is_empty());
+    if is_partial {
+        Err(Failure::Failed("not everything can be undone: see above".to_string()))
+    } else {
+        Ok(())
+    }
+}
+
+async fn last_own_change(client: &Client) -> Result<u64, Failure> {
+    let own = client.history(None, None, true, DELETIONS_MAX).await?;
+    let none = || {
+        Failure::Failed(
+            "you have changed no object: `rscaler history` shows the changes of others".to_string(),
+        )
+    };
+    let last = own.first().ok_or_else(none)?;
+    if let names @ [_, _, ..] = &deleted_one_by_one(&own)[..] {
+        return Err(Failure::Failed(format!(
+            "you have deleted several objects, each in a change of its own: `rscaler undo {} {}` brings back all of them",
+            last.kind,
+            names.join(" ")
+        )));
+    }
+    eprintln!("your last change has the number {}, and is of {}", last.change, moment(&last.at));
+    Ok(last.change)
+}
+
+/// The names that the newest entries have deleted in quick succession, as `rscaler delete` does with several names.
+fn deleted_one_by_one(entries: &[HistoryEntry]) -> Vec<&str> {
+    let belongs_to = |earlier: &HistoryEntry, later: &HistoryEntry| {
+        earlier.kind == later.kind
+            && earlier.change != later.change
+            && later.at.0.0 - earlier.at.0.0 < SAME_COMMAND_MS
+    };
+    let run = entries.chunk_by(|later, earlier| belongs_to(earlier, later)).next().unwrap_or_default();
+    let is_deletion = |entry: &&HistoryEntry| entry.effect == "deleted" && !entry.name.is_empty();
+    run.iter().take_while(is_deletion).map(|entry| entry.name.as_str()).collect()
+}

@@ -1,0 +1,56 @@
+//! `admin-token`: gets an admin's access again, with nothing but access to a peer's data directory.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use rscaler_cli::failure::{Done, Failure};
+use rscaler_cli::output;
+use rscaler_raft::engine::identity::is_taken;
+use tokio::time::{sleep, timeout};
+
+use super::setup::read_of_peer;
+use crate::server::admin_token::{self, FILE, REQUEST_FILE};
+
+const TIMEOUT: Duration = Duration::from_secs(30);
+const LOOK_EVERY: Duration = Duration::from_millis(100);
+
+#[derive(Args, Debug)]
+pub(crate) struct AdminTokenArgs {
+    /// Data directory of a running peer on this machine
+    #[arg(long, value_name = "DIR", default_value = "/var/lib/rscaler")]
+    data_dir: PathBuf,
+}
+
+pub(crate) async fn run(args: AdminTokenArgs) -> Done {
+    let dir = &args.data_dir;
+    let denied = |error| {
+        Failure::Failed(format!("cannot use {}: {error}. Run this as root, on a peer", dir.display()))
+    };
+    dir.read_dir().map_err(denied)?;
+    if !is_taken(dir) {
+        return Err(Failure::Usage(format!(
+            "{} is not the data directory of a peer: give --data-dir",
+            dir.display()
+        )));
+    }
+    admin_token::request(dir).map_err(denied)?;
+    eprintln!("waiting for the peer to make the token");
+    let request = dir.join(REQUEST_FILE);
+    let granted = async {
+        while request.exists() {
+            sleep(LOOK_EVERY).await;
+        }
+    };
+    if timeout(TIMEOUT, granted).await.is_err() {
+        return Err(Failure::NoAnswer(format!(
+            "the peer has not made it: it has to run, and to reach a majority. As soon as it does, the token is in {}. \
+             To prevent that, delete {}",
+            dir.join(FILE).display(),
+            request.display()
+        )));
+    }
+    let token = read_of_peer(dir, FILE).map_err(|error| Failure::Failed(format!("{error:#}")))?;
+    eprintln!("use it as RSCALER_TOKEN, for example to set a password with `rscaler user password NAME`");
+    output::say(token.trim())
+}

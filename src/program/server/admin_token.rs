@@ -1,0 +1,89 @@
+//! The admin token in the data directory. A new control plane gets one, and whoever may write to the directory can ask
+//! for another: that user has the keyring and all data anyway.
+
+use std::fs::OpenOptions;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Context as _;
+use rscaler_command::{Change, Command, Expect};
+use rscaler_handle::Handle;
+use rscaler_model::{Actor, Kind, Name, Role, Spec, Token, secrets};
+use rscaler_util::durable;
+use tokio::time::sleep;
+use tracing::warn;
+
+/// Has the text of the token.
+pub(crate) const FILE: &str = "admin.token";
+/// An empty file that asks for a new token. The peer deletes it when [`FILE`] has that token.
+pub(crate) const REQUEST_FILE: &str = "admin.token.wanted";
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+
+/// Whether the control plane has neither a token nor a user.
+pub(super) fn is_first(handle: &Handle) -> bool {
+    handle.read(|state| {
+        [Kind::Token, Kind::User].into_iter().all(|kind| state.objects_of(kind).next().is_none())
+    })
+}
+
+/// Creates the control plane's first token. The file is written before the token's hash is proposed, so that a crash in
+/// between locks nobody out.
+pub(super) async fn make_first(handle: &Handle, data_dir: &Path) -> anyhow::Result<()> {
+    let path = data_dir.join(FILE);
+    let text = match std::fs::read_to_string(&path) {
+        Ok(text) => text.trim().to_string(),
+        Err(_) => {
+            let text = secrets::random_token()?;
+            durable::write(&path, format!("{text}\n").as_bytes())?;
+            text
+        }
+    };
+    let description = "the first token, made when this control plane began".to_string();
+    let put = put(handle, Name::new("admin")?, &text, description, Expect::Absent);
+    handle.submit(Actor::System, put).await.context("cannot make the first token")?;
+    eprintln!("the first admin token is in {}", path.display());
+    Ok(())
+}
+
+/// Asks the peer of this directory for a new token, now or at its next start.
+pub(crate) fn request(data_dir: &Path) -> io::Result<()> {
+    // This follows no link, which matters if root does it in the directory of another user.
+    match OpenOptions::new().write(true).create_new(true).open(data_dir.join(REQUEST_FILE)) {
+        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => Err(error),
+        _ => Ok(()),
+    }
+}
+
+/// Makes a token whenever one is requested. Never returns; cancel safe.
+pub(super) async fn grant_requests(handle: Handle, data_dir: PathBuf, peer_name: String) {
+    loop {
+        if data_dir.join(REQUEST_FILE).exists()
+            && let Err(error) = grant(&handle, &data_dir, &peer_name).await
+        {
+            warn!("the requested admin token could not be made yet: {error:#}");
+        }
+        sleep(LOOK_EVERY).await;
+    }
+}
+
+async fn grant(handle: &Handle, data_dir: &Path, peer_name: &str) -> anyhow::Result<()> {
+    // The token `admin` stays, because programs may use it.
+    let name = Name::new(&format!("admin-of-peer-{}", handle.local()))?;
+    let text = secrets::random_token()?;
+    let description = format!("requested with access to the data directory of peer {peer_name}");
+    // As a client, so that the audit trail has it.
+    handle
+        .submit(Actor::Token(name.clone()), put(handle, name.clone(), &text, description, Expect::Any))
+        .await?;
+    durable::write(&data_dir.join(FILE), format!("{text}\n").as_bytes())?;
+    std::fs::remove_file(data_dir.join(REQUEST_FILE))?;
+    warn!(token = %name, "a new admin token was requested on this machine, and is in {FILE}");
+    Ok(())
+}
+
+fn put(handle: &Handle, name: Name, text: &str, description: String, expect: Expect) -> Command {
+    let spec = Spec::Token(Box::new(Token::new(Role::Admin, handle.keyring().token_hash(text), None)));
+    let labels = [(Token::PEER_LABEL.to_string(), handle.local().0.to_string())].into();
+    Command::Configure(vec![Change::Put { name, spec, labels, description, expect }])
+}

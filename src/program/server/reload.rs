@@ -1,0 +1,40 @@
+//! Reads the log filter and the API's certificate again at SIGHUP.
+
+use rscaler_handle::Handle;
+use tokio::signal::unix::{Signal, SignalKind, signal};
+use tracing::{error, info};
+
+use super::api::ShownCertificate;
+use crate::config::{Config, Flags};
+use crate::telemetry;
+
+pub(crate) struct Reloader {
+    flags: Flags,
+    hangups: Signal,
+}
+
+impl Reloader {
+    /// From now on SIGHUP does not end the process. One that comes while the peer starts is handled afterwards.
+    pub(crate) fn new(flags: Flags) -> std::io::Result<Reloader> {
+        Ok(Reloader { flags, hangups: signal(SignalKind::hangup())? })
+    }
+
+    /// Never returns; cancel safe.
+    pub(super) async fn run(mut self, certificate: ShownCertificate, handle: Handle) {
+        while self.hangups.recv().await.is_some() {
+            match self.reload(&certificate, &handle) {
+                Ok(()) => {
+                    info!("`log` and the API's certificate were read again; other settings need a restart")
+                }
+                Err(why) => error!("not reloaded, the peer goes on as before: {why:#}"),
+            }
+        }
+        std::future::pending().await
+    }
+
+    fn reload(&self, certificate: &ShownCertificate, handle: &Handle) -> anyhow::Result<()> {
+        let config = Config::read(&Flags { resume: true, ..self.flags.clone() })?;
+        certificate.read_again(config.api_tls.as_ref(), &handle.keyring())?;
+        telemetry::set_filter(&config.log).map_err(anyhow::Error::msg)
+    }
+}

@@ -1,0 +1,110 @@
+//! Troubles that do not end by themselves. Peers that can reach each other must go on while they last.
+
+use std::time::Duration;
+
+use rand::seq::{IndexedRandom, SliceRandom};
+use rscaler_command::{Activity, Command};
+use rscaler_model::level::FEATURE_LEVEL;
+use rscaler_model::{PeerId, PeerRole};
+
+use super::trace;
+use super::world::World;
+
+const TIMEOUT_MS: u64 = 30_000;
+
+/// Goes through all of them, in an order that depends on the seed.
+pub(crate) fn overcome_all(world: &mut World) {
+    let mut troubles: [fn(&mut World); 3] = [closed_port, new_addresses, long_absence];
+    troubles.shuffle(&mut world.chance);
+    for trouble in troubles {
+        world.until("a leader", TIMEOUT_MS, |world| world.leader().is_some());
+        if world.problem.is_none() {
+            trouble(world);
+        }
+    }
+}
+
+fn write(world: &mut World, via: u64, trouble: &str) {
+    if world.submit(via, Command::RecordActivity(Activity::Backup)).is_none() {
+        world.fail(format!("peer {via} takes no write {trouble}"));
+    }
+}
+
+fn followers(world: &World) -> Vec<u64> {
+    world.voters().into_iter().filter(|voter| Some(*voter) != world.leader()).collect()
+}
+
+fn applied(world: &World, peer: u64) -> u64 {
+    world.hosts[&peer].inside().map_or(0, |inside| inside.replica.applied())
+}
+
+/// The leader sends heartbeats, but nobody can connect to it.
+fn closed_port(world: &mut World) {
+    trace::told("the leader's port is closed");
+    let followers = followers(world);
+    world.net.close_port(world.leader().unwrap());
+    for follower in followers {
+        write(world, follower, "while the leader's port is closed");
+    }
+    world.net.heal();
+}
+
+/// All peers come back at new addresses, and are told only where one of them is.
+fn new_addresses(world: &mut World) {
+    trace::told("all peers move");
+    let peers = world.voters();
+    for peer in &peers {
+        world.kill(*peer, true);
+        world.net.move_peer(*peer, format!("moved-{peer}:2"));
+        world.start(*peer);
+    }
+    world
+        .until("all to start", TIMEOUT_MS, |world| peers.iter().all(|it| world.hosts[it].inside().is_some()));
+    let contact = world.net.addr_of(*peers.choose(&mut world.chance).unwrap());
+    for inside in world.hosts.values().filter_map(|host| host.inside()) {
+        inside.consensus.look_for_peers_at(&contact);
+    }
+    for peer in peers {
+        write(world, peer, "after all have moved");
+        let peer_addr = world.net.addr_of(peer);
+        world.submit(
+            peer,
+            Command::AnnouncePeer { peer: PeerId(peer), peer_addr, feature_level: FEATURE_LEVEL },
+        );
+    }
+}
+
+/// A peer comes back to a leader that has joined meanwhile, and that no longer has the entries that it lacks.
+fn long_absence(world: &mut World) {
+    trace::told("a peer is away for long");
+    let leader = world.leader().unwrap();
+    let away = *followers(world).choose(&mut world.chance).unwrap();
+    world.kill(away, false);
+    let Some(new) = world.join(leader, PeerRole::Voter) else {
+        return world.fail("no peer joins".to_string());
+    };
+    world.until("the new peer to vote", TIMEOUT_MS, |world| world.voters().contains(&new));
+    world.ask(new, move |handle| async move {
+        while !handle.leadership().borrow().is_local() {
+            let _ = handle.transfer_leader(PeerId(new)).await;
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    });
+    write(world, new, "as the new leader");
+    let reached = applied(world, new);
+    let Some(consensus) = world.hosts[&new].inside().map(|inside| inside.consensus.clone()) else { return };
+    world.ask(new, move |_| async move {
+        consensus.trigger_snapshot().await;
+        tokio::time::sleep(Duration::from_secs(2)).await;
+        consensus.purge_log(reached).await;
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    });
+    if world.leader() != Some(new) {
+        return world.fail("the new peer does not lead".to_string());
+    }
+    // Not `World::start`, which would tell it of the new peer.
+    let common = world.common.clone();
+    world.hosts.get_mut(&away).unwrap().start(&common);
+    world.until("the absent peer to catch up", TIMEOUT_MS, |world| applied(world, away) >= reached);
+    write(world, away, "after its absence");
+}
