@@ -151,6 +151,7 @@ test("settings are refused where they are wrong, and kept where they are right",
   await expect(page.getByText("The settings are saved.")).toBeVisible();
   await page.reload();
   await expect(raw).toHaveValue("14d");
+  await expect(page.getByText("the single samples older than 14d will be deleted")).toBeVisible();
 });
 
 test("documents are applied all at once, after a look at what they would change", async ({ page, complaints }) => {
@@ -175,6 +176,17 @@ test("documents are applied all at once, after a look at what they would change"
   expect((await ask("GET", "clusters/yard?consistency=linearizable")).status).toBe(404);
   await dialog.getByRole("button", { name: "Apply", exact: true }).click();
   await expect(page.getByText("2 changes applied.")).toBeVisible();
+  expect((await ask("GET", "counters/seeds?consistency=linearizable")).status).toBe(200);
+
+  await ask("DELETE", "counters/seeds");
+  await page.goto(`${peer(0)}/events?object=counter&name=seeds`);
+  await page.getByText(/seeds.* was deleted/).click();
+  await dialog.getByRole("button", { name: "Undo this change…" }).click();
+  await expect(dialog.getByRole("table", { name: "What would change" })).toContainText("counter seeds");
+  await accessible(page);
+  await shot(page, "undo");
+  await dialog.getByRole("button", { name: "Make these changes" }).click();
+  await expect(page.getByText("The change is undone.")).toBeVisible();
   expect((await ask("GET", "counters/seeds?consistency=linearizable")).status).toBe(200);
 });
 

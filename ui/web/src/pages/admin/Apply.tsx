@@ -6,9 +6,8 @@ import { say } from "../../app/toast";
 import { LazyEditor } from "../../components/editor/LazyEditor";
 import { Unsaved } from "../../components/editor/Unsaved";
 import { Trouble } from "../../components/parts";
-import { Table } from "../../components/Table";
-import { placeText } from "../../lib/forms/fieldNames";
 import { plural } from "../../lib/graphs/value";
+import { Effects } from "./Effects";
 
 type Answer = Schemas["ApplyAnswer"];
 
@@ -49,7 +48,7 @@ export function ApplyButton() {
             }}
           />
           {apply.isError && <Trouble error={apply.error} />}
-          {plan && <Plan changes={plan.changes} />}
+          {plan && <Effects changes={plan.changes} />}
           <div className="row">
             <Button
               variant={plan ? "default" : "filled"}
@@ -71,20 +70,5 @@ export function ApplyButton() {
         </div>
       </Modal>
     </>
-  );
-}
-
-function Plan({ changes }: { changes: Answer["changes"] }) {
-  return (
-    <Table
-      label="What would change"
-      items={changes}
-      id={(one) => `${one.kind}/${one.name}`}
-      columns={[
-        { title: "Object", cell: (one) => `${one.kind} ${one.name}` },
-        { title: "Effect", tight: true, cell: (one) => one.effect },
-        { title: "Fields", cell: (one) => (one.diff ?? []).map((diff) => placeText(diff.pointer)).join(", ") },
-      ]}
-    />
   );
 }

@@ -7,6 +7,7 @@ import { type Column, Table } from "../../components/Table";
 import { eventTitle, fieldText, valueText } from "../../lib/plane/events";
 import { eventText } from "../../lib/plane/wording";
 import { fullText } from "../../lib/time";
+import { Undo } from "./Undo";
 import "./Events.css";
 
 /** All that is known of an event. A click on the person, the address or the session lists its other events. */
@@ -35,6 +36,7 @@ export function EventDetails({
         {changes.length > 0 && (
           <Table label="Changed fields" items={changes} id={(one) => one.pointer} columns={COLUMNS} />
         )}
+        <Undo event={event} onDone={onClose} />
         <dl className="facts">
           <Fact name="When">{fullText(Date.parse(event.at), zone)}</Fact>
           <Fact name="By">{filter("actor", actor)}</Fact>

@@ -1,7 +1,7 @@
 import { Button, TagsInput, TextInput } from "@mantine/core";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
-import { ApiError, fieldErrors, send } from "../../api/client";
+import { ApiError, api, fieldErrors, send } from "../../api/client";
 import { sampleUsage, settings } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { usePrefs } from "../../app/prefs";
@@ -36,13 +36,17 @@ const WORDS: Record<string, { label: string; hint: string }> = {
     label: "The audit trail is kept for",
     hint: "What people and their programs did. From 1 day to 10 years. If its space runs out, old events are deleted earlier.",
   },
+  stall_grace: {
+    label: "A silent peer keeps its tasks for",
+    hint: "Then other peers take them over. From 10 s to 10 min; if empty, 40 s.",
+  },
   public_url: {
     label: "Address of this page",
     hint: "Messages link to it, such as https://rscaler.example.com. If empty, they have no links.",
   },
 };
 
-const SPANS = new Set(["keep_raw", "keep_five_minutes", "keep_hours", "keep_audit"]);
+const SPANS = new Set(["keep_raw", "keep_five_minutes", "keep_hours", "keep_audit", "stall_grace"]);
 
 export function SettingsPage() {
   const query = useQuery(settings);
@@ -55,8 +59,17 @@ export function SettingsPage() {
   return (
     <>
       <Head title="Settings" crumbs={[{ to: "/peers", text: "Control plane" }]} />
+      <ComingDeletions version={query.data?.version} />
       <Loaded query={query}>
-        {({ version, notify = [], keep_bytes = null, keep_audit, public_url = null, ...stored }) => (
+        {({
+          version,
+          notify = [],
+          keep_bytes = null,
+          keep_audit,
+          stall_grace = null,
+          public_url = null,
+          ...stored
+        }) => (
           <form
             className="form"
             onSubmit={(event) => {
@@ -64,7 +77,7 @@ export function SettingsPage() {
               save.mutate();
             }}
           >
-            {Object.entries({ ...stored, keep_bytes, keep_audit, public_url }).map(([key, now]) => (
+            {Object.entries({ ...stored, keep_bytes, keep_audit, stall_grace, public_url }).map(([key, now]) => (
               <TextInput
                 key={key}
                 label={WORDS[key]?.label ?? key}
@@ -103,6 +116,20 @@ export function SettingsPage() {
       </Loaded>
     </>
   );
+}
+
+/** What lowered settings will delete, while there is time to correct them. */
+function ComingDeletions({ version }: { version: number | undefined }) {
+  const warnings = useQuery({
+    queryKey: ["settings", "warnings", version],
+    queryFn: async () => (await api.GET("/api/v1/settings")).response.headers.get("warning") ?? "",
+    refetchInterval: 60_000,
+  });
+  return [...(warnings.data ?? "").matchAll(/299 - "([^"]*)"/g)].map(([, text]) => (
+    <div key={text} className="problem" role="status">
+      Warning: {text}.
+    </div>
+  ));
 }
 
 /** How much the samples take now, and whether their limit has deleted some. */
