@@ -44,7 +44,6 @@ export function ObjectLinks({ kind, object, isDirty }: { kind: Kind; object: Doc
   const jvms = (object["jvms"] as string[] | undefined) ?? [];
   return (
     <>
-      <LinkButton to={`/events?object=${kind}&name=${name}&audit=true`}>History</LinkButton>
       {kind === "cluster" && <LinkButton to={clusterPath(object.name)}>Cluster page</LinkButton>}
       {kind === "project" && <LinkButton to={projectPath(object.name)}>Files and versions</LinkButton>}
       {kind === "scaling-policy" && <LinkButton to={scalingPath(String(object["cluster"]))}>State</LinkButton>}
