@@ -51,17 +51,18 @@ impl SeriesStore {
     /// without a sample for [`super::SEAL_SPAN_MS`]. Must only be called when a command is applied: at ticks of the
     /// replicated clock until all series were looked at, and again about every ten seconds.
     pub fn expire(&mut self, at: At, retention: &Retention, from: SeriesId) -> Expired {
-        self.expire_abandoned(at, retention, from, &|_| false)
+        self.expire_abandoned(at, retention, from, &[])
     }
 
-    /// Like [`SeriesStore::expire`]. If a quota is nearly full, the series of counters that are `deleted` make room at once.
+    /// Like [`SeriesStore::expire`]. If a quota is nearly full, the series of the `deleted` counters make room at once.
+    /// Their names are in ascending order.
     #[doc(hidden)]
     pub fn expire_abandoned(
         &mut self,
         at: At,
         retention: &Retention,
         from: SeriesId,
-        deleted: &dyn Fn(&str) -> bool,
+        deleted: &[Arc<str>],
     ) -> Expired {
         let floors = retention.floors(at.now_ms);
         if self.floors.of(Resolution::Raw) > at.now_ms {
@@ -90,11 +91,15 @@ impl SeriesStore {
                 let is_full = memory > MEMORY_MAX / 16 * 15;
                 is_full || self.is_crowded(id)
             };
-            let is_abandoned = || {
-                is_unheard_since(at.now_ms.saturating_sub(SILENT_MS))
-                    || is_unheard_since(at.now_ms.saturating_sub(ABANDONED_MS))
-                        && self.key(id).is_some_and(|key| deleted(&key.counter))
+            let is_of_deleted_counter = || {
+                let since = at.now_ms.saturating_sub(ABANDONED_MS);
+                let entry = || self.dictionary.entry(id).filter(|entry| entry.born_ms < since);
+                !deleted.is_empty()
+                    && series.last < since
+                    && entry().is_some_and(|entry| deleted.binary_search(&entry.key.counter).is_ok())
             };
+            let is_abandoned =
+                || is_unheard_since(at.now_ms.saturating_sub(SILENT_MS)) || is_of_deleted_counter();
             if is_unheard_since(self.floors.of(series.coarsest())) || is_abandoned() && makes_room() {
                 expired.series.extend(self.key(id).map(|key| (id, Arc::clone(key))));
                 self.remove(id);

@@ -250,15 +250,21 @@ impl State {
         };
         let retention = self.keep_limits().retention();
         let at = At { index, now_ms: self.globals.clock.expiry.0 };
-        let counters = self.objects_of(Kind::Counter).map(|(name, _)| name.clone());
-        let counters: Option<Vec<Name>> = self.keeps_samples_of_counters().then(|| counters.collect());
-        let is_deleted = |counter: &str| {
-            let is_missing = |all: &Vec<Name>| all.binary_search_by(|it| it.as_str().cmp(counter)).is_err();
-            counter != SCALING_COUNTER && counters.as_ref().is_some_and(is_missing)
-        };
-        let expired = self.series.expire_abandoned(at, &retention, from, &is_deleted);
+        let deleted = self.deleted_counters();
+        let expired = self.series.expire_abandoned(at, &retention, from, &deleted);
         self.globals.expire_next = expired.next;
         self.series_forgotten(&expired.series);
+    }
+
+    /// The counters that are gone but still have series, in ascending order.
+    fn deleted_counters(&self) -> Vec<Arc<str>> {
+        if !self.keeps_samples_of_counters() {
+            return Vec::new();
+        }
+        let exists =
+            |counter: &str| Name::new(counter).is_ok_and(|it| self.object(Kind::Counter, &it).is_some());
+        let deleted = self.series.counters().filter(|it| &***it != SCALING_COUNTER && !exists(it));
+        deleted.cloned().collect()
     }
 
     fn check_assignment(&self, node: &Name, epoch: u64) -> Result<(), Rejection> {
