@@ -20,9 +20,9 @@ type: command
 script: 'echo begun >>"$RSCALER_DIR/begun"; while [ -d "$RSCALER_DIR" ] && [ ! -e "$RSCALER_DIR/go" ]; do sleep 0.1; done'
 timeout: 10m
 ---
-{kind: action, name: once, type: pause, time: 9m, timeout: 10m, on_executor_loss: fail}
+{kind: action, name: once, type: pause, for: 9m, timeout: 10m, on_executor_loss: fail}
 ---
-{kind: action, name: again, type: pause, time: 9m, timeout: 10m, on_executor_loss: retry}
+{kind: action, name: again, type: pause, for: 9m, timeout: 10m, on_executor_loss: retry}
 "#;
 
 /// Starts three peers and a host for each. Returns when all hosts are being read.
