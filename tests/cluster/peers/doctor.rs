@@ -174,3 +174,12 @@ fn without_a_peer_this_machine_is_examined() {
         ("python", "failed", "does not work as Python 3"),
     ]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_wiped_peer_that_has_bootstrapped_again_is_named() {
+    let mut plane = Plane::start(3).await;
+    plane.peers[2].kill();
+    fs::remove_dir_all(&plane.peers[2].data).unwrap();
+    plane.peers[2].spawn(&["--bootstrap"]);
+    until_reported(&plane, "peers", "failed", "another control plane").await;
+}

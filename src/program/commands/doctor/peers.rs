@@ -42,6 +42,14 @@ struct Answer {
     received: Timestamp,
 }
 
+/// What a peer's API has said when it was asked whether it is ready.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Readiness {
+    Silent,
+    Unready,
+    Ready,
+}
+
 pub(super) async fn check(at: &Where, client: &Client, mut all: Vec<Peer>) -> (Vec<Finding>, Abilities) {
     let mut of_apis = check_apis(at, &all).await;
     // A peer that has just frozen still counts as alive for a moment. The wait for its API is longer than that.
@@ -53,11 +61,11 @@ pub(super) async fn check(at: &Where, client: &Client, mut all: Vec<Peer>) -> (V
     let all = &all[..];
     let has_leader = status::check_leader(all).is_ok();
     let (mut findings, mut running) = (Vec::new(), Vec::new());
-    for (peer, (found, answers)) in all.iter().zip(of_apis) {
+    for (peer, (found, readiness)) in all.iter().zip(of_apis) {
         // A peer counts as alive only with a session, and it gets one only from a leader.
-        let runs = peer.alive || answers || peer.as_of.is_some();
+        let runs = peer.alive || readiness != Readiness::Silent || peer.as_of.is_some();
         running.extend(runs.then_some(peer));
-        let found = check_member(peer, runs, has_leader).into_iter().chain(found);
+        let found = check_member(peer, runs, readiness, has_leader).into_iter().chain(found);
         findings.extend(found.map(|finding| finding.of(&peer.name)));
     }
     findings.insert(0, check_quorum(all, &running, has_leader));
@@ -133,7 +141,7 @@ async fn check_steadiness(client: &Client) -> Vec<Finding> {
     }
 }
 
-fn check_member(peer: &Peer, runs: bool, has_leader: bool) -> Vec<Finding> {
+fn check_member(peer: &Peer, runs: bool, readiness: Readiness, has_leader: bool) -> Vec<Finding> {
     const CHECK: &str = "peers";
     let Peer { name, peer: address, .. } = peer;
     let mut findings = Vec::new();
@@ -143,6 +151,13 @@ fn check_member(peer: &Peer, runs: bool, has_leader: bool) -> Vec<Finding> {
             advice += &format!(". If it is gone for good: `rscaler peers remove {name}`");
         }
         findings.push(Finding::failed(CHECK, "is down or out of reach", advice));
+    } else if !peer.alive && has_leader && readiness == Readiness::Ready {
+        // Only a leader makes a peer ready, and ours does not hear from it.
+        let advice = format!(
+            "unless it is just starting, it has lost its data and was started with `bootstrap`: stop it, run \
+             `rscaler peers remove {name}`, and let it join with an empty data directory"
+        );
+        findings.push(Finding::failed(CHECK, "answers as a peer of another control plane", advice));
     } else if !peer.alive && has_leader {
         let advice =
             format!("unless it is just starting, let the other peers reach {address}, and let it reach them");
@@ -167,17 +182,17 @@ fn check_member(peer: &Peer, runs: bool, has_leader: bool) -> Vec<Finding> {
     findings
 }
 
-async fn check_apis(at: &Where, all: &[Peer]) -> Vec<(Vec<Finding>, bool)> {
+async fn check_apis(at: &Where, all: &[Peer]) -> Vec<(Vec<Finding>, Readiness)> {
     let has_leader = status::check_leader(all).is_ok();
     join_all(all.iter().map(|peer| check_api(at, peer, has_leader))).await
 }
 
-/// Connects to a peer as a client would, but without the token. Also returns whether the peer has answered.
-async fn check_api(at: &Where, peer: &Peer, has_leader: bool) -> (Vec<Finding>, bool) {
+/// Connects to a peer as a client would, but without the token.
+async fn check_api(at: &Where, peer: &Peer, has_leader: bool) -> (Vec<Finding>, Readiness) {
     let place = at.resolve().map(|place| Context { api: peer.api.clone(), token: None, ..place });
     let Ok(client) = place.and_then(connection::connect_hurried) else {
         let message = format!("its address `{}` is not a URL", peer.api);
-        return (vec![Finding::failed("peers", message, "correct its setting `api_url`")], false);
+        return (vec![Finding::failed("peers", message, "correct its setting `api_url`")], Readiness::Silent);
     };
     let (ready, served) = tokio::join!(timeout(READY_TIMEOUT, client.ready()), served_certificate(&peer.api));
     let out_of_reach = |why: String| {
@@ -185,7 +200,11 @@ async fn check_api(at: &Where, peer: &Peer, has_leader: bool) -> (Vec<Finding>, 
         peer.alive
             .then(|| Finding::warning("peers", format!("its API can't be reached from here: {why}"), advice))
     };
-    let answers = matches!(ready, Ok(Ok(()) | Err(Error::Problem(_))));
+    let readiness = match ready {
+        Ok(Ok(())) => Readiness::Ready,
+        Ok(Err(Error::Problem(_))) => Readiness::Unready,
+        _ => Readiness::Silent,
+    };
     let is_about_leader =
         |problem: &rscaler_types::Problem| problem.errors.iter().all(|error| error.pointer == "/leader");
     let problem = match ready {
@@ -208,7 +227,7 @@ async fn check_api(at: &Where, peer: &Peer, has_leader: bool) -> (Vec<Finding>, 
         None if peer.api.starts_with("http://") => Finding::ok("certificates", "none: its API is plain HTTP"),
         None => Finding::skipped("certificates", "not checked: its API does not answer"),
     };
-    (problem.into_iter().chain([certificate]).collect(), answers)
+    (problem.into_iter().chain([certificate]).collect(), readiness)
 }
 
 fn check_certificate(certificate: &Certificate) -> Finding {
