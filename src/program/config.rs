@@ -33,6 +33,10 @@ pub const SETTINGS: &[(&str, &str)] = &[
         "PEM file with the API's certificate chain [default: signed by the control plane's authority, none on loopback]",
     ),
     ("api_key", "PEM file with the private key of api_cert"),
+    (
+        "trusted_proxies",
+        "reverse proxies whose X-Forwarded-For names the client, such as `10.0.0.5,10.1.0.0/24` [default: none]",
+    ),
     ("peer", "host:port on which this peer listens for other peers [default: 127.0.0.1:7701]"),
     ("peer_advertise", "host:port where other peers reach this one, if it differs from peer"),
     ("bootstrap", "create a new control plane (only at the first start)"),
@@ -84,6 +88,8 @@ pub(crate) struct Config {
     pub api_url: Option<String>,
     /// The certificate chain and key of the API.
     pub api_tls: Option<TlsFiles>,
+    /// The proxies that may name the address of a client.
+    pub trusted_proxies: rscaler_api::server::TrustedProxies,
     /// The `host:port` on which this peer listens for other peers. Port 0 means any free port.
     pub peer: String,
     /// Whether `peer` or `peer_advertise` was set.

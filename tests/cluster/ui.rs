@@ -10,6 +10,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::first_path::nodes;
+use crate::peers::proxy::Nginx;
 use rscaler_test_support::hosts::Host;
 use rscaler_test_support::jvms::{Jvm, free_port};
 use rscaler_test_support::plane::{HEARTBEAT, Plane, binary};
@@ -121,11 +122,12 @@ impl Stage {
 
     /// Runs these test files of `ui/web/e2e`.
     async fn play(self, files: &'static [&'static str]) {
-        play(&self.plane, files, &self.hosts[0]).await;
+        play(&self.plane, files, &self.hosts[0], None).await;
     }
 }
 
-async fn play(plane: &Plane, files: &'static [&'static str], host: &Host) {
+async fn play(plane: &Plane, files: &'static [&'static str], host: &Host, proxy: Option<&Nginx>) {
+    let proxy = proxy.map(|nginx| ("RSCALER_UI_PROXY", nginx.url.clone()));
     let web = Path::new(env!("CARGO_MANIFEST_DIR")).join("ui/web");
     let peers: Vec<Value> = plane
         .peers
@@ -148,6 +150,7 @@ async fn play(plane: &Plane, files: &'static [&'static str], host: &Host) {
             .current_dir(web)
             .env("RSCALER_UI_TEST", plan.to_string())
             .env("RSCALER_UI_HOST", host.to_string())
+            .envs(proxy)
             .env(HEARTBEAT.0, HEARTBEAT.1)
             .status()
             .expect("Node.js is there")
@@ -185,7 +188,7 @@ async fn people_log_in_at_a_provider_and_have_limited_rights_in_a_browser() {
 async fn people_add_their_first_host_in_a_browser() {
     // As `localhost`, it is also a second host whose key is not recorded.
     let host = Host::start_at("127.0.0.1".to_string());
-    play(&Plane::start(1).await, &["first-minute.spec"], &host).await;
+    play(&Plane::start(1).await, &["first-minute.spec"], &host, None).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -204,4 +207,12 @@ async fn people_fill_in_forms_in_a_browser() {
     let stage = Stage::set(1).await.with_jvms().await;
     stage.plane.apply(LINUX);
     stage.play(&["alerts.spec", "forms.spec", "jobs.spec"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn people_work_behind_a_proxy_in_a_browser() {
+    // The proxy gives each request to the next peer.
+    let stage = Stage::set(2).await;
+    let nginx = Nginx::before(&stage.plane).await;
+    play(&stage.plane, &["proxy.spec"], &stage.hosts[0], Some(&nginx)).await;
 }

@@ -7,9 +7,11 @@ use super::endpoint::{Answer, Endpoint};
 use super::{openapi, reply};
 use crate::context::Context;
 use crate::request::Request;
+use crate::server::base_path;
 use rscaler_access::Access;
 
 const PAGE: &str = include_str!("docs/page.html");
+const START_PAGE: &str = "index.html";
 const SCRIPT: &str = include_str!("docs/page.js");
 const STYLE: &str = include_str!("docs/page.css");
 /// Only allows resources from this server, and no inline scripts or styles.
@@ -41,7 +43,7 @@ async fn description(request: Request) -> Answer {
 
 async fn page(request: Request) -> Answer {
     request.query()?.finish()?;
-    let mut response = reply::text("text/html; charset=utf-8", PAGE)?;
+    let mut response = reply::text("text/html; charset=utf-8", rebased(PAGE, &request.headers))?;
     response.headers_mut().insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
     Ok(response)
 }
@@ -64,14 +66,10 @@ pub(super) fn asset(ctx: &Context, path: &str, headers: &HeaderMap) -> Option<Re
         return None;
     }
     let said = |name| headers.get(name).and_then(|value: &HeaderValue| value.to_str().ok()).unwrap_or("");
-    let encodings = said(header::ACCEPT_ENCODING);
-    let (file, shown) = match rscaler_ui::asset(path, encodings) {
-        Some(file) => (file, if path.is_empty() { "index.html" } else { path }),
-        None if said(header::ACCEPT).contains("text/html") => {
-            (rscaler_ui::asset("", encodings)?, "index.html")
-        }
-        None => return None,
-    };
+    let found = rscaler_ui::asset(path, said(header::ACCEPT_ENCODING));
+    let is_start_page =
+        ["", START_PAGE].contains(&path) || found.is_none() && said(header::ACCEPT).contains("text/html");
+    let (file, shown) = if is_start_page { (start_page(headers)?, START_PAGE) } else { (found?, path) };
     let mut response = reply::text(media_type(shown), file.content.into_owned()).ok()?;
     let headers = response.headers_mut();
     let cache = if file.immutable { "public, max-age=31536000, immutable" } else { "no-cache" };
@@ -80,12 +78,24 @@ pub(super) fn asset(ctx: &Context, path: &str, headers: &HeaderMap) -> Option<Re
         headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static(encoding));
     }
     headers.insert(header::VARY, HeaderValue::from_static("accept-encoding"));
-    if shown == "index.html" {
+    if is_start_page {
         let policy = HeaderValue::from_str(&page_policy(ctx)).ok()?;
         headers.insert(header::CONTENT_SECURITY_POLICY, policy);
         headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("same-origin"));
     }
     Some(response)
+}
+
+/// It is not compressed, because its links depend on the request.
+fn start_page(headers: &HeaderMap) -> Option<rscaler_ui::Asset> {
+    let mut page = rscaler_ui::asset(START_PAGE, "")?;
+    page.content = rebased(str::from_utf8(&page.content).ok()?, headers).into_bytes().into();
+    Some(page)
+}
+
+/// Puts the base path of a proxy before each absolute path in the attributes of a page.
+fn rebased(html: &str, headers: &HeaderMap) -> String {
+    html.replace("=\"/", &format!("=\"{}/", base_path(headers)))
 }
 
 /// The content security policy of the UI. Scripts must come from its own files. Inline styles are allowed, because its

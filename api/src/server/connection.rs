@@ -20,6 +20,7 @@ use warp::reply::{Reply, Response};
 use super::guard::StallGuard;
 use super::idle::{Presence, Taken};
 use super::pending_upgrade::PendingUpgrade;
+use super::proxy::{self, TrustedProxies};
 use super::upload::Upload;
 use crate::context::Context;
 use crate::limits::response_budget::Charge;
@@ -41,6 +42,7 @@ pub(super) struct Connection<S> {
     pub(super) tls: Option<TlsAcceptor>,
     pub(super) watcher: Watcher,
     pub(super) address: SocketAddr,
+    pub(super) proxies: TrustedProxies,
     pub(super) presence: Arc<Presence>,
     /// Whether its address has too many connections, so that every request gets an error.
     pub(super) is_crowd: bool,
@@ -103,12 +105,13 @@ where
             .max_concurrent_streams(STREAMS_PER_CONNECTION_MAX)
             .max_header_list_size(HEAD_BYTES_MAX);
         let (ctx, service, address, presence) = (self.ctx, self.service, self.address, self.presence);
-        let is_crowd = self.is_crowd;
+        let (is_crowd, proxies) = (self.is_crowd, self.proxies);
         let pending_upgrade = PendingUpgrade::default();
         let next = pending_upgrade.clone();
         let answers = service_fn(move |mut request: Request<Incoming>| {
             let (ctx, service, presence) = (ctx.clone(), service.clone(), Arc::clone(&presence));
             let (busy, next) = (presence.begin(), next.clone());
+            let address = proxies.client_address(address, request.headers());
             async move {
                 let upgrade = hyper::upgrade::on(&mut request);
                 let mut response = if is_crowd {
@@ -166,6 +169,13 @@ where
     S: Service<Request<Upload>, Response = Response, Error = Infallible>,
 {
     let begun = Instant::now();
+    let base = match proxy::checked_base_path(request.headers()) {
+        Ok(base) => base.to_string(),
+        Err(problem) => return problem.to_http().into_response(),
+    };
+    if let Some(stripped) = proxy::strip_base_path(request.uri(), &base) {
+        *request.uri_mut() = stripped;
+    }
     let name = RequestName(format!("{:016x}", rand::random::<u64>()).into());
     let method = request.method().clone();
     let path = request.uri().path().to_string();
@@ -180,6 +190,7 @@ where
     let Ok(mut response) = service.call(request.map(Upload::new)).instrument(span).await;
     let route = response.extensions().get::<Matched>().map_or("other", |matched| &matched.0).to_string();
     let headers = response.headers_mut();
+    proxy::rebase_location(headers, &base);
     if let Ok(value) = HeaderValue::from_str(&name.0) {
         headers.insert(REQUEST_ID, value);
     }

@@ -5,6 +5,7 @@ mod guard;
 mod idle;
 mod pending_upgrade;
 mod per_address;
+mod proxy;
 mod tls;
 mod upload;
 mod waiting;
@@ -24,6 +25,8 @@ use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 
+pub use proxy::TrustedProxies;
+pub(crate) use proxy::base_path;
 pub use tls::{Authority, Certificate, Error as TlsError, Issuer, server_config};
 pub use waiting::answer_not_ready;
 
@@ -45,6 +48,7 @@ pub struct Server {
     listener: TcpListener,
     tls: Option<Arc<rustls::ServerConfig>>,
     ctx: Context,
+    proxies: TrustedProxies,
 }
 
 impl Server {
@@ -62,7 +66,14 @@ impl Server {
 
     /// Creates a server for a listener that is already bound.
     pub fn on(listener: TcpListener, tls: Option<Arc<rustls::ServerConfig>>, ctx: Context) -> Server {
-        Server { listener, tls, ctx }
+        Server { listener, tls, ctx, proxies: TrustedProxies::default() }
+    }
+
+    /// Takes the addresses of clients from these proxies.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn behind(self, proxies: TrustedProxies) -> Server {
+        Server { proxies, ..self }
     }
 
     /// The address on which the server listens.
@@ -77,19 +88,25 @@ impl Server {
     /// running requests finish within the grace period of the limits. What still runs after that is dropped.
     pub fn run(self, shutdown: CancellationToken) -> BoxFuture<'static, ()> {
         Box::pin(async move {
-            let Server { listener, tls, ctx } = self;
+            let Server { listener, tls, ctx, proxies } = self;
             let ring = Arc::clone(ctx.ring());
             let changes = ring.run(ctx.handle(), ctx.closing());
             let rights = ctx.streams().run(ctx.handle(), ring.subscribe_to_credentials(), ctx.closing());
             let failures = ctx.login_failures().run(ctx.handle(), ctx.closing());
             let refusals = ctx.refusals().run(ctx.handle(), ctx.closing());
-            let serving = serve(listener, tls.map(TlsAcceptor::from), &ctx, &shutdown);
+            let serving = serve(listener, tls.map(TlsAcceptor::from), &proxies, &ctx, &shutdown);
             tokio::join!(changes, rights, failures, refusals, serving);
         })
     }
 }
 
-async fn serve(listener: TcpListener, tls: Option<TlsAcceptor>, ctx: &Context, shutdown: &CancellationToken) {
+async fn serve(
+    listener: TcpListener,
+    tls: Option<TlsAcceptor>,
+    proxies: &TrustedProxies,
+    ctx: &Context,
+    shutdown: &CancellationToken,
+) {
     let service = TowerToHyperService::new(warp::service(routes::filter(ctx)));
     let places = Arc::new(Semaphore::new(ctx.limits().connections_max));
     let (idle, per_address) = (Idle::default(), ConnectionsPerAddress::default());
@@ -108,7 +125,9 @@ async fn serve(listener: TcpListener, tls: Option<TlsAcceptor>, ctx: &Context, s
         let Some((stream, address, place)) = accepted else { continue };
         let (member, of_one) = per_address.enter(address.ip());
         // If the address has too many connections, close an idle one of them to make room for the new one.
-        let is_crowd = of_one > of_one_max && !idle.cut_one_of(address.ip());
+        // A proxy has the connections of many clients.
+        let is_crowd =
+            of_one > of_one_max && !proxies.contains(address.ip()) && !idle.cut_one_of(address.ip());
         if is_crowd && of_one > of_one_max + REFUSED_MAX {
             tracing::debug!(%address, "an address has too many connections: closed at once");
             continue;
@@ -119,6 +138,7 @@ async fn serve(listener: TcpListener, tls: Option<TlsAcceptor>, ctx: &Context, s
             tls: tls.clone(),
             watcher: graceful.watcher(),
             address,
+            proxies: proxies.clone(),
             presence: idle.enter(address.ip()),
             is_crowd,
         };

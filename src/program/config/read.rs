@@ -175,6 +175,7 @@ impl Layers {
             Ok(requests @ 1..=10_000_000) => Ok(requests),
             _ => Err(format!("`{text}` is not a number from 1 to 10000000")),
         });
+        let trusted_proxies = self.parse("trusted_proxies", str::parse).unwrap_or_default();
         let mut ssh = rscaler_ssh::Options::default();
         let times = [
             ("ssh_connect_timeout", &mut ssh.connect_timeout, ms(100), second * 300),
@@ -216,6 +217,7 @@ impl Layers {
             tasks_max: tasks_max.unwrap_or(64),
             labels: labels.unwrap_or_default(),
             grace,
+            trusted_proxies,
             requests_per_second: requests_per_second.unwrap_or(500),
             ssh,
             java,

@@ -16,7 +16,7 @@ use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
 use rscaler_api::context::{self, Backup, CopyStream, Hooks, Limits, Readiness};
 use rscaler_api::node_access::NodeAccess;
-use rscaler_api::server::{Server, server_config};
+use rscaler_api::server::{Server, TrustedProxies, server_config};
 use rscaler_forward::Forwarder;
 use rscaler_handle::Handle;
 use rscaler_model::secrets::Keyring;
@@ -49,6 +49,7 @@ pub(super) struct Bound {
     names: Option<Names>,
     url: String,
     limits: Limits,
+    proxies: TrustedProxies,
 }
 
 impl Bound {
@@ -71,7 +72,7 @@ impl Bound {
             requests_burst: config.requests_per_second * 2,
             ..limits()
         };
-        Ok(Bound { listener, tls, names, url, limits })
+        Ok(Bound { listener, tls, names, url, limits, proxies: config.trusted_proxies.clone() })
     }
 
     /// Has the control plane's authority sign this peer's certificate, unless one is configured or none is needed. A new peer has
@@ -199,7 +200,7 @@ impl Api for Serving {
         let storing =
             rscaler_collectors::store_own_metrics(handle.clone(), counted, move || shown.render(&handle));
         context.metrics().register(|registry| registry.register_collector(Box::new(metrics)));
-        let serving = Server::on(bound.listener, bound.tls, context).run(stop.clone());
+        let serving = Server::on(bound.listener, bound.tls, context).behind(bound.proxies).run(stop.clone());
         tokio::join!(serving, stop.run_until_cancelled(storing));
         Ok(())
     }

@@ -10,6 +10,7 @@ pub(super) mod install;
 pub(super) mod keys;
 pub(super) mod membership;
 pub(super) mod ports;
+pub(super) mod proxy;
 pub(super) mod rolling;
 pub(super) mod spans;
 pub(super) mod stalls;

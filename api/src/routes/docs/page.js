@@ -1,5 +1,8 @@
 // Shows the OpenAPI description as a page. Texts are never inserted as HTML.
 
+// A proxy may offer the API under a path of its own.
+const ROOT = new URL("../..", import.meta.url).href.slice(0, -1);
+
 const METHODS = ["get", "post", "put", "patch", "delete"];
 // How many levels of nested types are expanded. Deeper types are shown by their names.
 const DEPTH_MAX = 4;
@@ -93,7 +96,7 @@ function curl(path, method, operation) {
   if (operation["x-role"]) words.push('-H "Authorization: Bearer $RSCALER_TOKEN"');
   const media = Object.keys(operation.requestBody?.content || {})[0];
   if (media) words.push(`-H "Content-Type: ${media}"`, "--data @FILE");
-  return `${words.join(" ")} ${location.origin}${path}`;
+  return `${words.join(" ")} ${ROOT}${path}`;
 }
 
 function route(path, method, operation, all) {
@@ -162,7 +165,7 @@ function openFromAddress() {
 function show(description) {
   document.getElementById("version").textContent = description.info.version;
   document.getElementById("introduction").append(prose("p", description.info.description || ""));
-  document.getElementById("example").textContent = `curl -H @<(echo "Authorization: Bearer $RSCALER_TOKEN") ${location.origin}/api/v1/clusters`;
+  document.getElementById("example").textContent = `curl -H @<(echo "Authorization: Bearer $RSCALER_TOKEN") ${ROOT}/api/v1/clusters`;
   const places = [document.getElementById("routes"), document.getElementById("groups")];
   for (const place of places) place.replaceChildren();
   const sections = [];
@@ -187,7 +190,7 @@ function show(description) {
   openFromAddress();
 }
 
-fetch("/api/openapi.json")
+fetch(`${ROOT}/api/openapi.json`)
   .then((response) => (response.ok ? response.json() : Promise.reject(new Error(`status ${response.status}`))))
   .then(show)
   .catch((error) => {

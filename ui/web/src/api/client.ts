@@ -1,5 +1,6 @@
 import createClient from "openapi-fetch";
 import type { components, paths } from "../../generated/schema";
+import { BASE_PATH } from "../lib/plane/basePath";
 
 export type Schemas = components["schemas"];
 export type Role = Schemas["Role"];
@@ -54,7 +55,7 @@ async function ask(input: Request | string, init?: RequestInit): Promise<Respons
   }
 }
 
-export const api = createClient<paths>({ baseUrl: "", fetch: ask });
+export const api = createClient<paths>({ baseUrl: BASE_PATH, fetch: ask });
 api.use({
   onRequest({ request }) {
     if (request.method !== "GET" && hooks.csrf) {
@@ -123,7 +124,7 @@ export async function send<T>(
   signal?: AbortSignal,
 ): Promise<T> {
   const raw = body instanceof Blob || typeof body === "string";
-  const response = await ask(path, {
+  const response = await ask(BASE_PATH + path, {
     method,
     headers: {
       ...(method === "GET" ? {} : { "x-csrf-token": hooks.csrf }),

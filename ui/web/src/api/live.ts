@@ -1,5 +1,6 @@
 import type { Query } from "@tanstack/react-query";
 import { useEffect } from "react";
+import { BASE_PATH, currentPage } from "../lib/plane/basePath";
 import { SseParser } from "../lib/plane/sse";
 import { newStore, useStore } from "../lib/store";
 import { ApiError, type Schemas } from "./client";
@@ -209,7 +210,7 @@ async function follow(signal: AbortSignal): Promise<void> {
   const kinds = [...usual, "trigger-state", "schedule-state", "scaling", "machine", "event"];
   const tasks = [...new Set(followed)].slice(0, FOLLOWED_MAX);
   const output = tasks.length > 0 ? `&output_of=${tasks.join(",")}` : "";
-  const response = await fetch(`/api/v1/watch?kinds=${kinds.join(",")}${output}`, {
+  const response = await fetch(`${BASE_PATH}/api/v1/watch?kinds=${kinds.join(",")}${output}`, {
     signal,
     headers: last === null ? {} : { "last-event-id": last },
   });
@@ -305,16 +306,18 @@ function restart(): void {
 export function elsewhere(peer: Peer): string {
   const url = new URL(peer.api);
   const ticket = currentSession()?.ticket;
-  // A cookie is valid for all ports of a host. At another host the page logs in by a ticket.
-  const hash = url.hostname === location.hostname || !ticket ? "" : `#ticket=${encodeURIComponent(ticket)}`;
-  return `${url.origin}${location.pathname}${location.search}${hash}`;
+  const base = url.pathname.replace(/\/$/, "");
+  // A cookie is valid for all ports of a host. At another host or sub-path the page logs in by a ticket.
+  const hasCookie = url.hostname === location.hostname && base === BASE_PATH;
+  const hash = hasCookie || !ticket ? "" : `#ticket=${encodeURIComponent(ticket)}`;
+  return `${url.origin}${base}${currentPage()}${hash}`;
 }
 
 /** The other peers, as they were last read. */
 function others(): Peer[] {
   const known = client.getQueryData(peers.queryKey) ?? [];
   const here = currentSession()?.peer;
-  return known.filter((peer) => peer.id !== here && peer.api !== location.origin);
+  return known.filter((peer) => peer.id !== here && peer.api !== location.origin + BASE_PATH);
 }
 
 /** Asks the other peers whether they are ready. Returns the first that is. */
@@ -379,7 +382,7 @@ export function useLiveUpdates(): void {
     document.addEventListener("visibilitychange", look);
     const probing = setInterval(async () => {
       if (live.get().phase === "live" && document.visibilityState === "visible") {
-        const response = await fetch("/readyz", { signal: AbortSignal.timeout(4000) }).catch(() => null);
+        const response = await fetch(`${BASE_PATH}/readyz`, { signal: AbortSignal.timeout(4000) }).catch(() => null);
         if (response) {
           const problem: Partial<Schemas["Problem"]> = response.status === 503 ? await response.json() : {};
           become({ unready: problem.errors?.map((error) => error.detail).join("; ") ?? null });

@@ -1,4 +1,5 @@
 import { queryOptions } from "@tanstack/react-query";
+import { BASE_PATH } from "../lib/plane/basePath";
 import { all, api, must, type Schemas } from "./client";
 
 /** The versions of each project, and how it was last fetched. */
@@ -17,5 +18,5 @@ export function projectFiles(name: string, version: number) {
 /** Where a version is downloaded, or one of its files. */
 export function contentUrl(name: string, version: number, path?: string): string {
   const search = new URLSearchParams({ version: String(version), ...(path && { path }) });
-  return `/api/v1/projects/${encodeURIComponent(name)}/content?${search}`;
+  return `${BASE_PATH}/api/v1/projects/${encodeURIComponent(name)}/content?${search}`;
 }

@@ -1,3 +1,4 @@
+import { BASE_PATH, currentPage } from "../lib/plane/basePath";
 import { CALLBACK, providerAnswer, returnPath } from "../lib/plane/callback";
 import { newStore, useStore } from "../lib/store";
 import { ApiError, api, must, type Schemas, setCsrf } from "./client";
@@ -19,7 +20,7 @@ function hint(): boolean {
 
 function setHint(has: boolean): void {
   // biome-ignore lint/suspicious/noDocumentCookie: the Cookie Store API is not everywhere, nor without TLS
-  document.cookie = `${HINT}=1; Path=/; SameSite=Strict; Max-Age=${has ? 30 * 86_400 : 0}`;
+  document.cookie = `${HINT}=1; Path=${BASE_PATH || "/"}; SameSite=Strict; Max-Age=${has ? 30 * 86_400 : 0}`;
 }
 
 function become(next: State): void {
@@ -46,7 +47,7 @@ const ASKED_FOR = "rscaler.asked-for";
 /** Sends the browser to an identity provider, which sends it back to `CALLBACK`. */
 export async function goToProvider(name: string): Promise<void> {
   const { url } = await must(api.POST("/api/v1/login/providers/{name}", { params: { path: { name } } }));
-  sessionStorage.setItem(ASKED_FOR, location.pathname + location.search);
+  sessionStorage.setItem(ASKED_FOR, currentPage());
   location.assign(url);
 }
 
@@ -55,7 +56,7 @@ async function returnFromProvider(): Promise<void> {
   const answer = providerAnswer(location.search);
   const asked = sessionStorage.getItem(ASKED_FOR);
   sessionStorage.removeItem(ASKED_FOR);
-  history.replaceState(null, "", returnPath(asked, location.origin));
+  history.replaceState(null, "", BASE_PATH + returnPath(asked, location.origin));
   if ("refusal" in answer) {
     // Anybody can write a link with any text, so it is shown only if this tab has been at a provider.
     throw new Error(`The identity provider has not logged you in${asked === null ? "." : `: ${answer.refusal}`}`);
@@ -68,7 +69,7 @@ const TICKET = "#ticket=";
 /** Begins a session after a visit to an identity provider, or continues one by its cookie or by a ticket from another peer. */
 export async function resume(): Promise<void> {
   let refusal: unknown;
-  if (location.pathname === CALLBACK) {
+  if (location.pathname === BASE_PATH + CALLBACK) {
     try {
       return await returnFromProvider();
     } catch (error) {

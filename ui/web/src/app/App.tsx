@@ -6,6 +6,7 @@ import { onSessionEnd } from "../api/client";
 import { client } from "../api/queries";
 import { ended, resume, useSession } from "../api/session";
 import { Empty, Head, Trouble, Wait } from "../components/parts";
+import { BASE_PATH } from "../lib/plane/basePath";
 import { PAGES } from "../pages";
 import { Login } from "../pages/Login";
 import { LoginAgain } from "./LoginAgain";
@@ -48,7 +49,7 @@ function Broken() {
       <Trouble error={error} />
       <p className="row">
         <Button onClick={() => location.reload()}>Load the page again</Button>
-        <a className="link" href="/">
+        <a className="link" href={`${BASE_PATH}/`}>
           Home
         </a>
       </p>
@@ -107,7 +108,7 @@ function Gate() {
   if (session.phase === "out" && !owner) {
     return <Login why={session.why} error={session.error} />;
   }
-  router ??= createBrowserRouter(ROUTES);
+  router ??= createBrowserRouter(ROUTES, { basename: BASE_PATH || "/" });
   return (
     <>
       <div inert={owner?.isHeld}>

@@ -5,6 +5,7 @@ import { start, stop } from "../api/live";
 import { currentSession, logIn, resume } from "../api/session";
 import { Brand } from "../components/Brand";
 import { Trouble } from "../components/parts";
+import { BASE_PATH } from "../lib/plane/basePath";
 import { personOf } from "../lib/plane/rights";
 
 /** Covers a page with unsaved input after its session has ended, until `actor` has logged in again. */
@@ -47,7 +48,7 @@ export function LoginAgain({ actor, onDiscard }: { actor: string; onDiscard: () 
               to save it.
             </p>
             {isOfProvider ? (
-              <Button component="a" href="/" target="_blank" size="sm">
+              <Button component="a" href={`${BASE_PATH}/`} target="_blank" size="sm">
                 Log in in a new tab
               </Button>
             ) : (

@@ -1,11 +1,12 @@
 import { Button, Modal } from "@mantine/core";
 import type { Schemas } from "../api/client";
 import { When } from "../components/parts";
+import { BASE_PATH } from "../lib/plane/basePath";
 import { say } from "./toast";
 
 /** Shows a token for the command line, the only time that this is possible. */
 export function LoginToken({ login, onClose }: { login: Schemas["LoginAnswer"]; onClose: () => void }) {
-  const lines = `export RSCALER_API=${location.origin}\nexport RSCALER_TOKEN=${login.token}`;
+  const lines = `export RSCALER_API=${location.origin}${BASE_PATH}\nexport RSCALER_TOKEN=${login.token}`;
   return (
     <Modal
       opened

@@ -6,6 +6,7 @@ import { hasUnsaved } from "../api/live";
 import { logOut, useSession } from "../api/session";
 import { Confirm } from "../components/Confirm";
 import { Icon } from "../components/Icon";
+import { BASE_PATH } from "../lib/plane/basePath";
 import { grantText, isLimited, personOf } from "../lib/plane/rights";
 import { ChangePassword } from "./ChangePassword";
 import { LoginToken } from "./LoginToken";
@@ -73,7 +74,7 @@ export function UserMenu() {
         <Menu.Divider />
         {actor.startsWith("user/") && <Menu.Item onClick={() => setChangesPassword(true)}>Change password</Menu.Item>}
         <Menu.Item onClick={() => token.mutate()}>Token for the command line</Menu.Item>
-        <Menu.Item component="a" href="/api/docs">
+        <Menu.Item component="a" href={`${BASE_PATH}/api/docs`}>
           API documentation
         </Menu.Item>
         <Menu.Item onClick={() => (hasUnsaved() ? setLeaving(true) : void logOut())}>Log out</Menu.Item>

@@ -3,6 +3,7 @@ import { useLocation, useSearchParams } from "react-router";
 import { parameterOf } from "../../lib/dashboards/paths";
 import type { Dashboard } from "../../lib/dashboards/types";
 import { dependentsOf, type Resolved } from "../../lib/dashboards/variables";
+import { currentPage } from "../../lib/plane/basePath";
 import { useView } from "../graph/view";
 import { useVariables } from "./useVariables";
 
@@ -61,7 +62,7 @@ export function useValuesInAddress({ states }: Resolved): void {
       ({ variable, chosen }) => !variable.hidden && chosen[0] && !params.has(parameterOf(variable.name)),
     );
     // While the next page is loading, the browser's address is ahead of this one's.
-    if (missing.length > 0 && location.pathname + location.search === pathname + search) {
+    if (missing.length > 0 && currentPage() === pathname + search) {
       setParams(
         withValues(
           params,

@@ -1,3 +1,5 @@
+import { BASE_PATH } from "../plane/basePath";
+
 /** What the page and a peer say to each other about a terminal on a host. Its bytes are sent in binary frames, the rest as JSON. */
 
 export interface Size {
@@ -10,7 +12,7 @@ export type End = { exit_code: number } | { reason: string };
 
 /** The address of a new terminal at the peer that serves `page`. */
 export function shellUrl(page: string, node: string, { columns, rows }: Size): string {
-  const url = new URL(`/api/v1/nodes/${encodeURIComponent(node)}/terminal`, page);
+  const url = new URL(`${BASE_PATH}/api/v1/nodes/${encodeURIComponent(node)}/terminal`, page);
   url.search = String(new URLSearchParams({ columns: String(columns), rows: String(rows) }));
   url.protocol = url.protocol.replace("http", "ws");
   return url.href;

@@ -3,6 +3,7 @@ import { taskFiles } from "../../api/queries";
 import { useMay } from "../../api/rights";
 import { Icon } from "../../components/Icon";
 import { bytesText } from "../../lib/graphs/value";
+import { BASE_PATH } from "../../lib/plane/basePath";
 import { placesOfRun } from "../../lib/plane/rights";
 import type { Task } from "./TaskTerminal";
 import "./TaskFiles.css";
@@ -21,7 +22,7 @@ export function TaskFiles({ task }: { task: Task }) {
           <li key={name}>
             <a
               className="link"
-              href={`/api/v1/tasks/${task.id}/files/${encodeURIComponent(name)}`}
+              href={`${BASE_PATH}/api/v1/tasks/${task.id}/files/${encodeURIComponent(name)}`}
               download={name.split("/").pop()}
             >
               <Icon name="download" size={13} /> {name}

@@ -14,6 +14,7 @@ import { RangePicker } from "../../components/RangePicker";
 import { ShowMore } from "../../components/ShowMore";
 import { type Column, Table } from "../../components/Table";
 import { isRelative, rangeIn } from "../../lib/graphs/range";
+import { BASE_PATH } from "../../lib/plane/basePath";
 import { EVENT_TYPES, eventTitle, eventTone } from "../../lib/plane/events";
 import { actorOf } from "../../lib/plane/rights";
 import { eventText } from "../../lib/plane/wording";
@@ -87,7 +88,7 @@ function Export({ filter: { audit, ...filter } }: { filter: Filter["filter"] }) 
   return (
     <Button
       component="a"
-      href={`/api/v1/events/export?${search}`}
+      href={`${BASE_PATH}/api/v1/events/export?${search}`}
       download
       title="Saves the audit trail with these filters, as JSON lines"
       leftSection={<Icon name="download" size={14} />}

@@ -9,6 +9,7 @@ import { useView } from "../../components/graph/view";
 import { Icon } from "../../components/Icon";
 import { Head, Loaded, Section } from "../../components/parts";
 import { Table } from "../../components/Table";
+import { BASE_PATH } from "../../lib/plane/basePath";
 import { ACTIONS, COLUMNS } from "./columns";
 import { Disturbances } from "./Disturbances";
 import { JoinButton } from "./JoinButton";
@@ -33,7 +34,7 @@ export function Peers() {
               <>
                 <Button
                   component="a"
-                  href="/api/v1/backup"
+                  href={`${BASE_PATH}/api/v1/backup`}
                   download="rscaler.backup"
                   leftSection={<Icon name="download" size={14} />}
                 >

@@ -11,6 +11,7 @@ import { Icon } from "../../components/Icon";
 import { Empty, Head, Loaded, When, Words } from "../../components/parts";
 import { SessionState } from "../../components/runs/SessionTable";
 import { Took } from "../../components/runs/Took";
+import { BASE_PATH } from "../../lib/plane/basePath";
 import { personOf } from "../../lib/plane/rights";
 import { Player } from "./Player";
 
@@ -50,7 +51,7 @@ export function SessionPage() {
             {mayWatch && (
               <Button
                 component="a"
-                href={recordingPath(id)}
+                href={BASE_PATH + recordingPath(id)}
                 download={`session-${id}.cast`}
                 leftSection={<Icon name="download" size={14} />}
               >

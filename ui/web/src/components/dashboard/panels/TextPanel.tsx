@@ -1,4 +1,5 @@
 import Markdown, { type Components } from "react-markdown";
+import { BASE_PATH } from "../../../lib/plane/basePath";
 
 const COMPONENTS: Components = {
   // The page loads nothing from other hosts, so a picture becomes a link.
@@ -7,11 +8,14 @@ const COMPONENTS: Components = {
       {alt || "Picture"}
     </a>
   ),
-  a: ({ href, children }) => (
-    <a href={href} rel="noreferrer" target={href?.startsWith("/") ? undefined : "_blank"}>
-      {children}
-    </a>
-  ),
+  a: ({ href = "", children }) => {
+    const isOwn = /^\/(?!\/)/.test(href);
+    return (
+      <a href={isOwn ? BASE_PATH + href : href} rel="noreferrer" target={isOwn ? undefined : "_blank"}>
+        {children}
+      </a>
+    );
+  },
 };
 
 /** Markdown. HTML in it is shown as text. */

@@ -1,3 +1,4 @@
+import { BASE_PATH } from "../../../lib/plane/basePath";
 import { CALLBACK } from "../../../lib/plane/callback";
 
 /** What to set up at an identity provider, and what saving it does. */
@@ -6,7 +7,7 @@ export function ProviderNotice({ isNew }: { isNew: boolean }) {
     <div className="card pad stack">
       <p>Register this redirect address at the provider, and the same for each other address of this page:</p>
       <pre className="block" tabIndex={0}>
-        {location.origin + CALLBACK}
+        {location.origin + BASE_PATH + CALLBACK}
       </pre>
       {!isNew && (
         <p className="quiet">If you save a change, everybody who has logged in through this provider is logged out.</p>

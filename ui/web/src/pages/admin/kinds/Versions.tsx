@@ -6,6 +6,7 @@ import { page } from "../../../api/queries";
 import { Loaded, When } from "../../../components/parts";
 import { Table } from "../../../components/Table";
 import { bytesText } from "../../../lib/graphs/value";
+import { BASE_PATH } from "../../../lib/plane/basePath";
 
 export function Versions({ name }: { name: string }) {
   const query = useQuery({
@@ -42,7 +43,7 @@ export function Versions({ name }: { name: string }) {
                     <Button
                       size="compact-xs"
                       component="a"
-                      href={`/api/v1/files/${encodeURIComponent(name)}/content?version=${one.version}`}
+                      href={`${BASE_PATH}/api/v1/files/${encodeURIComponent(name)}/content?version=${one.version}`}
                       download={`${name}.v${one.version}`}
                     >
                       Download

@@ -2,6 +2,7 @@ import { Button } from "@mantine/core";
 import type { Stored } from "../../../api/dashboards";
 import { copyOf } from "../../../lib/dashboards/edit";
 import { dashboardPath } from "../../../lib/dashboards/paths";
+import { BASE_PATH } from "../../../lib/plane/basePath";
 import type { Draft } from "./useDraft";
 import type { Wish } from "./useSave";
 
@@ -29,7 +30,7 @@ export function Conflict({ stored, isDeleted, draft: { value, isBroken }, onSave
     <div className="problem stack" role="alert">
       <p>
         <strong>Somebody else has saved this dashboard since you opened it.</strong> Your changes are still here.{" "}
-        <a className="link" href={dashboardPath(stored.name)} target="_blank" rel="noreferrer">
+        <a className="link" href={BASE_PATH + dashboardPath(stored.name)} target="_blank" rel="noreferrer">
           See theirs in a new tab
         </a>
       </p>
