@@ -253,10 +253,10 @@ async fn a_disk_that_samples_have_filled_is_emptied_by_a_lower_limit() {
             json!({"counter": "noise", "node": "web01", "instance": format!("i{series}"), "t": now - at * 60_000,
                 "v": ((at + series) as f64).sin()})
         };
-        plane
-            .post("samples", json!({"samples": (1..=5000).rev().map(sample).collect::<Vec<_>>()}))
-            .await
-            .unwrap();
+        let samples: Vec<_> = (1..=5000).rev().map(sample).collect();
+        for batch in samples.chunks(2000) {
+            plane.post("samples", json!({"samples": batch})).await.unwrap();
+        }
     }
     // The snapshot of a backup holds on to the blocks.
     plane.cli_ok(&["backup", plane.path("backup").to_str().unwrap()]);
