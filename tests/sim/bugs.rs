@@ -21,7 +21,7 @@ pub(crate) fn plant(name: &str) -> bool {
     cfg!(debug_assertions) && *bug as u8 != 0
 }
 
-/// Runs seeds with the bug until one finds it. Without the bug, the same seeds must find nothing.
+/// Runs seeds with the bug until one finds it by one of these signs. Without the bug, the same seeds must find nothing.
 fn is_found(bug: &str, plan: &str, seeds: std::ops::RangeInclusive<u64>, signs: &[&str]) {
     if cfg!(not(debug_assertions)) {
         return;
@@ -29,11 +29,13 @@ fn is_found(bug: &str, plan: &str, seeds: std::ops::RangeInclusive<u64>, signs: 
     for seed in seeds {
         let Err(why) = run_apart(seed, &["--plan", plan, "--bug", bug]) else { continue };
         println!("seed {seed} finds {bug}: {why}");
-        assert!(signs.iter().any(|sign| why.contains(sign)), "found for another reason: {why}");
         if let Err(why) = run_apart(seed, &["--plan", plan]) {
             panic!("seed {seed} finds something without the bug, too: {why}");
         }
-        return;
+        // A bug may also cause other harm, which does not show that the check for it works.
+        if signs.iter().any(|sign| why.contains(sign)) {
+            return;
+        }
     }
     panic!("no seed finds {bug}");
 }
