@@ -20,9 +20,9 @@ type: command
 script: 'echo begun >>"$RSCALER_DIR/begun"; while [ -d "$RSCALER_DIR" ] && [ ! -e "$RSCALER_DIR/go" ]; do sleep 0.1; done'
 timeout: 10m
 ---
-{kind: action, name: once, type: pause, for: 9m, timeout: 10m, on_executor_loss: fail}
+{kind: action, name: once, type: fabric, fabfile: "import fabric.api\ndef work():\n    __import__('time').sleep(540)\n", tasks: [work], timeout: 10m}
 ---
-{kind: action, name: again, type: pause, for: 9m, timeout: 10m, on_executor_loss: retry}
+{kind: action, name: again, type: pause, for: 9m, timeout: 10m}
 "#;
 
 /// Starts three peers and a host for each. Returns when all hosts are being read.
@@ -69,17 +69,18 @@ async fn run_there(plane: &Plane, action: &str, peer: u64) -> Value {
     .await
 }
 
-/// Runs an action without a node until one of its tasks is at this peer, and returns that.
-async fn pause_there(plane: &Plane, action: &str, peer: u64) -> Value {
+/// Runs an action that any peer may get until one of its tasks is at this peer, and returns that.
+async fn run_until_there(plane: &Plane, action: &str, peer: u64) -> Value {
     until("a task to run at the peer", STARTING, || async {
         let run = plane.post("clusters/web/run", json!({"action": action})).await.unwrap()["run"].clone();
-        let task = until("the task to run", STARTING, || async {
-            let task =
-                plane.get(&format!("tasks?run={run}")).await.map_err(|(_, body)| body)?["items"][0].clone();
-            if task["state"] == "running" { Ok(task) } else { Err(task) }
+        let tasks = until("the tasks to run", STARTING, || async {
+            let list = plane.get(&format!("tasks?run={run}")).await.map_err(|(_, body)| body)?;
+            let tasks = list["items"].as_array().unwrap().clone();
+            let all_run = !tasks.is_empty() && tasks.iter().all(|task| task["state"] == "running");
+            if all_run { Ok(tasks) } else { Err(list) }
         })
         .await;
-        if task["peer"] == json!(peer) { Ok(task) } else { Err(task) }
+        tasks.into_iter().find(|task| task["peer"] == json!(peer)).ok_or(run)
     })
     .await
 }
@@ -152,7 +153,8 @@ async fn a_stopped_peer_hands_over_its_commands_and_tells_what_it_had_to_end() {
     let stops = plane.leader().await;
     let (id, asked) = (plane.id(stops).await, (stops + 1) % 3);
     let command = run_there(&plane, "wait", id).await;
-    let (once, again) = (pause_there(&plane, "once", id).await, pause_there(&plane, "again", id).await);
+    let (once, again) =
+        (run_until_there(&plane, "once", id).await, run_until_there(&plane, "again", id).await);
 
     assert_eq!(plane.peers[stops].stop(), Some(0), "{}", plane.peers[stops].log());
     let log = plane.peers[stops].log();
