@@ -19,6 +19,7 @@ mod changes;
 mod failed_logins;
 mod limits;
 mod oidc;
+mod proxy;
 mod puts;
 mod query;
 mod refusals;

@@ -6,8 +6,8 @@ use warp::reply::Response;
 use super::endpoint::{Answer, Endpoint};
 use super::{openapi, reply};
 use crate::context::Context;
+use crate::proxy::base_path;
 use crate::request::Request;
-use crate::server::base_path;
 use rscaler_access::Access;
 
 const PAGE: &str = include_str!("docs/page.html");

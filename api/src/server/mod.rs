@@ -5,7 +5,6 @@ mod guard;
 mod idle;
 mod pending_upgrade;
 mod per_address;
-mod proxy;
 mod tls;
 mod upload;
 mod waiting;
@@ -25,8 +24,7 @@ use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 
-pub use proxy::TrustedProxies;
-pub(crate) use proxy::base_path;
+pub use crate::proxy::TrustedProxies;
 pub use tls::{Authority, Certificate, Error as TlsError, Issuer, server_config};
 pub use waiting::answer_not_ready;
 

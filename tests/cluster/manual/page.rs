@@ -105,7 +105,7 @@ pub(super) fn anchor(heading: &str) -> String {
 
 #[test]
 fn each_block_names_a_language_so_that_none_escapes_its_check() {
-    const LANGUAGES: [&str; 5] = ["sh", "yaml", "json", "ini", "text"];
+    const LANGUAGES: [&str; 6] = ["sh", "yaml", "json", "ini", "nginx", "text"];
     let blocks = Page::written().into_iter().flat_map(|page| page.blocks);
     let unknown = blocks.filter(|(language, _)| !LANGUAGES.contains(&language.as_str()));
     super::assert_none(

@@ -149,7 +149,7 @@ fn attempt<'a>(
     cookie: &'a str,
 ) -> Result<Attempt<'a>, Problem> {
     let origin = request.headers.get(header::ORIGIN).and_then(|origin| origin.to_str().ok());
-    let base = crate::server::base_path(&request.headers);
+    let base = crate::proxy::base_path(&request.headers);
     let callback = origin.and_then(|origin| format!("{origin}{base}/login/callback").parse().ok());
     let callback = callback.ok_or_else(|| {
         Problem::malformed("this needs the header `Origin` with the address of the web page")

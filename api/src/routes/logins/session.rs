@@ -130,7 +130,7 @@ pub(crate) fn set_cookie(
     // Use the scheme that the browser sees. A proxy may terminate TLS before this peer.
     let origin = request.headers.get(header::ORIGIN).map_or(&[][..], HeaderValue::as_bytes);
     let secure = if origin.starts_with(b"https://") { "; Secure" } else { "" };
-    let base = crate::server::base_path(&request.headers);
+    let base = crate::proxy::base_path(&request.headers);
     let path = if base.is_empty() { "/" } else { base };
     let cookie =
         format!("{name}={value}; Path={path}; HttpOnly; SameSite=Strict; Max-Age={}{secure}", life.as_secs());

@@ -37,12 +37,12 @@ impl FromStr for TrustedProxies {
 }
 
 impl TrustedProxies {
-    pub(super) fn contains(&self, address: IpAddr) -> bool {
+    pub(crate) fn contains(&self, address: IpAddr) -> bool {
         self.0.iter().any(|network| network.contains(&address.to_canonical()))
     }
 
     /// The last hop that is no trusted proxy. What the header says before that may be the client's invention.
-    pub(super) fn client_address(&self, connected: SocketAddr, headers: &HeaderMap) -> SocketAddr {
+    pub(crate) fn client_address(&self, connected: SocketAddr, headers: &HeaderMap) -> SocketAddr {
         let lines = headers.get_all(FORWARDED_FOR).into_iter().rev();
         let mut hops = lines.flat_map(|line| line.as_bytes().rsplit(|byte| *byte == b',')).map(parse_hop);
         let mut client = connected;
@@ -69,7 +69,7 @@ pub(crate) fn base_path(headers: &HeaderMap) -> &str {
 }
 
 /// The path is written into pages and cookies, so it may have no character that means something there.
-pub(super) fn checked_base_path(headers: &HeaderMap) -> Result<&str, Problem> {
+pub(crate) fn checked_base_path(headers: &HeaderMap) -> Result<&str, Problem> {
     let Some(value) = headers.get(FORWARDED_PREFIX) else { return Ok("") };
     let is_segment = |segment: &str| {
         let is_plain = |c: char| c.is_ascii_alphanumeric() || "-._~".contains(c);
@@ -88,7 +88,7 @@ pub(super) fn checked_base_path(headers: &HeaderMap) -> Result<&str, Problem> {
 }
 
 /// The address without the base path. `None` if it has none, because the proxy has removed it.
-pub(super) fn strip_base_path(uri: &Uri, base: &str) -> Option<Uri> {
+pub(crate) fn strip_base_path(uri: &Uri, base: &str) -> Option<Uri> {
     let rest = uri.path_and_query()?.as_str().strip_prefix(base).filter(|_| !base.is_empty())?;
     match rest.as_bytes().first() {
         Some(b'/') => rest.parse().ok(),
@@ -98,7 +98,7 @@ pub(super) fn strip_base_path(uri: &Uri, base: &str) -> Option<Uri> {
 }
 
 /// Makes the header `Location` of an answer lead through the proxy.
-pub(super) fn rebase_location(headers: &mut HeaderMap, base: &str) {
+pub(crate) fn rebase_location(headers: &mut HeaderMap, base: &str) {
     if let Some(location) = headers.get_mut(header::LOCATION)
         && location.as_bytes().starts_with(b"/")
         && let Ok(rebased) = HeaderValue::from_bytes(&[base.as_bytes(), location.as_bytes()].concat())
