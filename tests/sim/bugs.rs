@@ -21,7 +21,7 @@ pub(crate) fn plant(name: &str) -> bool {
     cfg!(debug_assertions) && *bug as u8 != 0
 }
 
-/// Runs seeds with the bug until one finds it by one of these signs. Without the bug, the same seeds must find nothing.
+/// Runs seeds with the bug until one finds it. Without the bug, the same seeds must find nothing.
 fn is_found(bug: &str, plan: &str, seeds: std::ops::RangeInclusive<u64>, signs: &[&str]) {
     if cfg!(not(debug_assertions)) {
         return;
@@ -29,13 +29,11 @@ fn is_found(bug: &str, plan: &str, seeds: std::ops::RangeInclusive<u64>, signs: 
     for seed in seeds {
         let Err(why) = run_apart(seed, &["--plan", plan, "--bug", bug]) else { continue };
         println!("seed {seed} finds {bug}: {why}");
+        assert!(signs.iter().any(|sign| why.contains(sign)), "found for another reason: {why}");
         if let Err(why) = run_apart(seed, &["--plan", plan]) {
             panic!("seed {seed} finds something without the bug, too: {why}");
         }
-        // A bug may also cause other harm, which does not show that the check for it works.
-        if signs.iter().any(|sign| why.contains(sign)) {
-            return;
-        }
+        return;
     }
     panic!("no seed finds {bug}");
 }
@@ -63,7 +61,8 @@ pub(crate) fn any_attempt_reports_is_found() {
 pub(crate) fn not_deduplicated_is_found() {
     let signs =
         ["twice", "two requests", "was said that nothing", "not linearizable", "answered with", "fired"];
-    is_found("not-deduplicated", "sessions", 1..=20, &signs);
+    // With seed 2, the bug first shows as tasks that never end, which is none of these signs.
+    is_found("not-deduplicated", "sessions", 3..=20, &signs);
 }
 
 pub(crate) fn purged_past_checkpoint_is_found() {
