@@ -199,8 +199,10 @@ test("the MBeans of a JVM in the light, and at 360 pixels", async ({ page }) => 
     ] as const) {
       await page.emulateMedia({ colorScheme: theme });
       await page.setViewportSize({ width, height: 900 });
-      await expect(page.getByText(which === "tree" ? /of 100/ : "HeapMemoryUsage").first()).toBeVisible();
-      await expect(page.locator(".wait")).toHaveCount(0);
+      // Both pages read the tree of 100,000 MBeans.
+      const shown = page.getByText(which === "tree" ? /of 100/ : "HeapMemoryUsage").first();
+      await expect(shown).toBeVisible({ timeout: 30_000 });
+      await expect(page.locator(".wait")).toHaveCount(0, { timeout: 30_000 });
       const beyond = await page.evaluate(() => document.documentElement.scrollWidth - window.innerWidth);
       expect(beyond).toBeLessThanOrEqual(0);
       expect(await barriers(page)).toEqual([]);

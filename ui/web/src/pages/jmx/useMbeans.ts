@@ -45,27 +45,17 @@ export interface Tree {
 
 /**
  * Reads the first MBeans of every domain. The API lists MBeans by name and can start after any name. So the rest of a
- * large domain is skipped, and the next request starts at the next domain.
+ * large domain is skipped, and the next request starts at the next domain. For each request the JVM sends all names that
+ * match, which takes seconds if it has very many: so there are as few as possible.
  */
 async function readTree(place: Place, signal?: AbortSignal): Promise<Tree> {
   const domains = new Map<string, Domain>();
+  /** The domains with which a page ended, and where each goes on. */
+  const cut = new Map<Domain, string>();
   let matched = 0;
   let cursor: string | undefined;
-  const cut: Promise<void>[] = [];
-  const measure = async (domain: Domain, next: string) => {
-    const pattern = `${domain.name}:*`;
-    domain.count = (await ask(place, { pattern, limit: 1 }, signal)).matched;
-    if (domain.count > domain.mbeans.length && domain.mbeans.length < PAGE) {
-      // The domain began in the middle of a page, so the rest of its first page is missing.
-      domain.mbeans.push(...(await ask(place, { pattern, limit: PAGE, cursor: next }, signal)).items);
-    }
-  };
-  const whole = async (): Promise<Tree> => {
-    await Promise.all(cut);
-    const all = [...domains.values()];
-    return { domains: all, matched, isWhole: all.every((domain) => domain.count <= domain.mbeans.length) };
-  };
-  for (let pages = 0; pages < PAGES_MAX; pages += 1) {
+  let hasEnded = false;
+  for (let pages = 0; pages < PAGES_MAX && !hasEnded; pages += 1) {
     const page = await ask(place, { limit: PAGE, ...(cursor ? { cursor } : {}) }, signal);
     matched = page.matched;
     for (const mbean of page.items) {
@@ -74,20 +64,28 @@ async function readTree(place: Place, signal?: AbortSignal): Promise<Tree> {
       known.count = known.mbeans.length;
       domains.set(mbean.domain, known);
     }
-    const last = page.items.at(-1);
-    if (!page.next || !last) {
-      return whole();
+    const last = domains.get(page.items.at(-1)?.domain ?? "");
+    if (last && page.next) {
+      cut.set(last, page.next);
+      cursor = `${last.name}:\uffff`;
+    } else {
+      hasEnded = true;
     }
-    const domain = domains.get(last.domain);
-    if (domain) {
-      const measured = measure(domain, page.next);
-      // It is awaited at the end. Until then an error must not count as unhandled.
-      measured.catch(() => {});
-      cut.push(measured);
-    }
-    cursor = `${last.domain}:\uffff`;
   }
-  return { ...(await whole()), isWhole: false };
+  const all = [...domains.values()];
+  const unread = matched - all.reduce((sum, { count }) => sum + count, 0);
+  for (const [domain, next] of cut) {
+    const hasEnough = domain.mbeans.length >= PAGE / 2;
+    if (hasEnough && hasEnded && cut.size === 1 && unread > PAGE) {
+      domain.count += unread;
+      continue;
+    }
+    const limit = domain.mbeans.length < PAGE ? PAGE : 1;
+    const more = await ask(place, { pattern: `${domain.name}:*`, limit, cursor: next }, signal);
+    domain.mbeans.push(...more.items);
+    domain.count = more.matched;
+  }
+  return { domains: all, matched, isWhole: hasEnded && all.every(({ count, mbeans }) => count <= mbeans.length) };
 }
 
 export function treeOf(place: Place) {
