@@ -78,6 +78,9 @@ pub enum ContextCommand {
     Set {
         /// The name of the context
         name: String,
+        /// Keep the token that the context has, for example after its peers have moved
+        #[arg(long)]
+        keep_login: bool,
     },
     /// Delete a context and its token
     Remove {
@@ -295,11 +298,14 @@ pub(crate) fn run(at: &Where, command: &ContextCommand) -> Done {
             }
             file.current = Some(name.clone());
         }
-        ContextCommand::Set { name } => {
+        ContextCommand::Set { name, keep_login } => {
             let api = at
                 .api()
                 .ok_or_else(|| Failure::Usage("give --api as well, or set RSCALER_API".to_string()))?;
-            let context = Context { api, token: at.token(), ca: at.ca().map(absolute), user: None };
+            let mut context = Context { api, token: at.token(), ca: at.ca().map(absolute), user: None };
+            if let Some(old) = file.contexts.remove(name).filter(|_| *keep_login) {
+                context = Context { token: old.token, user: old.user, ca: context.ca.or(old.ca), ..context };
+            }
             file.contexts.insert(name.clone(), context);
             file.current = Some(name.clone());
         }

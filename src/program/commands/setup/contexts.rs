@@ -9,7 +9,7 @@ use rscaler_cli::context::Context;
 
 pub(super) const NAME: &str = "this-machine";
 
-/// Saves a context and makes it the current one. If `replace` is false, one of that name is kept as it is. Problems are
+/// Saves a context and makes it the current one. If `replace` is false, one of that name keeps its login. Problems are
 /// only reported, because the peer runs all the same.
 pub(super) async fn save(context: &Context, replace: bool) {
     let own = rustix::process::geteuid().as_raw().to_string();
@@ -32,19 +32,15 @@ async fn save_for(user: Option<&str>, context: &Context, replace: bool) -> Resul
         Some(id) => Some(account(id).await?),
         None => None,
     };
-    let command = |verb: &str| {
-        let mut command = Command::new(Path::new(rscaler_sandbox::SELF));
-        command.args(["context", verb, NAME]).current_dir("/").env("RSCALER_API", &context.api);
-        command.env("RSCALER_TOKEN", context.token.as_deref().unwrap_or_default());
-        command.env("RSCALER_CA", context.ca.as_deref().unwrap_or_default());
-        if let Some((user, group, home)) = &account {
-            command.uid(*user).gid(*group).env("HOME", home).env_remove("XDG_CONFIG_HOME");
-        }
-        command
-    };
-    if replace || service::output(&mut command("use")).await.is_err() {
-        service::output(&mut command("set")).await?;
+    let mut command = Command::new(Path::new(rscaler_sandbox::SELF));
+    command.args(["context", "set", NAME]).args((!replace).then_some("--keep-login"));
+    command.current_dir("/").env("RSCALER_API", &context.api);
+    command.env("RSCALER_TOKEN", context.token.as_deref().unwrap_or_default());
+    command.env("RSCALER_CA", context.ca.as_deref().unwrap_or_default());
+    if let Some((user, group, home)) = &account {
+        command.uid(*user).gid(*group).env("HOME", home).env_remove("XDG_CONFIG_HOME");
     }
+    service::output(&mut command).await?;
     Ok(())
 }
 
