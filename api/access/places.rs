@@ -24,7 +24,8 @@ pub(crate) fn is_of_clusters(kind: Kind) -> bool {
         | K::MaintenanceWindow
         | K::Dashboard => true,
         K::Counter | K::Action | K::File | K::Secret | K::SshProfile | K::JvmProfile | K::Ec2Profile => false,
-        K::Project | K::RemoteStore | K::User | K::Token | K::Group | K::IdentityProvider => false,
+        K::Project | K::RemoteStore | K::BackupPlan => false,
+        K::User | K::Token | K::Group | K::IdentityProvider => false,
     }
 }
 
@@ -94,6 +95,7 @@ pub(crate) fn of_object<'a>(state: &'a State, name: &'a Name, object: &'a Object
         | Spec::File(_)
         | Spec::Project(_)
         | Spec::RemoteStore(_)
+        | Spec::BackupPlan(_)
         | Spec::User(_)
         | Spec::Token(_)
         | Spec::Group(_)

@@ -30,6 +30,7 @@ fn shape_of(kind: Kind) -> Shape {
         Kind::Action => Shape::of::<Resource<rscaler_types::Action>>(),
         Kind::Project => Shape::of::<Resource<rscaler_types::Project>>(),
         Kind::Dashboard => Shape::of::<Resource<rscaler_types::Dashboard>>(),
+        Kind::BackupPlan => Shape::of::<Resource<rscaler_types::BackupPlan>>(),
         Kind::RemoteStore => Shape::of::<Resource<rscaler_types::RemoteStore>>(),
         Kind::File => Shape::of::<Resource<rscaler_types::File>>(),
         Kind::Secret => Shape::of::<Resource<rscaler_types::Secret>>(),

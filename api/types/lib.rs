@@ -51,6 +51,7 @@ pub use monitoring::trigger_state::{
     TriggerState, TriggerSubject, TriggerTest,
 };
 pub use objects::action::*;
+pub use objects::backup_plan::BackupPlan;
 pub use objects::cluster::Cluster;
 pub use objects::counter::exporters::{
     LINUX_GROUPS, LinuxCounter, PeersCounter, RemoteWriteCounter, ScrapeCounter, Via,
@@ -87,6 +88,7 @@ pub use objects::target::{Labels, Selector, Target};
 pub use objects::token::{Expiry, Token};
 pub use objects::trigger::{Aggregate, Condition, Escalation, Match, NoData, Operator, Per, Trigger};
 pub use objects::user::User;
+pub use plane::backups::{BackupPlanState, BackupStatus, MadeBackup, SavedKeyring};
 pub use plane::event::{AuditLink, Event, EventType, Evidence};
 pub use plane::history::{HistoryEntry, Undo};
 pub use plane::login::{

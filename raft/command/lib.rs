@@ -2,6 +2,7 @@
 //! [`Outcome`]. New variants are only ever appended, because their order is the stored format (`raft/DESIGN.md`).
 
 mod audit;
+mod backups;
 mod outcome;
 mod packed;
 pub mod payload;
@@ -19,6 +20,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 pub use self::audit::{Activity, FailedLogins, LoginEvent, Refusals};
+pub use self::backups::{BackupChange, StoredBackup};
 pub use self::outcome::{Changed, Effect, FieldError, Outcome, Rejection, RejectionKind, Reply, Stored};
 pub use self::packed::Packed;
 pub use self::packed::Readings;
@@ -398,6 +400,12 @@ pub enum Command {
         /// The time since the previous one, in ms. It counts towards the delay of a shorter retention.
         delta_ms: u32,
     },
+    /// Records what happens to backups.
+    #[since(level::BACKUPS)]
+    Backup(BackupChange),
+    /// Lets a control plane work that was restored paused.
+    #[since(level::BACKUPS)]
+    Resume,
 }
 
 impl Command {

@@ -254,6 +254,22 @@ variants!(pub commands: Command {
     Command::PutSettings { .. } => Command::PutSettings { settings: Box::new(rscaler_model::testing::plane_settings()), version: Some(3) },
     Command::EndDeletionDelay => Command::EndDeletionDelay,
     Command::FreeSpace { .. } => Command::FreeSpace { delta_ms: 500 },
+    Command::Backup(_) => Command::Backup(BackupChange::Downloaded),
+    Command::Resume => Command::Resume,
+});
+variants!(backup_changes: BackupChange {
+    BackupChange::Begin { .. } => BackupChange::Begin {
+        plan: name("daily"),
+        maker: rscaler_model::Executor { peer: PeerId(3), session: 5 },
+        after: Some(Timestamp(7)),
+    },
+    BackupChange::End { .. } => BackupChange::End {
+        plan: name("daily"),
+        maker: rscaler_model::Executor { peer: PeerId(3), session: 5 },
+        result: Ok(StoredBackup { location: "/mnt/a".to_string(), bytes: 300, warning: Some("why".to_string()) }),
+    },
+    BackupChange::Downloaded => BackupChange::Downloaded,
+    BackupChange::KeyringSaved(_) => BackupChange::KeyringSaved(2),
 });
 variants!(activities: Activity {
     Activity::Answer(_) => Activity::Answer(TaskId(8)),
@@ -294,6 +310,7 @@ pub fn family() -> Vec<Entry> {
     all.extend(entries("renewal-change", renewal_changes()));
     all.extend(entries("machine-state", machine_states()));
     all.extend(entries("order-miss", order_misses()));
+    all.extend(entries("backup-change", backup_changes()));
     all
 }
 

@@ -66,6 +66,7 @@ impl Spec {
             Spec::SshProfile(profile) => profile.credentials_mut(),
             Spec::JvmProfile(profile) => profile.credentials_mut(),
             Spec::Ec2Profile(profile) => profile.credentials_mut(),
+            Spec::BackupPlan(plan) => plan.credentials_mut(),
             Spec::IdentityProvider(provider) => vec![&mut provider.client_secret],
             _ => Vec::new(),
         };
@@ -100,6 +101,9 @@ mod tests {
             assert!(replaced.into_iter().eq((2..).take(stored)), "{kind}");
             found += stored;
         }
-        assert_eq!(found, 10, "of a secret, a user, an identity-provider and the three kinds of profiles");
+        assert_eq!(
+            found, 11,
+            "of a secret, a user, an identity-provider, a backup plan and the three kinds of profiles"
+        );
     }
 }

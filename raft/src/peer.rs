@@ -30,7 +30,7 @@ pub use backups::Backups;
 pub use config::PeerConfig;
 pub use error::{Error, Stopped};
 pub use recover::{LogDamage, Survivor, recover, survey, survey_with_damage};
-pub use restore::{read_keyring, restore, verify};
+pub use restore::{read_keyring, restore, restore_as, verify};
 
 use self::start::start;
 use crate::engine::consensus::{RaftEngine, RaftRuntime, Upkeep};

@@ -97,6 +97,8 @@ impl State {
             }
             Command::EndDeletionDelay => self.end_deletion_delay(origin),
             Command::FreeSpace { delta_ms } => self.free_space(index, *delta_ms),
+            Command::Backup(change) => self.change_backups(origin, change),
+            Command::Resume => self.resume_plane(origin),
             Command::DeleteSamples { series, what } => self.delete_samples(origin, series, what),
             Command::CutSamples { before, keep_bytes } => self.cut_samples(*before, *keep_bytes),
             Command::ChangeLogins { event, changes } => self.change_logins(index, origin, *event, changes),

@@ -56,6 +56,10 @@ impl State {
         self.expire_samples(index);
         self.delete_some_samples();
         self.delete_some();
+        if self.is_plane_paused() {
+            self.settle_triggers();
+            return Ok(Reply::Done);
+        }
         self.expire_approvals();
         self.start_waiting_runs();
         self.begin_scheduled_runs();
@@ -164,7 +168,7 @@ impl State {
         let sessions = self.peers.sessions().iter().map(|(_, session)| session.expires).min();
         let tasks = self.tasks.deadlines().first().map(|(at, _)| *at);
         let waiting = self.tasks.waiting().first().map(|(at, _)| *at);
-        let removals = self.scaling.removals().first().map(|(at, _)| *at);
+        let removals = self.scaling.removals().first().map(|(at, _)| *at).filter(|_| !self.is_plane_paused());
         [sessions, tasks, waiting, removals, self.work_due()].into_iter().flatten().min()
     }
 }

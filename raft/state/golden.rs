@@ -92,6 +92,9 @@ fn globals() -> Globals {
         keys: KeyInUse { current: 2, current_digest: Some([1; 32]), wanted: 3, wanted_digest: Some([2; 32]) },
         feature_level: 1,
         deletion_delay: None,
+        backup_downloaded: None,
+        saved_key: None,
+        is_paused: false,
     }
 }
 
@@ -404,6 +407,13 @@ pub(crate) fn family() -> Vec<Entry> {
     };
     all.push(row("announcement", prefix::ANNOUNCEMENTS, (name("hot"), 1u64), announcement));
     all.push(row("batch", prefix::BATCHES, EventId(9), EventId(7)));
+    let stored = rscaler_command::StoredBackup { location: "/mnt/a".to_string(), bytes: 300, warning: None };
+    let progress = super::BackupProgress {
+        last: Some(super::GoodBackup { at: Timestamp(7), peer: "p3".to_string(), stored }),
+        failure: Some((Timestamp(8), "why".to_string())),
+        begun: Some((Executor { peer: PeerId(3), session: 5 }, Timestamp(9))),
+    };
+    all.push(row("backups", prefix::BACKUPS, name("daily"), progress));
 
     // Every table needs a row here, also a new one.
     let state = State::new();
@@ -417,6 +427,9 @@ pub(crate) fn family() -> Vec<Entry> {
     let limits = KeepLimits::of(&rscaler_model::testing::plane_settings());
     let deletion_delay = Some(DeletionDelay { limits, left: std::time::Duration::from_secs(60) });
     all.push(entry("globals-with-deletion-delay", &Globals { deletion_delay, ..globals() }));
+    let (backup_downloaded, saved_key) = (Some(Timestamp(7)), Some(2));
+    let of_backups = Globals { backup_downloaded, saved_key, is_paused: true, ..globals() };
+    all.push(entry("globals-with-backups", &of_backups));
     all.push(raw("prefix-of-globals", vec![prefix::GLOBALS], |bytes| Ok(bytes.to_vec())));
     all
 }

@@ -18,6 +18,7 @@
 //! | `tasks` | the reports of tasks, and which peer gets them |
 //! | `scaling` | clusters with a policy, and their machines |
 //! | `peers` | the members of the control plane, their sessions, keys and feature levels |
+//! | `backups` | how far backup plans have come, and the pause after a restore |
 //! | `history` | what users can look up later |
 //! | `clock` | what happens as time passes |
 //! | `requests` | the answers to repeated requests |
@@ -27,6 +28,7 @@
 //! | `import` | the data of the first release |
 
 mod apply;
+mod backups;
 mod clock;
 #[cfg(any(test, feature = "testing"))]
 #[doc(hidden)]
@@ -67,6 +69,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+pub use backups::{BackupProgress, GoodBackup};
 pub use history::Usage;
 pub use import::ImportedGlobals;
 pub use import::plan_row;
@@ -114,6 +117,7 @@ pub struct State {
     tasks: tasks::Tables,
     scaling: scaling::Tables,
     peers: peers::Tables,
+    backups: backups::Tables,
     history: history::Tables,
     requests: requests::Tables,
     old_forms: old_forms::Tables,
@@ -162,6 +166,13 @@ struct Globals {
     feature_level: u16,
     #[since(level::SLIPS)]
     deletion_delay: Option<DeletionDelay>,
+    /// When a client last received a whole backup.
+    #[since(level::BACKUPS)]
+    backup_downloaded: Option<Timestamp>,
+    #[since(level::BACKUPS)]
+    saved_key: Option<u32>,
+    #[since(level::BACKUPS)]
+    is_paused: bool,
 }
 
 /// Stored rows can't be loaded.
@@ -200,7 +211,7 @@ pub fn is_measurement(key: &[u8]) -> bool {
 macro_rules! all_tables {
     ($state:expr, $rows:ident) => {
         all_tables!($state, $rows;
-            objects projects samples triggers messages runs tasks scaling peers history requests old_forms;
+            objects projects samples triggers messages runs tasks scaling peers backups history requests old_forms;
             globals globals_changed series notices tasks_made changes_made views)
     };
     ($state:expr, $rows:ident; $($topic:ident)*; $($other:ident)*) => {{

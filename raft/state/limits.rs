@@ -176,6 +176,8 @@ pub fn check(command: &Command) -> Result<(), Rejection> {
         | Command::DeleteSamples { .. }
         | Command::CutSamples { .. }
         | Command::EndDeletionDelay
+        | Command::Backup(_)
+        | Command::Resume
         | Command::FreeSpace { .. }
         | Command::VerifyDigest { .. } => None,
     };

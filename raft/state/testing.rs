@@ -529,6 +529,12 @@ pub fn schedule(change: impl FnOnce(&mut Schedule)) -> Spec {
     Spec::Schedule(Box::new(schedule))
 }
 
+pub fn backup_plan(directory: &str) -> Spec {
+    let destination = rscaler_model::BackupDestination::Directory(Some(directory.to_string()));
+    let times = rscaler_model::Times::Every(secs(86_400));
+    Spec::BackupPlan(Box::new(rscaler_model::BackupPlan { times, keep: 7, destination }))
+}
+
 pub fn user(role: Role) -> Spec {
     Spec::User(Box::new(User {
         rights: role.into(),

@@ -471,6 +471,13 @@ impl Workload<'_> {
         self.apply("all settings", Command::PutSettings { settings, version: None }).unwrap();
         self.apply("no delay", Command::EndDeletionDelay).unwrap();
         self.apply("space is freed", Command::FreeSpace { delta_ms: 500 }).unwrap();
+        self.configure("a backup plan", vec![put("daily", backup_plan("/mnt/backups"))]);
+        let (peer, session) = self.driver.alive.first_key_value().map(|(peer, own)| (*peer, *own)).unwrap();
+        let begin =
+            BackupChange::Begin { plan: name("daily"), maker: Executor { peer, session }, after: None };
+        self.apply("a backup begins", Command::Backup(begin)).unwrap();
+        self.driver.state.pause_plane();
+        self.apply("a pause ends", Command::Resume).unwrap();
         let resent = Command::Resent { action: name("tidy"), failure: Some("why".to_string()) };
         self.apply("alerts are not taken", resent).unwrap();
         self.read_with_labels();

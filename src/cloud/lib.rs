@@ -171,3 +171,14 @@ pub enum ProviderError {
     #[error("{0}")]
     Unknown(String),
 }
+
+/// The keys of an account at AWS, or at a cloud with the same API. It has no `Debug`, so that they are never logged.
+#[derive(serde::Deserialize)]
+pub struct AccountKeys {
+    /// Names the key.
+    pub access_key_id: String,
+    /// Signs requests.
+    pub secret_access_key: String,
+    /// Goes with keys that expire.
+    pub session_token: Option<String>,
+}

@@ -9,12 +9,11 @@ use aws_config::{BehaviorVersion, Region, SdkConfig};
 use aws_sdk_ec2::config::{Credentials, ProvideCredentials, SharedCredentialsProvider};
 use rscaler_model::Ec2Profile;
 use rscaler_util::errors::root_cause;
-use serde::Deserialize;
 
 use super::http;
 use super::launch::NoRetryWithoutCapacity;
 use super::rate_limit::RateLimit;
-use rscaler_cloud::ProviderError;
+use rscaler_cloud::{AccountKeys, ProviderError};
 
 /// How long the SDK waits for an answer. Then it asks again, at most twice.
 pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
@@ -112,11 +111,33 @@ async fn with_role(config: SdkConfig, profile: &Ec2Profile) -> Result<SdkConfig,
     Ok(config)
 }
 
+/// The keys in `credentials`, or else those that the SDK finds, for a service that it has no client for.
+///
+/// # Errors
+/// Why there are none, in words.
+pub async fn account_keys(region: &str, credentials: Option<&str>) -> Result<AccountKeys, String> {
+    let found = match credentials {
+        Some(text) => keys(text).map_err(|_| format!("`credentials` must be {FORM}"))?,
+        None => {
+            let config =
+                aws_config::defaults(BehaviorVersion::latest()).region(Region::new(region.to_string()));
+            try_credentials(&config.http_client(http::client()).load().await).await.map_err(|why| {
+                format!("this peer finds no credentials for AWS ({why}): give it an IAM role, or `credentials` as {FORM}")
+            })?
+        }
+    };
+    Ok(AccountKeys {
+        access_key_id: found.access_key_id().to_string(),
+        secret_access_key: found.secret_access_key().to_string(),
+        session_token: found.session_token().map(str::to_string),
+    })
+}
+
 /// Fails with the reason if there are no credentials.
-async fn try_credentials(config: &SdkConfig) -> Result<(), String> {
-    let Some(provider) = config.credentials_provider() else { return Ok(()) };
+async fn try_credentials(config: &SdkConfig) -> Result<Credentials, String> {
+    let provider = config.credentials_provider().ok_or("the SDK has no source for them")?;
     match tokio::time::timeout(CREDENTIALS_TIMEOUT, provider.provide_credentials()).await {
-        Ok(provided) => provided.map(drop).map_err(|error| root_cause(&error)),
+        Ok(provided) => provided.map_err(|error| root_cause(&error)),
         Err(_) => Err(format!("no answer within {} s", CREDENTIALS_TIMEOUT.as_secs())),
     }
 }
@@ -124,16 +145,9 @@ async fn try_credentials(config: &SdkConfig) -> Result<(), String> {
 /// How a profile's credentials are written.
 const FORM: &str = r#"JSON: {"access_key_id": "...", "secret_access_key": "..."}"#;
 
-#[derive(Deserialize)]
-struct Keys {
-    access_key_id: String,
-    secret_access_key: String,
-    session_token: Option<String>,
-}
-
 fn keys(text: &str) -> Result<Credentials, ProviderError> {
     // The parser's own message may quote the text.
-    let keys: Keys = serde_json::from_str(text)
+    let keys: AccountKeys = serde_json::from_str(text)
         .map_err(|_| ProviderError::Refused(format!("the `credentials` of an EC2 profile are {FORM}")))?;
     Ok(Credentials::new(keys.access_key_id, keys.secret_access_key, keys.session_token, None, "ec2-profile"))
 }

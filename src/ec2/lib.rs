@@ -41,6 +41,7 @@ use rscaler_model::{Ec2Profile, Name, Registration};
 
 pub use self::check::check;
 use self::client::Clients;
+pub use self::client::account_keys;
 use self::error::{NOT_FOUND, failure, is_forbidden};
 use self::missing::Missing;
 use self::reads::Reads;

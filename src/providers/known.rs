@@ -105,6 +105,20 @@ impl Providers {
     }
 }
 
+/// The keys for AWS in `credentials`, or else those that this peer finds.
+///
+/// # Errors
+/// Why there are none, in words.
+pub fn account_keys<'a>(
+    region: &'a str,
+    credentials: Option<&'a str>,
+) -> futures::future::BoxFuture<'a, Result<rscaler_cloud::AccountKeys, String>> {
+    #[cfg(feature = "aws")]
+    return Box::pin(rscaler_ec2::account_keys(region, credentials));
+    #[cfg(not(feature = "aws"))]
+    Box::pin(std::future::ready(no_ec2((region, credentials))))
+}
+
 #[cfg(not(feature = "aws"))]
 fn no_ec2<T, A>(_: A) -> Result<T, String> {
     Err("this peer was built without the SDK for EC2".to_string())

@@ -12,4 +12,4 @@ mod known;
 mod spot;
 pub mod sweep;
 
-pub use known::Providers;
+pub use known::{Providers, account_keys};

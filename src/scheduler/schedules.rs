@@ -66,6 +66,10 @@ fn is_of_schedules(notice: &Notice) -> bool {
 }
 
 fn positions(state: &State) -> Vec<(Name, Position)> {
+    // The times of a pause count as missed.
+    if state.is_plane_paused() {
+        return Vec::new();
+    }
     let enabled = state.objects_of(Kind::Schedule).filter_map(|(name, object)| {
         let schedule = object.spec.get::<Schedule>().filter(|schedule| schedule.enabled)?;
         let (version, applied) =

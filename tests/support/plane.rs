@@ -112,6 +112,11 @@ impl Plane {
 
     /// Starts a control plane of one peer from a backup of another one. Its tokens stay valid.
     pub async fn restore(from: &Plane, file: &Path) -> Plane {
+        Plane::restore_with(from, file, &[]).await
+    }
+
+    /// The same with further arguments for `rscaler restore`.
+    pub async fn restore_with(from: &Plane, file: &Path, arguments: &[&str]) -> Plane {
         let mut plane = Plane::empty();
         plane.token.clone_from(&from.token);
         let mut peer = plane.new_peer();
@@ -124,6 +129,7 @@ impl Plane {
             .arg("--keyring")
             .arg(keyring)
             .args(["--api", &peer.api, "--peer", &peer.peer_addr, "--name", &peer.name])
+            .args(arguments)
             .output()
             .unwrap();
         assert!(restored.status.success(), "{}", String::from_utf8_lossy(&restored.stderr));

@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use crate::{ByteStream, Call, Client, Error, ITEMS_MAX};
 use rscaler_types::{
-    AllSettings, Counts, Diagnosis, Event, Identity, IssuedToken, JoinToken, Login, LoginAnswer, NewLeader,
-    PasswordChange, Peer, Settings, Steadiness, Usage,
+    AllSettings, BackupStatus, Counts, Diagnosis, Event, Identity, IssuedToken, JoinToken, Login,
+    LoginAnswer, NewLeader, PasswordChange, Peer, SavedKeyring, Settings, Steadiness, Usage,
 };
 
 /// Which events are listed.
@@ -157,6 +157,24 @@ impl Client {
     #[doc(hidden)]
     pub async fn stale_backup(&self) -> Result<ByteStream, Error> {
         self.bytes(Call::get("/api/v1/backup").query("stale", true).streams()).await
+    }
+
+    /// Whether there are good backups. The error has status 404 if the peer is too old to know.
+    #[doc(hidden)]
+    pub async fn backup_status(&self) -> Result<BackupStatus, Error> {
+        self.fetch(Call::get("/api/v1/backups")).await
+    }
+
+    /// Confirms that a copy of the keyring opens new backups. The error has status 409 if it does not.
+    #[doc(hidden)]
+    pub async fn confirm_keyring(&self, saved: &SavedKeyring) -> Result<(), Error> {
+        self.tell(Call::post("/api/v1/backups/keyring").json(saved)?).await
+    }
+
+    /// Lets a control plane work that was restored paused.
+    #[doc(hidden)]
+    pub async fn resume_plane(&self) -> Result<(), Error> {
+        self.tell(Call::post("/api/v1/resume")).await
     }
 
     /// Exchanges a user's password for a token. The error has status 401 if the user or the password is wrong.

@@ -21,6 +21,9 @@ pub(super) async fn ask<T: DeserializeOwned>(
     about: Subject,
     limit: Duration,
 ) -> Result<T, Problem> {
+    if contacts_others(&about) {
+        request.ctx.handle().read(State::check_not_paused)?;
+    }
     let peer = peer.ok_or_else(|| Problem::unavailable("no peer is available for this"))?;
     let question = PeerQuestion { version: PeerQuestion::VERSION, about };
     let question = serde_json::to_vec(&question).map_err(|error| Problem::internal(&error))?;
@@ -33,6 +36,25 @@ pub(super) async fn ask<T: DeserializeOwned>(
         }
     })?;
     serde_json::from_slice(&answer).map_err(|error| Problem::internal(&error))
+}
+
+/// Whether the peer reaches out to a host or a cloud for its answer.
+fn contacts_others(about: &Subject) -> bool {
+    match about {
+        Subject::Mbeans(_)
+        | Subject::Connection(_)
+        | Subject::CounterTrial(_)
+        | Subject::Ec2Check(_)
+        | Subject::Ec2Instances { .. } => true,
+        Subject::FabricTasks(_)
+        | Subject::ProjectTasks { .. }
+        | Subject::Input(_)
+        | Subject::Reconnect(_)
+        | Subject::Incidents
+        | Subject::Steadiness
+        | Subject::Diagnosis
+        | Subject::Ec2Policy(_) => false,
+    }
 }
 
 /// The name of a peer, or its number if it is no longer a member.

@@ -20,9 +20,10 @@
 //! | `logins/oidc_login` | `GET /api/v1/login/providers`, `POST /api/v1/login/providers/{name}` |
 //! | `logins/password` | `POST /api/v1/password` |
 //! | `logins/session` | `POST GET /api/v1/session` |
+//! | `plane/backups` | `GET /api/v1/backup`, `/backups`, `POST /backups/keyring`, `/resume` |
 //! | `plane/events` | `GET /api/v1/events`, `/events/export` |
 //! | `plane/health` | `GET /healthz`, `/readyz`, `/metrics` |
-//! | `plane/peers` | `GET /api/v1/peers`, `/peers/{id}/diagnosis`, `POST /peers/{id}/promote`, `/demote`, `/drain`, `/resume`, `DELETE /peers/{id}`, `POST /peers/leader`, `/peers/join-tokens`, `GET /steadiness`, `/backup` |
+//! | `plane/peers` | `GET /api/v1/peers`, `/peers/{id}/diagnosis`, `POST /peers/{id}/promote`, `/demote`, `/drain`, `/resume`, `DELETE /peers/{id}`, `POST /peers/leader`, `/peers/join-tokens`, `GET /steadiness` |
 //! | `plane/settings` | `GET PATCH /api/v1/settings` |
 //! | `plane/usage` | `GET /api/v1/usage`, `/counts` |
 //! | `plane/watch` | `GET /api/v1/watch` |
@@ -115,6 +116,7 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         triggers::deliveries::endpoints(),
         plane::events::endpoints(),
         plane::peers::endpoints(),
+        plane::backups::endpoints(),
         plane::settings::endpoints(),
         plane::usage::endpoints(),
         plane::watch::endpoints(),

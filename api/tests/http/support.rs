@@ -321,6 +321,8 @@ steps: [{action: tidy, target: firing-node}]
 ---
 {kind: dashboard, name: shop, cluster: web, rows: [{panels: [{type: number, queries: [{expr: queue}], texts: {0: idle}}]}]}
 ---
+{kind: backup-plan, name: daily, every: 1d}
+---
 {kind: remote-store, name: far, url: "http://127.0.0.1:1/write", counters: []}
 ---
 {kind: user, name: ada, role: operator, password: "correct horse"}

@@ -1,6 +1,7 @@
 //! The documents of configuration objects: one file for each kind, and for the parts that kinds share.
 
 pub(super) mod action;
+pub(super) mod backup_plan;
 pub(super) mod cluster;
 pub(super) mod counter;
 pub(super) mod dashboard;

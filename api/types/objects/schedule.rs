@@ -101,10 +101,7 @@ impl Document for Schedule {
     }
 
     fn show(schedule: &rscaler_model::Schedule) -> Self {
-        let (cron, time_zone, every) = match &schedule.times {
-            Times::Cron { cron, time_zone } => (Some(cron.clone()), Some(time_zone.clone()), None),
-            Times::Every(interval) => (None, None, Some((*interval).into())),
-        };
+        let ScheduleTimes { cron, time_zone, every } = ScheduleTimes::of(&schedule.times);
         Schedule {
             cron,
             time_zone,
@@ -132,6 +129,17 @@ pub struct ScheduleTimes {
 }
 
 impl ScheduleTimes {
+    pub(crate) fn of(times: &Times) -> ScheduleTimes {
+        match times.clone() {
+            Times::Cron { cron, time_zone } => {
+                ScheduleTimes { cron: Some(cron), time_zone: Some(time_zone), every: None }
+            }
+            Times::Every(interval) => {
+                ScheduleTimes { every: Some(interval.into()), ..ScheduleTimes::default() }
+            }
+        }
+    }
+
     /// # Errors
     /// What is wrong, with a JSON pointer to each field.
     pub fn convert(self) -> Result<(Times, Calendar), Vec<FieldError>> {

@@ -1,5 +1,6 @@
 //! The control plane itself: its peers, settings, events and logins.
 
+pub(super) mod backups;
 pub(super) mod event;
 pub(super) mod history;
 pub(super) mod login;

@@ -58,3 +58,5 @@ pub const STALL_SETTING: u16 = 10;
 pub const SLIPS: u16 = 10;
 /// Samples can be deleted while full disks keep the clock from advancing, and peers report disks that are filling up.
 pub const FULL_DISKS: u16 = 10;
+/// Backup plans, what is known about the last backups, and a control plane that was restored paused.
+pub const BACKUPS: u16 = 10;

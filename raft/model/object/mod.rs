@@ -4,6 +4,7 @@
 //! and a line in `kinds!`.
 
 mod action;
+mod backup_plan;
 mod cluster;
 mod counter;
 mod dashboard;
@@ -33,6 +34,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 pub use self::action::*;
+pub use self::backup_plan::{BackupBucket, BackupDestination, BackupPlan};
 pub use self::cluster::{Cluster, FollowedTag};
 pub use self::counter::exporters::{LinuxCounter, RemoteWriteCounter, ScrapeCounter, Via};
 pub use self::counter::filter::MetricFilter;
@@ -128,6 +130,7 @@ kinds! {
     Project(Box<Project>),
     Dashboard(Arc<Dashboard>),
     RemoteStore(Arc<RemoteStore>),
+    BackupPlan(Box<BackupPlan>),
 }
 
 impl Kind {

@@ -616,6 +616,22 @@ variants!(pub specs: Spec {
         token: None,
         ca: Some(Value::File(name("ca"))),
     })),
+    Spec::BackupPlan(_) => Spec::BackupPlan(Box::new(BackupPlan {
+        times: Times::Every(Duration::from_secs(3600)),
+        keep: 7,
+        destination: backup_destinations().remove(1),
+    })),
+});
+variants!(pub backup_destinations: BackupDestination {
+    BackupDestination::Directory(_) => BackupDestination::Directory(Some("/mnt/backups".to_string())),
+    BackupDestination::Bucket(_) => BackupDestination::Bucket(Box::new(BackupBucket {
+        name: "backups".to_string(),
+        prefix: "rscaler/".to_string(),
+        region: "eu-west-1".to_string(),
+        endpoint_url: Some("https://s3.example.com".to_string()),
+        credentials: Some(Credential::Sealed(sealed())),
+        ca: Some(Value::File(name("ca"))),
+    })),
 });
 fn measure() -> ScalingMeasure {
     ScalingMeasure { counter: name("load1"), instance: Some("0".to_string()), aggregate: Aggregate::Avg }
@@ -984,6 +1000,7 @@ pub fn family() -> Vec<Entry> {
         entries("subject", subjects()),
         entries("held", held()),
         entries("scaling-change", scaling_changes()),
+        entries("backup-destination", backup_destinations()),
         entries("ec2-address", addresses()),
         entries("choose", choices()),
         entries("machine-stage", stages()),

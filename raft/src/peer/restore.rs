@@ -48,12 +48,26 @@ pub async fn restore(
     old: &Keyring,
     source: impl Read + Send + 'static,
 ) -> Result<Identity, Error> {
+    restore_as(config, old, Box::new(source), false).await
+}
+
+/// Like [`restore`]. If it `is_paused`, the control plane contacts nothing until it is resumed.
+///
+/// # Errors
+/// Those of [`restore`].
+#[doc(hidden)]
+pub async fn restore_as(
+    config: PeerConfig,
+    old: &Keyring,
+    source: Box<dyn Read + Send>,
+    is_paused: bool,
+) -> Result<Identity, Error> {
     let setup = PeerSetup::new(config)?;
     setup.refuse_identity()?;
     if let Some(path) = setup.data.stored().first() {
         return Err(Error::left_over(path));
     }
-    let restored = Box::pin(restore_into(&setup, old, Box::new(source))).await;
+    let restored = Box::pin(restore_into(&setup, old, source, is_paused)).await;
     for path in setup.data.stored().iter().filter(|_| restored.is_err()) {
         // If this fails, the next attempt says that files are left.
         let _ = std::fs::remove_file(path).or_else(|_| std::fs::remove_dir_all(path));
@@ -65,13 +79,14 @@ async fn restore_into(
     setup: &PeerSetup,
     old: &Keyring,
     source: Box<dyn Read + Send>,
+    is_paused: bool,
 ) -> Result<Identity, Error> {
     let (wal, opened) = open_store(&setup.data, Expected::Nothing, Fatal::new()).await?;
     let Opened::Ready(store) = opened else {
         return Err(Error::Founding("the data directory is not empty".to_string()));
     };
     let (beginning, source) = peek(source).await?;
-    let state = if legacy::is_backup(&beginning) {
+    let mut state = if legacy::is_backup(&beginning) {
         legacy::receive(&store, old, source).await?
     } else {
         receive(&store, source).await?
@@ -87,6 +102,9 @@ async fn restore_into(
         ))
     })?;
     opens_secrets(&keyring, &state, &Kind::ALL)?;
+    if is_paused {
+        state.pause_plane();
+    }
     let peer =
         save_first_state(setup, &store, state, certificate::fingerprint(&key)?, keyring.newest()).await?;
 

@@ -462,6 +462,9 @@ impl State {
         if *kind == Kind::Schedule {
             self.schedule_changed(name, before, after);
         }
+        if *kind == Kind::BackupPlan {
+            self.backup_plan_changed(name, before, after);
+        }
         if *kind == Kind::Counter {
             self.forget_failures_of(name);
         }

@@ -16,7 +16,7 @@ pub(crate) use self::steps::steps_of_others;
 pub(crate) use self::trigger::why_unreadable;
 use super::config::Draft;
 use rscaler_command::FieldError;
-use rscaler_model::{Credential, Kind, Name, Object, Spec, ValidationErrors};
+use rscaler_model::{BackupPlan, Credential, Kind, Name, Object, Spec, ValidationErrors};
 
 /// The largest credential that is sealed in its object; a private key takes some 3 KiB.
 const CREDENTIAL_BYTES_MAX: usize = 64 << 10;
@@ -72,6 +72,10 @@ pub(crate) fn object(
         }
         Spec::Action(action) => machine_steps::check(draft, action, &mut errors),
         Spec::RemoteStore(store) => remote_store::check(draft, store, &mut errors),
+        Spec::BackupPlan(_) => {
+            let is_too_many = draft.of_kind(Kind::BackupPlan).nth(BackupPlan::COUNT_MAX).is_some();
+            errors.require(!is_too_many, "/name", "there may be 16 backup plans");
+        }
         Spec::Ec2Profile(profile) => ec2_profile::check(draft, name, profile, &mut errors),
         Spec::ScalingPolicy(policy) => scaling_policy::check(draft, name, policy, &mut errors),
         _ => {}

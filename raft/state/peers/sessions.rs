@@ -205,6 +205,9 @@ impl State {
 
     /// The sessions of peers that get new work. Drained peers get some only if there are no others.
     pub(crate) fn working_sessions(&self) -> Vec<(PeerId, &Arc<Session>)> {
+        if self.is_plane_paused() {
+            return Vec::new();
+        }
         let staying = || self.sessions().filter(|(_, session)| !session.draining);
         let working: Vec<_> = staying().filter(|(peer, _)| !self.is_drained(*peer)).collect();
         if working.is_empty() { staying().collect() } else { working }

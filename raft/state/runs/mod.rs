@@ -155,6 +155,7 @@ impl State {
         steps: Vec<Planned>,
         retry_of: Option<RunId>,
     ) -> Result<RunId, Rejection> {
+        self.check_not_paused()?;
         let (origin, owner) = (cause.origin(), cause.owner());
         let (steps, places) = self.unfold(&cause, &scope, steps)?;
         self.runs.shares.check_run(&owner, self.new_plan_bytes(&owner, &steps))?;

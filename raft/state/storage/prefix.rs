@@ -47,3 +47,4 @@ pub(crate) const PROJECT_ARCHIVES: u8 = b'x';
 pub(crate) const PROJECT_PIECES: u8 = b'y';
 pub(crate) const USED_VERSIONS: u8 = b'z';
 pub(crate) const BATCHES: u8 = b'o';
+pub(crate) const BACKUPS: u8 = b'r';

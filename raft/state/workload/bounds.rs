@@ -31,6 +31,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         Command::OpenSession { .. }
         | Command::CloseSession { .. }
         | Command::DrainPeer { .. }
+        | Command::Resume
         | Command::RemovePeer(_) => left_work + 20 * nodes,
         // A step has a task for each node.
         Command::StartRun(_)
@@ -74,6 +75,7 @@ pub fn rows_max(command: &Command, fleet: Fleet) -> u64 {
         | Command::ChangeSettingsAndLimit { .. }
         | Command::CutSamples { .. }
         | Command::EndDeletionDelay
+        | Command::Backup(_)
         | Command::Resent { .. }
         | Command::ClusterReading { .. }
         | Command::RotateKeys

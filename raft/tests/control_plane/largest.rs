@@ -229,6 +229,19 @@ fn largest(kind: Kind, more: usize) -> Spec {
                 ca,
             }))
         }),
+        Kind::BackupPlan => filled(bytes, |ca| {
+            let bucket = rscaler_model::BackupBucket {
+                name: "backups".to_string(),
+                prefix: String::new(),
+                region: "eu-west-1".to_string(),
+                endpoint_url: None,
+                credentials: None,
+                ca: Some(Value::Inline(ca)),
+            };
+            let destination = rscaler_model::BackupDestination::Bucket(Box::new(bucket));
+            let times = Times::Every(Duration::from_secs(3600));
+            Spec::BackupPlan(Box::new(rscaler_model::BackupPlan { times, keep: 1, destination }))
+        }),
         Kind::Group => filled(bytes, |text| Spec::Group(Box::new(Group { rights: limited_to(text) }))),
         Kind::IdentityProvider => filled(bytes, |ca| {
             Spec::IdentityProvider(Box::new(IdentityProvider {

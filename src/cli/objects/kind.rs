@@ -116,6 +116,14 @@ pub(crate) fn columns(kind: Kind) -> &'static [Column<Value>] {
             ("counters", |i| field(i, "counters")),
             ("keep", |i| field(i, "keep")),
         ],
+        Kind::BackupPlan => &[
+            ("name", name),
+            ("cron", |i| field(i, "cron")),
+            ("every", |i| field(i, "every")),
+            ("keep", |i| field(i, "keep")),
+            ("directory", |i| field(i, "directory")),
+            ("bucket", |i| field(i, "bucket")),
+        ],
         Kind::Schedule => &[
             ("name", name),
             ("cron", |i| field(i, "cron")),

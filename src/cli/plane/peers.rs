@@ -256,7 +256,7 @@ async fn keys_replaced(client: &Client) -> Done {
         let waited = without_keys(&client.peers().await?);
         if waited.is_empty() {
             eprintln!(
-                "the keys of the control plane are replaced: keep a new copy of the keyring with your backups"
+                "the keys of the control plane are replaced: save a new copy of the keyring, and check it with `rscaler backup --confirm-keyring`"
             );
             return Ok(());
         }

@@ -2,8 +2,8 @@
 
 use rscaler_client::{CheckFilter, Client, Error, EventFilter, ITEMS_MAX, RunFilter};
 use rscaler_types::{
-    Counts, DeliveryTrouble, Event, EventType, Kind, Peer, PeerRole, Span, Standing, Steadiness,
-    TriggerState, Usage,
+    BackupStatus, Counts, DeliveryTrouble, Event, EventType, Kind, Peer, PeerRole, Span, Standing,
+    Steadiness, TriggerState, Usage,
 };
 use serde::de::IgnoredAny;
 use serde_json::json;
@@ -59,6 +59,7 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     let steadiness = client.steadiness().await.ok();
     let samples = samples.ok();
     let troubles = client.delivery_troubles().await.ok();
+    let backups = client.backup_status().await.ok();
     let triggers = client.trigger_states().await?;
     let failed: Vec<String> = triggers.iter().filter_map(last_run_failed).collect();
     let firing: Vec<TriggerState> = triggers.into_iter().filter(|t| t.state == Standing::Firing).collect();
@@ -67,6 +68,7 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
             "peers": peers, "clusters": clusters, "nodes": nodes,
             "failing_checks": failing, "runs": running, "firing": firing, "events": events,
             "usage": usage, "samples": samples, "steadiness": steadiness, "delivery_troubles": troubles,
+            "backups": backups,
         });
         return output::object(format, &all);
     }
@@ -113,6 +115,9 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
         let most = if failing == FAILING_MAX { " or more" } else { "" };
         output::say(&format!("{failing}{most} readings fail: `rscaler checks --failing` says why\n"))?;
     }
+    if let Some(backups) = &backups {
+        output::say(&backups_text(backups))?;
+    }
     let kept: Vec<String> = usage.iter().map(kept).collect();
     let samples =
         samples.map(|usage| crate::monitoring::samples::usage_text(&usage) + "\n").unwrap_or_default();
@@ -120,6 +125,23 @@ async fn describe(at: &Where, client: &Client, format: Format, peers: &[Peer]) -
     let columns: &[Column<Event>] =
         &[("age", |event| ago(&event.at)), ("event", |event| cell(&event.message))];
     output::items(format, &events, columns)
+}
+
+/// `last good backup: 3h ago, /mnt/daily.backup by peer p1`.
+pub fn last_backup(status: &BackupStatus) -> String {
+    let Some(last) = status.last else { return "last good backup: none".to_string() };
+    let made = status.plans.iter().filter_map(|plan| plan.last.as_ref()).find(|made| made.at == last);
+    let place = made.map(|made| format!("{} by peer {}", cell(&made.location), cell(&made.peer)));
+    format!("last good backup: {} ago, {}", ago(&last), place.as_deref().unwrap_or("by hand"))
+}
+
+fn backups_text(status: &BackupStatus) -> String {
+    let mut text = last_backup(status) + "\n";
+    for problem in &status.problems {
+        let advice = output::printable(problem.advice.as_deref().unwrap_or_default());
+        text += &format!("{}\n  -> {advice}\n", output::coloured(&output::printable(&problem.message), 33));
+    }
+    text
 }
 
 /// A warning with its causes and advice if the control plane is unsteady; one line if it was only disturbed.

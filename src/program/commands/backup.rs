@@ -1,4 +1,4 @@
-//! `backup` and `restore`.
+//! `backup`, `restore` and `resume`.
 
 use std::fs::{File, OpenOptions};
 use std::io::{BufReader, IsTerminal, Read, Write};
@@ -10,6 +10,7 @@ use futures::StreamExt;
 use rscaler_client::Client;
 use rscaler_model::secrets::Keyring;
 use rscaler_raft::peer::{self, PeerConfig};
+use rscaler_types::SavedKeyring;
 use rscaler_util::durable;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -31,6 +32,9 @@ pub(crate) struct BackupArgs {
     /// With --verify: also check that this keyring opens it, by restoring it into a temporary directory
     #[arg(long, value_name = "FILE", requires = "verify")]
     keyring: Option<PathBuf>,
+    /// Write nothing, but check that FILE is a copy of the keyring that opens new backups. `doctor` tells when it no longer does
+    #[arg(long, conflicts_with_all = ["verify", "stale"])]
+    confirm_keyring: bool,
 }
 
 #[derive(Args, Debug)]
@@ -52,6 +56,9 @@ pub(crate) struct RestoreArgs {
     /// The name of the peer
     #[arg(long, default_value = "p1")]
     name: String,
+    /// Let the copy contact no host, cloud, store or receiver until `rscaler resume`
+    #[arg(long)]
+    paused: bool,
 }
 
 pub(crate) async fn backup(at: &Where, args: BackupArgs) -> Done {
@@ -59,6 +66,11 @@ pub(crate) async fn backup(at: &Where, args: BackupArgs) -> Done {
         return verify(&args).await;
     }
     let client = connection::open(at)?;
+    if args.confirm_keyring {
+        client.confirm_keyring(&SavedKeyring::of(&read_keyring(&args.file)?)).await?;
+        eprintln!("this keyring opens new backups; `rscaler doctor` will tell you when it no longer does");
+        return Ok(());
+    }
     let is_stdout = [Path::new("-"), Path::new("/dev/stdout")].contains(&args.file.as_path());
     if is_stdout {
         to_stdout(&client, args.stale).await?
@@ -201,10 +213,13 @@ pub(crate) async fn restore(args: RestoreArgs) -> Done {
     let source = open(&args.file)?;
     let api_url = format!("http://{}", args.api);
     let config = PeerConfig::new(&args.data_dir, &args.name, &args.peer, api_url);
-    let identity = peer::restore(config, &keyring, source).await.map_err(failed)?;
+    let identity = peer::restore_as(config, &keyring, source, args.paused).await.map_err(failed)?;
     admin_token::request(&args.data_dir)?;
     let token = args.data_dir.join(admin_token::FILE);
     eprintln!("restored as peer {} of a new control plane", identity.peer);
+    if args.paused {
+        eprintln!("it is paused: it contacts no host, cloud, store or receiver until `rscaler resume`");
+    }
     eprintln!("it writes a new admin token to {} when you start it with", token.display());
     println!(
         "rscaler server --data-dir {} --api {} --peer {} --name {}",
@@ -212,6 +227,19 @@ pub(crate) async fn restore(args: RestoreArgs) -> Done {
         args.api,
         args.peer,
         args.name
+    );
+    Ok(())
+}
+
+pub(crate) async fn resume(at: &Where) -> Done {
+    let client = connection::open(at)?;
+    if !client.backup_status().await?.paused {
+        eprintln!("this control plane is not paused. For a drained peer, use `rscaler peers resume NAME`");
+        return Ok(());
+    }
+    client.resume_plane().await?;
+    eprintln!(
+        "resumed: this control plane now reads hosts, runs commands, scales clusters and sends messages"
     );
     Ok(())
 }

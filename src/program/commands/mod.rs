@@ -64,6 +64,8 @@ enum Command {
     Backup(backup::BackupArgs),
     /// Start a new control plane from a backup
     Restore(backup::RestoreArgs),
+    /// Let a control plane work that was restored with --paused
+    Resume,
     /// Continue with one peer after most peers are permanently lost, or with a damaged log
     Recover(recover::RecoverArgs),
     /// Print a new admin token, if all tokens and passwords are lost. Needs root on a peer
@@ -240,6 +242,7 @@ async fn dispatch(cli: Cli) -> Done {
         Command::Server(args) => server::run(*args).await,
         Command::Demo(args) => run_demo(args, format).await,
         Command::Restore(args) => backup::restore(args).await,
+        Command::Resume => backup::resume(&at).await,
         Command::Recover(args) => recover::recover(format, args).await,
         Command::Completions { shell } => output::say(&complete::script(shell)?),
         Command::AdminToken(args) => admin_token::run(args).await,

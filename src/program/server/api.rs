@@ -8,35 +8,33 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use async_trait::async_trait;
-use bytes::Bytes;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::ConstGauge;
-use rscaler_api::context::{self, Backup, CopyStream, Hooks, Limits, Readiness};
+use rscaler_api::context::{self, Hooks, Limits, Readiness};
 use rscaler_api::node_access::NodeAccess;
 use rscaler_api::server::{Server, TrustedProxies, server_config};
 use rscaler_forward::Forwarder;
 use rscaler_handle::Handle;
 use rscaler_model::secrets::Keyring;
-use rscaler_raft::engine::store::{Blocks, SnapshotHandle, Space};
+use rscaler_raft::engine::store::{Blocks, Space};
 use rscaler_raft::peer::{Backups, Peer};
 use tokio::net::TcpListener;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use self::certificates::Names;
 pub(super) use self::shown::ShownCertificate;
+use super::backups::StreamedBackups;
 use super::{Api, open_files};
 use crate::config::{Config, TlsFiles};
 use crate::diagnosis::DiskTrend;
 use crate::steadiness::Observer;
 use rscaler_metrics::{Metrics, encode};
 
-/// How many pieces of a backup are read before the client has received the previous ones.
-const PIECES_AHEAD: usize = 2;
 /// If a configured certificate expires within this number of days, the log contains a warning.
 const EXPIRY_DAYS_NEAR: i64 = 30;
 
@@ -109,7 +107,8 @@ impl Bound {
         damaged_states: usize,
         disk: DiskTrend,
     ) -> Serving {
-        let metrics = OwnMetrics { metrics, observer, blocks: peer.blocks().clone(), damaged_states, disk };
+        let blocks = peer.blocks().clone();
+        let metrics = OwnMetrics { handle: handle.clone(), metrics, observer, blocks, damaged_states, disk };
         Serving { bound: self, backups: peer.backups(), space: peer.space(), handle, metrics }
     }
 }
@@ -206,42 +205,6 @@ impl Api for Serving {
     }
 }
 
-struct StreamedBackups(Backups);
-
-#[async_trait]
-impl Backup for StreamedBackups {
-    async fn begin(&self) -> Result<CopyStream, String> {
-        let snapshot = self.0.snapshot().await;
-        self.stream(snapshot.map_err(|error| format!("{error}. `rscaler backup --stale` needs no majority"))?)
-    }
-
-    async fn begin_stale(&self) -> Result<CopyStream, String> {
-        self.stream(self.0.stale_snapshot().await.map_err(|error| error.to_string())?)
-    }
-}
-
-impl StreamedBackups {
-    fn stream(&self, snapshot: SnapshotHandle) -> Result<CopyStream, String> {
-        let pieces = self.0.pieces(&snapshot).map_err(|error| error.to_string())?;
-        let (sender, receiver) = mpsc::channel(PIECES_AHEAD);
-        // Pieces are read from disk as the client receives them. If the client disconnects, reading stops.
-        tokio::task::spawn_blocking(move || {
-            for piece in pieces {
-                let piece = piece.map(Bytes::from).map_err(|error| {
-                    tracing::error!(error = &error as &dyn std::error::Error, "a backup was broken off");
-                    std::io::Error::other(error)
-                });
-                let failed = piece.is_err();
-                if sender.blocking_send(piece).is_err() || failed {
-                    break;
-                }
-            }
-            drop(snapshot);
-        });
-        Ok(Box::pin(tokio_stream::wrappers::ReceiverStream::new(receiver)))
-    }
-}
-
 struct Disk(watch::Receiver<Space>);
 
 impl Readiness for Disk {
@@ -277,6 +240,7 @@ impl Readiness for Keys {
 
 /// The metrics of this package and of the peer's storage, in the format of `/metrics`.
 struct OwnMetrics {
+    handle: Handle,
     metrics: Arc<Metrics>,
     observer: Arc<Observer>,
     blocks: Blocks,
@@ -287,6 +251,22 @@ struct OwnMetrics {
 impl std::fmt::Debug for OwnMetrics {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         self.metrics.fmt(f)
+    }
+}
+
+impl OwnMetrics {
+    fn encode_backups(&self, encoder: &mut DescriptorEncoder<'_>) -> std::fmt::Result {
+        let (age, failing) = self.handle.read(|state| {
+            let failing =
+                state.backup_plans().filter(|(name, _)| state.backup_progress(name).failure.is_some());
+            (state.last_backup().map(|last| state.clock().wall.since(last)), failing.count())
+        });
+        if let Some(age) = age {
+            let help = "The age of the last good backup, by a plan or by hand. Absent if none is known.";
+            encode(encoder, "backup_age_seconds", help, &ConstGauge::new(age.as_secs()))?;
+        }
+        let help = "Backup plans whose last try has failed.";
+        encode(encoder, "backup_plans_failing", help, &ConstGauge::new(failing as u64))
     }
 }
 
@@ -329,6 +309,7 @@ impl Collector for OwnMetrics {
             let help = "How long the spare disk space lasts at the rate of the last days. Absent if it does not shrink.";
             encode(&mut encoder, "disk_left_seconds", help, &ConstGauge::new(left.as_secs()))?;
         }
+        self.encode_backups(&mut encoder)?;
         let help = "Whether this is a likely cause of rscaler_steadiness_warning.";
         let mut causes = encoder.encode_descriptor("steadiness_cause", help, None, MetricType::Gauge)?;
         for (cause, is_warned) in self.observer.warned_causes() {

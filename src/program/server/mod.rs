@@ -5,9 +5,11 @@
 
 pub(crate) mod admin_token;
 mod api;
+mod backups;
 pub(crate) mod leadership;
 mod node_access;
 pub(crate) mod open_files;
+mod pause;
 pub(crate) mod peer;
 mod questions;
 pub(crate) mod reload;
@@ -205,7 +207,8 @@ impl Running {
         let (forwarder, values) = (Forwarder::new(handle.clone()), handle.clone());
         let open =
             move |value: &_| rscaler_inventory::text(&values, value, |_| ()).map_err(|why| why.to_string());
-        services.start_plain("forwarder", forwarder.clone().run(Arc::new(open), stops.forwarding.clone()));
+        let forwarding = forwarder.clone().run(Arc::new(open), stops.forwarding.clone());
+        services.start_plain("forwarder", pause::after(&handle, &stops.forwarding, forwarding));
         handle.answer_with(PeerAnswerer::new(
             handle.clone(),
             prompts.clone(),
@@ -219,7 +222,12 @@ impl Running {
         services.start_plain("jvms", async move { kept.run().await });
 
         let terminals = Arc::new(Terminals::new(handle.clone(), lease.clone()));
-        let access = node_access::Access::new(Arc::clone(&targets), pool.clone(), Arc::clone(&terminals));
+        let access = node_access::Access::new(
+            handle.clone(),
+            Arc::clone(&targets),
+            pool.clone(),
+            Arc::clone(&terminals),
+        );
         services.start("api", api.serve(Arc::new(access), forwarder.clone(), stops.requests.clone()));
 
         let capabilities = Capabilities {
@@ -260,15 +268,15 @@ impl Running {
             options.collectors,
             Arc::clone(&metrics),
         );
-        services.start_plain("collectors", collectors.run(stops.collection.clone()));
+        let collecting = collectors.run(stops.collection.clone());
+        services.start_plain("collectors", pause::after(&handle, &stops.collection, collecting));
 
         let sweeper = Sweeper::new(handle.clone(), Arc::clone(&providers));
-        services.start_plain("sweeper", sweeper.run(stops.collection.clone()));
+        let sweeping = sweeper.run(stops.collection.clone());
+        services.start_plain("sweeper", pause::after(&handle, &stops.collection, sweeping));
 
-        services.start_plain(
-            "alerts",
-            rscaler_executors::messages::resend::run(handle.clone(), stops.collection.clone()),
-        );
+        let resending = rscaler_executors::messages::resend::run(handle.clone(), stops.collection.clone());
+        services.start_plain("alerts", pause::after(&handle, &stops.collection, resending));
 
         let executors = Executors::new(rscaler_executors::Context {
             handle: handle.clone(),

@@ -14,25 +14,34 @@ use tokio_stream::wrappers::ReceiverStream;
 use crate::recordings::VisitRecorder;
 use rscaler_executors::Terminals;
 use rscaler_gateway::{Size, Visit, Visits, check_user};
+use rscaler_handle::Handle;
 use rscaler_inventory::Targets;
 use rscaler_ssh::{Error, Pool};
 
 /// Connects to nodes from this peer.
 pub(super) struct Access {
+    handle: Handle,
     targets: Arc<Targets>,
     visits: Visits,
     terminals: Arc<Terminals>,
 }
 
 impl Access {
-    pub(super) fn new(targets: Arc<Targets>, pool: Pool, terminals: Arc<Terminals>) -> Access {
-        Access { targets, visits: Visits::new(pool), terminals }
+    pub(super) fn new(
+        handle: Handle,
+        targets: Arc<Targets>,
+        pool: Pool,
+        terminals: Arc<Terminals>,
+    ) -> Access {
+        Access { handle, targets, visits: Visits::new(pool), terminals }
     }
 }
 
 #[async_trait]
 impl NodeAccess for Access {
     async fn connect(&self, visitor: Visitor) -> Result<Box<dyn NodeSession>, NotConnected> {
+        let may_contact = self.handle.read(rscaler_state::State::check_not_paused);
+        may_contact.map_err(|paused| NotConnected::Anywhere(paused.message))?;
         let node = &visitor.node;
         let endpoint =
             self.targets.endpoint(node).map_err(|error| NotConnected::Anywhere(error.to_string()))?;

@@ -90,6 +90,7 @@ async fn run_once(config: Config, reloader: Reloader, resumes: bool) -> anyhow::
         ("reload", reloader.run(certificate, handle.clone()).boxed()),
         ("admin-token", requests.boxed()),
         ("disk", disk.clone().watch(handle.clone(), data_dir.clone()).boxed()),
+        ("backups", super::backups::maker(&peer, handle.clone(), data_dir).run()),
     ];
     let observer = Observer::new(handle.clone(), Arc::clone(&metrics), Some(peer.sync_times()));
     let damaged = damaged_states(&config.data_dir)?;

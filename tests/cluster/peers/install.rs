@@ -154,6 +154,8 @@ fn one_command_starts_the_first_peer_and_one_more_joins_it() {
     let mode = |name| fs::metadata(first.path(name)).unwrap().permissions().mode() & 0o777;
     assert_eq!((mode("etc/rscaler/ca.crt"), mode(".config/rscaler/contexts.yaml")), (0o644, 0o600));
 
+    assert!(first.ok("get backup-plans", "").contains("daily"));
+
     let join = format!("join {} --name", first.peer_address());
     let before = second.settings();
     second.refused(&format!("{join} other"), &"A".repeat(43), 1, "the join token is not valid");
@@ -171,6 +173,8 @@ fn one_command_starts_the_first_peer_and_one_more_joins_it() {
 
     // Repeated commands change neither the peers, nor the password, nor the login.
     second.refused(&format!("{join} p2"), &token, 1, "has a peer already");
+    // The context follows a peer that has moved.
+    second.ok("context set this-machine --keep-login --api https://127.0.0.1:1", "");
     for machine in [&first, &second] {
         assert!(!machine.ok("init", "").contains("with the password"));
     }

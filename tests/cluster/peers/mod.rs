@@ -2,6 +2,7 @@
 
 pub(super) mod authority;
 pub(super) mod backup;
+pub(super) mod backup_plans;
 pub(super) mod disk;
 pub(super) mod doctor;
 pub(super) mod failover;
@@ -9,6 +10,7 @@ pub(super) mod handover;
 pub(super) mod install;
 pub(super) mod keys;
 pub(super) mod membership;
+pub(super) mod paused;
 pub(super) mod ports;
 pub(super) mod proxy;
 pub(super) mod rolling;

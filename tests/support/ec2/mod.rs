@@ -10,4 +10,4 @@ mod rules;
 mod xml;
 
 pub use cloud::{Cloud, Faults};
-pub use moto::values;
+pub use moto::{Moto, values};

@@ -1,4 +1,4 @@
-//! A real moto server: the APIs of EC2 and its load balancers, with instances that exist only in its memory.
+//! A real moto server: the APIs of EC2, its load balancers and S3, with instances and buckets that exist only in its memory.
 
 use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
@@ -16,7 +16,7 @@ use tokio::net::TcpStream;
 const REGION: &str = "eu-west-1";
 
 /// A running server. It is killed when this is dropped.
-pub(super) struct Moto {
+pub struct Moto {
     process: Child,
     port: u16,
 }
@@ -37,7 +37,7 @@ fn python() -> PathBuf {
 
 impl Moto {
     /// Starts a server and waits until it listens.
-    pub(super) fn start() -> Moto {
+    pub fn start() -> Moto {
         let python = python();
         assert!(python.exists(), "{} is missing: `scripts/test tools` installs it", python.display());
         let process = Command::new(python)
@@ -69,6 +69,23 @@ impl Moto {
         tokio::spawn(connection);
         let answer = sender.send_request(request).await.unwrap();
         (answer.status(), answer.into_body().collect().await.unwrap().to_bytes())
+    }
+
+    pub fn url(&self) -> String {
+        format!("http://127.0.0.1:{}", self.port)
+    }
+
+    /// Sends a request without a body to S3, and returns the answer. Panics if it fails.
+    pub async fn s3(&self, method: &str, path: &str) -> Bytes {
+        let scope = "Credential=test/20260101/us-east-1/s3/aws4_request";
+        let request = Request::builder()
+            .method(method)
+            .uri(path)
+            .header(HOST, "127.0.0.1")
+            .header(AUTHORIZATION, format!("AWS4-HMAC-SHA256 {scope}, SignedHeaders=host, Signature=0"));
+        let (status, answer) = self.send(request.body(Full::default()).unwrap()).await;
+        assert!(status.is_success(), "{method} {path}: {answer:?}");
+        answer
     }
 
     /// Calls an action of a service, and returns the XML of the answer. Panics if it fails.

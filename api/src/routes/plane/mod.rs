@@ -1,5 +1,7 @@
-//! The control plane itself: its peers, settings, health and events.
+//! The control plane itself: its peers, backups, settings, health and events.
 
+mod backup_status;
+pub(super) mod backups;
 pub(super) mod events;
 pub(super) mod health;
 pub(super) mod peers;

@@ -1,9 +1,8 @@
-//! The peers of the control plane, and backups.
+//! The peers of the control plane.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures::StreamExt;
 use rscaler_command::{Activity, Command};
 use rscaler_handle::EngineError;
 use rscaler_model::PeerId;
@@ -17,7 +16,6 @@ use crate::routes::ask::{ask, peer_name};
 use crate::routes::endpoint::{Answer, Endpoint};
 use crate::routes::reply;
 use crate::routes::resources::derive_secret;
-use crate::routes::stream::{Form, StreamError, reserve};
 use rscaler_access::Access;
 use rscaler_types::Problem;
 use rscaler_types::{
@@ -31,12 +29,6 @@ const TOKEN_LIFE_MAX: Duration = Duration::from_secs(3600);
 /// leadership.
 const VOTE_TIMEOUT: Duration = Duration::from_secs(15);
 const VOTE_INTERVAL: Duration = Duration::from_millis(100);
-
-/// How long it may take to create the snapshot for a backup.
-const BACKUP_MAX: Duration = Duration::from_secs(120);
-
-/// How long a backup waits for its event.
-const RECORDING_MAX: Duration = Duration::from_secs(2);
 
 /// How long a peer may take to examine its machine. It gives Java and Python 30 s to start.
 const DIAGNOSIS_TIMEOUT: Duration = Duration::from_secs(35);
@@ -103,18 +95,6 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         )
         .body_as::<JoinToken>(&["application/json"], Required::False)
         .answers::<IssuedToken>(201, "The token. It is returned only once."),
-        Endpoint::get(
-            "/api/v1/backup",
-            Access::ADMIN,
-            "Downloads a backup of the control plane",
-            backup,
-        )
-        .within(BACKUP_MAX)
-        .query("stale", "`true`: back up what this peer has, without a majority. It may lack the newest changes.")
-        .describe(
-            "For `rscaler restore`. Secrets in it are encrypted. If the transfer is aborted, the backup is incomplete.",
-        )
-        .answers_as(200, "The backup.", "application/octet-stream"),
     ]
 }
 
@@ -343,26 +323,5 @@ async fn join_token(mut request: Request) -> Answer {
     let expires = Time(request.ctx.now() + ttl);
     let mut response = reply::json(StatusCode::CREATED, &IssuedToken { token: token.to_string(), expires })?;
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    Ok(response)
-}
-
-async fn backup(request: Request) -> Answer {
-    let mut query = request.query()?;
-    let is_stale = query.flag("stale")?;
-    query.finish()?;
-    let stream_permit = reserve(&request)?;
-    // A backup is needed most when the control plane is broken, so it does not depend on its event.
-    if !matches!(tokio::time::timeout(RECORDING_MAX, request.record(Activity::Backup)).await, Ok(Ok(()))) {
-        tracing::warn!(caller = %request.caller()?.actor, "a backup is taken, which could not be recorded as an event");
-    }
-    let backups = &request.ctx.hooks().backup;
-    let copy = if is_stale { backups.begin_stale().await } else { backups.begin().await };
-    let copy = copy.map_err(|why| Problem::unavailable(format!("no backup is possible now: {why}")))?;
-    let copy = copy.map(|chunk| chunk.map_err(|error| -> StreamError { Box::new(error) }));
-    let mut response = stream_permit.answer(Form::Bytes, Box::pin(copy));
-    response.headers_mut().insert(
-        header::CONTENT_DISPOSITION,
-        HeaderValue::from_static("attachment; filename=\"rscaler.backup\""),
-    );
     Ok(response)
 }

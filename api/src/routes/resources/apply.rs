@@ -185,18 +185,17 @@ async fn plan(request: &Request, wanted: &[Wanted], prune: Option<LabelSelector>
 }
 
 /// Deletes all objects that no document names. Users, tokens, groups and identity providers are never deleted, so that an incomplete file locks
-/// nobody out. Secrets are deleted only if the documents contain secrets. Nodes
+/// nobody out. Secrets and backup plans are deleted only if the documents contain some of their kind. Nodes
 /// whose machine was launched by the control plane belong to a cluster's scaling, not to the documents.
 fn deletions(request: &Request, wanted: &[Wanted], selector: &LabelSelector) -> Vec<Change> {
     let named: BTreeSet<(Kind, &Name)> =
         wanted.iter().map(|document| (document.kind, &document.name)).collect();
-    let holds_secrets = wanted.iter().any(|document| document.kind == Kind::Secret);
     request.ctx.handle().read(|state| {
         Kind::ALL
             .into_iter()
             .filter(|kind| match kind {
                 kind if kind.is_of_access() => false,
-                Kind::Secret => holds_secrets,
+                Kind::Secret | Kind::BackupPlan => wanted.iter().any(|document| document.kind == *kind),
                 _ => true,
             })
             .flat_map(|kind| state.objects_of(kind).map(move |(name, object)| (kind, name, object)))

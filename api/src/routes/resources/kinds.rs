@@ -56,6 +56,9 @@ impl DocumentType {
             Kind::RemoteStore => {
                 Self::new::<rscaler_types::RemoteStore>(Connections, "remote store", "Remote stores")
             }
+            Kind::BackupPlan => {
+                Self::new::<rscaler_types::BackupPlan>(Connections, "backup plan", "Backup plans")
+            }
             Kind::File => Self::new::<File>(Connections, "file", "Files"),
             Kind::Secret => Self::new::<Secret>(Connections, "secret", "Secrets"),
             Kind::User => Self::new::<User>(Access, "user", "Users"),

@@ -30,11 +30,24 @@ pub(super) async fn check(client: &Client, abilities: Abilities) -> Vec<Finding>
         ("checks", check_readings(client).await),
         ("java", check_need_for_java(client, abilities).await),
         ("python", check_need_for_python(client, abilities).await),
+        ("backups", check_backups(client).await),
         ("disks", check_budget(client).await),
         ("disks", check_coming_deletions(client).await),
     ];
     let found = results.map(|(check, result)| result.unwrap_or_else(|error| vec![unanswered(check, &error)]));
     found.concat()
+}
+
+async fn check_backups(client: &Client) -> Result<Vec<Finding>, Error> {
+    let status = match client.backup_status().await {
+        Err(error) if error.status() == Some(404) => {
+            return Ok(vec![Finding::skipped("backups", "not checked: the peer is of an earlier release")]);
+        }
+        status => status?,
+    };
+    let is_told = status.last.is_none() && !status.problems.is_empty();
+    let last = (!is_told).then(|| Finding::ok("backups", rscaler_cli::plane::status::last_backup(&status)));
+    Ok(last.into_iter().chain(status.problems).collect())
 }
 
 /// The names of the objects of a kind that are `wanted`.

@@ -20,13 +20,14 @@ use rscaler_cli::output;
 use rscaler_cli::output::{Format, coloured, printable};
 
 /// The checks, in the order in which they are shown.
-const CHECKS: [&str; 15] = [
+const CHECKS: [&str; 16] = [
     "peers",
     "steadiness",
     "service",
     "settings",
     "clocks",
     "disks",
+    "backups",
     "memory",
     "versions",
     "certificates",

@@ -291,7 +291,7 @@ impl Installation {
         let token = admin.as_ref().map(|(token, _)| token.clone());
         contexts::save(&Context { token, ..place.clone() }, admin.is_some() || is_new).await;
         let password = match &admin {
-            Some((_, client)) => create_first_user(client).await?,
+            Some((_, client)) => furnish(client).await?,
             None => None,
         };
         Ok(Welcome { url, ca: place.ca, password, has_token: admin.is_some() })
@@ -385,10 +385,13 @@ async fn as_admin(place: &Context, config: &Config) -> Result<Option<(String, Cl
     }
 }
 
-/// Creates a user if there is none, and returns the password.
-async fn create_first_user(client: &Client) -> Result<Option<String>, Failure> {
+/// Gives a control plane without users a backup plan and its first user, and returns the password.
+async fn furnish(client: &Client) -> Result<Option<String>, Failure> {
     if !client.list::<Value>(Kind::User, None, 1).await?.is_empty() {
         return Ok(None);
+    }
+    if client.list::<Value>(Kind::BackupPlan, None, 1).await?.is_empty() {
+        client.create(Kind::BackupPlan, &json!({"name": "daily", "cron": "0 3 * * *"})).await?;
     }
     let password = Alphanumeric.sample_string(&mut rand::rng(), PASSWORD_CHARS);
     client.create(Kind::User, &json!({"name": FIRST_USER, "role": "admin", "password": password})).await?;

@@ -33,6 +33,10 @@ impl Welcome {
         rows.extend(ca.map(|file| {
             ("Certificate", format!("{file} is for --ca on other machines; a browser warns at first"))
         }));
+        if password.is_some() {
+            let text = "daily, in the data directory. Keep a copy of its file `keyring` in a safe place";
+            rows.push(("Backups", text.to_string()));
+        }
         let login = match password {
             Some(password) => format!("as {FIRST_USER}, with the password {password} (shown only now)"),
             None if has_token => {

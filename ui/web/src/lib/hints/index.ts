@@ -4,6 +4,7 @@ import type { Kind } from "../../api/kinds";
 import type { Field } from "../forms/schema";
 import { inPageWords } from "../plane/wording";
 import { action } from "./action";
+import { backupPlan } from "./backupPlan";
 import { cluster } from "./cluster";
 import { counter } from "./counter";
 import { dashboard } from "./dashboard";
@@ -26,6 +27,7 @@ import { user } from "./user";
 /** Files and secrets are missing, because their forms have inputs of their own. */
 export const HINTS: Partial<Record<Kind, Hints>> = {
   action,
+  "backup-plan": backupPlan,
   cluster,
   counter,
   dashboard,

@@ -300,3 +300,11 @@ it("names a counter once for all hosts on which it fires", () => {
   state.subjects.push(...trigger("busy", "firing", "web02", 7).subjects);
   expect(texts({ states: [state] })).toEqual(["busy firing: load 9 on web01, 7 on web02"]);
 });
+
+it("lists what is wrong with backups once there are any", () => {
+  const problems = [{ check: "backups", status: "failed", message: "it is bad", advice: "mend it" } as const];
+  const backups = { last: null, plans: [], paused: false, problems };
+  expect(texts({ backups })).toEqual([]);
+  expect(texts({ backups: { ...backups, last: at(5) } })).toEqual(["Backups failing: it is bad. What to do: mend it."]);
+  expect(texts({ backups: { ...backups, paused: true } })[0]).toContain("Control plane paused");
+});

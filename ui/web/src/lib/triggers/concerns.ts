@@ -55,6 +55,7 @@ export interface Known {
   held: readonly Run[];
   peers: readonly Schemas["Peer"][];
   steadiness?: Schemas["Steadiness"] | undefined;
+  backups?: Schemas["BackupStatus"] | undefined;
   /** Actions whose messages don't get through. */
   troubles?: readonly Schemas["DeliveryTrouble"][] | undefined;
   /** Counters that fail for a whole cluster. */
@@ -70,8 +71,8 @@ export interface Known {
 export const CONCERN_MS = 86_400_000;
 
 /**
- * All that is not as it should be, the worst first: messages that don't get through, triggers that fire, runs that wait
- * for a person, hosts and peers that do not answer, an unsteady control plane, plugins that report a problem, counters that
+ * All that is not as it should be, the worst first: a paused control plane, messages that don't get through, triggers that fire, runs that wait
+ * for a person, hosts and peers that do not answer, an unsteady control plane, backups, plugins that report a problem, counters that
  * cannot be read, clusters that cannot grow, runs that failed, paused renewals. Concerns that are muted come last.
  */
 export function concernsOf(known: Known): Concern[] {
@@ -82,6 +83,7 @@ export function concernsOf(known: Known): Concern[] {
   const unread = new Set(failing.map(({ node, counter }) => `${counter} on ${node}`));
   const isTold = ({ node, counter }: Subject) => unreachable.has(node ?? "") || unread.has(`${counter} on ${node}`);
   const all = [
+    ...(known.backups?.paused ? ofBackups(known.backups) : []),
     // Many triggers that fire must not hide that nobody hears of them.
     ...(known.troubles ?? []).map(ofTrouble),
     ...inState(known, "firing"),
@@ -90,6 +92,7 @@ export function concernsOf(known: Known): Concern[] {
     ...ofHosts(away),
     ...peers.flatMap(ofPeer),
     ...ofSteadiness(known.steadiness),
+    ...(known.backups?.paused ? [] : ofBackups(known.backups)),
     ...ofPlugins(checks),
     ...ofChecks(failing),
     ...(known.failures ?? []).map(ofFailure),
@@ -279,6 +282,25 @@ function ofSteadiness(steadiness: Known["steadiness"]): Concern[] {
   const cause = `had ${steadiness.message}${why}`;
   const since = steadiness.last ?? null;
   return [{ id: "steadiness", what: "Control plane", to: "/peers", state: "unsteady", cause, since, act: "Open" }];
+}
+
+/** That there is neither a backup nor a plan is left to the line about the control plane: every trial begins like that. */
+function ofBackups(backups: Known["backups"]): Concern[] {
+  if (!backups || !(backups.last || backups.paused || backups.plans.length > 0)) {
+    return [];
+  }
+  return backups.problems.map(({ status, message, advice }, at) => {
+    const isPause = backups.paused && at === 0;
+    return {
+      id: JSON.stringify(["backups", message]),
+      what: isPause ? "Control plane" : "Backups",
+      to: isPause ? "/peers" : "/admin/backup-plans",
+      state: isPause ? "paused" : status === "failed" ? "failing" : "warning",
+      cause: `${message}. What to do: ${advice}.`,
+      since: null,
+      act: "Open",
+    };
+  });
 }
 
 /**

@@ -77,6 +77,15 @@ const OWN: Partial<Record<Kind, Column<Document>[]>> = {
     { title: "URL", cell: (one) => <span className="mono">{String(one["url"])}</span> },
     { title: "Counters", cell: (one) => (one["counters"] as string[]).join(", ") },
   ],
+  "backup-plan": [
+    { title: "When", cell: (one) => <span className="mono">{String(one["cron"] ?? `every ${one["every"]}`)}</span> },
+    { title: "Keeps", number: true, cell: (one) => String(one["keep"]) },
+    {
+      title: "Where",
+      cell: (one) =>
+        one["bucket"] ? `s3://${one["bucket"]}/${one["prefix"] ?? ""}` : String(one["directory"] ?? "data directory"),
+    },
+  ],
   file: [{ title: "Size", number: true, cell: (one) => bytesText(Number(one["bytes"] ?? 0)) }],
   user: [ROLES, GROUPS],
   group: [ROLES],

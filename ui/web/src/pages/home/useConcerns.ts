@@ -1,4 +1,5 @@
 import { useQueries, useQuery } from "@tanstack/react-query";
+import { backups } from "../../api/backups";
 import { clusterFailures } from "../../api/clusterFailures";
 import { deliveryTroubles } from "../../api/deliveries";
 import {
@@ -33,6 +34,7 @@ export function useConcerns() {
   const triggers = useQuery(objects("trigger")).data;
   const plane = useQuery(peers).data ?? [];
   const disturbances = useQuery(steadiness).data;
+  const backedUp = useQuery(backups).data;
   const troubles = useQuery(deliveryTroubles).data;
   const failures = useQuery(clusterFailures).data;
   const scalings = useScalings();
@@ -56,6 +58,7 @@ export function useConcerns() {
     held,
     peers: plane,
     steadiness: disturbances,
+    backups: backedUp,
     troubles,
     failures,
     scalings,

@@ -17,8 +17,15 @@ export const page: Page = {
       icon: "key",
       group: "Settings",
       key: "s",
-      more: "SSH profiles JVM profiles EC2 profiles remote stores files keys passwords",
-      under: ["/admin/jvm-profiles", "/admin/ec2-profiles", "/admin/secrets", "/admin/files", "/admin/remote-stores"],
+      more: "SSH profiles JVM profiles EC2 profiles remote stores backup plans files keys passwords",
+      under: [
+        "/admin/jvm-profiles",
+        "/admin/ec2-profiles",
+        "/admin/secrets",
+        "/admin/files",
+        "/admin/remote-stores",
+        "/admin/backup-plans",
+      ],
     },
     {
       to: "/admin/users",

@@ -1,0 +1,110 @@
+//! Backups: downloading one, what the plans have done, the saved keyring, and the end of a restored copy's pause.
+
+use std::time::Duration;
+
+use futures::StreamExt;
+use rscaler_command::{Activity, BackupChange, Command};
+use rscaler_model::Actor;
+use warp::http::{HeaderValue, header};
+
+use super::backup_status;
+use crate::request::Request;
+use crate::routes::endpoint::{Answer, Endpoint};
+use crate::routes::reply;
+use crate::routes::stream::{Form, StreamError, reserve};
+use rscaler_access::Access;
+use rscaler_types::{BackupStatus, Problem, SavedKeyring};
+
+/// How long it may take to create the snapshot for a backup.
+const BACKUP_MAX: Duration = Duration::from_secs(120);
+
+/// How long a backup waits for its event.
+const RECORDING_MAX: Duration = Duration::from_secs(2);
+
+pub(crate) fn endpoints() -> Vec<Endpoint> {
+    vec![
+        Endpoint::get(
+            "/api/v1/backup",
+            Access::ADMIN,
+            "Downloads a backup of the control plane",
+            download,
+        )
+        .within(BACKUP_MAX)
+        .query("stale", "`true`: back up what this peer has, without a majority. It may lack the newest changes.")
+        .describe(
+            "For `rscaler restore`. Secrets in it are encrypted. If the transfer is aborted, the backup is incomplete.",
+        )
+        .answers_as(200, "The backup.", "application/octet-stream"),
+        Endpoint::get("/api/v1/backups", Access::VIEWER.somewhere(), "Tells whether there are good backups", show)
+            .answers::<BackupStatus>(200, "The last backups, and what is wrong."),
+        Endpoint::post("/api/v1/backups/keyring", Access::ADMIN, "Confirms that a copy of the keyring opens new backups", confirm)
+            .describe("For `rscaler backup --confirm-keyring`. When the keys are replaced, the copy is reported as outdated.")
+            .body::<SavedKeyring>()
+            .answers_nothing(204, "The copy has the key in use."),
+        Endpoint::post("/api/v1/resume", Access::ADMIN, "Lets a control plane work that was restored paused", resume)
+            .answers_nothing(204, "It is not paused."),
+    ]
+}
+
+async fn show(request: Request) -> Answer {
+    request.query()?.finish()?;
+    reply::ok(&request.ctx.handle().read(backup_status::of))
+}
+
+async fn confirm(mut request: Request) -> Answer {
+    request.query()?.finish()?;
+    let saved: SavedKeyring = request.json().await?;
+    let handle = request.ctx.handle();
+    handle.linearize().await?;
+    let keys = handle.read(|state| *state.keys());
+    if keys.is_changing() {
+        return Err(Problem::conflict("the keys are being replaced: copy the keyring when that is done"));
+    }
+    let digest = handle.keyring().digest(keys.current);
+    let digest =
+        digest.ok_or_else(|| Problem::unavailable("this peer has not received the key in use yet"))?;
+    if !saved.has(digest) {
+        return Err(Problem::conflict(format!(
+            "this copy lacks key {}, so it does not open new backups: copy `keyring` again from the data directory of a peer",
+            keys.current
+        )));
+    }
+    request.submit(0, Command::Backup(BackupChange::KeyringSaved(keys.current))).await?;
+    reply::no_content()
+}
+
+async fn resume(request: Request) -> Answer {
+    request.query()?.finish()?;
+    request.submit(0, Command::Resume).await?;
+    reply::no_content()
+}
+
+async fn download(request: Request) -> Answer {
+    let mut query = request.query()?;
+    let is_stale = query.flag("stale")?;
+    query.finish()?;
+    let stream_permit = reserve(&request)?;
+    // A backup is needed most when the control plane is broken, so it does not depend on its event.
+    if !matches!(tokio::time::timeout(RECORDING_MAX, request.record(Activity::Backup)).await, Ok(Ok(()))) {
+        tracing::warn!(caller = %request.caller()?.actor, "a backup is taken, which could not be recorded as an event");
+    }
+    let backups = &request.ctx.hooks().backup;
+    let copy = if is_stale { backups.begin_stale().await } else { backups.begin().await };
+    let copy = copy.map_err(|why| Problem::unavailable(format!("no backup is possible now: {why}")))?;
+    let copy = copy.map(|chunk| chunk.map_err(|error| -> StreamError { Box::new(error) }));
+    let handle = request.ctx.handle().clone();
+    // A stream that fails is not read to its end.
+    let record = futures::stream::once(async move {
+        if !is_stale {
+            let downloaded = Command::Backup(BackupChange::Downloaded);
+            let _ = handle.submit_within(RECORDING_MAX, None, Actor::System, downloaded).await;
+        }
+    });
+    let copy = copy.chain(record.filter_map(|()| std::future::ready(None)));
+    let mut response = stream_permit.answer(Form::Bytes, Box::pin(copy));
+    response.headers_mut().insert(
+        header::CONTENT_DISPOSITION,
+        HeaderValue::from_static("attachment; filename=\"rscaler.backup\""),
+    );
+    Ok(response)
+}

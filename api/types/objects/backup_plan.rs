@@ -1,0 +1,130 @@
+use rscaler_model::{BackupBucket, BackupDestination, Kind, Spec};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::{Credential, Document, FieldError, Fields, ScheduleTimes, Span, Text};
+
+/// The region that S3 and most services with its API take if none is named.
+const REGION: &str = "us-east-1";
+
+/// Backups that the peers make by themselves. Give `cron` or `every`, and a `directory` or a `bucket`. With neither, they go to
+/// `backups` in the data directory.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct BackupPlan {
+    /// The five fields of a crontab, or a nickname such as `@daily`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "0 3 * * *")]
+    pub cron: Option<String>,
+    /// The time zone of `cron`. Default: `UTC`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time_zone: Option<String>,
+    /// An interval, in place of `cron`: `1h` makes one on each full hour.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub every: Option<Span>,
+    /// How many of the newest backups stay: 1 to 1000.
+    #[serde(default = "a_week")]
+    #[schema(default = 7)]
+    pub keep: u32,
+    /// An absolute path on the peer that makes the backup, which may be any of them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<String>,
+    /// The name of a bucket of S3, or of a service with the same API.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bucket: Option<String>,
+    /// What the key of each backup in the bucket begins with, such as `rscaler/`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub prefix: Option<String>,
+    /// The region of the bucket. Default: `us-east-1`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub region: Option<String>,
+    /// The URL of the API, if it is not AWS's own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub endpoint_url: Option<String>,
+    /// The keys for the bucket as JSON: `{"access_key_id": "...", "secret_access_key": "..."}`. Empty: what the AWS SDK finds on
+    /// the peer, such as the role of its own instance.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub credentials: Option<Credential>,
+    /// The certificates to trust for `endpoint_url` instead of those of the system, in PEM.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca: Option<Text>,
+}
+
+fn a_week() -> u32 {
+    7
+}
+
+impl BackupPlan {
+    /// The fields that would be ignored.
+    fn misplaced(&self) -> Vec<FieldError> {
+        if self.bucket.is_some() {
+            let both = |_| {
+                FieldError::new(
+                    "/directory",
+                    "give `directory` or `bucket`; a second plan can have the other",
+                )
+            };
+            return self.directory.iter().map(both).collect();
+        }
+        let of_bucket = [
+            ("/prefix", self.prefix.is_some()),
+            ("/region", self.region.is_some()),
+            ("/endpoint_url", self.endpoint_url.is_some()),
+            ("/credentials", self.credentials.is_some()),
+            ("/ca", self.ca.is_some()),
+        ];
+        let given = of_bucket.into_iter().filter(|(_, is_given)| *is_given);
+        given.map(|(pointer, _)| FieldError::new(pointer, "this goes with `bucket`")).collect()
+    }
+}
+
+impl Document for BackupPlan {
+    const KIND: Kind = Kind::BackupPlan;
+    type Content = rscaler_model::BackupPlan;
+
+    fn convert(self) -> Result<Fields, Vec<FieldError>> {
+        let misplaced = self.misplaced();
+        let times = ScheduleTimes { cron: self.cron, time_zone: self.time_zone, every: self.every };
+        let times = match times.convert() {
+            Ok((times, _)) if misplaced.is_empty() => times,
+            times => return Err(times.err().into_iter().flatten().chain(misplaced).collect()),
+        };
+        Ok(Fields::Credentials(Box::new(move |seal| {
+            let destination = match self.bucket {
+                None => BackupDestination::Directory(self.directory),
+                Some(name) => BackupDestination::Bucket(Box::new(BackupBucket {
+                    name,
+                    prefix: self.prefix.unwrap_or_default(),
+                    region: self.region.unwrap_or_else(|| REGION.to_string()),
+                    endpoint_url: self.endpoint_url,
+                    credentials: seal("credentials", self.credentials)?,
+                    ca: self.ca.map(Into::into),
+                })),
+            };
+            Ok(Spec::BackupPlan(Box::new(rscaler_model::BackupPlan { times, keep: self.keep, destination })))
+        })))
+    }
+
+    fn show(plan: &rscaler_model::BackupPlan) -> Self {
+        let ScheduleTimes { cron, time_zone, every } = ScheduleTimes::of(&plan.times);
+        let bucket = plan.bucket();
+        let directory = match &plan.destination {
+            BackupDestination::Directory(path) => path.clone(),
+            BackupDestination::Bucket(_) => None,
+        };
+        BackupPlan {
+            cron,
+            time_zone,
+            every,
+            keep: plan.keep,
+            directory,
+            bucket: bucket.map(|it| it.name.clone()),
+            prefix: bucket.map(|it| it.prefix.clone()).filter(|prefix| !prefix.is_empty()),
+            region: bucket.map(|it| it.region.clone()),
+            endpoint_url: bucket.and_then(|it| it.endpoint_url.clone()),
+            credentials: bucket.and_then(|it| it.credentials.as_ref().map(Into::into)),
+            ca: bucket.and_then(|it| it.ca.as_ref().map(Into::into)),
+        }
+    }
+}

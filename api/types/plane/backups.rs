@@ -1,0 +1,80 @@
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::{DiagnosisFinding, Time};
+
+/// Whether the control plane could be restored.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct BackupStatus {
+    /// When the newest good backup was made, by a plan or by hand.
+    pub last: Option<Time>,
+    /// All backup plans, by name.
+    pub plans: Vec<BackupPlanState>,
+    /// Whether this control plane was restored paused, and has not been resumed.
+    pub paused: bool,
+    /// What is wrong with the backups or with the saved keyring, and what to do about it.
+    pub problems: Vec<DiagnosisFinding>,
+}
+
+/// What a backup plan has done.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct BackupPlanState {
+    /// The name of the plan.
+    pub name: String,
+    /// Its last good backup.
+    pub last: Option<MadeBackup>,
+    /// Why its last try failed, unless a good backup has followed.
+    pub failure: Option<String>,
+    /// Whether a peer is making one now.
+    pub running: bool,
+    /// When the next one is due.
+    pub next: Option<Time>,
+}
+
+/// A backup that was stored and read back.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct MadeBackup {
+    /// When it began. It has all that was acknowledged before.
+    pub at: Time,
+    /// The name of the peer that made it.
+    pub peer: String,
+    /// The path of its file on that peer, or its address such as `s3://backups/daily.backup`.
+    pub location: String,
+    /// Its size.
+    pub bytes: u64,
+}
+
+impl MadeBackup {
+    /// Creates one from its fields.
+    pub fn new(at: Time, peer: String, location: String, bytes: u64) -> Self {
+        MadeBackup { at, peer, location, bytes }
+    }
+}
+
+/// Which keys a copy of the keyring has. The keys themselves are not sent.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct SavedKeyring {
+    /// A hash of each of its newest keys, in hexadecimal.
+    pub digests: Vec<String>,
+}
+
+impl SavedKeyring {
+    /// How many keys are named. Keys that are newer than the one in use are few.
+    const KEYS_MAX: usize = 64;
+
+    /// Describes a keyring.
+    pub fn of(keyring: &rscaler_model::secrets::Keyring) -> Self {
+        let newest = (1..=keyring.newest()).rev().take(Self::KEYS_MAX);
+        SavedKeyring { digests: newest.filter_map(|key| keyring.digest(key)).map(hex::encode).collect() }
+    }
+
+    /// Whether it has the key with this digest.
+    pub fn has(&self, digest: [u8; 32]) -> bool {
+        self.digests.contains(&hex::encode(digest))
+    }
+}

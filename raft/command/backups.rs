@@ -1,0 +1,45 @@
+//! Commands for backups.
+
+use serde::{Deserialize, Serialize};
+
+use rscaler_model::{Executor, Name, Timestamp, stored};
+
+/// A change of what the state knows about backups.
+#[stored(variants = 4, fields = 6)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum BackupChange {
+    /// A peer takes on the next backup of a plan. Refused while another session works on it.
+    Begin {
+        /// The plan that is due.
+        plan: Name,
+        /// The peer's session.
+        maker: Executor,
+        /// When the last good backup began, as the peer knows it. Refused if there is a newer one.
+        after: Option<Timestamp>,
+    },
+    /// The backup is stored and was read back, or it has failed. Refused unless `maker` has begun it.
+    End {
+        /// The plan of the backup.
+        plan: Name,
+        /// The session that has begun it.
+        maker: Executor,
+        /// The backup, or why there is none.
+        result: Result<StoredBackup, String>,
+    },
+    /// A client has received a whole backup.
+    Downloaded,
+    /// A person has shown a copy of the keyring that has the key of this number.
+    KeyringSaved(u32),
+}
+
+/// A backup that is in its place.
+#[stored(fields = 3)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct StoredBackup {
+    /// The path of its file, or its address such as `s3://backups/daily.backup`.
+    pub location: String,
+    /// Its size.
+    pub bytes: u64,
+    /// Why fewer or more older backups are left than the plan says.
+    pub warning: Option<String>,
+}

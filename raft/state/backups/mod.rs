@@ -1,0 +1,230 @@
+//! What is known about backups. The leader finds that a plan is due, because peers may know different rules for time zones. The
+//! backup then belongs to its session, also if another peer becomes the leader: so only one peer makes it.
+
+mod pause;
+mod tables;
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+pub(super) use tables::Tables;
+
+use crate::State;
+use rscaler_command::{BackupChange, Outcome, Rejection, Reply, StoredBackup};
+use rscaler_model::{BackupPlan, EventKind, Executor, Kind, Name, Object, Origin, Timestamp, stored};
+
+/// The longest location, warning or reason that is kept.
+const TEXT_BYTES_MAX: usize = 2048;
+
+/// How far a backup plan has come.
+#[stored(fields = 3)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct BackupProgress {
+    /// The last good backup.
+    pub last: Option<GoodBackup>,
+    /// When the last try failed, and why, unless a good backup has followed.
+    pub failure: Option<(Timestamp, String)>,
+    /// Who has begun a backup that has not ended, and when. That session may be over.
+    pub begun: Option<(Executor, Timestamp)>,
+}
+
+/// A backup that was stored and read back.
+#[stored(fields = 3)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct GoodBackup {
+    /// When it began. It has all that was acknowledged before.
+    pub at: Timestamp,
+    /// The name of the peer that made it.
+    pub peer: String,
+    /// Where it is.
+    pub stored: StoredBackup,
+}
+
+impl State {
+    /// All backup plans, by name.
+    #[doc(hidden)]
+    pub fn backup_plans(&self) -> impl Iterator<Item = (&Name, &BackupPlan)> {
+        self.objects_of(Kind::BackupPlan).filter_map(|(name, object)| Some((name, object.spec.get()?)))
+    }
+
+    /// How far a plan has come. A backup that was begun by a session that is over is left out.
+    #[doc(hidden)]
+    pub fn backup_progress(&self, plan: &Name) -> BackupProgress {
+        let mut progress = self.backups.by_plan.get(plan).map(|row| (**row).clone()).unwrap_or_default();
+        progress.begun.take_if(|(maker, _)| !self.has_session(maker.peer, maker.session));
+        progress
+    }
+
+    /// When the newest good backup was made, by a plan or by hand.
+    #[doc(hidden)]
+    pub fn last_backup(&self) -> Option<Timestamp> {
+        let planned = self.backups.by_plan.iter().filter_map(|(_, row)| Some(row.last.as_ref()?.at));
+        planned.chain(self.globals.backup_downloaded).max()
+    }
+
+    /// The newest key that a confirmed copy of the keyring has.
+    #[doc(hidden)]
+    pub fn saved_key(&self) -> Option<u32> {
+        self.globals.saved_key
+    }
+
+    pub(super) fn change_backups(&mut self, origin: &Origin, change: &BackupChange) -> Outcome {
+        match change {
+            BackupChange::Begin { plan, maker, after } => self.begin_backup(plan, *maker, *after)?,
+            BackupChange::End { plan, maker, result } => self.end_backup(plan, *maker, result)?,
+            BackupChange::Downloaded => {
+                self.globals.backup_downloaded = Some(self.globals.clock.wall);
+                self.globals_changed.set();
+            }
+            BackupChange::KeyringSaved(key) => {
+                self.globals.saved_key = self.globals.saved_key.max(Some(*key));
+                self.globals_changed.set();
+                let message = format!("a copy of the keyring with key {key} was confirmed");
+                self.record(origin.clone(), EventKind::KeysChanged, message);
+            }
+        }
+        Ok(Reply::Done)
+    }
+
+    fn begin_backup(
+        &mut self,
+        plan: &Name,
+        maker: Executor,
+        after: Option<Timestamp>,
+    ) -> Result<(), Rejection> {
+        self.check_not_paused()?;
+        if self.object(Kind::BackupPlan, plan).is_none() {
+            return Err(Rejection::not_found("backup-plan", plan));
+        }
+        if !self.has_session(maker.peer, maker.session) {
+            return Err(Rejection::stale("the session is over".to_string()));
+        }
+        let mut progress = self.backup_progress(plan);
+        if progress.begun.is_some_and(|(other, _)| other != maker) {
+            return Err(Rejection::conflict("another peer makes this backup".to_string()));
+        }
+        if progress.last.as_ref().map(|last| last.at) != after {
+            return Err(Rejection::stale("this backup was made meanwhile".to_string()));
+        }
+        progress.begun = Some((maker, self.globals.clock.wall));
+        self.backups.by_plan.insert(plan.clone(), progress);
+        Ok(())
+    }
+
+    fn end_backup(
+        &mut self,
+        plan: &Name,
+        maker: Executor,
+        result: &Result<StoredBackup, String>,
+    ) -> Result<(), Rejection> {
+        let mut progress = self.backup_progress(plan);
+        let Some((_, at)) = progress.begun.take().filter(|(begun_by, _)| *begun_by == maker) else {
+            return Err(Rejection::stale("this session makes no backup of this plan".to_string()));
+        };
+        let bounded = |text: &String| text[..text.floor_char_boundary(TEXT_BYTES_MAX)].to_string();
+        let peer = self.peer(maker.peer).map(|peer| peer.name.clone()).unwrap_or_default();
+        match result {
+            Ok(StoredBackup { location, bytes, warning }) => {
+                let (location, warning) = (bounded(location), warning.as_ref().map(bounded));
+                let stored = StoredBackup { location, bytes: *bytes, warning };
+                progress.last = Some(GoodBackup { at, peer, stored });
+                progress.failure = None;
+            }
+            Err(why) => {
+                progress.failure =
+                    Some((self.globals.clock.wall, bounded(&format!("on peer {peer}: {why}"))));
+            }
+        }
+        self.backups.by_plan.insert(plan.clone(), progress);
+        Ok(())
+    }
+
+    /// A plan with a new place has no backup there yet. After any other change, one that has failed is tried again at once.
+    pub(crate) fn backup_plan_changed(
+        &mut self,
+        name: &Name,
+        before: Option<&Arc<Object>>,
+        after: Option<&Arc<Object>>,
+    ) {
+        let plans = before.and_then(|it| it.spec.get()).zip(after.and_then(|it| it.spec.get()));
+        if !plans.is_some_and(|(before, after)| BackupPlan::has_place_of(before, after)) {
+            self.backups.by_plan.remove(name);
+        } else if let Some(progress) = self.backups.by_plan.get_mut(name) {
+            progress.failure = None;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+    use crate::testing::{Driver, backup_plan, name};
+    use rscaler_command::{Command, RejectionKind};
+    use rscaler_model::PeerId;
+
+    fn with_plan() -> Driver {
+        let mut driver = Driver::with_peers(3);
+        driver.put("daily", backup_plan("/a"));
+        driver
+    }
+
+    fn maker(driver: &Driver, peer: u64) -> Executor {
+        Executor { peer: PeerId(peer), session: driver.alive[&PeerId(peer)] }
+    }
+
+    fn begin(driver: &mut Driver, peer: u64, after: Option<Timestamp>) -> Result<(), RejectionKind> {
+        let change = BackupChange::Begin { plan: name("daily"), maker: maker(driver, peer), after };
+        driver.apply(Command::Backup(change)).map(drop).map_err(|rejection| rejection.kind)
+    }
+
+    fn end(driver: &mut Driver, maker: Executor, failure: Option<&str>) -> bool {
+        let stored = StoredBackup { location: "/a/1".to_string(), bytes: 9, warning: None };
+        let result = failure.map_or(Ok(stored), |why| Err(why.to_string()));
+        driver.apply(Command::Backup(BackupChange::End { plan: name("daily"), maker, result })).is_ok()
+    }
+
+    #[test]
+    fn only_one_peer_makes_a_backup() {
+        let mut driver = with_plan();
+        let (first, second) = (maker(&driver, 1), maker(&driver, 2));
+        let began = driver.state.clock().wall;
+        begin(&mut driver, 1, None).unwrap();
+        driver.pass(5_000);
+        driver.restart();
+        assert_eq!(begin(&mut driver, 2, None), Err(RejectionKind::Conflict));
+        assert!(!end(&mut driver, second, None));
+        assert!(end(&mut driver, first, None));
+        assert_eq!(driver.state.last_backup(), Some(began));
+        assert_eq!(begin(&mut driver, 2, None), Err(RejectionKind::Stale), "it has not heard of it yet");
+        begin(&mut driver, 2, Some(began)).unwrap();
+    }
+
+    #[test]
+    fn another_peer_makes_the_backup_of_one_that_is_lost() {
+        let mut driver = with_plan();
+        let lost = maker(&driver, 1);
+        begin(&mut driver, 1, None).unwrap();
+        driver.alive.remove(&PeerId(1));
+        driver.pass(60_000);
+        begin(&mut driver, 2, None).unwrap();
+        assert!(!end(&mut driver, lost, None));
+        assert_eq!(driver.state.last_backup(), None);
+    }
+
+    #[test]
+    fn a_failure_leaves_the_last_good_backup_and_a_new_place_has_none() {
+        let mut driver = with_plan();
+        let (first, began) = (maker(&driver, 1), driver.state.clock().wall);
+        begin(&mut driver, 1, None).unwrap();
+        end(&mut driver, first, None);
+        begin(&mut driver, 1, Some(began)).unwrap();
+        end(&mut driver, first, Some(&"é".repeat(9_000)));
+        let (_, why) = driver.state.backup_progress(&name("daily")).failure.unwrap();
+        assert!(why.len() <= TEXT_BYTES_MAX);
+        assert_eq!(driver.state.last_backup(), Some(began));
+        driver.put("daily", backup_plan("/b"));
+        assert_eq!(driver.state.backup_progress(&name("daily")), BackupProgress::default());
+    }
+}

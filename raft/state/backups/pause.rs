@@ -1,0 +1,77 @@
+//! A control plane that was restored paused. It shows its data and takes changes, but gives no peer any work, and decides nothing.
+//! Only a restore pauses it, so peers can wait for its end once, when they start.
+
+use crate::State;
+use rscaler_command::{Outcome, Rejection, Reply};
+use rscaler_model::{EventKind, Origin, level};
+
+impl State {
+    /// Whether it must not contact hosts, clouds, stores and receivers.
+    #[doc(hidden)]
+    pub fn is_plane_paused(&self) -> bool {
+        self.globals.is_paused
+    }
+
+    /// Pauses a restored state. Like [`State::refound`], this happens before the first entry.
+    #[doc(hidden)]
+    pub fn pause_plane(&mut self) {
+        // An older peer would work, so it must not join.
+        self.remember_level(level::BACKUPS);
+        self.globals.is_paused = true;
+        self.globals_changed.set();
+    }
+
+    /// Refuses what a paused control plane must not do.
+    ///
+    /// # Errors
+    /// A conflict that says how to end the pause.
+    #[doc(hidden)]
+    pub fn check_not_paused(&self) -> Result<(), Rejection> {
+        if !self.is_plane_paused() {
+            return Ok(());
+        }
+        let message = "this control plane was restored paused, and contacts nothing until `rscaler resume`";
+        Err(Rejection::conflict(message.to_string()))
+    }
+
+    pub(crate) fn resume_plane(&mut self, origin: &Origin) -> Outcome {
+        if !std::mem::take(&mut self.globals.is_paused) {
+            return Ok(Reply::Done);
+        }
+        // The samples that are missing because of the pause must not fire triggers.
+        self.globals.resumed = self.globals.clock.wall;
+        self.globals_changed.set();
+        let first = self.peers().next().map(|(peer, _)| peer);
+        if let Some(first) = first {
+            let message = "the paused control plane was resumed".to_string();
+            self.record(origin.clone(), EventKind::PeerChanged(first), message);
+        }
+        self.rebalance();
+        self.dispatch();
+        Ok(Reply::Done)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use crate::testing::{Driver, name, schedule};
+    use rscaler_command::Command;
+
+    #[test]
+    fn a_paused_control_plane_gives_no_work_until_it_is_resumed() {
+        let mut driver = Driver::with_peers(1);
+        driver.state.pause_plane();
+        driver.fleet(&["web01"]);
+        driver.put("nightly", schedule(|_| ()));
+        driver.pass(5_000);
+        driver.restart();
+        assert_eq!(driver.state.assignments().count(), 0);
+        let refused = driver.apply(Command::ExecuteSchedule(name("nightly"))).unwrap_err();
+        assert!(refused.message.contains("rscaler resume"), "{refused:?}");
+
+        driver.apply(Command::Resume).unwrap();
+        assert_eq!(driver.state.assignments().count(), 1);
+        driver.apply(Command::ExecuteSchedule(name("nightly"))).unwrap();
+    }
+}

@@ -1,0 +1,311 @@
+//! A bucket of S3 as a destination. A backup is uploaded in parts, so it needs no room on the peer's disk.
+
+use std::io;
+use std::time::{Duration, SystemTime};
+
+use anyhow::{Context as _, anyhow, bail};
+use async_trait::async_trait;
+use base64::Engine as _;
+use bytes::{Bytes, BytesMut};
+use futures::stream::BoxStream;
+use futures::{StreamExt, TryStreamExt};
+use reqwest::{Client, RequestBuilder, Response, StatusCode, Url, redirect};
+use rscaler_handle::Handle;
+use rscaler_model::{BackupBucket, Kind, Name};
+use rusty_s3::actions::{CreateMultipartUpload, ListObjectsV2};
+use rusty_s3::{Credentials, S3Action, UrlStyle};
+use tokio::sync::Mutex;
+use tokio::time::{Instant, sleep};
+
+use crate::Pieces;
+use crate::store::Destination;
+
+/// The size of the first parts. It doubles after each [`PARTS_OF_A_SIZE`], because S3 takes 10,000 parts.
+const PART_BYTES: usize = 8 << 20;
+const PARTS_OF_A_SIZE: usize = 2_000;
+const PARTS_MAX: usize = 10_000;
+/// How long a signed request is valid.
+const SIGNED_FOR: Duration = Duration::from_secs(900);
+/// The keys of an instance's role are valid for at least five minutes.
+const KEYS_KEPT_FOR: Duration = Duration::from_secs(120);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a part may take, or the service may be silent.
+const READ_TIMEOUT: Duration = Duration::from_secs(300);
+const TRIES: u32 = 4;
+/// The largest answer, other than a backup.
+const ANSWER_BYTES_MAX: usize = 4 << 20;
+/// Each page has up to 1,000 names.
+const PAGES_MAX: usize = 100;
+
+pub(crate) struct Bucket {
+    http: Client,
+    bucket: rusty_s3::Bucket,
+    prefix: String,
+    /// The text of the plan's `credentials`.
+    credentials: Option<String>,
+    /// The keys, and when they were found.
+    keys: Mutex<Option<(Credentials, Instant)>>,
+}
+
+impl Bucket {
+    pub(crate) fn new(handle: &Handle, plan: &Name, bucket: &BackupBucket) -> anyhow::Result<Bucket> {
+        let open = |it| rscaler_inventory::credential(handle, Kind::BackupPlan, plan, "credentials", it);
+        let credentials = bucket.credentials.as_ref().map(open).transpose()?;
+        let ca = bucket.ca.as_ref().map(|ca| rscaler_inventory::bytes(handle, ca, |_| ())).transpose()?;
+        let http = Client::builder()
+            .tls_backend_preconfigured(
+                rscaler_trust::named(ca.as_deref()).map_err(|why| anyhow!("`ca`: {why}"))?,
+            )
+            // S3 redirects to another region, for which the signature is not valid.
+            .redirect(redirect::Policy::none())
+            .connect_timeout(CONNECT_TIMEOUT)
+            .read_timeout(READ_TIMEOUT)
+            .build()?;
+        let (bucket, prefix) = (locate(bucket)?, bucket.prefix.clone());
+        Ok(Bucket { http, bucket, prefix, credentials, keys: Mutex::default() })
+    }
+
+    fn key(&self, name: &str) -> String {
+        format!("{}{name}", self.prefix)
+    }
+
+    async fn keys(&self) -> anyhow::Result<Credentials> {
+        let mut kept = self.keys.lock().await;
+        if let Some((keys, _)) = kept.as_ref().filter(|(_, found)| found.elapsed() < KEYS_KEPT_FOR) {
+            return Ok(keys.clone());
+        }
+        let found = rscaler_providers::account_keys(self.bucket.region(), self.credentials.as_deref()).await;
+        let found = found.map_err(anyhow::Error::msg)?;
+        let keys = match found.session_token {
+            Some(token) => Credentials::new_with_token(found.access_key_id, found.secret_access_key, token),
+            None => Credentials::new(found.access_key_id, found.secret_access_key),
+        };
+        Ok(kept.insert((keys, Instant::now())).0.clone())
+    }
+
+    /// Sends the request that `sign` makes. It is repeated if the network or the service fails.
+    async fn send(&self, sign: &(dyn Fn(&Credentials) -> RequestBuilder + Sync)) -> anyhow::Result<Response> {
+        let mut tried = 0;
+        loop {
+            tried += 1;
+            let (error, may_pass) = match sign(&self.keys().await?).send().await {
+                Ok(response) if response.status().is_success() => return Ok(response),
+                Ok(response) => {
+                    let status = response.status();
+                    let may_pass = status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS;
+                    (refusal(status, &text(response).await.unwrap_or_default()), may_pass)
+                }
+                // The URL has the signature, and every viewer can read why a backup has failed.
+                Err(error) => (error.without_url().into(), true),
+            };
+            if !may_pass || tried == TRIES {
+                return Err(error);
+            }
+            sleep(Duration::from_millis(250) * 2u32.pow(tried)).await;
+        }
+    }
+
+    /// The library's own request has `uploads=1`. AWS's clients send no value, and some services take only that.
+    fn create_url(&self, keys: &Credentials, key: &str) -> Url {
+        rusty_s3::signing::sign(
+            &SystemTime::now().try_into().unwrap_or_default(),
+            rusty_s3::Method::Post,
+            self.bucket.object_url(key),
+            keys.key(),
+            keys.secret(),
+            keys.token(),
+            self.bucket.region(),
+            SIGNED_FOR.as_secs(),
+            [("uploads", "")].into_iter(),
+            std::iter::empty(),
+        )
+    }
+
+    async fn upload(
+        &self,
+        key: &str,
+        id: &str,
+        mut pieces: BoxStream<'_, io::Result<Bytes>>,
+    ) -> anyhow::Result<()> {
+        let (mut part, mut tags) = (BytesMut::new(), Vec::new());
+        while let Some(piece) = pieces.try_next().await.context("the peer can't read its data")? {
+            part.extend_from_slice(&piece);
+            let part_bytes = PART_BYTES << (tags.len() / PARTS_OF_A_SIZE);
+            // Some services want parts of equal size.
+            while part.len() > part_bytes {
+                tags.push(
+                    self.upload_part(key, id, tags.len() + 1, part.split_to(part_bytes).freeze()).await?,
+                );
+            }
+        }
+        tags.push(self.upload_part(key, id, tags.len() + 1, part.freeze()).await?);
+        let complete = |keys: &Credentials| {
+            let action =
+                self.bucket.complete_multipart_upload(Some(keys), key, id, tags.iter().map(String::as_str));
+            self.http
+                .post(action.sign(SIGNED_FOR))
+                .header("content-type", "application/xml")
+                .body(action.body())
+        };
+        // This answer begins before the work is done, so it can have status 200 and an error.
+        let answer = text(self.send(&complete).await?).await?;
+        if answer.contains("<Error>") {
+            return Err(refusal(StatusCode::OK, &answer));
+        }
+        Ok(())
+    }
+
+    /// Returns the ETag of the part.
+    async fn upload_part(&self, key: &str, id: &str, number: usize, part: Bytes) -> anyhow::Result<String> {
+        if number > PARTS_MAX {
+            bail!("it has more than {PARTS_MAX} parts");
+        }
+        let number = u16::try_from(number)?;
+        // A bucket with Object Lock takes no part without this.
+        let md5 = base64::engine::general_purpose::STANDARD.encode(md5::compute(&part).0);
+        let put = |keys: &Credentials| {
+            let mut action = self.bucket.upload_part(Some(keys), key, number, id);
+            action.headers_mut().insert("content-md5", md5.clone());
+            self.http.put(action.sign(SIGNED_FOR)).header("content-md5", &md5).body(part.clone())
+        };
+        let response = self.send(&put).await?;
+        Ok(response.headers().get("etag").context("the answer has no ETag")?.to_str()?.to_string())
+    }
+}
+
+#[async_trait]
+impl Destination for Bucket {
+    fn location(&self, name: &str) -> String {
+        format!("s3://{}/{}", self.bucket.name(), self.key(name))
+    }
+
+    async fn write(
+        &self,
+        name: &str,
+        pieces: BoxStream<'_, io::Result<Bytes>>,
+    ) -> anyhow::Result<Option<String>> {
+        let key = &self.key(name);
+        let create =
+            |keys: &Credentials| self.http.post(self.create_url(keys, key)).header("content-length", 0);
+        let created = CreateMultipartUpload::parse_response(&text(self.send(&create).await?).await?);
+        let created = created.map_err(|_| anyhow!("the answer is not one of S3"))?;
+        let id = created.upload_id();
+        let uploaded = self.upload(key, id, pieces).await;
+        if uploaded.is_err() {
+            let abort = |keys: &Credentials| {
+                self.http.delete(self.bucket.abort_multipart_upload(Some(keys), key, id).sign(SIGNED_FOR))
+            };
+            let _ = self.send(&abort).await;
+        }
+        uploaded.map(|()| None)
+    }
+
+    async fn read(&self, name: &str) -> anyhow::Result<Pieces> {
+        let key = &self.key(name);
+        let get =
+            |keys: &Credentials| self.http.get(self.bucket.get_object(Some(keys), key).sign(SIGNED_FOR));
+        let pieces = self.send(&get).await?.bytes_stream();
+        Ok(pieces.map_err(|error| io::Error::other(error.without_url())).boxed())
+    }
+
+    async fn list(&self, start: &str) -> anyhow::Result<Vec<String>> {
+        let (mut names, mut token) = (Vec::new(), None::<String>);
+        for _ in 0..PAGES_MAX {
+            let list = |keys: &Credentials| {
+                let mut action = self.bucket.list_objects_v2(Some(keys));
+                action.with_prefix(self.key(start));
+                // Our keys need no encoding, and services differ in what they encode.
+                action.query_mut().remove("encoding-type");
+                if let Some(token) = &token {
+                    action.with_continuation_token(token.clone());
+                }
+                self.http.get(action.sign(SIGNED_FOR))
+            };
+            let page = ListObjectsV2::parse_response(&text(self.send(&list).await?).await?)?;
+            let keys = page.contents.iter().map(|object| &object.key);
+            names.extend(keys.filter_map(|key| key.strip_prefix(&self.prefix)).map(str::to_string));
+            token = page.next_continuation_token;
+            if token.is_none() {
+                return Ok(names);
+            }
+        }
+        bail!("too many keys begin with `{}`", self.key(start))
+    }
+
+    async fn delete(&self, name: &str) -> anyhow::Result<()> {
+        let key = &self.key(name);
+        let delete = |keys: &Credentials| {
+            self.http.delete(self.bucket.delete_object(Some(keys), key).sign(SIGNED_FOR))
+        };
+        self.send(&delete).await.map(drop)
+    }
+}
+
+fn locate(bucket: &BackupBucket) -> anyhow::Result<rusty_s3::Bucket> {
+    let BackupBucket { name, region, .. } = bucket;
+    let (endpoint, style) = match &bucket.endpoint_url {
+        Some(url) => (format!("{}/", url.trim_end_matches('/')), UrlStyle::Path),
+        None => {
+            let domain = if region.starts_with("cn-") { "amazonaws.com.cn" } else { "amazonaws.com" };
+            // AWS's certificate does not cover a name with dots.
+            let style = if name.contains('.') { UrlStyle::Path } else { UrlStyle::VirtualHost };
+            (format!("https://s3.{region}.{domain}/"), style)
+        }
+    };
+    let endpoint = endpoint.parse().context("`endpoint_url`")?;
+    rusty_s3::Bucket::new(endpoint, style, name.clone(), region.clone()).context("`endpoint_url`")
+}
+
+async fn text(mut response: Response) -> anyhow::Result<String> {
+    let mut bytes = Vec::new();
+    while let Some(chunk) = response.chunk().await.map_err(reqwest::Error::without_url)? {
+        bytes.extend_from_slice(&chunk);
+        if bytes.len() > ANSWER_BYTES_MAX {
+            bail!("the answer is too large");
+        }
+    }
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+/// Takes only the code and the message of an error. Its other elements may repeat the request with its token.
+fn refusal(status: StatusCode, answer: &str) -> anyhow::Error {
+    let element = |name| answer.split_once(&format!("<{name}>"))?.1.split_once('<').map(|(text, _)| text);
+    match (element("Code"), element("Message")) {
+        (Some(code @ "PermanentRedirect"), _) => anyhow!("{code}: the bucket is in another `region`"),
+        (Some(code), Some(message)) => anyhow!("{code}: {message}"),
+        (Some(code), None) => anyhow!("{code}"),
+        (None, _) => anyhow!("the service answered {status}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn a_bucket_is_found_at_aws_and_elsewhere() {
+        for (name, region, endpoint, expected) in [
+            ("ours", "eu-west-1", None, "https://ours.s3.eu-west-1.amazonaws.com/"),
+            ("ours.eu", "eu-west-1", None, "https://s3.eu-west-1.amazonaws.com/ours.eu/"),
+            ("ours", "cn-north-1", None, "https://ours.s3.cn-north-1.amazonaws.com.cn/"),
+            ("ours", "auto", Some("https://example.com:9000/s3"), "https://example.com:9000/s3/ours/"),
+        ] {
+            let bucket = BackupBucket {
+                name: name.to_string(),
+                prefix: String::new(),
+                region: region.to_string(),
+                endpoint_url: endpoint.map(str::to_string),
+                credentials: None,
+                ca: None,
+            };
+            assert_eq!(locate(&bucket).unwrap().base_url().as_str(), expected);
+        }
+    }
+
+    #[test]
+    fn a_refusal_does_not_repeat_the_request() {
+        let answer = "<Error><Code>ExpiredToken</Code><Message>It has expired.</Message><Token-0>hunter2</Token-0></Error>";
+        assert_eq!(refusal(StatusCode::BAD_REQUEST, answer).to_string(), "ExpiredToken: It has expired.");
+    }
+}

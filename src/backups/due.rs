@@ -1,0 +1,52 @@
+//! When a plan needs a backup. Times that were missed get one backup together.
+
+use std::time::Duration;
+
+use rscaler_model::{BackupPlan, Timestamp};
+use rscaler_state::BackupProgress;
+use rscaler_types::cron::Calendar;
+
+/// A backup that has failed is tried again after this time, or at the plan's next time if that comes first.
+const RETRY_AFTER: Duration = Duration::from_secs(300);
+
+pub(crate) fn is_due(plan: &BackupPlan, progress: &BackupProgress, now: Timestamp) -> bool {
+    let has_time_since = |last: Timestamp| {
+        // The clock was set back, or this peer does not know the time zone. A backup too many does less harm than none.
+        let Ok(calendar) = Calendar::new(&plan.times) else { return now.since(last) >= rscaler_model::DAY };
+        last > now || calendar.after(last).next().is_some_and(|next| next <= now)
+    };
+    match (&progress.failure, &progress.last) {
+        (Some((failed, _)), _) => now.since(*failed) >= RETRY_AFTER || has_time_since(*failed),
+        (None, Some(last)) => has_time_since(last.at),
+        (None, None) => true,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rscaler_command::StoredBackup;
+    use rscaler_model::{BackupDestination, Times};
+    use rscaler_state::GoodBackup;
+
+    use super::*;
+
+    fn minute(minutes: i64) -> Timestamp {
+        Timestamp(minutes * 60_000)
+    }
+
+    #[test]
+    fn a_backup_is_due_at_first_at_each_time_and_soon_after_a_failure() {
+        let times = Times::Every(Duration::from_secs(3600));
+        let plan = BackupPlan { times, keep: 1, destination: BackupDestination::Directory(None) };
+        let mut progress = BackupProgress::default();
+        assert!(is_due(&plan, &progress, minute(70)));
+
+        let stored = StoredBackup { location: String::new(), bytes: 0, warning: None };
+        progress.last = Some(GoodBackup { at: minute(70), peer: String::new(), stored });
+        let due = [70, 119, 120, 9_000, 10].map(|now| is_due(&plan, &progress, minute(now)));
+        assert_eq!(due, [false, false, true, true, true]);
+
+        progress.failure = Some((minute(121), String::new()));
+        assert_eq!([125, 126].map(|now| is_due(&plan, &progress, minute(now))), [false, true]);
+    }
+}

@@ -1,0 +1,150 @@
+//! Carries out backup plans.
+//!
+//! ```text
+//!  due ---> begun in the log ---> written ---> read back ---> older ones deleted ---> ended in the log
+//! ```
+//!
+//! - `due`: when a plan needs a backup. `names`: what its files are called.
+//! - `store`: the steps between the two entries, for any destination. `directory` and `bucket`: the destinations.
+
+mod bucket;
+mod directory;
+mod due;
+mod names;
+mod store;
+
+use std::io;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context as _, anyhow};
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use futures::stream::BoxStream;
+use rscaler_command::{BackupChange, Command, StoredBackup};
+use rscaler_handle::{Handle, SubmitError};
+use rscaler_model::{Actor, BackupDestination, BackupPlan, Executor, Name, Timestamp};
+use tokio::time::{sleep, timeout};
+use tracing::{debug, info, warn};
+
+use self::bucket::Bucket;
+use self::directory::Directory;
+use self::names::Names;
+use self::store::Destination;
+
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// How long one backup may take.
+const TIMEOUT: Duration = Duration::from_secs(12 * 3600);
+
+/// The bytes of a backup.
+pub type Pieces = BoxStream<'static, io::Result<Bytes>>;
+/// Begins a backup of all that was acknowledged, or says why that is impossible.
+pub type Source = Box<dyn Fn() -> BoxFuture<'static, Result<Pieces, String>> + Send + Sync>;
+
+/// Makes the backups that are due while this peer leads, one after the other.
+pub struct Maker {
+    /// The state, and the way into the log.
+    pub handle: Handle,
+    /// Where the bytes come from.
+    pub source: Source,
+    /// The id of the control plane.
+    pub control_plane: String,
+    /// The directory of plans that name no destination.
+    pub default_directory: PathBuf,
+    /// The free space that the peer needs on its disk.
+    pub needed_bytes: Box<dyn Fn() -> u64 + Send + Sync>,
+}
+
+impl Maker {
+    /// Never ends; cancel safe. The future is boxed so that its code is generated in this crate.
+    pub fn run(self) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            loop {
+                sleep(LOOK_EVERY).await;
+                let names = self
+                    .handle
+                    .read(|state| state.backup_plans().map(|(name, _)| name.clone()).collect::<Vec<_>>());
+                for name in &names {
+                    self.tend(name).await;
+                }
+            }
+        })
+    }
+
+    async fn tend(&self, name: &Name) {
+        let Some(maker) = self.begin(name).await else { return };
+        let result = tokio::select! {
+            result = timeout(TIMEOUT, self.make(name, maker)) => {
+                result.unwrap_or_else(|_| Err(anyhow!("it took more than 12 hours")))
+            }
+            () = self.until_lost(name, maker) => return warn!(plan = %name, "a backup is given up: it is no longer this peer's"),
+        };
+        let result = result.map_err(|error| format!("{error:#}"));
+        match &result {
+            Ok(StoredBackup { location, bytes, warning }) => {
+                info!(plan = %name, location, bytes, warning, "backup made")
+            }
+            Err(why) => warn!(plan = %name, why, "a backup has failed"),
+        }
+        let end = BackupChange::End { plan: name.clone(), maker, result };
+        while let Err(SubmitError::Engine(error)) = self.submit(maker, end.clone()).await {
+            debug!(plan = %name, %error, "the end of a backup is not recorded yet");
+            sleep(LOOK_EVERY).await;
+        }
+    }
+
+    /// Takes on the backup of a plan if it is due, and returns this peer's session.
+    async fn begin(&self, name: &Name) -> Option<Executor> {
+        let (peer, leads) = (self.handle.local(), self.handle.leadership().borrow().is_local());
+        let (maker, after) = self.handle.read(|state| {
+            let maker = Executor { peer, session: state.session(peer)?.epoch };
+            let (plan, progress) = (plan_of(state, name)?, state.backup_progress(name));
+            let is_ours = match progress.begun {
+                // An entry may have been applied although its answer was lost.
+                Some((begun_by, _)) => begun_by == maker,
+                None => leads && !state.is_plane_paused() && due::is_due(plan, &progress, state.clock().wall),
+            };
+            is_ours.then(|| (maker, progress.last.map(|last| last.at)))
+        })?;
+        self.submit(maker, BackupChange::Begin { plan: name.clone(), maker, after }).await.ok()?;
+        // The entry must be applied here, too, or the backup would seem lost.
+        self.handle.linearize().await.ok()?;
+        Some(maker)
+    }
+
+    async fn submit(&self, maker: Executor, change: BackupChange) -> Result<(), SubmitError> {
+        self.handle.submit(Actor::Peer(maker.peer), Command::Backup(change)).await.map(drop)
+    }
+
+    /// The plan, and when its backup began, as long as that belongs to `maker`.
+    fn held(&self, name: &Name, maker: Executor) -> Option<(BackupPlan, Timestamp)> {
+        self.handle.read(|state| {
+            let (_, began) = state.backup_progress(name).begun.filter(|(begun_by, _)| *begun_by == maker)?;
+            Some((plan_of(state, name)?.clone(), began))
+        })
+    }
+
+    async fn until_lost(&self, name: &Name, maker: Executor) {
+        while self.held(name, maker).is_some() {
+            sleep(LOOK_EVERY).await;
+        }
+    }
+
+    async fn make(&self, name: &Name, maker: Executor) -> anyhow::Result<StoredBackup> {
+        let (plan, began) = self.held(name, maker).context("it is no longer this peer's")?;
+        let names = Names::new(name, &self.control_plane);
+        let destination: Box<dyn Destination> = match &plan.destination {
+            BackupDestination::Directory(path) => {
+                let path = path.as_ref().map_or_else(|| self.default_directory.clone(), PathBuf::from);
+                Box::new(Directory::new(path, names.clone(), (self.needed_bytes)()))
+            }
+            BackupDestination::Bucket(bucket) => Box::new(Bucket::new(&self.handle, name, bucket)?),
+        };
+        let pieces = (self.source)().await.map_err(anyhow::Error::msg)?;
+        store::store(&*destination, &names, began, plan.keep as usize, pieces).await
+    }
+}
+
+fn plan_of<'a>(state: &'a rscaler_state::State, name: &Name) -> Option<&'a BackupPlan> {
+    state.spec(rscaler_model::Kind::BackupPlan, name)?.get()
+}

@@ -1,0 +1,68 @@
+//! The names of backups: `daily-20260131T030000Z-0a1b2c3d.backup`.
+//!
+//! They end with the start of the control plane's id, and only files with such names are ever deleted. So other plans, other control
+//! planes and a restored copy can share a destination.
+
+use rscaler_model::{Name, Timestamp};
+
+const TIME: &str = "%Y%m%dT%H%M%SZ";
+const ID_CHARS: usize = 8;
+
+/// The names of one plan in one control plane.
+#[derive(Clone)]
+pub(crate) struct Names {
+    start: String,
+    end: String,
+}
+
+impl Names {
+    pub(crate) fn new(plan: &Name, control_plane: &str) -> Names {
+        let id: String = control_plane.chars().take(ID_CHARS).collect();
+        Names { start: format!("{plan}-"), end: format!("-{id}.backup") }
+    }
+
+    /// What all of them begin with.
+    pub(crate) fn start(&self) -> &str {
+        &self.start
+    }
+
+    pub(crate) fn at(&self, time: Timestamp) -> String {
+        let time = jiff::Timestamp::from_millisecond(time.0).unwrap_or_default();
+        format!("{}{}{}", self.start, time.strftime(TIME), self.end)
+    }
+
+    pub(crate) fn has(&self, name: &str) -> bool {
+        let time = name.strip_prefix(&self.start).and_then(|rest| rest.strip_suffix(&self.end));
+        let parsed = time.and_then(|time| jiff::civil::DateTime::strptime(TIME, time).ok());
+        parsed.is_some_and(|parsed| time == Some(&parsed.strftime(TIME).to_string()))
+    }
+
+    /// Those of `all` that belong to the plan, oldest first.
+    pub(crate) fn among(&self, mut all: Vec<String>) -> Vec<String> {
+        all.retain(|name| self.has(name));
+        all.sort();
+        all
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn only_the_backups_of_the_same_plan_and_control_plane_are_its_own() {
+        let names = |plan, id| Names::new(&Name::new(plan).unwrap(), id);
+        let (own, time) = (names("daily", "0a1b2c3d4e"), Timestamp(1_769_828_400_000));
+        assert_eq!(own.at(time), "daily-20260131T030000Z-0a1b2c3d.backup");
+        assert!(own.has(&own.at(time)));
+        for other in [
+            names("daily-2", "0a1b2c3d4e").at(time),
+            names("daily", "ffffffff4e").at(time),
+            own.at(time) + ".saved",
+            "daily-before-upgrade-0a1b2c3d.backup".to_string(),
+        ] {
+            assert!(!own.has(&other), "{other}");
+        }
+    }
+}

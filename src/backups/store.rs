@@ -1,0 +1,83 @@
+//! Stores one backup: writes it, reads it back, and only then deletes older ones.
+
+use std::io;
+
+use anyhow::{Context as _, ensure};
+use async_trait::async_trait;
+use bytes::Bytes;
+use futures::stream::BoxStream;
+use futures::{StreamExt, TryStreamExt};
+use ring::digest::{Context as Hasher, SHA256};
+use rscaler_command::StoredBackup;
+use rscaler_model::Timestamp;
+
+use crate::Pieces;
+use crate::names::Names;
+
+/// A place for backups.
+#[async_trait]
+pub(crate) trait Destination: Send + Sync {
+    /// Where people find the backup of this name.
+    fn location(&self, name: &str) -> String;
+    /// Writes a backup, which gets its name only when it is whole. Returns a warning if there is one.
+    async fn write(
+        &self,
+        name: &str,
+        pieces: BoxStream<'_, io::Result<Bytes>>,
+    ) -> anyhow::Result<Option<String>>;
+    async fn read(&self, name: &str) -> anyhow::Result<Pieces>;
+    /// Names that include all that begin with `start`.
+    async fn list(&self, start: &str) -> anyhow::Result<Vec<String>>;
+    async fn delete(&self, name: &str) -> anyhow::Result<()>;
+}
+
+pub(crate) async fn store(
+    destination: &dyn Destination,
+    names: &Names,
+    began: Timestamp,
+    keep: usize,
+    pieces: Pieces,
+) -> anyhow::Result<StoredBackup> {
+    let name = names.at(began);
+    let location = destination.location(&name);
+    let (mut written, mut bytes) = (Hasher::new(&SHA256), 0);
+    let pieces = pieces.inspect_ok(|piece| {
+        written.update(piece);
+        bytes += piece.len() as u64;
+    });
+    let warning = destination.write(&name, pieces.boxed()).await;
+    let warning = warning.with_context(|| format!("cannot write {location}"))?;
+    if let Err(error) = read_back(destination, &name, written).await {
+        // Nobody must take it for a good one, and it must not push one out.
+        let _ = destination.delete(&name).await;
+        return Err(error.context(format!("cannot read {location} back")));
+    }
+    let left_over = delete_older(destination, names, &name, keep).await.err();
+    let left_over = left_over.map(|error| format!("older backups can't be deleted: {error:#}"));
+    Ok(StoredBackup { location, bytes, warning: warning.or(left_over) })
+}
+
+async fn read_back(destination: &dyn Destination, name: &str, written: Hasher) -> anyhow::Result<()> {
+    let (mut pieces, mut read) = (destination.read(name).await?, Hasher::new(&SHA256));
+    while let Some(piece) = pieces.try_next().await? {
+        read.update(&piece);
+    }
+    ensure!(read.finish().as_ref() == written.finish().as_ref(), "it differs from what was written");
+    Ok(())
+}
+
+/// `newest` stays, even if a wrong clock has given others a later name.
+async fn delete_older(
+    destination: &dyn Destination,
+    names: &Names,
+    newest: &str,
+    keep: usize,
+) -> anyhow::Result<()> {
+    let mut others = names.among(destination.list(names.start()).await?);
+    others.retain(|name| name != newest);
+    let too_many = (others.len() + 1).saturating_sub(keep);
+    for name in others.iter().take(too_many) {
+        destination.delete(name).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,32 @@
+//! Holds back the loops that contact other systems while the control plane is paused.
+
+use std::time::Duration;
+
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use rscaler_handle::Handle;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+const LOOK_EVERY: Duration = Duration::from_millis(200);
+
+/// Runs `work` once the control plane is not paused, unless `stop` comes first.
+pub(super) fn after(
+    handle: &Handle,
+    stop: &CancellationToken,
+    work: impl Future<Output = ()> + Send + 'static,
+) -> BoxFuture<'static, ()> {
+    let (handle, stop) = (handle.clone(), stop.clone());
+    let resumed = async move {
+        // A peer that joins has no state at first, so it does not know yet.
+        while handle.read(|state| state.peers().next().is_none() || state.is_plane_paused()) {
+            sleep(LOOK_EVERY).await;
+        }
+    };
+    let held_back = async move {
+        if stop.run_until_cancelled(resumed).await.is_some() {
+            work.await;
+        }
+    };
+    held_back.boxed()
+}

@@ -1,0 +1,137 @@
+//! The peers make backups by themselves, and tell when these or the saved keyring would not help.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use rscaler_test_support::ec2::{Moto, values};
+use rscaler_test_support::plane::{Plane, http_client};
+use rscaler_test_support::wait::until;
+
+const PATIENCE: Duration = Duration::from_secs(60);
+
+/// Waits until the state of the first plan is as wanted.
+async fn plan(plane: &Plane, what: &str, is_wanted: impl Fn(&Value) -> bool) -> Value {
+    until(what, PATIENCE, || async {
+        let plan = plane.get("backups").await.map_err(|(_, body)| body)?["plans"][0].clone();
+        if is_wanted(&plan) { Ok(plan) } else { Err(plan) }
+    })
+    .await
+}
+
+async fn backup_after(plane: &Plane, before: &Value) -> Value {
+    plan(plane, "a new backup", |plan| plan["last"] != *before).await["last"].clone()
+}
+
+/// The status and the message of each finding of `doctor` about backups.
+fn findings(plane: &Plane) -> String {
+    let report: Value = serde_json::from_slice(&plane.cli(&["doctor", "-o", "json"]).stdout).unwrap();
+    let found = report["findings"].as_array().unwrap().iter().filter(|it| it["check"] == "backups");
+    found
+        .map(|it| format!("{}: {}\n", it["status"].as_str().unwrap(), it["message"].as_str().unwrap()))
+        .collect()
+}
+
+fn files(directory: &Path) -> BTreeSet<String> {
+    let entries = std::fs::read_dir(directory).into_iter().flatten();
+    entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_peer_makes_each_backup_and_another_goes_on_if_it_dies() {
+    let mut plane = Plane::start(3).await;
+    assert!(findings(&plane).starts_with("warning: no backup is known"));
+    plane.apply("{kind: cluster, name: web}\n---\n{kind: backup-plan, name: often, every: 3s, keep: 100}");
+    let first = backup_after(&plane, &Value::Null).await;
+    let second = backup_after(&plane, &first).await;
+
+    let leader = plane.leader().await;
+    plane.peers[leader].kill();
+    let dead = plane.peers[leader].name.clone();
+    let is_of_another =
+        |plan: &Value| plan["last"]["peer"] != dead && plan["last"]["at"].as_str() > second["at"].as_str();
+    let last = plan(&plane, "a backup of another peer", is_of_another).await["last"].clone();
+    // The times of a plan are multiples of its interval. Two backups within one would be for the same time.
+    let all = plane.peers.iter().flat_map(|peer| files(&peer.data.join("backups")));
+    let times = all.filter(|name| name.ends_with(".backup")).map(|name| {
+        let time =
+            jiff::civil::DateTime::strptime("%Y%m%dT%H%M%SZ", name.split('-').nth(1).unwrap()).unwrap();
+        time.in_tz("UTC").unwrap().timestamp().as_second() / 3
+    });
+    let times: Vec<i64> = times.collect();
+    assert!(times.len() >= 3 && times.iter().collect::<BTreeSet<_>>().len() == times.len(), "{times:?}");
+
+    plane.peers[leader].restart();
+    plane.ready(leader).await;
+    assert!(findings(&plane).starts_with("ok: last good backup: "));
+    assert!(plane.cli_ok(&["status"]).contains("/backups/often-"));
+    let metrics =
+        http_client().build().unwrap().get(plane.peers[0].url() + "/metrics").bearer_auth(&plane.token);
+    assert!(metrics.send().await.unwrap().text().await.unwrap().contains("\nrscaler_backup_age_seconds "));
+    let restored = Plane::restore(&plane, Path::new(last["location"].as_str().unwrap())).await;
+    restored.get("clusters/web").await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn backups_go_to_a_bucket_and_a_failure_is_told() {
+    let (plane, moto) = (Plane::start(1).await, Moto::start());
+    // So that the backup has more than one part.
+    let mut noise = vec![0; 450_000];
+    for number in 0..20 {
+        rand::fill(&mut noise[..]);
+        let content = base64::Engine::encode(&base64::engine::general_purpose::STANDARD, &noise);
+        plane.post("files", json!({"name": format!("f{number}"), "content": content})).await.unwrap();
+    }
+    let keys = r#"{"access_key_id": "test", "secret_access_key": "hunter2"}"#;
+    let document = |every: &str| {
+        let document = json!({
+            "kind": "backup-plan", "name": "s3", "every": every, "keep": 2,
+            "bucket": "safe", "prefix": "rscaler/", "endpoint_url": moto.url(), "credentials": keys,
+        });
+        document.to_string()
+    };
+    plane.apply(&document("1d"));
+    let failed = plan(&plane, "the failure", |plan| plan["failure"].is_string()).await;
+    assert!(failed["failure"].as_str().unwrap().contains("NoSuchBucket"), "{failed}");
+    assert!(findings(&plane).starts_with("failed: plan `s3` has failed on peer p1: cannot write s3://safe/"));
+    assert!(!plane.get("backup-plans/s3").await.unwrap().to_string().contains("hunter2"));
+
+    moto.s3("PUT", "/safe").await;
+    moto.s3("PUT", "/safe/rscaler/s3-notes").await;
+    plane.apply(&document("1s"));
+    let mut last = Value::Null;
+    for _ in 0..3 {
+        last = backup_after(&plane, &last).await;
+    }
+    plane.apply(&document("366d"));
+    let last = plan(&plane, "the last one to end", |plan| plan["running"] == false).await["last"].clone();
+    assert!(last["bytes"].as_u64().unwrap() > 8 << 20, "{last}");
+    let key = last["location"].as_str().unwrap().strip_prefix("s3://safe/").unwrap();
+    let keys = values(std::str::from_utf8(&moto.s3("GET", "/safe?list-type=2").await).unwrap(), "Key");
+    assert_eq!(keys[1..], [key, "rscaler/s3-notes"]);
+
+    let (file, keyring) = (plane.path("fetched"), plane.peers[0].data.join("keyring"));
+    std::fs::write(&file, moto.s3("GET", &format!("/safe/{key}")).await).unwrap();
+    plane.cli_ok(&["backup", "--verify", file.to_str().unwrap(), "--keyring", keyring.to_str().unwrap()]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn doctor_tells_when_the_saved_keyring_no_longer_opens_backups() {
+    let plane = Plane::start(1).await;
+    let saved = plane.path("saved");
+    let save = || std::fs::copy(plane.peers[0].data.join("keyring"), &saved).unwrap();
+    let confirm = || plane.cli(&["backup", "--confirm-keyring", saved.to_str().unwrap()]);
+    plane.cli_ok(&["backup", plane.path("by-hand").to_str().unwrap()]);
+    save();
+    assert!(confirm().status.success());
+    assert!(findings(&plane).ends_with("ago, by hand\n"));
+
+    plane.cli_ok(&["peers", "rotate-keys"]);
+    assert!(findings(&plane).contains("failed: the saved keyring does not open new backups"));
+    assert!(String::from_utf8_lossy(&confirm().stderr).contains("lacks key 2"));
+    save();
+    assert!(confirm().status.success());
+    assert!(!findings(&plane).contains("keyring"));
+}
