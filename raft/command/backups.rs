@@ -26,7 +26,7 @@ pub enum BackupChange {
         /// The backup, or why there is none.
         result: Result<StoredBackup, String>,
     },
-    /// A client has received a whole backup.
+    /// A client has written a whole backup.
     Downloaded,
     /// A person has shown a copy of the keyring that has the key of this number.
     KeyringSaved(u32),

@@ -412,6 +412,7 @@ pub(crate) fn family() -> Vec<Entry> {
         last: Some(super::GoodBackup { at: Timestamp(7), peer: "p3".to_string(), stored }),
         failure: Some((Timestamp(8), "why".to_string())),
         begun: Some((Executor { peer: PeerId(3), session: 5 }, Timestamp(9))),
+        is_untried: true,
     };
     all.push(row("backups", prefix::BACKUPS, name("daily"), progress));
 

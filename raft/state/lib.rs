@@ -166,7 +166,7 @@ struct Globals {
     feature_level: u16,
     #[since(level::SLIPS)]
     deletion_delay: Option<DeletionDelay>,
-    /// When a client last received a whole backup.
+    /// When a client last wrote a whole backup.
     #[since(level::BACKUPS)]
     backup_downloaded: Option<Timestamp>,
     #[since(level::BACKUPS)]

@@ -37,6 +37,8 @@ const ANSWER_BYTES_MAX: usize = 4 << 20;
 /// Each page has up to 1,000 names.
 const PAGES_MAX: usize = 100;
 
+const NOT_S3: &str = "the answer is not one of S3: check `endpoint_url`, which must not name the bucket";
+
 pub(crate) struct Bucket {
     http: Client,
     bucket: rusty_s3::Bucket,
@@ -92,8 +94,8 @@ impl Bucket {
                 Ok(response) if response.status().is_success() => return Ok(response),
                 Ok(response) => {
                     let status = response.status();
-                    let may_pass = status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS;
-                    (refusal(status, &text(response).await.unwrap_or_default()), may_pass)
+                    let answer = text(response).await.unwrap_or_default();
+                    (refusal(status, &answer), may_pass(status, &answer))
                 }
                 // The URL has the signature, and every viewer can read why a backup has failed.
                 Err(error) => (error.without_url().into(), true),
@@ -148,11 +150,16 @@ impl Bucket {
                 .body(action.body())
         };
         // This answer begins before the work is done, so it can have status 200 and an error.
-        let answer = text(self.send(&complete).await?).await?;
-        if answer.contains("<Error>") {
-            return Err(refusal(StatusCode::OK, &answer));
+        let mut tried = 0;
+        loop {
+            tried += 1;
+            let answer = text(self.send(&complete).await?).await?;
+            if !answer.contains("<Error>") {
+                return Ok(());
+            } else if tried == TRIES || !may_pass(StatusCode::OK, &answer) {
+                return Err(refusal(StatusCode::OK, &answer));
+            }
         }
-        Ok(())
     }
 
     /// Returns the ETag of the part.
@@ -188,7 +195,7 @@ impl Destination for Bucket {
         let create =
             |keys: &Credentials| self.http.post(self.create_url(keys, key)).header("content-length", 0);
         let created = CreateMultipartUpload::parse_response(&text(self.send(&create).await?).await?);
-        let created = created.map_err(|_| anyhow!("the answer is not one of S3"))?;
+        let created = created.map_err(|_| anyhow!(NOT_S3))?;
         let id = created.upload_id();
         let uploaded = self.upload(key, id, pieces).await;
         if uploaded.is_err() {
@@ -221,7 +228,8 @@ impl Destination for Bucket {
                 }
                 self.http.get(action.sign(SIGNED_FOR))
             };
-            let page = ListObjectsV2::parse_response(&text(self.send(&list).await?).await?)?;
+            let page = ListObjectsV2::parse_response(&text(self.send(&list).await?).await?);
+            let page = page.map_err(|_| anyhow!(NOT_S3))?;
             let keys = page.contents.iter().map(|object| &object.key);
             names.extend(keys.filter_map(|key| key.strip_prefix(&self.prefix)).map(str::to_string));
             token = page.next_continuation_token;
@@ -267,6 +275,14 @@ async fn text(mut response: Response) -> anyhow::Result<String> {
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
+/// Whether the same request may succeed later.
+fn may_pass(status: StatusCode, answer: &str) -> bool {
+    let has_code = |code| answer.contains(&format!("<Code>{code}</Code>"));
+    status.is_server_error()
+        || status == StatusCode::TOO_MANY_REQUESTS
+        || ["RequestTimeout", "InternalError", "SlowDown"].into_iter().any(has_code)
+}
+
 /// Takes only the code and the message of an error. Its other elements may repeat the request with its token.
 fn refusal(status: StatusCode, answer: &str) -> anyhow::Error {
     let element = |name| answer.split_once(&format!("<{name}>"))?.1.split_once('<').map(|(text, _)| text);
@@ -307,5 +323,13 @@ mod tests {
     fn a_refusal_does_not_repeat_the_request() {
         let answer = "<Error><Code>ExpiredToken</Code><Message>It has expired.</Message><Token-0>hunter2</Token-0></Error>";
         assert_eq!(refusal(StatusCode::BAD_REQUEST, answer).to_string(), "ExpiredToken: It has expired.");
+    }
+
+    #[test]
+    fn passing_errors_are_known_by_their_codes_too() {
+        let error = |code| format!("<Error><Code>{code}</Code></Error>");
+        assert!(may_pass(StatusCode::BAD_REQUEST, &error("RequestTimeout")));
+        assert!(may_pass(StatusCode::OK, &error("InternalError")));
+        assert!(!may_pass(StatusCode::FORBIDDEN, &error("AccessDenied")));
     }
 }

@@ -1,17 +1,20 @@
 //! A directory as a destination. Backups never fill its disk, which may be that of the peer's data.
 
 use std::io;
+use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 
-use anyhow::{Context as _, bail};
+use anyhow::{Context as _, bail, ensure};
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
+use rscaler_command::StoredBackup;
 use rscaler_util::durable;
 use tokio::fs;
 use tokio::io::AsyncWriteExt;
 use tokio_util::io::ReaderStream;
+use tracing::warn;
 
 use crate::Pieces;
 use crate::names::Names;
@@ -23,10 +26,12 @@ const PARTIAL: &str = ".partial";
 const READ_BYTES: usize = 1 << 20;
 
 pub(crate) struct Directory {
-    path: PathBuf,
-    names: Names,
-    /// What the peer itself needs to be free.
-    needed_bytes: u64,
+    pub(crate) path: PathBuf,
+    pub(crate) names: Names,
+    /// The peer's data directory, and the free space that the peer needs on its disk.
+    pub(crate) own: (PathBuf, u64),
+    /// The last good backup, if this peer has made it.
+    pub(crate) last: Option<StoredBackup>,
 }
 
 /// A file that is deleted unless it has been renamed, also if the backup is cancelled.
@@ -39,40 +44,65 @@ impl Drop for Partial {
 }
 
 impl Directory {
-    pub(crate) fn new(path: PathBuf, names: Names, needed_bytes: u64) -> Directory {
-        Directory { path, names, needed_bytes }
-    }
-
-    /// Creates the directory, and deletes what a peer that died has left in it.
-    async fn prepare(&self) -> anyhow::Result<()> {
+    /// Creates the directory, and deletes what a peer that died has left in it. Returns a warning if the last backup is gone.
+    async fn prepare(&self) -> anyhow::Result<Option<String>> {
+        let mut warning = None;
+        if let Some(last) = &self.last {
+            // Otherwise the backups would go on below the mount point of a disk that is missing.
+            if !self.path.starts_with(&self.own.0) && !fs::try_exists(&self.path).await? {
+                bail!("the directory of the last backup is gone: mount its disk, or create it again");
+            }
+            if !fs::try_exists(&last.location).await? {
+                warning =
+                    Some(format!("the backup before, {}, is gone: is its disk mounted?", last.location));
+            }
+        }
         fs::DirBuilder::new().recursive(true).mode(0o700).create(&self.path).await.map_err(explained)?;
         for name in self.list("").await? {
             if name.strip_suffix(PARTIAL).is_some_and(|name| self.names.has(name)) {
                 self.delete(&name).await?;
             }
         }
-        Ok(())
+        Ok(warning)
     }
 
-    /// Deletes the plan's oldest backups until `bytes` more fit, but never its newest. Returns how many it has deleted.
-    async fn make_room(&self, bytes: u64) -> anyhow::Result<usize> {
-        let mut deleted = 0;
-        loop {
-            let path = self.path.clone();
-            let disk = tokio::task::spawn_blocking(move || rustix::fs::statvfs(&path)).await??;
-            let free = disk.f_bavail.saturating_mul(disk.f_frsize);
+    /// How many bytes must be freed so that `bytes` more fit, and how many must stay free.
+    async fn lack(&self, bytes: u64) -> anyhow::Result<(u64, u64)> {
+        let (path, (data_dir, needed_bytes)) = (self.path.clone(), self.own.clone());
+        let measure = move || {
+            let disk = rustix::fs::statvfs(&path)?;
+            let is_own_disk = std::fs::metadata(&path)?.dev() == std::fs::metadata(data_dir)?.dev();
             let spare = (disk.f_blocks.saturating_mul(disk.f_frsize) / 10).min(SPARE_BYTES_MAX);
-            let reserve = spare.saturating_add(self.needed_bytes);
+            let reserve = spare.saturating_add(if is_own_disk { needed_bytes } else { 0 });
             // Some remote file systems tell no size.
-            if disk.f_blocks == 0 || free.saturating_sub(bytes) >= reserve {
-                return Ok(deleted);
-            }
-            let [oldest, _, ..] = &self.names.among(self.list("").await?)[..] else {
-                bail!("it does not fit, because {} MiB of the disk must stay free", reserve >> 20);
-            };
-            self.delete(oldest).await?;
-            deleted += 1;
+            let free =
+                if disk.f_blocks == 0 { u64::MAX } else { disk.f_bavail.saturating_mul(disk.f_frsize) };
+            Ok((reserve.saturating_add(bytes).saturating_sub(free), reserve))
+        };
+        tokio::task::spawn_blocking(measure).await?
+    }
+
+    /// Deletes the plan's oldest backups so that `bytes` more fit, and returns how many. It never deletes the newest, and none if
+    /// that would not be enough.
+    async fn make_room(&self, bytes: u64) -> anyhow::Result<usize> {
+        let (mut lack, reserve) = self.lack(bytes).await?;
+        if lack == 0 {
+            return Ok(0);
         }
+        let (mut older, mut needless) = (self.names.among(self.list("").await?), 0);
+        older.pop();
+        for name in &older {
+            if lack > 0 {
+                lack = lack.saturating_sub(fs::metadata(self.path.join(name)).await?.len());
+                needless += 1;
+            }
+        }
+        ensure!(lack == 0, "it does not fit, because {} MiB of the disk must stay free", reserve >> 20);
+        for name in &older[..needless] {
+            warn!(backup = self.location(name), "deleted early, to make room for a new one");
+            self.delete(name).await?;
+        }
+        Ok(needless)
     }
 }
 
@@ -87,10 +117,12 @@ impl Destination for Directory {
         name: &str,
         mut pieces: BoxStream<'_, io::Result<Bytes>>,
     ) -> anyhow::Result<Option<String>> {
-        self.prepare().await?;
+        let warning = self.prepare().await?;
+        // Before any is deleted, there must be room for one like the last.
+        let mut deleted = self.make_room(self.last.as_ref().map_or(0, |last| last.bytes)).await?;
         let partial = Partial(self.path.join(format!("{name}{PARTIAL}")));
         let file = fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&partial.0).await;
-        let (mut file, mut deleted) = (file.map_err(explained)?, 0);
+        let mut file = file.map_err(explained)?;
         while let Some(piece) = pieces.try_next().await.context("the peer can't read its data")? {
             deleted += self.make_room(piece.len() as u64).await?;
             file.write_all(&piece).await?;
@@ -99,7 +131,9 @@ impl Destination for Directory {
         file.sync_all().await?;
         let path = self.path.join(name);
         tokio::task::spawn_blocking(move || durable::rename(&partial.0, &path)).await??;
-        Ok((deleted > 0).then(|| format!("the disk is too small for all backups, so {deleted} went early")))
+        Ok((deleted > 0)
+            .then(|| format!("the disk is too small for all backups, so {deleted} went early"))
+            .or(warning))
     }
 
     async fn read(&self, name: &str) -> anyhow::Result<Pieces> {
@@ -153,8 +187,13 @@ mod tests {
             self.names.at(Timestamp(day * 86_400_000))
         }
 
+        fn directory(&self, needed_bytes: u64) -> Directory {
+            let path = self.dir.path().to_path_buf();
+            Directory { own: (path.clone(), needed_bytes), path, names: self.names.clone(), last: None }
+        }
+
         async fn store(&self, day: i64, needed_bytes: u64, last: io::Result<Bytes>) -> Result<u64, String> {
-            let directory = Directory::new(self.dir.path().to_path_buf(), self.names.clone(), needed_bytes);
+            let directory = self.directory(needed_bytes);
             let pieces = futures::stream::iter([Ok(Bytes::from("abc")), last]).boxed();
             let stored = store(&directory, &self.names, Timestamp(day * 86_400_000), 3, pieces).await;
             stored.map(|stored| stored.bytes).map_err(|error| format!("{error:#}"))
@@ -197,11 +236,33 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn on_a_full_disk_old_backups_give_way_but_not_the_newest() {
+    async fn old_backups_give_way_only_if_that_makes_room_and_never_the_newest() {
+        const TIB: u64 = 1 << 40;
         let place = Place::new();
         place.fill(&[1, 2, 3]).await;
         let why = place.store(4, u64::MAX, Ok(Bytes::new())).await.unwrap_err();
-        assert!(why.contains("must stay free"), "{why}");
-        assert_eq!(place.files(), [place.name(3)]);
+        assert!(why.contains("must stay free") && place.files().len() == 3, "{why}");
+
+        // These files take no space, but seem so large that the real disk does not matter.
+        for day in [1, 2, 3] {
+            std::fs::File::create(place.dir.path().join(place.name(day))).unwrap().set_len(4 * TIB).unwrap();
+        }
+        let disk = rustix::fs::statvfs(place.dir.path()).unwrap();
+        let directory = place.directory(disk.f_bavail * disk.f_frsize);
+        assert!(directory.make_room(10 * TIB).await.is_err());
+        assert_eq!(directory.make_room(2 * TIB).await.unwrap(), 1);
+        assert_eq!(place.files(), [place.name(2), place.name(3)]);
+    }
+
+    #[tokio::test]
+    async fn a_disk_that_is_no_longer_mounted_is_noticed() {
+        let place = Place::new();
+        let path = place.dir.path().join("mount");
+        let location = path.join(place.name(1)).display().to_string();
+        let last = Some(StoredBackup { location, bytes: 5, warning: None });
+        let directory = Directory { path, own: ("/data".into(), 0), last, ..place.directory(0) };
+        assert!(directory.prepare().await.unwrap_err().to_string().contains("mount its disk"));
+        std::fs::create_dir(&directory.path).unwrap();
+        assert!(directory.prepare().await.unwrap().unwrap().contains("is gone"));
     }
 }

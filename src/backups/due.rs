@@ -16,6 +16,7 @@ pub(crate) fn is_due(plan: &BackupPlan, progress: &BackupProgress, now: Timestam
         last > now || calendar.after(last).next().is_some_and(|next| next <= now)
     };
     match (&progress.failure, &progress.last) {
+        _ if progress.is_untried => true,
         (Some((failed, _)), _) => now.since(*failed) >= RETRY_AFTER || has_time_since(*failed),
         (None, Some(last)) => has_time_since(last.at),
         (None, None) => true,

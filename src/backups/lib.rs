@@ -13,18 +13,20 @@ mod due;
 mod names;
 mod store;
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow};
 use bytes::Bytes;
+use futures::StreamExt;
 use futures::future::BoxFuture;
-use futures::stream::BoxStream;
+use futures::stream::{BoxStream, FuturesUnordered};
 use rscaler_command::{BackupChange, Command, StoredBackup};
 use rscaler_handle::{Handle, SubmitError};
 use rscaler_model::{Actor, BackupDestination, BackupPlan, Executor, Name, Timestamp};
-use tokio::time::{sleep, timeout};
+use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 use tracing::{debug, info, warn};
 
 use self::bucket::Bucket;
@@ -41,7 +43,7 @@ pub type Pieces = BoxStream<'static, io::Result<Bytes>>;
 /// Begins a backup of all that was acknowledged, or says why that is impossible.
 pub type Source = Box<dyn Fn() -> BoxFuture<'static, Result<Pieces, String>> + Send + Sync>;
 
-/// Makes the backups that are due while this peer leads, one after the other.
+/// Makes the backups that are due while this peer leads.
 pub struct Maker {
     /// The state, and the way into the log.
     pub handle: Handle,
@@ -49,8 +51,8 @@ pub struct Maker {
     pub source: Source,
     /// The id of the control plane.
     pub control_plane: String,
-    /// The directory of plans that name no destination.
-    pub default_directory: PathBuf,
+    /// Plans that name no destination use its directory `backups`.
+    pub data_dir: PathBuf,
     /// The free space that the peer needs on its disk.
     pub needed_bytes: Box<dyn Fn() -> u64 + Send + Sync>,
 }
@@ -59,16 +61,28 @@ impl Maker {
     /// Never ends; cancel safe. The future is boxed so that its code is generated in this crate.
     pub fn run(self) -> BoxFuture<'static, ()> {
         Box::pin(async move {
+            // A destination that hangs must not hold up the other plans.
+            let (mut running, mut busy) = (FuturesUnordered::new(), BTreeSet::new());
+            let (this, mut look) = (&self, interval(LOOK_EVERY));
+            look.set_missed_tick_behavior(MissedTickBehavior::Delay);
             loop {
-                sleep(LOOK_EVERY).await;
-                let names = self
-                    .handle
-                    .read(|state| state.backup_plans().map(|(name, _)| name.clone()).collect::<Vec<_>>());
-                for name in &names {
-                    self.tend(name).await;
+                tokio::select! {
+                    biased;
+                    Some(name) = running.next() => {
+                        busy.remove(&name);
+                    }
+                    _ = look.tick() => {
+                        for name in this.plans().into_iter().filter(|name| busy.insert(name.clone())) {
+                            running.push(async move { (this.tend(&name).await, name).1 });
+                        }
+                    }
                 }
             }
         })
+    }
+
+    fn plans(&self) -> Vec<Name> {
+        self.handle.read(|state| state.backup_plans().map(|(name, _)| name.clone()).collect())
     }
 
     async fn tend(&self, name: &Name) {
@@ -124,6 +138,14 @@ impl Maker {
         })
     }
 
+    /// The plan's last good backup, if this peer has made it.
+    fn own_last(&self, name: &Name) -> Option<StoredBackup> {
+        self.handle.read(|state| {
+            let (last, own) = (state.backup_progress(name).last?, state.peer(self.handle.local())?);
+            (last.peer == own.name).then_some(last.stored)
+        })
+    }
+
     async fn until_lost(&self, name: &Name, maker: Executor) {
         while self.held(name, maker).is_some() {
             sleep(LOOK_EVERY).await;
@@ -135,8 +157,9 @@ impl Maker {
         let names = Names::new(name, &self.control_plane);
         let destination: Box<dyn Destination> = match &plan.destination {
             BackupDestination::Directory(path) => {
-                let path = path.as_ref().map_or_else(|| self.default_directory.clone(), PathBuf::from);
-                Box::new(Directory::new(path, names.clone(), (self.needed_bytes)()))
+                let path = path.as_ref().map_or_else(|| self.data_dir.join("backups"), PathBuf::from);
+                let own = (self.data_dir.clone(), (self.needed_bytes)());
+                Box::new(Directory { path, names: names.clone(), own, last: self.own_last(name) })
             }
             BackupDestination::Bucket(bucket) => Box::new(Bucket::new(&self.handle, name, bucket)?),
         };

@@ -14,6 +14,8 @@ use rscaler_model::Timestamp;
 use crate::Pieces;
 use crate::names::Names;
 
+const READS_MAX: usize = 3;
+
 /// A place for backups.
 #[async_trait]
 pub(crate) trait Destination: Send + Sync {
@@ -57,12 +59,22 @@ pub(crate) async fn store(
     Ok(StoredBackup { location, bytes, warning: warning.or(left_over) })
 }
 
+/// Reads again if reading breaks off, because that says nothing about the backup.
 async fn read_back(destination: &dyn Destination, name: &str, written: Hasher) -> anyhow::Result<()> {
-    let (mut pieces, mut read) = (destination.read(name).await?, Hasher::new(&SHA256));
-    while let Some(piece) = pieces.try_next().await? {
-        read.update(&piece);
+    let digest = || async {
+        let (mut pieces, mut read) = (destination.read(name).await?, Hasher::new(&SHA256));
+        while let Some(piece) = pieces.try_next().await? {
+            read.update(&piece);
+        }
+        anyhow::Ok(read.finish())
+    };
+    let mut read = digest().await;
+    for _ in 1..READS_MAX {
+        if read.is_err() {
+            read = digest().await;
+        }
     }
-    ensure!(read.finish().as_ref() == written.finish().as_ref(), "it differs from what was written");
+    ensure!(read?.as_ref() == written.finish().as_ref(), "it differs from what was written");
     Ok(())
 }
 

@@ -66,7 +66,7 @@ fn is_of_policies(notice: &Notice) -> bool {
 
 fn schedules(state: &State) -> Vec<Schedule> {
     let mut found = Vec::new();
-    for (_, object) in state.objects_of(Kind::ScalingPolicy) {
+    for (_, object) in state.objects_of(Kind::ScalingPolicy).filter(|_| !state.is_plane_paused()) {
         let Some(policy) = object.spec.get::<ScalingPolicy>() else { continue };
         let Some(row) = state.scaling(&policy.cluster) else { continue };
         for (position, rule) in (0..).zip(&policy.rules) {

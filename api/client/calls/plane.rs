@@ -165,6 +165,12 @@ impl Client {
         self.fetch(Call::get("/api/v1/backups")).await
     }
 
+    /// Reports that a downloaded backup was stored.
+    #[doc(hidden)]
+    pub async fn backup_written(&self) -> Result<(), Error> {
+        self.tell(Call::post("/api/v1/backups/written")).await
+    }
+
     /// Confirms that a copy of the keyring opens new backups. The error has status 409 if it does not.
     #[doc(hidden)]
     pub async fn confirm_keyring(&self, saved: &SavedKeyring) -> Result<(), Error> {

@@ -20,7 +20,7 @@
 //! | `logins/oidc_login` | `GET /api/v1/login/providers`, `POST /api/v1/login/providers/{name}` |
 //! | `logins/password` | `POST /api/v1/password` |
 //! | `logins/session` | `POST GET /api/v1/session` |
-//! | `plane/backups` | `GET /api/v1/backup`, `/backups`, `POST /backups/keyring`, `/resume` |
+//! | `plane/backups` | `GET /api/v1/backup`, `/backups`, `POST /backups/written`, `/backups/keyring`, `/resume` |
 //! | `plane/events` | `GET /api/v1/events`, `/events/export` |
 //! | `plane/health` | `GET /healthz`, `/readyz`, `/metrics` |
 //! | `plane/peers` | `GET /api/v1/peers`, `/peers/{id}/diagnosis`, `POST /peers/{id}/promote`, `/demote`, `/drain`, `/resume`, `DELETE /peers/{id}`, `POST /peers/leader`, `/peers/join-tokens`, `GET /steadiness` |

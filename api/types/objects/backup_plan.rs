@@ -56,8 +56,11 @@ fn a_week() -> u32 {
 }
 
 impl BackupPlan {
-    /// The fields that would be ignored.
+    /// The fields that would be ignored, or can't be used.
     fn misplaced(&self) -> Vec<FieldError> {
+        if self.endpoint_url.as_deref().is_some_and(|url| !super::remote_store::is_url(url)) {
+            return vec![FieldError::new("/endpoint_url", "an address such as `https://s3.example.com`")];
+        }
         if self.bucket.is_some() {
             let both = |_| {
                 FieldError::new(

@@ -45,10 +45,7 @@ impl Document for RemoteStore {
         if let Some((pointer, detail)) = keep.mistakes().pop() {
             return Err(vec![FieldError::new(pointer, detail)]);
         }
-        let is_url = |uri: http::Uri| {
-            uri.port_u16().is_some() || uri.authority().is_some_and(|it| it.as_str().ends_with(it.host()))
-        };
-        if !url.parse().is_ok_and(is_url) {
+        if !is_url(&url) {
             return Err(vec![FieldError::new(
                 "/url",
                 "an address such as `http://metrics:8428/api/v1/write`",
@@ -65,4 +62,11 @@ impl Document for RemoteStore {
         let [password, token, ca] = [password, token, ca].map(|value| value.as_ref().map(Into::into));
         RemoteStore { url, counters, keep: keep.patterns().0.to_vec(), tenant, username, password, token, ca }
     }
+}
+
+/// Whether it has a host, and a valid port if it has one.
+pub(super) fn is_url(text: &str) -> bool {
+    text.parse().is_ok_and(|uri: http::Uri| {
+        uri.port_u16().is_some() || uri.authority().is_some_and(|it| it.as_str().ends_with(it.host()))
+    })
 }

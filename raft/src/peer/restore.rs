@@ -86,7 +86,7 @@ async fn restore_into(
         return Err(Error::Founding("the data directory is not empty".to_string()));
     };
     let (beginning, source) = peek(source).await?;
-    let mut state = if legacy::is_backup(&beginning) {
+    let state = if legacy::is_backup(&beginning) {
         legacy::receive(&store, old, source).await?
     } else {
         receive(&store, source).await?
@@ -102,11 +102,9 @@ async fn restore_into(
         ))
     })?;
     opens_secrets(&keyring, &state, &Kind::ALL)?;
-    if is_paused {
-        state.pause_plane();
-    }
     let peer =
-        save_first_state(setup, &store, state, certificate::fingerprint(&key)?, keyring.newest()).await?;
+        save_first_state(setup, &store, state, certificate::fingerprint(&key)?, keyring.newest(), is_paused)
+            .await?;
 
     let control_plane = ControlPlaneId::generate()?;
     let data = &setup.data;
@@ -234,6 +232,7 @@ async fn save_first_state(
     mut state: State,
     key: Fingerprint,
     newest_key: u32,
+    is_paused: bool,
 ) -> Result<PeerId, Error> {
     let index = store.checkpointed().borrow().saturating_sub(1);
     let founder = rscaler_model::Peer {
@@ -247,6 +246,9 @@ async fn save_first_state(
         feature_level: setup.config.feature_level,
     };
     let peer = state.refound(index, founder);
+    if is_paused {
+        state.pause_plane();
+    }
     let position = Some(LogPosition { term: 0, index });
     let membership =
         MembershipRecord { voters: vec![[peer.0].into()], peers: [(peer.0, setup.addr.clone())].into() };

@@ -12,13 +12,13 @@ pub(super) use tables::Tables;
 
 use crate::State;
 use rscaler_command::{BackupChange, Outcome, Rejection, Reply, StoredBackup};
-use rscaler_model::{BackupPlan, EventKind, Executor, Kind, Name, Object, Origin, Timestamp, stored};
+use rscaler_model::{BackupPlan, EventKind, Executor, Kind, Name, Object, Origin, PeerId, Timestamp, stored};
 
 /// The longest location, warning or reason that is kept.
 const TEXT_BYTES_MAX: usize = 2048;
 
 /// How far a backup plan has come.
-#[stored(fields = 3)]
+#[stored(fields = 4)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct BackupProgress {
     /// The last good backup.
@@ -27,6 +27,8 @@ pub struct BackupProgress {
     pub failure: Option<(Timestamp, String)>,
     /// Who has begun a backup that has not ended, and when. That session may be over.
     pub begun: Option<(Executor, Timestamp)>,
+    /// Whether no backup has begun since the way to the destination was changed, or a plan that fails.
+    pub is_untried: bool,
 }
 
 /// A backup that was stored and read back.
@@ -108,6 +110,7 @@ impl State {
             return Err(Rejection::stale("this backup was made meanwhile".to_string()));
         }
         progress.begun = Some((maker, self.globals.clock.wall));
+        progress.is_untried = false;
         self.backups.by_plan.insert(plan.clone(), progress);
         Ok(())
     }
@@ -140,19 +143,42 @@ impl State {
         Ok(())
     }
 
-    /// A plan with a new place has no backup there yet. After any other change, one that has failed is tried again at once.
+    /// A plan with a new place has no backup there yet.
     pub(crate) fn backup_plan_changed(
         &mut self,
         name: &Name,
         before: Option<&Arc<Object>>,
         after: Option<&Arc<Object>>,
     ) {
-        let plans = before.and_then(|it| it.spec.get()).zip(after.and_then(|it| it.spec.get()));
-        if !plans.is_some_and(|(before, after)| BackupPlan::has_place_of(before, after)) {
+        let plans: Option<(&BackupPlan, &BackupPlan)> =
+            before.and_then(|it| it.spec.get()).zip(after.and_then(|it| it.spec.get()));
+        let Some((before, after)) = plans.filter(|(before, after)| before.has_place_of(after)) else {
             self.backups.by_plan.remove(name);
-        } else if let Some(progress) = self.backups.by_plan.get_mut(name) {
-            progress.failure = None;
+            return;
+        };
+        if let Some(progress) = self.backups.by_plan.get_mut(name) {
+            progress.is_untried |= progress.failure.is_some() || before.destination != after.destination;
         }
+    }
+
+    /// Backups in a directory may leave with the peer that has made them, so their plans begin anew.
+    pub(crate) fn forget_backups_of(&mut self, peer: PeerId) {
+        let name = self.peer(peer).map(|peer| &peer.name);
+        let is_its_own =
+            |plan: &Name| self.backup_progress(plan).last.is_some_and(|it| Some(&it.peer) == name);
+        let plans = self.backup_plans().filter(|(name, plan)| plan.bucket().is_none() && is_its_own(name));
+        for plan in plans.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
+            self.backups.by_plan.remove(&plan);
+        }
+    }
+
+    /// A restored control plane has no backups of its own.
+    pub(crate) fn forget_backups(&mut self) {
+        for plan in self.backups.by_plan.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>() {
+            self.backups.by_plan.remove(&plan);
+        }
+        self.globals.backup_downloaded = None;
+        self.globals_changed.set();
     }
 }
 
@@ -160,9 +186,8 @@ impl State {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::testing::{Driver, backup_plan, name};
+    use crate::testing::{Driver, backup_plan, founder, name};
     use rscaler_command::{Command, RejectionKind};
-    use rscaler_model::PeerId;
 
     fn with_plan() -> Driver {
         let mut driver = Driver::with_peers(3);
@@ -226,5 +251,21 @@ mod tests {
         assert_eq!(driver.state.last_backup(), Some(began));
         driver.put("daily", backup_plan("/b"));
         assert_eq!(driver.state.backup_progress(&name("daily")), BackupProgress::default());
+    }
+
+    #[test]
+    fn a_backup_no_longer_counts_once_its_peer_is_removed_or_the_state_is_restored() {
+        for is_restored in [false, true] {
+            let mut driver = with_plan();
+            let third = maker(&driver, 3);
+            begin(&mut driver, 3, None).unwrap();
+            end(&mut driver, third, None);
+            if is_restored {
+                driver.state.refound(driver.index, founder(1));
+            } else {
+                driver.apply(Command::RemovePeer(PeerId(3))).unwrap();
+            }
+            assert_eq!(driver.state.last_backup(), None);
+        }
     }
 }

@@ -12,7 +12,7 @@ impl State {
         self.globals.is_paused
     }
 
-    /// Pauses a restored state. Like [`State::refound`], this happens before the first entry.
+    /// Pauses a restored state. This happens after [`State::refound`], and before the first entry.
     #[doc(hidden)]
     pub fn pause_plane(&mut self) {
         // An older peer would work, so it must not join.
@@ -55,7 +55,7 @@ impl State {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use crate::testing::{Driver, name, schedule};
+    use crate::testing::{Driver, name, pushed, schedule};
     use rscaler_command::Command;
 
     #[test]
@@ -69,6 +69,7 @@ mod tests {
         assert_eq!(driver.state.assignments().count(), 0);
         let refused = driver.apply(Command::ExecuteSchedule(name("nightly"))).unwrap_err();
         assert!(refused.message.contains("rscaler resume"), "{refused:?}");
+        assert_eq!(driver.apply(pushed(&[("web01", 1, 9.0)])).unwrap_err(), refused);
 
         driver.apply(Command::Resume).unwrap();
         assert_eq!(driver.state.assignments().count(), 1);

@@ -198,6 +198,7 @@ impl State {
             self.configure(0, origin, &tokens)?;
         }
         let message = format!("{} is removed", self.peer_called(peer));
+        self.forget_backups_of(peer);
         self.peers.by_id.remove(&peer);
         self.peers.drained.remove(&peer);
         self.peers.acknowledged.remove(&peer);
@@ -306,6 +307,8 @@ impl State {
             self.forget_due_runs(&trigger, usize::MAX);
         }
         self.disown_machines();
+        self.forget_backups();
+        self.globals.is_paused = false;
         // Runs that were not finished when the backup was made may have ended since. They must not be carried out again.
         for run in self.runs.open().clone() {
             self.runs.set_reason(run, "it was going on when the backup was made: what it did is not known");

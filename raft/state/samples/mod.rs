@@ -65,6 +65,8 @@ impl State {
     }
 
     pub(super) fn take_samples(&mut self, index: u64, actor: &Actor, batch: &SampleBatch) -> Outcome {
+        // Triggers would fire, and could start no run.
+        self.check_not_paused()?;
         if batch.rows.len() > SampleBatch::ROWS_MAX || batch.keys.len() > SampleBatch::ROWS_MAX {
             return Err(State::too_many(format!("at most {} samples at once", SampleBatch::ROWS_MAX)));
         }

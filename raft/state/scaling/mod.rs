@@ -197,6 +197,9 @@ impl State {
 
     /// Decides how many nodes a cluster should have, and begins what is missing for that. Returns whether any run has begun.
     pub(super) fn scale(&mut self, cluster: &Name) -> bool {
+        if self.is_plane_paused() {
+            return false;
+        }
         let Some(name) = self.scaling.policies.get(cluster).cloned() else { return false };
         let Some(object) = self.object(Kind::ScalingPolicy, &name).map(Arc::clone) else { return false };
         let Some(policy) = object.spec.get::<ScalingPolicy>() else { return false };

@@ -9,6 +9,7 @@ use clap::Args;
 use futures::StreamExt;
 use rscaler_client::Client;
 use rscaler_model::secrets::Keyring;
+use rscaler_raft::engine::identity::is_taken;
 use rscaler_raft::peer::{self, PeerConfig};
 use rscaler_types::SavedKeyring;
 use rscaler_util::durable;
@@ -18,6 +19,8 @@ use crate::server::admin_token;
 use rscaler_cli::connection;
 use rscaler_cli::context::Where;
 use rscaler_cli::failure::{Done, Failure};
+
+const REPORT_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(5);
 
 #[derive(Args, Debug)]
 pub(crate) struct BackupArgs {
@@ -67,6 +70,9 @@ pub(crate) async fn backup(at: &Where, args: BackupArgs) -> Done {
     }
     let client = connection::open(at)?;
     if args.confirm_keyring {
+        if args.file.canonicalize().is_ok_and(|path| path.parent().is_some_and(is_taken)) {
+            return Err(Failure::Usage("this is a peer's own keyring: name your copy of it".to_string()));
+        }
         client.confirm_keyring(&SavedKeyring::of(&read_keyring(&args.file)?)).await?;
         eprintln!("this keyring opens new backups; `rscaler doctor` will tell you when it no longer does");
         return Ok(());
@@ -76,6 +82,10 @@ pub(crate) async fn backup(at: &Where, args: BackupArgs) -> Done {
         to_stdout(&client, args.stale).await?
     } else {
         to_file(&client, &args).await?
+    }
+    if !args.stale {
+        // The backup is good even if this fails, as it does with an earlier release.
+        let _ = tokio::time::timeout(REPORT_TIMEOUT, client.backup_written()).await;
     }
     eprintln!(
         "to restore it, the keyring of one of the peers is needed too: keep a copy apart from this file"

@@ -256,11 +256,22 @@ impl std::fmt::Debug for OwnMetrics {
 
 impl OwnMetrics {
     fn encode_backups(&self, encoder: &mut DescriptorEncoder<'_>) -> std::fmt::Result {
-        let (age, failing) = self.handle.read(|state| {
-            let failing =
-                state.backup_plans().filter(|(name, _)| state.backup_progress(name).failure.is_some());
-            (state.last_backup().map(|last| state.clock().wall.since(last)), failing.count())
+        let (age, plans, is_paused) = self.handle.read(|state| {
+            let age = |at| state.clock().wall.since(at);
+            let plans = state.backup_plans().map(|(name, _)| {
+                let progress = state.backup_progress(name);
+                (name.to_string(), progress.last.map(|last| age(last.at)), progress.failure.is_some())
+            });
+            (state.last_backup().map(age), plans.collect::<Vec<_>>(), state.is_plane_paused())
         });
+        let help = "Whether this control plane was restored paused, and has not been resumed.";
+        encode(encoder, "paused", help, &ConstGauge::new(i64::from(is_paused)))?;
+        let help = "The age of the last good backup of each plan.";
+        let mut ages = encoder.encode_descriptor("backup_plan_age_seconds", help, None, MetricType::Gauge)?;
+        for (plan, age) in plans.iter().filter_map(|(plan, age, _)| Some((plan.as_str(), (*age)?))) {
+            ConstGauge::new(age.as_secs()).encode(ages.encode_family(&[("plan", plan)])?)?;
+        }
+        let failing = plans.iter().filter(|(_, _, has_failed)| *has_failed).count();
         if let Some(age) = age {
             let help = "The age of the last good backup, by a plan or by hand. Absent if none is known.";
             encode(encoder, "backup_age_seconds", help, &ConstGauge::new(age.as_secs()))?;

@@ -25,7 +25,7 @@ pub(super) fn maker(peer: &Peer, handle: Handle, data_dir: &Path) -> Maker {
             async move { backups.begin().await }.boxed()
         }),
         control_plane: peer.identity().control_plane.to_string(),
-        default_directory: data_dir.join("backups"),
+        data_dir: data_dir.to_path_buf(),
         needed_bytes: Box::new(move || enough_bytes(&dir).unwrap_or(SpaceWatch::THRESHOLD_BYTES)),
     }
 }

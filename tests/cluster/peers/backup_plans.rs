@@ -122,6 +122,9 @@ async fn doctor_tells_when_the_saved_keyring_no_longer_opens_backups() {
     let plane = Plane::start(1).await;
     let saved = plane.path("saved");
     let save = || std::fs::copy(plane.peers[0].data.join("keyring"), &saved).unwrap();
+    let full = std::fs::File::create("/dev/full").unwrap();
+    assert!(!plane.cli_command(&["backup", "-"]).stdout(full).output().unwrap().status.success());
+    assert!(findings(&plane).starts_with("warning: no backup is known"));
     let confirm = || plane.cli(&["backup", "--confirm-keyring", saved.to_str().unwrap()]);
     plane.cli_ok(&["backup", plane.path("by-hand").to_str().unwrap()]);
     save();
@@ -134,4 +137,18 @@ async fn doctor_tells_when_the_saved_keyring_no_longer_opens_backups() {
     save();
     assert!(confirm().status.success());
     assert!(!findings(&plane).contains("keyring"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_bucket_that_never_answers_holds_up_no_other_plan() {
+    let (plane, silent) = (Plane::start(1).await, std::net::TcpListener::bind("127.0.0.1:0").unwrap());
+    let document = json!({
+        "kind": "backup-plan", "name": "silent", "every": "1d", "bucket": "safe",
+        "endpoint_url": format!("http://{}", silent.local_addr().unwrap()),
+        "credentials": r#"{"access_key_id": "a", "secret_access_key": "b"}"#,
+    });
+    plane.apply(&document.to_string());
+    plan(&plane, "it to begin", |plan| plan["running"] == true).await;
+    plane.apply("{kind: backup-plan, name: local, every: 1d}");
+    assert!(backup_after(&plane, &Value::Null).await["location"].as_str().unwrap().contains("/local-"));
 }

@@ -125,3 +125,24 @@ test("the first load is below 300 kB", async ({ page }) => {
   expect(bytes, "the scripts are counted").toBeGreaterThan(50_000);
   expect(bytes).toBeLessThan(300_000);
 });
+
+test("Home leads to a backup plan, and tells of its backups and failures", async ({ page }) => {
+  await logIn(page, "ada");
+  await page.getByRole("link", { name: "Last good backup" }).click();
+  await page.getByRole("link", { name: "New backup plan" }).first().click();
+  await field(page, "/name").fill("daily");
+  await field(page, "/every").fill("1d");
+  await expect(field(page, "/region")).toHaveCount(0);
+  await accessible(page);
+  await shot(page, "backup-plan");
+  await page.getByRole("button", { name: "Create backup plan" }).click();
+  await ask("POST", "backup-plans", { name: "broken", every: "1d", directory: "/dev/null/backups" }, 0);
+  await expect.poll(async () => (await stored("backups")).problems[0]?.status).toBe("failed");
+  await expect.poll(async () => (await stored("backups")).last).not.toBeNull();
+  await page.goto(new URL("/", page.url()).href);
+  await expect(page.getByText("has failed on peer p1")).toBeVisible();
+  await expect(page.locator("p", { hasText: "Last good backup" })).not.toContainText("none");
+  await shot(page, "home-backups");
+  await page.close();
+  await Promise.all(["daily", "broken"].map((name) => ask("DELETE", `backup-plans/${name}`, undefined, 0)));
+});

@@ -30,10 +30,10 @@ pub(super) fn of(state: &State) -> BackupStatus {
         status.plans.push(shown);
         status.problems.extend(problem.filter(|_| !status.paused));
     }
-    if status.plans.is_empty() {
+    if status.plans.is_empty() && !status.paused {
         status.problems.extend(without_plan(last, now));
     }
-    if last.is_some() {
+    if last.is_some() && !status.paused {
         status.problems.extend(of_keyring(state.keys().current, state.saved_key()));
     }
     status

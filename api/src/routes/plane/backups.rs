@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use rscaler_command::{Activity, BackupChange, Command};
-use rscaler_model::Actor;
 use warp::http::{HeaderValue, header};
 
 use super::backup_status;
@@ -37,6 +36,9 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
         .answers_as(200, "The backup.", "application/octet-stream"),
         Endpoint::get("/api/v1/backups", Access::VIEWER.somewhere(), "Tells whether there are good backups", show)
             .answers::<BackupStatus>(200, "The last backups, and what is wrong."),
+        Endpoint::post("/api/v1/backups/written", Access::ADMIN, "Reports that a downloaded backup was stored", written)
+            .describe("It then counts as the last good backup. `rscaler backup` sends this.")
+            .answers_nothing(204, "It is recorded."),
         Endpoint::post("/api/v1/backups/keyring", Access::ADMIN, "Confirms that a copy of the keyring opens new backups", confirm)
             .describe("For `rscaler backup --confirm-keyring`. When the keys are replaced, the copy is reported as outdated.")
             .body::<SavedKeyring>()
@@ -49,6 +51,12 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
 async fn show(request: Request) -> Answer {
     request.query()?.finish()?;
     reply::ok(&request.ctx.handle().read(backup_status::of))
+}
+
+async fn written(request: Request) -> Answer {
+    request.query()?.finish()?;
+    request.submit(0, Command::Backup(BackupChange::Downloaded)).await?;
+    reply::no_content()
 }
 
 async fn confirm(mut request: Request) -> Answer {
@@ -92,15 +100,6 @@ async fn download(request: Request) -> Answer {
     let copy = if is_stale { backups.begin_stale().await } else { backups.begin().await };
     let copy = copy.map_err(|why| Problem::unavailable(format!("no backup is possible now: {why}")))?;
     let copy = copy.map(|chunk| chunk.map_err(|error| -> StreamError { Box::new(error) }));
-    let handle = request.ctx.handle().clone();
-    // A stream that fails is not read to its end.
-    let record = futures::stream::once(async move {
-        if !is_stale {
-            let downloaded = Command::Backup(BackupChange::Downloaded);
-            let _ = handle.submit_within(RECORDING_MAX, None, Actor::System, downloaded).await;
-        }
-    });
-    let copy = copy.chain(record.filter_map(|()| std::future::ready(None)));
     let mut response = stream_permit.answer(Form::Bytes, Box::pin(copy));
     response.headers_mut().insert(
         header::CONTENT_DISPOSITION,
