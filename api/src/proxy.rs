@@ -44,7 +44,8 @@ impl TrustedProxies {
     /// The last hop that is no trusted proxy. What the header says before that may be the client's invention.
     pub(crate) fn client_address(&self, connected: SocketAddr, headers: &HeaderMap) -> SocketAddr {
         let lines = headers.get_all(FORWARDED_FOR).into_iter().rev();
-        let mut hops = lines.flat_map(|line| line.as_bytes().rsplit(|byte| *byte == b',')).map(parse_hop);
+        let hops = lines.flat_map(|line| line.as_bytes().rsplit(|byte| *byte == b','));
+        let mut hops = hops.map(<[u8]>::trim_ascii).filter(|hop| !hop.is_empty()).map(parse_hop);
         let mut client = connected;
         while self.contains(client.ip())
             && let Some(Some(earlier)) = hops.next()
@@ -57,8 +58,8 @@ impl TrustedProxies {
 
 /// Some load balancers add the client's port.
 fn parse_hop(hop: &[u8]) -> Option<SocketAddr> {
-    let hop = str::from_utf8(hop).ok()?.trim();
-    hop.parse().ok().or_else(|| Some(SocketAddr::new(hop.parse().ok()?, 0)))
+    let hop = str::from_utf8(hop).ok()?;
+    hop.parse().ok().or_else(|| Some(SocketAddr::new(hop.trim_matches(['[', ']']).parse().ok()?, 0)))
 }
 
 /// The sub-path under which the client sees this API, such as `/rscaler`; empty if there is none.
@@ -71,6 +72,11 @@ pub(crate) fn base_path(headers: &HeaderMap) -> &str {
 /// The path is written into pages and cookies, so it may have no character that means something there.
 pub(crate) fn checked_base_path(headers: &HeaderMap) -> Result<&str, Problem> {
     let Some(value) = headers.get(FORWARDED_PREFIX) else { return Ok("") };
+    if headers.get_all(FORWARDED_PREFIX).iter().any(|other| other != value) {
+        return Err(Problem::malformed(
+            "X-Forwarded-Prefix came twice: let one proxy name the whole sub-path",
+        ));
+    }
     let is_segment = |segment: &str| {
         let is_plain = |c: char| c.is_ascii_alphanumeric() || "-._~".contains(c);
         !["", ".", ".."].contains(&segment) && segment.chars().all(is_plain)
@@ -125,6 +131,7 @@ mod tests {
             ("10.0.0.1:1", &["198.51.100.1, 192.0.2.7:4711, 10.1.0.9"], "192.0.2.7"),
             ("10.0.0.1:1", &["198.51.100.1", "192.0.2.7"], "192.0.2.7"),
             ("10.0.0.1:1", &["192.0.2.7, unknown"], "10.0.0.1"),
+            ("10.0.0.1:1", &["[2001:db8::7],"], "2001:db8::7"),
             ("10.0.0.1:1", &[], "10.0.0.1"),
             ("10.0.0.2:1", &["192.0.2.7"], "10.0.0.2"),
         ] {
@@ -144,6 +151,7 @@ mod tests {
     fn a_base_path_is_plain() {
         let read = |text| checked_base_path(&headers(FORWARDED_PREFIX, &[text])).ok().map(str::to_string);
         assert_eq!(["/ops/rscaler/", "/", ""].map(|it| read(it).unwrap()), ["/ops/rscaler", "", ""]);
+        assert!(checked_base_path(&headers(FORWARDED_PREFIX, &["/ops", "/rscaler"])).is_err());
         for wrong in ["rscaler", "//example.org", "/a/../b", "/a\"b", "/a;b", "https://example.org/a"] {
             assert_eq!(read(wrong), None, "{wrong}");
         }

@@ -317,6 +317,10 @@ export function elsewhere(peer: Peer): string {
 function others(): Peer[] {
   const known = client.getQueryData(peers.queryKey) ?? [];
   const here = currentSession()?.peer;
+  // Behind a proxy the page stays: that chooses another peer itself, and a peer's own address would go round it.
+  if (BASE_PATH !== "" && known.every((peer) => peer.api !== location.origin + BASE_PATH)) {
+    return [];
+  }
   return known.filter((peer) => peer.id !== here && peer.api !== location.origin + BASE_PATH);
 }
 
