@@ -1,5 +1,7 @@
 //! Writes series as a request of remote write. Such requests can be joined by joining their bytes.
 
+use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use prost::encoding::{self, WireType};
@@ -35,7 +37,7 @@ pub struct Batch {
     slack_ms: u64,
     pub(crate) bytes: Vec<u8>,
     pub(crate) series: Vec<Series>,
-    /// How many samples were left out for a name that the protocol does not allow, or a time in the future. A store might refuse
+    /// How many samples were left out for labels that have one name once they are escaped, or a time in the future. A store might refuse
     /// all others with them, and Prometheus also those of the next hours.
     pub(crate) invalid: u64,
     labels: Vec<u8>,
@@ -67,19 +69,21 @@ impl Batch {
     /// Adds a series with the labels that PromQL would show here. `set` is as `rscaler_series::labelled` writes it.
     pub fn add(&mut self, source: Source<'_>, set: &str, samples: impl IntoIterator<Item = (i64, f64)>) {
         let (metric, others) = read_set(set);
-        let own = [(NAME, metric), ("node", source.node), ("cluster", source.cluster)];
+        let metric = escaped(metric, b"_:");
+        let own = [(NAME, &*metric), ("node", source.node), ("cluster", source.cluster)];
         let all = own.into_iter().chain(read_target(source.target).iter()).chain(others.iter());
-        let mut all: Vec<_> = all.filter(|(_, value)| !value.is_empty()).collect();
-        if !has_valid_names(set) {
+        let all = all.filter(|(_, value)| !value.is_empty());
+        let mut all: Vec<_> = all.map(|(name, value)| (escaped(name, b"_"), value)).collect();
+        all.sort_unstable();
+        if all.windows(2).any(|pair| pair[0].0 == pair[1].0) {
             self.invalid += samples.into_iter().count() as u64;
             return;
         }
-        all.sort_unstable();
         let mut labels = std::mem::take(&mut self.labels);
         labels.clear();
         for (name, value) in all {
             begin_field(1, field_len(name.len()) + field_len(value.len()), &mut labels);
-            for (number, text) in [(1, name), (2, value)] {
+            for (number, text) in [(1, &*name), (2, value)] {
                 begin_field(number, text.len(), &mut labels);
                 labels.extend_from_slice(text.as_bytes());
             }
@@ -120,15 +124,21 @@ impl Batch {
     }
 }
 
-/// Whether the protocol allows the names in a label set.
+/// Whether the names in a label set still differ once they are escaped.
 pub fn has_valid_names(set: &str) -> bool {
-    let (metric, others) = read_set(set);
-    is_name(metric, b"_:") && others.iter().all(|(name, _)| is_name(name, b"_"))
+    let mut names = BTreeSet::from([Cow::Borrowed(NAME)]);
+    read_set(set).1.iter().all(|(name, _)| names.insert(escaped(name, b"_")))
 }
 
-fn is_name(name: &str, also: &[u8]) -> bool {
-    !name.starts_with(|c: char| c.is_ascii_digit())
-        && name.bytes().all(|it| it.is_ascii_alphanumeric() || also.contains(&it))
+/// Remote write 1.0 allows only letters, digits after the first place, and `also`. Others become `_`, as in Prometheus.
+fn escaped<'a>(name: &'a str, also: &[u8]) -> Cow<'a, str> {
+    let is_allowed = |at: usize, c: char| {
+        c.is_ascii_alphabetic() || c.is_ascii_digit() && at > 0 || c.is_ascii() && also.contains(&(c as u8))
+    };
+    if name.char_indices().all(|(at, c)| is_allowed(at, c)) {
+        return Cow::Borrowed(name);
+    }
+    name.char_indices().map(|(at, c)| if is_allowed(at, c) { c } else { '_' }).collect()
 }
 
 fn begin_field(number: u32, length: usize, out: &mut Vec<u8>) {
@@ -157,13 +167,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn labels_are_sorted_and_never_empty_and_invalid_names_are_counted() {
-        let (mut batch, mut set) = (Batch::of(&["a.b", "1a"], 5), String::new());
-        write_set("m", &mut [("z", "1"), ("A", "2")], &mut set);
-        batch.add(Source { node: "n", ..Source::default() }, &set, [(5, 0.0)]);
+    fn labels_are_sorted_escaped_and_never_empty() {
+        let mut batch = Batch::of(&[], 5);
+        for (metric, first) in [("shop.orders", "1é"), ("m", "z_z")] {
+            let mut set = String::new();
+            write_set(metric, &mut [("z.z", "1"), (first, "2")], &mut set);
+            batch.add(Source { node: "n", ..Source::default() }, &set, [(5, 0.0)]);
+            assert_eq!(has_valid_names(&set), batch.invalid == 0);
+        }
         let labels = &batch.bytes[batch.series[0].labels.clone()];
         let texts: String =
             labels.iter().filter(|it| it.is_ascii_graphic()).map(|it| char::from(*it)).collect();
-        assert_eq!((texts.as_str(), batch.invalid), ("A2__name__mnodenz1", 2));
+        assert_eq!((texts.as_str(), batch.invalid), ("__2__name__shop_ordersnodenz_z1", 1));
     }
 }
