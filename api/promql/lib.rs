@@ -18,6 +18,7 @@ mod prepare;
 mod query;
 #[cfg(test)]
 mod query_test;
+mod rollups;
 #[cfg(test)]
 mod script_test;
 mod select;
@@ -30,7 +31,7 @@ mod tokens;
 pub use budget::Options;
 pub use prepare::selectors;
 pub use query::{Answer, Query, Value, ValueType, parse_selector};
-pub use storage::{Samples, SeriesSet, Storage, StorageError};
+pub use storage::{Rollup, Samples, SeriesSet, Storage, StorageError};
 pub use text::{format_value, parse_duration_ms};
 
 /// Why a query has no answer.

@@ -8,6 +8,7 @@ use crate::column::{ABSENT, Grid, Series, Sink, is_present};
 use crate::eval::Evaluator;
 use crate::expr::{OverTime, Range, Scalar};
 use crate::math::{Extreme, Fold, Mean, Sum, Variance, quantile, regression};
+use crate::rollups::{self, Reading};
 use crate::select::first_after;
 use crate::{Result, Samples};
 
@@ -30,10 +31,14 @@ impl Evaluator<'_> {
         let distinct = if ends.step_ms == 0 && parameter.is_none() { 1 } else { grid.len };
         let drops_name = !matches!(function, OverTime::First | OverTime::Last);
         let (mut column, mut last_name) = (self.column(grid, ABSENT)?, String::new());
-        self.range(range, ends, &mut |labels, samples| {
+        let rollup_ms = rollups::reading(function).map_or(0, |_| range.length_ms / rollups::PER_WINDOW_MIN);
+        self.range(range, ends, rollup_ms, &mut |labels, samples| {
             let (out, rest) = column.split_at_mut(distinct);
             let windows = Windows { budget: self.budget, samples, ends, length_ms: range.length_ms };
             windows.compute(function, parameters.as_deref().unwrap_or_default(), grid, out)?;
+            if windows.compute_from_rollups(function, out)? {
+                rollups::caveat(function).into_iter().for_each(|caveat| self.warnings.add(caveat));
+            }
             rest.fill(out[0]);
             if matches!(function, OverTime::Rate | OverTime::Increase)
                 && labels.name() != last_name
@@ -66,7 +71,7 @@ struct Windows<'a> {
 
 impl Windows<'_> {
     fn compute(&self, function: OverTime, parameters: &[f64], grid: Grid, out: &mut [f64]) -> Result<()> {
-        let Samples { times, values } = self.samples;
+        let Samples { times, values, .. } = self.samples;
         match function {
             OverTime::Rate | OverTime::Increase | OverTime::Delta => self.extrapolate(function, out),
             OverTime::Idelta => self.slide(2, out, |_, it| Ok(values[it.end - 1] - values[it.end - 2])),
@@ -98,6 +103,49 @@ impl Windows<'_> {
             OverTime::First => self.slide(1, out, |_, it| Ok(values[it.start])),
             OverTime::Last => self.slide(1, out, |_, it| Ok(values[it.end - 1])),
             OverTime::Present => self.slide(1, out, |_, _| Ok(1.0)),
+        }
+    }
+
+    /// Computes again the steps whose windows have rollups. Returns whether there are any.
+    fn compute_from_rollups(&self, function: OverTime, out: &mut [f64]) -> Result<bool> {
+        let Some(newest) = self.samples.rollups.last() else { return Ok(false) };
+        let (reading, mut has_any) = (rollups::reading(function), false);
+        for (step, out) in out.iter_mut().enumerate() {
+            let end_ms = self.ends.time(step);
+            let window = (end_ms - self.length_ms, end_ms);
+            if window.0 >= newest.last_ms {
+                break;
+            }
+            let (summary, work) = rollups::summary(self.samples, window, reading.unwrap_or(Reading::Gauge));
+            self.budget.work(work)?;
+            has_any |= summary.is_some();
+            *out = summary.and_then(|it| self.of_summary(function, &it, end_ms)).unwrap_or(ABSENT);
+        }
+        Ok(has_any)
+    }
+
+    fn of_summary(&self, function: OverTime, it: &crate::Rollup, end_ms: i64) -> Option<f64> {
+        let extrapolated = |change: f64, divisor: f64| {
+            let spacing =
+                (it.first_ms - (end_ms - self.length_ms), end_ms - it.last_ms, it.count as usize - 1);
+            let stretch = Stretch::new(spacing, self.length_ms, divisor);
+            stretch.apply(change, (function != OverTime::Delta).then_some(it.first), divisor)
+        };
+        let has_two = it.last_ms > it.first_ms;
+        match function {
+            OverTime::Rate if has_two => Some(extrapolated(it.increase, seconds(self.length_ms))),
+            OverTime::Increase if has_two => Some(extrapolated(it.increase, 1.0)),
+            OverTime::Delta if has_two => Some(extrapolated(it.last - it.first, 1.0)),
+            OverTime::Irate if has_two => Some(it.increase / seconds(it.last_ms - it.first_ms)),
+            OverTime::Sum => Some(it.sum),
+            OverTime::Avg => Some(it.sum / f64::from(it.count)),
+            OverTime::Min => Some(it.min),
+            OverTime::Max => Some(it.max),
+            OverTime::Count => Some(f64::from(it.count)),
+            OverTime::First => Some(it.first),
+            OverTime::Last => Some(it.last),
+            OverTime::Present => Some(1.0),
+            _ => None,
         }
     }
 
@@ -156,7 +204,7 @@ impl Windows<'_> {
 
     /// The change between the first and the last sample, stretched to the ends of the window.
     fn extrapolate(&self, function: OverTime, out: &mut [f64]) -> Result<()> {
-        let Samples { times, values } = self.samples;
+        let Samples { times, values, .. } = self.samples;
         let is_counter = function != OverTime::Delta;
         let mut resets = Events::new(if is_counter { values } else { &[] }, |old, new| new < old);
         let divisor = if function == OverTime::Rate { seconds(self.length_ms) } else { 1.0 };
@@ -174,14 +222,7 @@ impl Windows<'_> {
                 Some((same, stretch)) if same == spacing => stretch,
                 _ => known.insert((spacing, Stretch::new(spacing, self.length_ms, divisor))).1,
             };
-            if is_counter && change > 0.0 && values[first] >= 0.0 {
-                // A counter was never below zero.
-                let since_zero = stretch.sampled * (values[first] / change);
-                if since_zero < stretch.before {
-                    return Ok(change * Stretch { before: since_zero, ..stretch }.factor(divisor));
-                }
-            }
-            Ok(change * stretch.full_factor)
+            Ok(stretch.apply(change, is_counter.then_some(values[first]), divisor))
         })
     }
 }
@@ -209,6 +250,19 @@ impl Stretch {
             full_factor: 0.0,
         };
         Stretch { full_factor: stretch.factor(divisor), ..stretch }
+    }
+
+    /// Stretches a change. `counter` is the first value, if it is of a counter.
+    #[inline]
+    fn apply(self, change: f64, counter: Option<f64>, divisor: f64) -> f64 {
+        if let Some(first) = counter.filter(|first| change > 0.0 && *first >= 0.0) {
+            // A counter was never below zero.
+            let since_zero = self.sampled * (first / change);
+            if since_zero < self.before {
+                return change * Stretch { before: since_zero, ..self }.factor(divisor);
+            }
+        }
+        change * self.full_factor
     }
 
     #[inline]

@@ -200,7 +200,13 @@ fn answer(
 /// The samples of a range vector themselves.
 fn window(evaluator: &Evaluator, range: &Range, grid: Grid) -> Result<Value> {
     let mut matrix = Matrix::new(evaluator.budget);
-    evaluator.range(range, evaluator.shifted(grid, range.shift), &mut |labels, samples| {
+    evaluator.range(range, evaluator.shifted(grid, range.shift), 0, &mut |labels, samples| {
+        if !samples.rollups.is_empty() {
+            evaluator.warnings.add(crate::rollups::no_samples("a list of samples"));
+        }
+        if samples.times.is_empty() {
+            return Ok(());
+        }
         let copy = matrix.add(labels.clone(), samples.times.len())?;
         copy.times.extend(&samples.times);
         copy.values.extend(&samples.values);
@@ -223,7 +229,8 @@ impl Matrix<'_> {
     /// A new series with room for `len` samples.
     fn add(&mut self, labels: Labels, len: usize) -> Result<&mut Samples> {
         self.held.grow(labels.packed().len() + len * size_of::<(i64, f64)>() + 3 * OVERHEAD_BYTES)?;
-        let samples = Samples { times: Vec::with_capacity(len), values: Vec::with_capacity(len) };
+        let samples =
+            Samples { times: Vec::with_capacity(len), values: Vec::with_capacity(len), rollups: Vec::new() };
         Ok(&mut self.series.push_mut((labels, samples)).1)
     }
 

@@ -282,7 +282,10 @@ fn a_sliding_window_yields_what_each_window_yields_alone() {
                 query.range(&memory, 0, 40 * MINUTE, step as i64, &Options::default()).unwrap().value;
             assert_eq!(
                 together,
-                Value::Matrix(vec![(Labels::default(), crate::Samples { times, values })]),
+                Value::Matrix(vec![(
+                    Labels::default(),
+                    crate::Samples { times, values, rollups: Vec::new() }
+                )]),
                 "{function}"
             );
         }

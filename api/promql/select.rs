@@ -5,7 +5,7 @@ use rscaler_labels::{Labels, Matcher, is_stale};
 use crate::column::{ABSENT, Grid, OVERHEAD_BYTES, Series, Sink, is_present};
 use crate::eval::Evaluator;
 use crate::expr::{At, Range, Selector, Shift, Source, Vector};
-use crate::{Error, Result, Samples, StorageError};
+use crate::{Error, Result, Rollup, Samples, StorageError, rollups};
 
 /// Enough for a year in steps of a minute.
 const SUBQUERY_STEPS_MAX: i64 = 1_000_000;
@@ -42,34 +42,46 @@ impl Evaluator<'_> {
             &selector.matchers,
             grid.start_ms - lookback_ms + 1,
             grid.end_ms(),
+            grid.step_ms / rollups::PER_WINDOW_MIN,
             &mut |labels, samples| {
                 let mut end = 0;
                 for (step, out) in column.iter_mut().enumerate() {
                     let time = grid.time(step);
                     end = first_after(&samples.times, end, time);
-                    *out = match end.checked_sub(1).map(|last| (samples.times[last], samples.values[last])) {
-                        Some((at, value)) if at > time - lookback_ms && is_present(value) => pick(at, value),
-                        _ => ABSENT,
+                    let latest = match end.checked_sub(1) {
+                        Some(last) if samples.times[last] <= time - lookback_ms => None,
+                        Some(last) => Some((samples.times[last], samples.values[last])),
+                        None => rollups::latest(&samples.rollups, time, lookback_ms),
                     };
+                    *out = latest
+                        .filter(|(_, value)| is_present(*value))
+                        .map_or(ABSENT, |(at, it)| pick(at, it));
                 }
                 sink(Series { labels, drops_name, values: &mut column })
             },
         )
     }
 
-    /// The samples of each series in all windows that end at `ends`, without stale markers. No series is empty.
-    pub(crate) fn range(&self, range: &Range, ends: Grid, reader: Reader) -> Result<()> {
+    /// The samples of each series in all windows that end at `ends`, without stale markers. No series is empty. Rollups of
+    /// up to `rollup_ms` may stand in for samples.
+    pub(crate) fn range(&self, range: &Range, ends: Grid, rollup_ms: i64, reader: Reader) -> Result<()> {
         let (from_ms, to_ms) = (ends.start_ms - range.length_ms + 1, ends.end_ms());
         match &range.source {
-            Source::Stored(matchers) => self.stored(matchers, from_ms, to_ms, &mut |labels, samples| {
-                // Without an early exit, the search is vectorised.
-                if samples.values.iter().fold(false, |found, value| found | is_stale(*value)) {
-                    let mut values = samples.values.iter();
-                    samples.times.retain(|_| values.next().is_some_and(|value| !is_stale(*value)));
-                    samples.values.retain(|value| !is_stale(*value));
-                }
-                if samples.times.is_empty() { Ok(()) } else { reader(labels, samples) }
-            }),
+            Source::Stored(matchers) => {
+                self.stored(matchers, from_ms, to_ms, rollup_ms, &mut |labels, samples| {
+                    // Without an early exit, the search is vectorised.
+                    if samples.values.iter().fold(false, |found, value| found | is_stale(*value)) {
+                        let mut values = samples.values.iter();
+                        samples.times.retain(|_| values.next().is_some_and(|value| !is_stale(*value)));
+                        samples.values.retain(|value| !is_stale(*value));
+                    }
+                    if samples.times.is_empty() && samples.rollups.is_empty() {
+                        Ok(())
+                    } else {
+                        reader(labels, samples)
+                    }
+                })
+            }
             Source::Subquery { vector, step_ms } => self.subquery(
                 vector,
                 from_ms,
@@ -80,7 +92,14 @@ impl Evaluator<'_> {
         }
     }
 
-    fn stored(&self, matchers: &[Matcher], from_ms: i64, to_ms: i64, reader: Reader) -> Result<()> {
+    fn stored(
+        &self,
+        matchers: &[Matcher],
+        from_ms: i64,
+        to_ms: i64,
+        rollup_ms: i64,
+        reader: Reader,
+    ) -> Result<()> {
         let series_max = self.budget.options.series_max;
         let failed = |error| match error {
             StorageError::TooManySeries => {
@@ -90,15 +109,19 @@ impl Evaluator<'_> {
         };
         self.budget.check()?;
         let mut set = self.storage.select(matchers, from_ms, to_ms, series_max).map_err(failed)?;
+        set.accept_rollups(rollup_ms);
         let _labels = self
             .budget
             .hold(set.labels().iter().map(|labels| labels.packed().len() + OVERHEAD_BYTES).sum())?;
         let (mut samples, mut held) = (Samples::default(), self.budget.nothing());
         for index in 0..set.labels().len() {
             set.read(index, &mut samples).map_err(failed)?;
-            self.budget.read(samples.times.len())?;
-            held.grow_to(samples.times.len() * BYTES_PER_SAMPLE)?;
-            if !samples.times.is_empty() {
+            let count = samples.times.len() + samples.rollups.len();
+            self.budget.read(count)?;
+            held.grow_to(
+                samples.times.len() * BYTES_PER_SAMPLE + samples.rollups.len() * size_of::<Rollup>(),
+            )?;
+            if count > 0 {
                 reader(&set.labels()[index], &mut samples)?;
             }
         }

@@ -28,6 +28,9 @@ pub trait SeriesSet {
     /// # Errors
     /// If the store fails.
     fn read(&mut self, index: usize, out: &mut Samples) -> Result<(), StorageError>;
+
+    /// Says that rollups of up to this width are as good as samples. Otherwise they stand in only for samples that are gone.
+    fn accept_rollups(&mut self, _width_ms: i64) {}
 }
 
 /// The samples of one series, ordered by time.
@@ -37,6 +40,56 @@ pub struct Samples {
     pub times: Vec<i64>,
     /// One for each time.
     pub values: Vec<f64>,
+    /// What stands in for the samples before these, ordered by time and without overlaps. An answer has none.
+    pub rollups: Vec<Rollup>,
+}
+
+/// A summary of consecutive samples. It may reach beyond the selected time.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct Rollup {
+    /// The time of the first sample.
+    pub first_ms: i64,
+    /// The time of the last sample.
+    pub last_ms: i64,
+    /// The value of the first sample.
+    pub first: f64,
+    /// The value of the last sample.
+    pub last: f64,
+    /// The smallest value.
+    pub min: f64,
+    /// The largest value.
+    pub max: f64,
+    /// The sum of the values.
+    pub sum: f64,
+    /// The number of samples, at least 1.
+    pub count: u32,
+    /// What a counter has gained from the first to the last sample.
+    pub increase: f64,
+    /// Whether the series ends after it.
+    pub has_ended: bool,
+    /// Whether only `min`, `max`, `sum` and `count` are known. The first and the last value are then the mean.
+    pub is_estimated: bool,
+}
+
+impl Rollup {
+    /// The summary of one sample.
+    pub fn of_sample(time: i64, value: f64) -> Rollup {
+        let (first, last, min, max, sum) = (value, value, value, value, value);
+        let (first_ms, last_ms, has_ended, is_estimated) = (time, time, false, false);
+        Rollup {
+            first_ms,
+            last_ms,
+            first,
+            last,
+            min,
+            max,
+            sum,
+            count: 1,
+            increase: 0.0,
+            has_ended,
+            is_estimated,
+        }
+    }
 }
 
 /// Why a store did not answer.

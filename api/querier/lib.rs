@@ -6,12 +6,15 @@
 //! Everything here blocks, so it belongs on a thread of its own. It locks the state only for short steps, and matches regular
 //! expressions and decodes samples between them, so that no query delays a write.
 
+mod candidates;
 mod instance;
+mod lists;
 mod read;
 pub mod results;
+mod rollups;
 mod select;
 
-use std::collections::BTreeSet;
+use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Instant;
@@ -24,6 +27,12 @@ use rscaler_state::State;
 
 pub use self::instance::{INSTANCE_BYTES_MAX, instance_name};
 use self::read::{Part, Selected};
+use self::select::Selection;
+
+/// How many values or series are looked at while the state is locked. Takes less than a millisecond.
+const AT_ONCE: usize = 2048;
+/// Up to this many series are ordered by node and labels, for people. More stay in the order that is quickest to read.
+const SORTED_MAX: usize = 2000;
 
 /// Where a series was measured, which decides who may see it.
 #[derive(Clone, Copy, Debug)]
@@ -59,6 +68,8 @@ pub struct Querier {
     cancelled: Arc<AtomicBool>,
     /// The earliest time that was asked for.
     earliest_ms: AtomicI64,
+    /// Whether samples were asked for that are gone, and had no rollups.
+    lacks_rollups: AtomicBool,
     hidden: Option<Name>,
     /// The first selector that has found nothing.
     unmatched: OnceLock<String>,
@@ -73,7 +84,8 @@ impl Querier {
         sees: impl Fn(&State, Owner<'_>) -> bool + Send + Sync + 'static,
     ) -> Querier {
         let (earliest_ms, unmatched) = (AtomicI64::new(i64::MAX), OnceLock::new());
-        Querier { handle, sees: Box::new(sees), deadline, cancelled, earliest_ms, hidden: None, unmatched }
+        let (sees, lacks_rollups) = (Box::new(sees), AtomicBool::new(false));
+        Querier { handle, sees, deadline, cancelled, earliest_ms, lacks_rollups, hidden: None, unmatched }
     }
 
     /// Hides the series of a counter that has no labels, so that its query does not read its own results.
@@ -107,33 +119,18 @@ impl Querier {
         }
     }
 
-    /// Since when raw samples are kept, in ms, if a selector has asked for older ones.
-    pub fn missed_before(&self) -> Option<i64> {
-        let kept = self.handle.read(|state| state.series().raw_since());
-        (self.earliest_ms.load(Ordering::Relaxed) < kept && kept > 0).then_some(kept)
+    /// If a selector has asked for samples that are gone: since when they are kept, in ms, and the setting that says so.
+    pub fn missed_before(&self) -> Option<(i64, &'static str)> {
+        let (raw, all) = self.handle.read(|state| (state.series().raw_since(), state.series().kept_since()));
+        let lacks_rollups = self.lacks_rollups.load(Ordering::Relaxed);
+        let (kept, setting) = if lacks_rollups { (raw, "keep_raw") } else { (all, "keep_hours") };
+        (self.earliest_ms.load(Ordering::Relaxed) < kept && kept > 0).then_some((kept, setting))
     }
 
-    /// Adds to `found` the names of the labels of the series that match or, with `label`, its values.
-    ///
-    /// # Errors
-    /// If there are more than `max`, or the time is up.
-    pub fn label_texts(
-        &self,
-        matchers: &[Matcher],
-        (from_ms, to_ms): (i64, i64),
-        label: Option<&str>,
-        max: usize,
-        found: &mut BTreeSet<String>,
-    ) -> Result<(), StorageError> {
-        self.visit(matchers, from_ms, to_ms, |series| {
-            for (name, value) in series.labels().filter(|(name, _)| label.is_none_or(|it| it == *name)) {
-                let text = if label.is_some() { value } else { name };
-                if !found.contains(text) {
-                    found.insert(text.to_string());
-                }
-            }
-            if found.len() > max { Err(StorageError::TooManySeries) } else { Ok(()) }
-        })
+    /// Locks the state for one step.
+    fn step<T>(&self, look: impl FnOnce(&State) -> T) -> Result<T, StorageError> {
+        self.check_time()?;
+        Ok(self.handle.read(look))
     }
 
     fn check_time(&self) -> Result<(), StorageError> {
@@ -156,16 +153,19 @@ impl Storage for Querier {
         const BYTES_MAX: usize = 128 << 20;
         self.earliest_ms.fetch_min(from_ms, Ordering::Relaxed);
         let (mut found, mut bytes) = (Vec::new(), 0);
-        self.visit(matchers, from_ms, to_ms, |series| {
+        Selection::new(self, matchers, from_ms, to_ms).visit_all(&mut |series| {
             let labels = Labels::new(series.labels());
             bytes += labels.packed().len();
             found.push((labels, Part { id: series.id, ended_ms: series.ended_ms }));
             if found.len() > series_max || bytes > BYTES_MAX {
                 Err(StorageError::TooManySeries)
             } else {
-                Ok(())
+                Ok(ControlFlow::Continue(()))
             }
         })?;
+        if found.len() <= SORTED_MAX {
+            found.sort_by(|(one, _), (other, _)| (one.get("node"), one).cmp(&(other.get("node"), other)));
+        }
         if let Some(metric) = matchers.iter().find(|it| it.name() == NAME).filter(|_| found.is_empty()) {
             self.unmatched.get_or_init(|| metric.value().to_string());
         }

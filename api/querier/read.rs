@@ -8,6 +8,9 @@ use rscaler_labels::{Labels, STALE, is_stale};
 use rscaler_model::SeriesId;
 use rscaler_promql::{Samples, SeriesSet, StorageError};
 use rscaler_series::{Error, RawPlan};
+use rscaler_state::State;
+
+use crate::rollups;
 
 /// How many series are planned while the state is locked.
 const PLANNED_AT_ONCE: usize = 256;
@@ -26,6 +29,8 @@ pub(crate) struct Selected<'a> {
     handle: &'a Handle,
     from_ms: i64,
     to_ms: i64,
+    /// The widest rollups that are as good as samples.
+    rollup_ms: i64,
     labels: Vec<Labels>,
     /// The first stored series that has each of the labels.
     parts: Vec<Part>,
@@ -59,6 +64,7 @@ impl<'a> Selected<'a> {
             handle,
             from_ms,
             to_ms,
+            rollup_ms: 0,
             labels,
             parts,
             namesakes,
@@ -67,14 +73,16 @@ impl<'a> Selected<'a> {
         }
     }
 
+    fn plan_part(&self, state: &State, part: Part) -> RawPlan {
+        state.series().plan_with_rollups(part.id, self.from_ms, self.to_ms, self.rollup_ms)
+    }
+
     fn plan(&mut self, index: usize) -> Option<RawPlan> {
         while self.planned.pop_front_if(|(planned, _)| *planned < index).is_some() {}
         if self.planned.front().is_none_or(|(planned, _)| *planned != index) {
             let next = self.parts.iter().enumerate().skip(index).take(PLANNED_AT_ONCE);
-            self.planned = self.handle.read(|state| {
-                next.map(|(at, part)| (at, state.series().plan_raw(part.id, self.from_ms, self.to_ms)))
-                    .collect()
-            });
+            self.planned =
+                self.handle.read(|state| next.map(|(at, part)| (at, self.plan_part(state, *part))).collect());
         }
         self.planned.pop_front().map(|(_, plan)| plan)
     }
@@ -86,14 +94,12 @@ impl<'a> Selected<'a> {
         out: &mut Samples,
     ) -> Result<(), StorageError> {
         for _ in 0..PLANS_MAX {
-            let anew =
-                || self.handle.read(|state| state.series().plan_raw(part.id, self.from_ms, self.to_ms));
+            let anew = || self.handle.read(|state| self.plan_part(state, part));
             let plan = plan.take().unwrap_or_else(anew);
-            out.times.clear();
-            out.values.clear();
-            match plan.read(&**self.handle.blocks(), &mut self.scratch, &mut out.times, &mut out.values) {
+            match rollups::read(&plan, &**self.handle.blocks(), &mut self.scratch, out) {
                 Ok(()) => {
-                    let end = part.ended_ms.zip(out.times.last()).map(|(ended, last)| ended.max(last + 1));
+                    let last = out.times.last().or(out.rollups.last().map(|rollup| &rollup.last_ms));
+                    let end = part.ended_ms.zip(last).map(|(ended, last)| ended.max(last + 1));
                     if let Some(end) = end.filter(|end| *end <= self.to_ms) {
                         out.times.push(end);
                         out.values.push(STALE);
@@ -127,14 +133,21 @@ impl SeriesSet for Selected<'_> {
         let pairs =
             |samples: &Samples| samples.times.iter().copied().zip(samples.values.iter().copied()).collect();
         let mut all: Vec<(i64, f64)> = pairs(out);
+        let mut all_rollups = std::mem::take(&mut out.rollups);
         for part in namesakes {
             self.read_part(part, None, out)?;
             all.append(&mut pairs(out));
+            all_rollups.append(&mut out.rollups);
         }
         // At the same time, a value counts more than the end of another series.
         all.sort_by_key(|(time, value)| (*time, is_stale(*value)));
         all.dedup_by_key(|(time, _)| *time);
+        out.rollups = rollups::interleave(all_rollups, &mut all);
         (out.times, out.values) = all.into_iter().unzip();
         Ok(())
+    }
+
+    fn accept_rollups(&mut self, width_ms: i64) {
+        self.rollup_ms = width_ms;
     }
 }

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::level::{STALL_SETTING, TAGS};
+use super::level::{ROLLUPS, STALL_SETTING, TAGS};
 use super::{DAY, Name, stored};
 
 /// All settings of the whole control plane. A new setting is a field of this struct.
@@ -18,6 +18,9 @@ pub struct PlaneSettings {
     /// How long a peer that does not answer keeps its running tasks. `None` is 40 s.
     #[since(STALL_SETTING)]
     pub stall_grace: Option<Duration>,
+    /// The counters whose samples get no rollups.
+    #[since(ROLLUPS)]
+    pub raw_only: Vec<Name>,
 }
 
 impl From<Settings> for PlaneSettings {

@@ -167,6 +167,8 @@ pub(super) enum Codec {
     Columns = 1,
     /// Rollups as columns; see [`super::encoding::columns`].
     Rollups = 2,
+    /// The same, followed by [`super::encoding::edges`].
+    RollupsWithEdges = 3,
 }
 
 fn checksum(id: &BlockId, covered: &[u8]) -> u32 {
@@ -241,6 +243,7 @@ pub(super) fn open(id: BlockId, bytes: &[u8]) -> Result<Opened<'_>, Error> {
         (0, Resolution::Raw) => Codec::Packed,
         (1, Resolution::Raw) => Codec::Columns,
         (2, Resolution::FiveMinutes | Resolution::Hour) => Codec::Rollups,
+        (3, Resolution::FiveMinutes | Resolution::Hour) => Codec::RollupsWithEdges,
         _ => return Err(corrupt(Bad("its codec is unknown or of another resolution"))),
     };
     let meta = header(id, bytes.len(), &mut reader).map_err(corrupt)?;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use foldhash::fast::RandomState;
 
 use super::labelled::index::LabelIndex;
-use super::labelled::is_target;
+use super::labelled::{Postings, is_target};
 use super::{IdMap, KeyRef, SeriesId, SeriesKey, split_former};
 
 /// Allows lookups with a [`KeyRef`] in a map whose keys are shared [`SeriesKey`]s.
@@ -141,6 +141,7 @@ pub(super) struct Dictionary {
     /// Each pushed sample is looked up here. Like the maps in it, it is never iterated.
     by_node: HashMap<Arc<str>, Box<OfNode>, RandomState>,
     labelled: LabelIndex,
+    postings: Postings,
     /// How many series each client has pushed.
     by_client: BTreeMap<Arc<str>, usize>,
     /// How many clients have each number of series.
@@ -191,6 +192,10 @@ impl Dictionary {
 
     pub(super) fn labelled(&self) -> &LabelIndex {
         &self.labelled
+    }
+
+    pub(super) fn postings(&self) -> &Postings {
+        &self.postings
     }
 
     /// The places at which a counter has series, ascending.
@@ -254,7 +259,8 @@ impl Dictionary {
         let node = shared(self.by_node.get_key_value(key.node), key.node);
         let mut key = key.to_key();
         (key.counter, key.node) = (counter.clone(), node.clone());
-        self.labelled.add(id, &mut key);
+        self.labelled.add(&mut key);
+        self.postings.add(id, &key);
         let key = Arc::new(key);
         self.text_bytes += own_text(&key);
         self.digest = self.digest.wrapping_add(entry_hash(id, &key, born_ms, client.as_deref()));
@@ -288,6 +294,7 @@ impl Dictionary {
             self.digest.wrapping_sub(entry_hash(id, &entry.key, entry.born_ms, entry.client.as_deref()));
         self.text_bytes -= own_text(&entry.key);
         self.labelled.remove(&entry.key);
+        self.postings.remove(id, &entry.key);
         if let Some(client) = &entry.client {
             self.count_for(client, -1);
         }
@@ -417,7 +424,7 @@ impl Dictionary {
     }
 }
 
-fn count_down<K: Ord>(counts: &mut BTreeMap<K, usize>, key: &K) {
+pub(super) fn count_down<K: Ord>(counts: &mut BTreeMap<K, usize>, key: &K) {
     if let Some(count) = counts.get_mut(key) {
         *count -= 1;
         if *count == 0 {

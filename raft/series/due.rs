@@ -37,6 +37,29 @@ fn fan(resolution: Resolution) -> Fan {
 }
 
 impl SeriesStore {
+    /// From now on series with labels get rollups, too, and rollups get edges. The series of the counters in `raw_only` get no
+    /// more. This is not stored, so it comes before each entry once all peers know it.
+    #[doc(hidden)]
+    pub fn roll_up_all<'a>(&mut self, raw_only: impl Iterator<Item = &'a str> + Clone) {
+        if self.rolls_up_all && raw_only.clone().eq(self.raw_only.iter().map(|name| &**name)) {
+            return;
+        }
+        self.rolls_up_all = true;
+        self.raw_only = raw_only.map(Into::into).collect();
+        self.candidates = self.dictionary.ids().collect();
+    }
+
+    /// Whether the raw samples of a counter's series get rollups.
+    #[doc(hidden)]
+    pub fn rolls_up_counter(&self, counter: &str, is_labelled: bool) -> bool {
+        (self.rolls_up_all || !is_labelled) && self.raw_only.iter().all(|name| **name != *counter)
+    }
+
+    pub(super) fn rolls_up(&self, id: SeriesId) -> bool {
+        let entry = self.dictionary.entry(id);
+        entry.is_some_and(|entry| self.rolls_up_counter(&entry.key.counter, entry.key.is_labelled()))
+    }
+
     /// Returns up to `max` jobs: first those for sealed heads, then merges and rollups. The caller must confirm or abandon
     /// each of them. A series has at most one merge job at a time.
     pub fn take_jobs(&mut self, max: usize) -> Vec<Job> {
@@ -211,9 +234,10 @@ impl SeriesStore {
                 inputs: inputs.iter().map(|block| block.meta(id, resolution)).collect(),
                 tier,
                 rolls_up,
+                has_edges: self.rolls_up_all,
             };
             let blocks = &blocks[..ready];
-            if series.is_labelled {
+            if resolution == Resolution::Raw && !self.rolls_up(id) {
                 // Without rollups, only the tier tells which blocks were merged.
                 let fresh = &blocks[blocks.iter().rposition(|block| block.tier > 0).map_or(0, |at| at + 1)..];
                 full_run(fresh, resolution).map(|run| job(&fresh[..run], Some(1), false))
@@ -221,11 +245,13 @@ impl SeriesStore {
                 let rolled = blocks.partition_point(|block| block.end <= series.rolled_to(coarser));
                 let fresh = &blocks[rolled..];
                 let floor = self.floors.of(resolution);
-                let expired = fresh.iter().take(12).take_while(|block| block.end < floor).count();
+                // The rollups of several merged blocks might not fit into one.
+                let is_expired = |block: &&Stored| block.end < floor && block.tier == 0;
+                let expired = fresh.iter().take(12).take_while(is_expired).count();
                 if expired > 0 {
                     return Some(job(&fresh[..within_entries(&fresh[..expired])], None, true));
                 }
-                // The block was merged, but its rollup was lost in a crash.
+                // The block was merged while its series had no rollups, or its rollup was lost in a crash.
                 if fresh.first().is_some_and(|block| block.tier > 0) {
                     return Some(job(&fresh[..1], None, true));
                 }

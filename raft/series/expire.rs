@@ -100,7 +100,13 @@ impl SeriesStore {
             };
             let is_abandoned =
                 || is_unheard_since(at.now_ms.saturating_sub(SILENT_MS)) || is_of_deleted_counter();
-            if is_unheard_since(self.floors.of(series.coarsest())) || is_abandoned() && makes_room() {
+            // Series with labels come and go. Their rollups must not take the room that live ones had before there were any.
+            let gives_way = || {
+                series.is_labelled
+                    && is_unheard_since(self.floors.of(Resolution::Raw))
+                    && !(self.rolls_up_all && self.has_room_to_spare())
+            };
+            if is_unheard_since(self.kept_since()) || gives_way() || is_abandoned() && makes_room() {
                 expired.series.extend(self.key(id).map(|key| (id, Arc::clone(key))));
                 self.remove(id);
                 continue;
@@ -174,9 +180,14 @@ impl SeriesStore {
         if !any_old || self.merging.contains(&id) {
             return 0;
         }
+        let rolls_up = self.rolls_up(id);
         let Some(series) = self.series_mut(id) else { return 0 };
+        // Rollups of what is older than the longest retention would be deleted at once.
+        let needless_to = floors.of(Resolution::Hour).saturating_sub(1);
         let rolled: [i64; 3] = Resolution::ALL.map(|resolution| match resolution.coarser() {
-            Some(coarser) if coarser <= series.coarsest() => series.rolled_to(coarser),
+            Some(coarser) if rolls_up || resolution != Resolution::Raw => {
+                series.rolled_to(coarser).max(needless_to)
+            }
             _ => i64::MAX,
         });
         let mut gone = Vec::new();

@@ -4,7 +4,7 @@
 use super::block::{Codec, open};
 use super::encoding::codec::seal_row;
 use super::encoding::columns::{
-    Samples, decode_rollups, decode_samples, encode_rollups, encode_samples, pack,
+    Samples, decode_rollups, decode_samples, decode_with_edges, encode_rollups, encode_samples, pack,
 };
 use super::{Block, BlockId, BlockMeta, SeriesStore};
 use rscaler_codec::fuzz::parts;
@@ -42,6 +42,11 @@ pub fn blocks(data: &[u8]) {
                 let mut again = Samples::default();
                 decode_samples(&open(id, &block.bytes).unwrap(), &mut Vec::new(), &mut again).unwrap();
                 assert_eq!((samples.hash(), samples.times), (again.hash(), again.times));
+            }
+        }
+        Codec::RollupsWithEdges => {
+            if let Ok((rollups, edges)) = decode_with_edges(&opened) {
+                assert_eq!(rollups.len(), edges.len());
             }
         }
         Codec::Rollups => {

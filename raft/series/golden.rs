@@ -1,9 +1,10 @@
 //! Golden bytes of blocks with each codec, and of rows with heads, for `rscaler_raft::testing::golden`.
 #![allow(clippy::unwrap_used)]
 
-use super::block::open;
-use super::encoding::columns::{Samples, decode_rollups, decode_samples};
-use super::{At, BlockId, Resolution, SeriesKey, SeriesStore};
+use super::block::{Codec, open};
+use super::encoding::columns::{Samples, decode_rollups, decode_samples, decode_with_edges, encode_rollups};
+use super::encoding::edges::encode_edges;
+use super::{At, Block, BlockId, BlockMeta, Resolution, SeriesId, SeriesKey, SeriesStore};
 use rscaler_codec::golden::{Entry, raw};
 
 const START: i64 = 1_700_000_000_000;
@@ -28,11 +29,35 @@ fn blocks() -> Vec<Entry> {
     for (at, seed) in super::fuzz::seeds().into_iter().enumerate() {
         let (key, value) = seed.split_at(BlockId::KEY_BYTES);
         let id = BlockId::from_key(key).unwrap();
-        let bytes = super::Block::fuzz_seal(&id, value[0], &value[1..]);
+        let bytes = Block::fuzz_seal(&id, value[0], &value[1..]);
         let again = move |bytes: &[u8]| content(id, bytes.split_at(bytes.len() - 4).0);
         all.push(raw(format!("block-{at}"), content(id, &bytes).unwrap(), again));
     }
     all
+}
+
+/// A block of rollups with edges of every form, followed by a CRC of its decoded contents.
+fn edges() -> Entry {
+    let times =
+        [0, 100_000, 200_000, 300_000, 400_000, 500_000, 550_000, 600_000].map(|time| START + 100_000 + time);
+    let values = [1.0, 2.5, 4.0, 3.0, 9.0, 0.5, 2.0, rscaler_labels::STALE];
+    let rollups = super::rollup::of_samples(&times, &values, 300_000);
+    let mut payload = encode_rollups(times[0], 300_000, &rollups);
+    encode_edges(
+        300_000,
+        &rollups,
+        &super::rollup::edges::of_samples(&times, &values, 300_000),
+        &mut payload,
+    );
+    let id = BlockId { resolution: Resolution::FiveMinutes, tier: 0, series: SeriesId(3), start: times[0] };
+    let meta = BlockMeta { id, end: times[7], count: 3, sealed_at: 9, digest: 0, bytes: 0 };
+    let content = move |bytes: &[u8]| {
+        let decoded = decode_with_edges(&open(id, bytes).map_err(|error| error.to_string())?);
+        let crc = crc32fast::hash(format!("{:?}", decoded.map_err(|bad| bad.0)?).as_bytes());
+        Ok::<_, String>([bytes, &crc.to_be_bytes()].concat())
+    };
+    let block = Block::assemble(meta, Codec::RollupsWithEdges, &payload).unwrap();
+    raw("block-with-edges", content(&block.bytes).unwrap(), move |bytes| content(&bytes[..bytes.len() - 4]))
 }
 
 /// Rows of a store with a head and a refused sample. Each starts with the length of its key.
@@ -64,7 +89,7 @@ fn rows() -> Vec<Entry> {
 }
 
 pub(crate) fn family() -> Vec<Entry> {
-    blocks().into_iter().chain(rows()).collect()
+    blocks().into_iter().chain(rows()).chain([edges()]).collect()
 }
 
 #[test]

@@ -15,11 +15,12 @@ use std::sync::Arc;
 use super::block::{Block, BlockMeta, BlockSource, Codec, fold, open};
 use super::encoding::codec::Bad;
 use super::encoding::columns::{
-    Samples, decode_rollups, decode_samples, encode_rollups, encode_samples, pack,
+    Samples, decode_samples, decode_with_edges, encode_rollups, encode_samples, pack,
 };
+use super::encoding::edges::encode_edges;
 use super::record::Sealed;
-use super::rollup::{Rollup, of_rollups, of_samples};
-use super::{BlockId, Error, Resolution, SeriesId};
+use super::rollup::{self, Rollup, edges};
+use super::{BlockId, Edges, Error, Resolution, SeriesId};
 
 /// Encodes a sealed head as a block.
 #[derive(Debug, Clone)]
@@ -53,6 +54,8 @@ pub struct MergeJob {
     /// The tier of the merged block. `None` if the blocks are only rolled up.
     pub(super) tier: Option<u8>,
     pub(super) rolls_up: bool,
+    /// Whether new rollups get edges, which older peers can't read.
+    pub(super) has_edges: bool,
 }
 
 /// A job for a background thread.
@@ -127,27 +130,74 @@ fn read_samples(inputs: &[BlockMeta], source: &dyn BlockSource) -> Result<Sample
     Err(Error::corrupt(inputs[0].id, "its samples are not in order"))
 }
 
-fn read_rollups(inputs: &[BlockMeta], source: &dyn BlockSource) -> Result<Vec<Rollup>, Error> {
-    let (mut rollups, mut end) = (Vec::<Rollup>::new(), i64::MIN);
+/// Rollups, and the edges of each.
+struct Rollups {
+    all: Vec<Rollup>,
+    edges: Vec<Option<Edges>>,
+}
+
+impl Rollups {
+    fn of_samples(samples: &Samples, width: i64, has_edges: bool) -> Rollups {
+        let all = rollup::of_samples(&samples.times, &samples.values, width);
+        if !has_edges {
+            return Rollups::without_edges(all);
+        }
+        Rollups { all, edges: edges::of_samples(&samples.times, &samples.values, width) }
+    }
+
+    fn without_edges(all: Vec<Rollup>) -> Rollups {
+        Rollups { edges: vec![None; all.len()], all }
+    }
+
+    fn widened(&self, width: i64) -> Rollups {
+        let edges = edges::of_rollups(&self.all, &self.edges, width);
+        Rollups { all: rollup::of_rollups(&self.all, width), edges }
+    }
+
+    fn before(&self, time: i64) -> usize {
+        self.all.partition_point(|rollup| rollup.start < time)
+    }
+
+    fn hash(&self) -> u64 {
+        let hashes = self.all.iter().map(Rollup::hash).chain(self.edges.iter().flatten().map(Edges::hash));
+        hashes.fold(0, u64::wrapping_add)
+    }
+
+    /// Sets the count and the digest of `meta`.
+    fn into_block(self, meta: BlockMeta) -> Result<Block, Error> {
+        let width = meta.id.resolution.width_ms();
+        let meta = BlockMeta { count: self.all.len() as u32, digest: fold(self.hash()), ..meta };
+        let mut payload = encode_rollups(meta.id.start, width, &self.all);
+        if self.edges.iter().all(Option::is_none) {
+            return Block::assemble(meta, Codec::Rollups, &payload);
+        }
+        encode_edges(width, &self.all, &self.edges, &mut payload);
+        // Values can compress much worse together than apart. Rollups alone always fit, and a job must not fail for ever.
+        Block::assemble(meta, Codec::RollupsWithEdges, &payload)
+            .or_else(|_| Rollups::without_edges(self.all).into_block(meta))
+    }
+}
+
+fn read_rollups(inputs: &[BlockMeta], source: &dyn BlockSource) -> Result<Rollups, Error> {
+    let (mut rollups, mut end) = (Rollups::without_edges(Vec::new()), i64::MIN);
     for input in inputs {
         let bytes = source.get(&input.id)?.ok_or(Error::Gone(input.id))?;
         let opened = open(input.id, &bytes)?;
-        let mut part = Vec::new();
-        decode_rollups(&opened, &mut part).map_err(|bad| Error::corrupt(input.id, bad.0))?;
-        check(input, &opened.meta, hash_of(&part))?;
+        let (all, edges) = decode_with_edges(&opened).map_err(|bad| Error::corrupt(input.id, bad.0))?;
+        let part = Rollups { all, edges };
+        check(input, &opened.meta, part.hash())?;
+        let mut from = 0;
         if input.id.start <= end {
             let cut = input.id.resolution.cut(end);
-            rollups.retain(|rollup| rollup.start < cut);
-            part.retain(|rollup| rollup.start >= cut);
+            rollups.all.truncate(rollups.before(cut));
+            rollups.edges.truncate(rollups.all.len());
+            from = part.before(cut);
         }
-        rollups.append(&mut part);
+        rollups.all.extend_from_slice(&part.all[from..]);
+        rollups.edges.extend_from_slice(&part.edges[from..]);
         end = input.end;
     }
     Ok(rollups)
-}
-
-fn hash_of(rollups: &[Rollup]) -> u64 {
-    rollups.iter().fold(0, |hash, rollup| hash.wrapping_add(rollup.hash()))
 }
 
 /// Checks that a block is the expected one, and that its contents match its digest.
@@ -198,17 +248,13 @@ impl MergeJob {
         };
         let coarser = self.resolution.coarser().filter(|_| self.rolls_up);
         let mut blocks = Vec::new();
-        let mut put_rollups = |resolution: Resolution, tier, rollups: &[Rollup]| {
-            let payload = encode_rollups(first.id.start, resolution.width_ms(), rollups);
-            let meta = meta(resolution, tier, rollups.len(), hash_of(rollups));
-            Block::assemble(meta, Codec::Rollups, &payload).map(|block| blocks.push(block))
-        };
         // The coarser block comes first. If the peer crashes when only this one is stored, its inputs count as rolled up,
         // and no data is missing.
         if self.resolution == Resolution::Raw {
             let samples = read_samples(&self.inputs, source)?;
             if let Some(coarser) = coarser {
-                put_rollups(coarser, 0, &of_samples(&samples.times, &samples.values, coarser.width_ms()))?;
+                let rollups = Rollups::of_samples(&samples, coarser.width_ms(), self.has_edges);
+                blocks.push(rollups.into_block(meta(coarser, 0, 0, 0))?);
             }
             if let Some(tier) = self.tier {
                 let packed = pack(first.id.start, &samples);
@@ -219,10 +265,11 @@ impl MergeJob {
         } else {
             let rollups = read_rollups(&self.inputs, source)?;
             if let Some(coarser) = coarser {
-                put_rollups(coarser, 0, &of_rollups(&rollups, coarser.width_ms()))?;
+                blocks.push(rollups.widened(coarser.width_ms()).into_block(meta(coarser, 0, 0, 0))?);
             }
             if let Some(tier) = self.tier {
-                put_rollups(self.resolution, tier, &of_rollups(&rollups, self.resolution.width_ms()))?;
+                let merged = rollups.widened(self.resolution.width_ms());
+                blocks.push(merged.into_block(meta(self.resolution, tier, 0, 0))?);
             }
         }
         Ok(blocks)

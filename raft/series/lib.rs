@@ -70,5 +70,6 @@ pub use quota::{MEMORY_MAX, QuotaExceeded, Quotas, Rules, SERIES_MAX, SILENT_MS}
 pub use record::SEAL_SPAN_MS;
 pub use retention::Retention;
 pub use rollup::Rollup;
+pub use rollup::edges::Edges;
 pub use sample::{AppendOutcome, At, REFUSALS, Refusal, Refused, Sample, SeriesStatus, StoreStatus};
 pub use store::{FUTURE_MS, PREFETCHED, SEAL_SAMPLES, SeriesStore, TAIL_SAMPLES, VALUE_MAX};

@@ -90,11 +90,6 @@ impl Series {
         (samples, SEAL_SPAN_MS / i64::from(SEAL_SAMPLES) * i64::from(samples))
     }
 
-    /// The resolution of its data that is kept longest.
-    pub(super) fn coarsest(&self) -> Resolution {
-        if self.is_labelled { Resolution::Raw } else { Resolution::Hour }
-    }
-
     /// Takes out the blocks that lie within another one, and returns them.
     pub(super) fn take_covered(&mut self, id: SeriesId) -> Vec<BlockId> {
         let mut covered = Vec::new();

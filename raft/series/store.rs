@@ -10,6 +10,7 @@ use super::encoding::columns::Samples;
 use super::former::{FormerChanges, Leaving};
 use super::head::{Packed, Tail};
 use super::jobs::{Job, SealJob};
+use super::labelled::{UP, is_target};
 use super::quota::index::Reserved;
 use super::record::{GROUP, Group, Sealed, Series};
 use super::retention::Floors;
@@ -85,6 +86,9 @@ pub struct SeriesStore {
     pub(super) persisted_global: Vec<u8>,
     pub(super) views: Views,
     pub(super) rules: Rules,
+    /// See [`SeriesStore::roll_up_all`].
+    pub(super) rolls_up_all: bool,
+    pub(super) raw_only: Vec<Box<str>>,
     /// Replace those of the rules, in tests.
     pub(super) quotas: Option<Quotas>,
     pub(super) reserved: Reserved,
@@ -160,7 +164,9 @@ impl SeriesStore {
             }
             self.rename_former(id);
         }
-        self.check_quotas(key.counter, key.node, client)?;
+        // `up` is what tells that a target is in trouble, so its node always has room for it.
+        let is_up = self.rolls_up_all && key.instance == Some(UP) && key.jvm.is_some_and(is_target);
+        self.check_quotas(key.counter, if is_up { "" } else { key.node }, client)?;
         self.add_new(at, key, client)
     }
 

@@ -27,8 +27,8 @@ use super::plan::{Job, Work};
 use super::read_result::{Failure, Measured, ReadResult};
 use super::ssh::{LARGE_BYTES, Reader, Visit, misconfigured, quote};
 
-/// The most series of one reading. A counter may have 8,192 on a node.
-const SERIES_MAX: usize = 8_000;
+/// The most series of one reading.
+const SERIES_MAX: usize = 100_000;
 /// The metrics that tell of the reading itself. An exporter's own of these names are left out.
 const REPORT: [&str; 4] =
     ["up", "scrape_duration_seconds", "scrape_samples_scraped", "scrape_samples_post_metric_relabeling"];
@@ -255,7 +255,7 @@ fn result(
         .collect();
     let too_many = (kept.len() < theirs.len()).then(|| {
         format!(
-            "{} series are left out: a reading may have 8,000, with 4 KiB of labels each; see `drop`",
+            "{} series are left out: a reading may have 100,000, with 4 KiB of labels each; see `drop`",
             theirs.len() - kept.len()
         )
     });

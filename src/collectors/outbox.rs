@@ -117,6 +117,8 @@ impl Backlog {
 struct Pending {
     epoch: u64,
     rows: VecDeque<Sample>,
+    /// The rows of the largest reading. Two of them always fit, however large.
+    largest_reading: usize,
     reports: BTreeMap<Name, CheckReport>,
 }
 
@@ -138,7 +140,10 @@ impl Queue {
     fn add(&mut self, item: OutboxItem) {
         match item {
             OutboxItem::Samples { node, epoch, rows } => {
-                self.change(node, epoch, |pending| pending.rows.extend(rows))
+                self.change(node, epoch, |pending| {
+                    pending.largest_reading = pending.largest_reading.max(rows.len());
+                    pending.rows.extend(rows);
+                });
             }
             OutboxItem::Checks { node, epoch, reports } => {
                 self.change(node, epoch, |pending| {
@@ -164,7 +169,7 @@ impl Queue {
             *pending = Pending { epoch, ..Pending::default() };
         }
         change(pending);
-        let over = pending.rows.len().saturating_sub(ROWS_PER_NODE_MAX);
+        let over = pending.rows.len().saturating_sub(ROWS_PER_NODE_MAX.max(2 * pending.largest_reading));
         pending.rows.drain(..over);
         self.dropped += over as u64;
         self.rows += pending.rows.len() as u64;
@@ -185,7 +190,7 @@ impl Queue {
                 break;
             };
             let mut taken =
-                Pending { epoch: rest.epoch, rows: std::mem::take(&mut rest.rows), reports: BTreeMap::new() };
+                Pending { epoch: rest.epoch, rows: std::mem::take(&mut rest.rows), ..Pending::default() };
             rest.rows =
                 taken.rows.split_off(fitting(&taken.rows, SampleBatch::ROWS_MAX - rows, &mut key_bytes_left));
             rows += taken.rows.len();
@@ -341,7 +346,7 @@ impl Outbox {
 
 fn collected(state: &State, batch: &Batch) -> Collected {
     let mut all = Collected::default();
-    for (node, Pending { epoch, rows, reports }) in batch {
+    for (node, Pending { epoch, rows, reports, .. }) in batch {
         if !rows.is_empty() {
             let source = SampleSource::Collector { node: node.clone(), epoch: *epoch };
             all.samples.push(encode(state, source, rows.iter().map(|row| (node.as_arc(), row))));
@@ -402,13 +407,20 @@ mod tests {
     #[test]
     fn a_node_with_very_many_samples_does_not_hold_up_the_others() {
         let mut queue = Queue::default();
-        queue.add(samples(1, 0..20_000));
+        (0..20).for_each(|reading| queue.add(samples(1, reading * 1000..(reading + 1) * 1000)));
         queue.add(samples(2, 0..1));
         assert_eq!(
             (queue.rows, queue.dropped),
             (ROWS_PER_NODE_MAX as u64 + 1, 20_000 - ROWS_PER_NODE_MAX as u64)
         );
         assert_eq!((queue.take().len(), queue.take()[0].0.as_str()), (1, "n2"));
+    }
+
+    #[test]
+    fn two_readings_of_any_size_fit() {
+        let mut queue = Queue::default();
+        (0..3).for_each(|reading| queue.add(samples(1, reading * 20_000..(reading + 1) * 20_000)));
+        assert_eq!((queue.rows, queue.dropped), (40_000, 20_000));
     }
 
     #[test]

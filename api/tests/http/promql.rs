@@ -44,10 +44,14 @@ fn series(text: &str, samples: &[(i64, f64)]) -> Vec<u8> {
 }
 
 async fn write(fixture: &Fixture, token: &str, parts: impl IntoIterator<Item = Vec<u8>>) -> Value {
+    send(fixture, token, parts).await.json()
+}
+
+async fn send(fixture: &Fixture, token: &str, parts: impl IntoIterator<Item = Vec<u8>>) -> Answer {
     let body =
         snap::raw::Encoder::new().compress_vec(&parts.into_iter().flatten().collect::<Vec<u8>>()).unwrap();
     let request = fixture.request(Method::POST, "/prometheus/api/v1/write", token);
-    Answer::read(request.header("content-encoding", "snappy").body(body).send().await.unwrap()).await.json()
+    Answer::read(request.header("content-encoding", "snappy").body(body).send().await.unwrap()).await
 }
 
 /// Asks by GET and by POST, which must answer the same.
@@ -278,4 +282,88 @@ async fn a_series_whose_labels_fit_two_clusters_or_repeat_goes_to_no_node() {
     let all = ["up instance=10.0.0.11:9100", "up instance=db01 cluster=web", "up b=1 a=1 b=2"];
     assert_eq!(write(&fixture, OPERATOR, all.map(|text| series(text, &[(now, 1.0)]))).await["dropped"], 1);
     assert_eq!(query(&fixture, VIEWER, "count by (node) (up)", now).await, [" 2"]);
+}
+
+#[tokio::test]
+async fn a_write_succeeds_only_if_no_wanted_sample_is_lost() {
+    let (fixture, now) = fleet().await;
+    let first = [(now - 2000, 1.0), (now - 1000, f64::NAN)];
+    for (text, samples, status) in [
+        ("load instance=web01", &first[..], 200),
+        // The sender has missed the answer, and tries again.
+        ("load instance=web01", &first, 200),
+        ("go_threads instance=web01", &first, 200),
+        ("load instance=web01", &[(now - 2000, 2.0)], 400),
+        ("load instance=web01", &[(now + 3_600_000, 2.0)], 400),
+        ("load instance=web01", &[(now - 86_400_000, 2.0), (now, 3.0)], 400),
+        ("instance=web01", &first, 400),
+    ] {
+        let answer = send(&fixture, OPERATOR, [series(text, samples)]).await;
+        assert_eq!(answer.status, status, "{text} {samples:?}: {}", answer.text());
+    }
+    assert_eq!(query(&fixture, VIEWER, "sum(load)", now).await, [" 3"], "the good sample beside a bad one");
+}
+
+#[tokio::test]
+async fn the_index_finds_what_a_look_at_every_series_finds() {
+    let (fixture, now) = fleet().await;
+    let hosts = ["instance=web01", "instance=web02", "instance=db01", "node=k8s cluster=eu", "job=batch"];
+    let text = |at: usize| {
+        let disk = if at.is_multiple_of(7) { String::new() } else { format!(" disk=d{}", at % 11) };
+        format!("m{} {} id={at}{disk}", at % 3, hosts[at % 5])
+    };
+    write(&fixture, OPERATOR, (0..600).map(|at| series(&text(at), &[(now, 1.0)]))).await;
+    let pushed =
+        json!({"samples": [{"counter": "queue", "node": "web01", "instance": "d1", "t": now, "v": 1}]});
+    assert_eq!(fixture.post("/api/v1/samples", pushed).await.json()["accepted"], 1);
+    // Its series are now those of a former node.
+    assert_eq!(
+        fixture.put("/api/v1/nodes/db01", json!({"cluster": "web", "hostname": "10.0.1.1"})).await.status,
+        200
+    );
+    let tick = Command::Tick { term: 1, first: false, delta_ms: 0, wall: Timestamp(now + 1000) };
+    fixture.handle.submit(Actor::System, tick).await.unwrap();
+
+    let list = async |path: &str, selector: &str| {
+        let form = [("match[]", selector)];
+        let answer = ask(&fixture, VIEWER, path, &form[..usize::from(!selector.is_empty())]).await;
+        answer.json()["data"].as_array().unwrap_or_else(|| panic!("{}", answer.text())).clone()
+    };
+    let all = list("series", r#"{__name__=~".+"}"#).await;
+    assert_eq!(all.len(), 601);
+    for selector in [
+        "",
+        "m1",
+        r#"m1{id="7"}"#,
+        r#"m1{id="8"}"#,
+        r#"{disk="d3",node="db01"}"#,
+        r#"{node=~"web.*|k8s",disk=""}"#,
+        r#"{cluster="eu"}"#,
+        r#"{cluster=~"web|db",disk!="d1"}"#,
+        r#"{__name__=~"m[01]",disk=~"d1.*",instance!~"web.*"}"#,
+        r#"{instance="d1"}"#,
+        r#"m2{node!="",id=~"1.."}"#,
+        r#"{unknown="x"}"#,
+    ] {
+        let matchers = rscaler_promql::parse_selector(selector).unwrap_or_default();
+        assert_eq!(matchers.is_empty(), selector.is_empty());
+        let is_match =
+            |one: &&Value| matchers.iter().all(|it| it.matches(one[it.name()].as_str().unwrap_or_default()));
+        let expected: Vec<Value> = all.iter().filter(is_match).cloned().collect();
+        if !selector.is_empty() {
+            assert_eq!(list("series", selector).await, expected, "{selector}");
+        }
+        let sorted =
+            |texts: std::collections::BTreeSet<&str>| texts.into_iter().map(Value::from).collect::<Vec<_>>();
+        let names = expected.iter().flat_map(|one| one.as_object().unwrap().keys().map(String::as_str));
+        assert_eq!(list("labels", selector).await, sorted(names.collect()), "{selector}");
+        for label in ["__name__", "node", "cluster", "instance", "disk", "id"] {
+            let values = sorted(expected.iter().filter_map(|one| one[label].as_str()).collect());
+            assert_eq!(
+                list(&format!("label/{label}/values"), selector).await,
+                values,
+                "{label} of {selector}"
+            );
+        }
+    }
 }

@@ -19,6 +19,10 @@ pub struct AllSettings {
     /// How long one value per hour is kept. At least as long as one value per 5 minutes.
     #[schema(default = "730d")]
     pub keep_hours: Span,
+    /// The counters whose samples get no rollups, and so end with `keep_raw`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<String>)]
+    pub raw_only: Vec<rscaler_model::Name>,
     /// How much disk space the samples may take on each peer, such as `10GB`; at least 64KiB. Above it, the oldest are deleted before
     /// their time. Absent: no limit.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -60,6 +64,7 @@ impl AllSettings {
             notify: settings.notify.clone(),
             public_url: settings.public_url.clone(),
             stall_grace: all.stall_grace.map(Span::from),
+            raw_only: all.raw_only.clone(),
             version,
         }
     }
@@ -70,6 +75,7 @@ impl From<AllSettings> for PlaneSettings {
         let mut all = PlaneSettings::default();
         all.keep_bytes = settings.keep_bytes.map(|size| size.0);
         all.stall_grace = settings.stall_grace.map(Into::into);
+        all.raw_only.clone_from(&settings.raw_only);
         all.basic = Settings::from(settings).into();
         all
     }

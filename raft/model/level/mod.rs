@@ -60,3 +60,5 @@ pub const SLIPS: u16 = 10;
 pub const FULL_DISKS: u16 = 10;
 /// Backup plans, what is known about the last backups, and a control plane that was restored paused.
 pub const BACKUPS: u16 = 10;
+/// All series get rollups, with their first and last samples. A node may exceed its quota of series while there is room.
+pub const ROLLUPS: u16 = 10;

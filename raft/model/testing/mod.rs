@@ -1000,6 +1000,10 @@ pub fn family() -> Vec<Entry> {
         entries("subject", subjects()),
         entries("held", held()),
         entries("scaling-change", scaling_changes()),
+        entries(
+            "settings-with-raw-only",
+            vec![PlaneSettings { raw_only: vec![name("linux")], ..settings().into() }],
+        ),
         entries("backup-destination", backup_destinations()),
         entries("ec2-address", addresses()),
         entries("choose", choices()),

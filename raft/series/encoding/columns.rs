@@ -9,11 +9,12 @@ use pco::{ChunkConfig, DeltaSpec};
 
 use super::codec::{Bad, Reader, put_bytes, put_signed, put_varint};
 use super::column::CHUNK;
+use super::edges::decode_edges;
 use super::form::Form;
 use super::pack::Packer;
 use super::unpack::{PADDING, Take, Times, Unpacker};
 use crate::block::{BLOCK_SAMPLES_MAX, Codec, Opened, TIME_MAX};
-use crate::rollup::Rollup;
+use crate::{Edges, Rollup};
 
 /// pco's compression level. At this one a sample takes 10 to 30 ns. Higher levels take longer and do not make blocks of this
 /// size smaller.
@@ -82,13 +83,13 @@ fn config() -> ChunkConfig {
     ChunkConfig::default().with_compression_level(LEVEL).with_delta_spec(DeltaSpec::TryConsecutive(1))
 }
 
-fn put_column<T: pco::data_types::Number>(out: &mut Vec<u8>, numbers: &[T]) {
+pub(super) fn put_column<T: pco::data_types::Number>(out: &mut Vec<u8>, numbers: &[T]) {
     // pco only fails if the configuration is invalid, and this one is constant. If it failed anyway, reading the empty
     // column would be an error.
     put_bytes(out, &simple_compress(numbers, &config()).unwrap_or_default());
 }
 
-fn column<T: pco::data_types::Number + Default>(
+pub(super) fn column<T: pco::data_types::Number + Default>(
     reader: &mut Reader<'_>,
     count: usize,
 ) -> Result<Vec<T>, Bad> {
@@ -299,6 +300,24 @@ pub(crate) fn encode_rollups(start: i64, width: i64, rollups: &[Rollup]) -> Vec<
 
 /// Decodes a block and appends its rollups to `out`.
 pub(crate) fn decode_rollups(block: &Opened<'_>, out: &mut Vec<Rollup>) -> Result<(), Bad> {
+    let reader = take_rollups(block, out)?;
+    if block.codec == Codec::Rollups { reader.finish() } else { Ok(()) }
+}
+
+/// Decodes a block, and returns its rollups with the edges of each.
+pub(crate) fn decode_with_edges(block: &Opened<'_>) -> Result<(Vec<Rollup>, Vec<Option<Edges>>), Bad> {
+    let (mut rollups, mut edges) = (Vec::new(), Vec::new());
+    let mut reader = take_rollups(block, &mut rollups)?;
+    if block.codec == Codec::RollupsWithEdges {
+        decode_edges(&mut reader, block.meta.id.resolution.width_ms(), &rollups, &mut edges)?;
+    }
+    reader.finish()?;
+    edges.resize(rollups.len(), None);
+    Ok((rollups, edges))
+}
+
+/// Appends the rollups of a block to `out`, and returns what follows them.
+fn take_rollups<'a>(block: &Opened<'a>, out: &mut Vec<Rollup>) -> Result<Reader<'a>, Bad> {
     let (count, width) = (block.meta.count as usize, block.meta.id.resolution.width_ms());
     let mut reader = Reader::new(block.payload);
     let starts = match times(&mut reader, block.meta.id.start / width, count)? {
@@ -334,7 +353,6 @@ pub(crate) fn decode_rollups(block: &Opened<'_>, out: &mut Vec<Rollup>) -> Resul
             *values = column(&mut reader, count)?;
         }
     }
-    reader.finish()?;
     let [min, max, sum] = &values;
     out.extend((0..count).map(|i| Rollup {
         start: starts[i].wrapping_mul(width),
@@ -343,5 +361,5 @@ pub(crate) fn decode_rollups(block: &Opened<'_>, out: &mut Vec<Rollup>) -> Resul
         sum: sum[i],
         count: counts[i],
     }));
-    Ok(())
+    Ok(reader)
 }

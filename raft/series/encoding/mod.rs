@@ -4,6 +4,7 @@ pub(super) mod codec;
 pub(super) mod column;
 pub(super) mod columns;
 pub mod deltas;
+pub(super) mod edges;
 pub(super) mod form;
 pub(super) mod pack;
 pub mod rows;

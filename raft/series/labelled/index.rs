@@ -1,11 +1,10 @@
-//! Finds series by their labels. It is derived from the keys, and never stored.
+//! Lists the targets, and lets series share their texts. It is derived from the keys, and never stored.
 
 use std::collections::BTreeMap;
-use std::ops::Bound;
 use std::sync::Arc;
 
-use super::MARK;
-use crate::{SeriesId, SeriesKey};
+use crate::SeriesKey;
+use crate::dictionary::count_down;
 
 /// One exporter, as one counter reads it.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -29,56 +28,30 @@ impl Target {
 
 #[derive(Debug, Default)]
 pub(crate) struct LabelIndex {
-    /// The series of each target by their label sets. These begin with the metric, so its series follow each other.
-    targets: BTreeMap<Target, BTreeMap<Arc<str>, SeriesId>>,
+    /// How many series each target has.
+    targets: BTreeMap<Target, usize>,
     /// How many series have each label set.
-    sets: BTreeMap<Arc<str>, u32>,
+    sets: BTreeMap<Arc<str>, usize>,
 }
 
 impl LabelIndex {
     /// Adds a series if it has labels, and lets its key share the texts that others have already.
-    pub(crate) fn add(&mut self, id: SeriesId, key: &mut SeriesKey) {
+    pub(crate) fn add(&mut self, key: &mut SeriesKey) {
         let Some((target, set)) = Target::of(key) else { return };
         let set = self.sets.entry(Arc::clone(set));
         let (target, shared) = (self.targets.entry(target), Arc::clone(set.key()));
         *set.or_default() += 1;
-        (key.jvm, key.instance) = (Some(Arc::clone(&target.key().text)), Some(Arc::clone(&shared)));
-        target.or_default().insert(shared, id);
+        (key.jvm, key.instance) = (Some(Arc::clone(&target.key().text)), Some(shared));
+        *target.or_default() += 1;
     }
 
     pub(crate) fn remove(&mut self, key: &SeriesKey) {
         let Some((target, set)) = Target::of(key) else { return };
-        if let Some(series) = self.targets.get_mut(&target) {
-            series.remove(set);
-            if series.is_empty() {
-                self.targets.remove(&target);
-            }
-        }
-        if let Some(count) = self.sets.get_mut(set) {
-            *count -= 1;
-            if *count == 0 {
-                self.sets.remove(set);
-            }
-        }
+        count_down(&mut self.targets, &target);
+        count_down(&mut self.sets, set);
     }
 
     pub(super) fn targets_from(&self, from: &Target) -> impl Iterator<Item = &Target> + use<'_> {
         self.targets.range(from..).map(|(target, _)| target)
-    }
-
-    pub(super) fn of_target(
-        &self,
-        target: &Target,
-        metric: Option<&str>,
-        after: Option<&str>,
-    ) -> impl Iterator<Item = (&Arc<str>, SeriesId)> + use<'_> {
-        let prefix = metric.map_or_else(String::new, |metric| format!("{metric}{MARK}"));
-        let from = after.map_or(Bound::Included(prefix.as_str()), Bound::Excluded);
-        let series = self.targets.get(target).map(|all| all.range::<str, _>((from, Bound::Unbounded)));
-        series
-            .into_iter()
-            .flatten()
-            .take_while(move |(set, _)| set.starts_with(&prefix))
-            .map(|(set, id)| (set, *id))
     }
 }

@@ -6,7 +6,10 @@ use std::time::Duration;
 use rscaler_labels::STALE;
 
 use super::*;
-use crate::{At, BlockId, BlockMeta, BlockSource, Error, Resolution, Retention, SEAL_SAMPLES};
+use crate::{
+    At, BlockId, BlockMeta, BlockSource, Error, QuotaExceeded, Quotas, Resolution, Retention, Rules,
+    SEAL_SAMPLES,
+};
 
 const DAY_MS: i64 = 24 * 3_600_000;
 
@@ -89,7 +92,7 @@ fn series_that_begin_together_are_sealed_apart() {
 }
 
 #[test]
-fn blocks_and_series_end_with_the_retention_of_raw_samples() {
+fn until_all_peers_know_rollups_series_end_with_their_raw_samples() {
     let retention = Retention { raw: Duration::from_millis(DAY_MS as u64), ..Retention::default() };
     let (mut store, mut blocks) = (SeriesStore::new(), Blocks::default());
     let id = store.intern(at(0), key("web01", "up", "0").parts()).unwrap();
@@ -100,6 +103,62 @@ fn blocks_and_series_end_with_the_retention_of_raw_samples() {
     assert_eq!(bits(&store, &blocks, id).len() as i64, DAY_MS / 4 / 10_000);
     assert_eq!(store.expire(at(2 * DAY_MS), &retention, id).series.len(), 1);
     assert_eq!(store.targets_from(&Target::default()).count(), 0);
+}
+
+/// A store with three days of one series, whose blocks were merged before there were rollups.
+fn upgraded(raw_only: &[&str]) -> (SeriesStore, Blocks, SeriesId) {
+    let (mut store, mut blocks) = (SeriesStore::new(), Blocks::default());
+    store.follow(Rules::Large(Retention::default()));
+    let id = store.intern(at(0), key("web01", "up", "0").parts()).unwrap();
+    (0..3 * DAY_MS).step_by(10_000).for_each(|t| store.push(at(t), id, t, 1.0).unwrap());
+    run_jobs(&mut store, &mut blocks);
+    store.roll_up_all(raw_only.iter().copied());
+    for _ in 0..3 {
+        store.expire(at(30 * DAY_MS), &Retention::default(), id);
+        run_jobs(&mut store, &mut blocks);
+    }
+    (store, blocks, id)
+}
+
+fn rolled_up_samples(store: &SeriesStore, blocks: &Blocks, id: SeriesId) -> i64 {
+    let mut count = 0;
+    let plan = store.plan_with_rollups(id, 0, i64::MAX, 0);
+    plan.read_rollups(blocks, &mut |rollup, edges, _| count += edges.map_or(0, |_| rollup.count)).unwrap();
+    count.into()
+}
+
+#[test]
+fn samples_from_before_the_upgrade_get_rollups_unless_their_counter_opts_out() {
+    for (raw_only, expected) in [(&[][..], 3 * DAY_MS / 10_000), (&["linux"], 0)] {
+        let (store, blocks, id) = upgraded(raw_only);
+        assert_eq!(store.series(id).unwrap().blocks.summary(Resolution::Raw).blocks, 0);
+        assert_eq!(rolled_up_samples(&store, &blocks, id), expected);
+        assert_eq!(store.may_have_samples(id, 0, DAY_MS), expected > 0);
+    }
+}
+
+#[test]
+fn the_rollups_of_ended_series_give_way_before_live_ones_are_refused() {
+    let (mut store, _, id) = upgraded(&[]);
+    store.set_quotas(Quotas { all: 64, ..Quotas::default() });
+    for cpu in 1..46 {
+        assert!(store.expire(at(30 * DAY_MS), &Retention::default(), id).series.is_empty() || cpu == 45);
+        store.intern(at(30 * DAY_MS), key("web01", "up", &cpu.to_string()).parts()).unwrap();
+    }
+    assert!(store.key(id).is_none());
+}
+
+#[test]
+fn a_node_may_have_many_series_while_there_is_room_and_always_its_up() {
+    let mut store = SeriesStore::new();
+    store.follow(Rules::Large(Retention::default()));
+    store.roll_up_all(std::iter::empty());
+    for cpu in 0..20_000 {
+        store.make(at(0), key("web01", "cpu", &cpu.to_string()).parts(), Some("agent")).unwrap();
+    }
+    store.set_quotas(Quotas::default());
+    assert_eq!(store.intern(at(0), key("web01", "load", "").parts()), Err(QuotaExceeded::Node));
+    store.intern(at(0), key("web01", "up", "").parts()).unwrap();
 }
 
 #[test]

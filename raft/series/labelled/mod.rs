@@ -4,12 +4,12 @@
 //! key has the *target*: the labels that all series of one exporter share. In the place of the instance it has the *label set*:
 //! the name of the metric and the other labels, which equal exporters share. Both texts are stored.
 //!
-//! These series keep every value as it comes, also NaN, infinities and stale markers. They have no rollups, and so they end with
-//! the retention of raw samples.
+//! These series keep every value as it comes, also NaN, infinities and stale markers.
 
 pub(super) mod index;
 #[cfg(test)]
 mod labelled_test;
+pub(super) mod postings;
 
 use std::sync::Arc;
 
@@ -19,6 +19,7 @@ use super::dictionary::Sets;
 use super::store::SeriesStore;
 use super::{KeyRef, SeriesId, SeriesKey};
 pub use index::Target;
+pub use postings::{PLACE, PostingList, Postings};
 
 /// The labels of a target. `node` and `cluster` are only stored for series without a node: others have those of their node.
 pub const TARGET_LABELS: [&str; 4] = ["cluster", "instance", "job", "node"];
@@ -29,6 +30,8 @@ pub const SET_BYTES_MAX: usize = 4608;
 
 /// Begins a target, and ends the name of the metric in a label set.
 const MARK: char = '\0';
+/// The label set of the metric `up`.
+pub(super) const UP: &str = "up\0";
 
 /// Whether the JVM of a key is a target.
 pub fn is_target(jvm: &str) -> bool {
@@ -105,6 +108,12 @@ impl SeriesStore {
         TargetSeries { sets, first_present: self.first_present(key.node) }
     }
 
+    /// The index of all series by each of their labels.
+    #[doc(hidden)]
+    pub fn postings(&self) -> &Postings {
+        self.dictionary.postings()
+    }
+
     /// Whether a series has labels.
     #[inline]
     pub fn is_labelled(&self, id: SeriesId) -> bool {
@@ -116,13 +125,23 @@ impl SeriesStore {
         self.dictionary.labelled().targets_from(from)
     }
 
-    /// The series of a target with their label sets: those of one metric, or all.
+    /// The series of a target with their label sets: those of one metric, or all. It looks at all of the target, and sorts them.
     pub fn of_target(
         &self,
         target: &Target,
         metric: Option<&str>,
         after: Option<&str>,
     ) -> impl Iterator<Item = (&Arc<str>, SeriesId)> + use<'_> {
-        self.dictionary.labelled().of_target(target, metric, after)
+        let key =
+            KeyRef { counter: &target.counter, node: &target.place, jvm: Some(&target.text), instance: None };
+        let is_wanted = |(set, id): &(&Arc<str>, SeriesId)| {
+            metric.is_none_or(|metric| metric == read_set(set).0)
+                && after.is_none_or(|after| ***set > *after)
+                && self.key(*id).is_some_and(|key| !key.is_set_aside())
+        };
+        let all = self.dictionary.sets(key).into_iter().flatten().map(|(set, id)| (set, *id));
+        let mut wanted: Vec<_> = all.filter(is_wanted).collect();
+        wanted.sort_unstable();
+        wanted.into_iter()
     }
 }

@@ -33,7 +33,7 @@ impl What {
         }
     }
 
-    fn is_rolled_up(&self) -> bool {
+    pub(super) fn is_rolled_up(&self) -> bool {
         matches!(self, Self::Block(id) if id.resolution != Resolution::Raw)
     }
 }
@@ -127,7 +127,7 @@ impl SeriesStore {
                 self.prefetch(ids[position..].iter().take(PREFETCHED).copied());
             }
             if let Some(series) = self.series(id) {
-                let sources = self.sources(id, series, &mut plan);
+                let sources = self.sources(id, series, (from, to), plan.resolution, &mut plan.samples);
                 let key = if query.across.is_none() { self.final_key(id) } else { None };
                 plan.series.push(SeriesPlan { key, sources });
                 limit(
@@ -198,8 +198,16 @@ impl SeriesStore {
             .map(|(finer, coarser)| (self.kept_from(finer, coarser), coarser.width_ms()))
     }
 
-    /// Finds what to read for one series, ordered by time. Each sample is in exactly one source, at one resolution.
-    fn sources(&self, id: SeriesId, series: &Series, plan: &mut QueryPlan) -> Vec<Source> {
+    /// Finds what to read for one series, ordered by time. Each sample is in exactly one source, at one resolution. `fitting` is the
+    /// coarsest that is good enough. Adds the number of samples and rollups to `samples`.
+    pub(super) fn sources(
+        &self,
+        id: SeriesId,
+        series: &Series,
+        (from, to): (i64, i64),
+        fitting: Resolution,
+        samples: &mut u64,
+    ) -> Vec<Source> {
         let mut sources = Vec::<Source>::new();
         let rolled =
             [Resolution::FiveMinutes, Resolution::Hour].map(|resolution| series.rolled_to(resolution));
@@ -208,15 +216,11 @@ impl SeriesStore {
         // if its retention is over.
         let begin = |finer: Resolution, coarser: Resolution, rolled_to: i64| {
             let kept_from = self.kept_from(finer, coarser);
-            if plan.resolution >= coarser || rolled_to < kept_from {
-                After::Blocks
-            } else {
-                After::Time(kept_from)
-            }
+            if fitting >= coarser || rolled_to < kept_from { After::Blocks } else { After::Time(kept_from) }
         };
         let hour_to_minutes = begin(Resolution::FiveMinutes, Resolution::Hour, rolled[1]);
         let minutes_to_raw = begin(Resolution::Raw, Resolution::FiveMinutes, rolled[0]);
-        let (mut from, to) = (plan.from.max(self.floors.of(Resolution::Hour)), plan.to);
+        let mut from = from.max(self.floors.of(Resolution::Hour));
         let cut = |after: &After| match after {
             After::Time(time) => *time,
             After::Blocks => i64::MAX,
@@ -242,7 +246,7 @@ impl SeriesStore {
                         from = from.max(cut);
                     }
                     last = (resolution, block.end);
-                    plan.samples += u64::from(block.count);
+                    *samples += u64::from(block.count);
                     sources.push(Source { what: What::Block(block.id(id, resolution)), from, to });
                 }
             }
@@ -253,7 +257,7 @@ impl SeriesStore {
         let (from, to) = add(Resolution::Raw, Some((&minutes_to_raw, rolled[0])), i64::MAX);
         for (sealed, _) in self.sealing.get(&id).into_iter().flatten() {
             if sealed.id.start < to && sealed.end >= from {
-                plan.samples += u64::from(sealed.packed.count);
+                *samples += u64::from(sealed.packed.count);
                 sources.push(Source { what: What::Sealed(sealed.clone()), from, to });
             }
         }
@@ -261,7 +265,7 @@ impl SeriesStore {
         let raw = sources.partition_point(|source| source.what.is_rolled_up());
         sources[raw..].sort_by_key(|source| source.what.start());
         if series.head.count() > 0 && series.head.first() < to && series.last >= from {
-            plan.samples += u64::from(series.head.count());
+            *samples += u64::from(series.head.count());
             sources.push(Source { what: What::Head(series.head.clone()), from, to });
         }
         sources

@@ -1,12 +1,14 @@
-//! Reads the raw samples of single series, for queries that are evaluated elsewhere.
+//! Reads the samples and rollups of single series, for queries that are evaluated elsewhere.
 
 use super::execute::{Sink, read_into};
 use super::plan::{Source, What};
+use crate::block::open;
+use crate::encoding::columns::decode_with_edges;
 use crate::rollup::Rollup;
 use crate::store::SeriesStore;
-use crate::{BlockSource, Error, Resolution, SeriesId};
+use crate::{BlockSource, Edges, Error, Resolution, SeriesId};
 
-/// The blocks and heads with the raw samples of one series in a time range. Can be read without the store.
+/// The blocks and heads with the samples of one series in a time range. Can be read without the store.
 #[derive(Debug, Default)]
 pub struct RawPlan(Vec<Source>);
 
@@ -25,6 +27,37 @@ impl SeriesStore {
         series.head.count() > 0 && series.head.first() <= to
             || series.blocks.first(Resolution::Raw).is_some_and(|block| block.start <= to)
             || self.sealing.get(&id).into_iter().flatten().any(|(sealed, _)| sealed.id.start <= to)
+    }
+
+    /// Whether a series may have samples or rollups in `from..=to`.
+    #[doc(hidden)]
+    pub fn may_have_samples(&self, id: SeriesId, from: i64, to: i64) -> bool {
+        let is_rolled_up = |series: &crate::record::Series| {
+            let from = from.max(self.kept_since());
+            let begins_in_time = |it| series.blocks.first(it).is_some_and(|block| block.start <= to);
+            from <= to && series.last >= from && Resolution::ALL.into_iter().any(begins_in_time)
+        };
+        self.may_have_raw(id, from, to)
+            || from < self.raw_since() && self.series(id).is_some_and(is_rolled_up)
+    }
+
+    /// Like [`SeriesStore::plan_raw`], unless `from` is before the raw samples. Then it plans the finest rollups for that time,
+    /// and those of up to `width_ms` wherever there are some.
+    #[doc(hidden)]
+    pub fn plan_with_rollups(&self, id: SeriesId, from: i64, to: i64, width_ms: i64) -> RawPlan {
+        let Some(series) = self.series(id).filter(|_| from < self.raw_since()) else {
+            return self.plan_raw(id, from, to);
+        };
+        let fitting = Resolution::ALL.into_iter().rfind(|it| it.width_ms() <= width_ms);
+        // The rollup in which `from` lies begins earlier.
+        let range = (Resolution::Hour.cut(from.max(0)), to.saturating_add(1));
+        let mut sources = self.sources(id, series, range, fitting.unwrap_or(Resolution::Raw), &mut 0);
+        // Without rollups, peers delete expired blocks at their own pace.
+        let raw_from = if self.rolls_up(id) { from } else { self.raw_since() };
+        for source in sources.iter_mut().filter(|source| !source.what.is_rolled_up()) {
+            source.from = source.from.max(raw_from);
+        }
+        RawPlan(sources)
     }
 
     /// Plans to read the raw samples of a series in `from..=to`. Copies its head, which takes about 1 µs.
@@ -54,7 +87,7 @@ impl SeriesStore {
 }
 
 impl RawPlan {
-    /// Appends the samples, ordered by time. `scratch` is a buffer that can be used again.
+    /// Appends the raw samples, ordered by time. `scratch` is a buffer that can be used again.
     ///
     /// # Errors
     /// Those of [`crate::execute`].
@@ -65,7 +98,34 @@ impl RawPlan {
         times: &mut Vec<i64>,
         values: &mut Vec<f64>,
     ) -> Result<(), Error> {
-        read_into(&self.0, blocks, scratch, &mut Columns { times, values })
+        read_into(&self.0[self.rolled_up()..], blocks, scratch, &mut Columns { times, values })
+    }
+
+    /// Passes on the rollups, which come before the raw samples, in their order. Each comes with its edges and its width in ms.
+    ///
+    /// # Errors
+    /// Those of [`crate::execute`].
+    #[doc(hidden)]
+    pub fn read_rollups(
+        &self,
+        blocks: &dyn BlockSource,
+        take: &mut dyn FnMut(Rollup, Option<Edges>, i64),
+    ) -> Result<(), Error> {
+        for Source { what, from, to } in &self.0[..self.rolled_up()] {
+            let What::Block(id) = what else { continue };
+            let bytes = blocks.get(id)?.ok_or(Error::Gone(*id))?;
+            let (rollups, edges) =
+                decode_with_edges(&open(*id, &bytes)?).map_err(|bad| Error::corrupt(id, bad.0))?;
+            let within =
+                rollups.into_iter().zip(edges).filter(|(rollup, _)| (*from..*to).contains(&rollup.start));
+            within.for_each(|(rollup, edges)| take(rollup, edges, id.resolution.width_ms()));
+        }
+        Ok(())
+    }
+
+    /// How many of the sources are rollups.
+    fn rolled_up(&self) -> usize {
+        self.0.partition_point(|source| source.what.is_rolled_up())
     }
 }
 
@@ -85,6 +145,6 @@ impl Sink for Columns<'_> {
         self.values.extend_from_slice(values);
     }
 
-    // A plan has only raw blocks.
+    // It gets only raw blocks.
     fn rollups(&mut self, _: &[Rollup], _: i64) {}
 }

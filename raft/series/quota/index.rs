@@ -52,12 +52,20 @@ impl Reserved {
     /// The numbers follow the merges in `due`: up to 12 raw blocks and about 12 of rollups wait for one, and merged rollups cover
     /// 7 and 84 days. They decide which series are created, so they are a format.
     pub(crate) fn bytes(&self, kept: &Retention) -> u64 {
-        let seconds = |kept: Duration| kept.as_secs().min(100 * YEAR_S);
-        let (raw, five_minutes) = (seconds(kept.raw), seconds(kept.five_minutes.max(kept.raw)));
-        let rollups = 12 + five_minutes / (7 * DAY_S) + seconds(kept.hour).max(five_minutes) / (84 * DAY_S);
-        let merged = self.raw_blocks_a_year * raw.min(YEAR_S) / YEAR_S;
-        (12 * self.series + merged + rollups * self.with_rollups) * BLOCK_BYTES
+        let merged = self.raw_blocks_a_year * kept.raw.as_secs().min(YEAR_S) / YEAR_S;
+        (12 * self.series + merged + rollup_blocks(kept) * self.with_rollups) * BLOCK_BYTES
     }
+
+    /// Series with labels reserve nothing for their rollups, because as many must fit as before they had any.
+    pub(crate) fn unreserved_bytes(&self, kept: &Retention) -> u64 {
+        (self.series - self.with_rollups) * rollup_blocks(kept) * BLOCK_BYTES
+    }
+}
+
+fn rollup_blocks(kept: &Retention) -> u64 {
+    let seconds = |kept: Duration| kept.as_secs().min(100 * YEAR_S);
+    let five_minutes = seconds(kept.five_minutes.max(kept.raw));
+    12 + five_minutes / (7 * DAY_S) + seconds(kept.hour).max(five_minutes) / (84 * DAY_S)
 }
 
 /// A merged block has 8,640 samples, or three days. The interval is that of the last sealed samples, which all peers have.

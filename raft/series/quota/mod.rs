@@ -18,6 +18,8 @@ pub const SERIES_MAX: usize = 3 << 19;
 /// The most memory that the names and heads of all series may take, in bytes. It is estimated by `memory_bytes`, so that it is the same on all
 /// peers.
 pub const MEMORY_MAX: u64 = 2 << 30;
+/// The quota of a node while the store has room to spare. A counter may have half of it, and a client a quarter.
+const NODE_LENT: usize = 400_000;
 /// When a quota is nearly full, series without a sample for this long are removed.
 pub const SILENT_MS: i64 = 24 * 3_600_000;
 
@@ -82,8 +84,8 @@ pub enum QuotaExceeded {
     Memory,
     /// [`Quotas::node`], or the share of it that one client or counter may have.
     #[error(
-        "the node has reached a limit of its series, which are 16384 in all, half of that for clients that push, and for one counter \
-         or client no more than are left for the others: read or push fewer instances on it"
+        "the node has reached a limit of its series, which are 400000 while the control plane has room to spare and else 16384, \
+         half of that for clients that push, and for one counter or client no more than are left for the others: read or push fewer instances on it"
     )]
     Node,
     /// [`Quotas::counter`] is reached.
@@ -172,6 +174,15 @@ impl SeriesStore {
         }
     }
 
+    /// The memory that the index will take for the rollups of series with labels. No quota counts it.
+    #[doc(hidden)]
+    pub fn index_unreserved_bytes(&self) -> u64 {
+        match &self.rules {
+            Rules::Large(retention) if self.rolls_up_all => self.reserved.unreserved_bytes(retention),
+            _ => 0,
+        }
+    }
+
     /// Gives back what a series has reserved, because it gets no more samples.
     pub(super) fn release_index(&mut self, id: SeriesId) {
         let mut reserved = self.reserved;
@@ -194,6 +205,17 @@ impl SeriesStore {
         self.rules != Rules::First && limits.iter().all(|(used, max)| used * 64 < max * sixty_fourths)
     }
 
+    /// Whether series that have ended may stay. This ends before lending does, so that they are gone by then.
+    pub(super) fn has_room_to_spare(&self) -> bool {
+        self.lends(45)
+    }
+
+    /// The quotas, with a larger one for nodes if the store is `lending`.
+    fn lent_quotas(&self, is_lending: bool) -> Quotas {
+        let is_lent = is_lending && self.rolls_up_all && self.quotas.is_none();
+        if is_lent { Quotas { node: NODE_LENT, ..self.quotas() } } else { self.quotas() }
+    }
+
     /// What limits a series beside its node and its client: the quota, how many series count for it, and how many may.
     fn common_share(&self, counter: &str, client: Option<&str>) -> (QuotaExceeded, usize, usize) {
         let quotas = self.quotas();
@@ -214,7 +236,8 @@ impl SeriesStore {
         node: &str,
         client: Option<&str>,
     ) -> Result<(), QuotaExceeded> {
-        let (dictionary, quotas) = (&self.dictionary, self.quotas());
+        let is_lending = self.lends(48);
+        let (dictionary, quotas) = (&self.dictionary, self.lent_quotas(is_lending));
         if dictionary.counted() >= quotas.all || dictionary.next() == u32::MAX {
             return Err(QuotaExceeded::All);
         }
@@ -225,7 +248,7 @@ impl SeriesStore {
         if has >= left {
             return Err(QuotaExceeded::Node);
         }
-        if self.lends(48) {
+        if is_lending {
             return Ok(());
         }
         let (common, has, max) = self.common_share(counter, client);
@@ -243,7 +266,7 @@ impl SeriesStore {
 
     /// Whether one of the quotas that a series counts for is nearly full. Series without recent samples are removed then.
     pub(super) fn is_crowded(&self, id: SeriesId) -> bool {
-        let (dictionary, quotas) = (&self.dictionary, self.quotas());
+        let (dictionary, quotas) = (&self.dictionary, self.lent_quotas(self.has_room_to_spare()));
         let Some(entry) = dictionary.entry(id).filter(|entry| entry.key.is_counted()) else {
             return false;
         };
@@ -259,6 +282,6 @@ impl SeriesStore {
             let left = quotas.pushed.saturating_sub(pushed);
             crowded(pushed, quotas.pushed) || crowded(has, quotas.client.min(has + left))
         };
-        !self.lends(45) && (crowded(common, common_max) || client.is_some_and(is_client_crowded))
+        !self.has_room_to_spare() && (crowded(common, common_max) || client.is_some_and(is_client_crowded))
     }
 }

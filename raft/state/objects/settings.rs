@@ -52,6 +52,11 @@ impl State {
             errors.fail(longer.map_or("/keep_raw", |((pointer, _), _)| pointer), format!("the index of the present series would take {needed} MiB of memory, and may take {max}: keep samples for a shorter time"));
         }
         errors.duration("/keep_audit", settings.keep_audit, DAY, KEEP_MOST);
+        errors.require(wanted.raw_only.len() <= 100, "/raw_only", "at most 100 counters");
+        let added = wanted.raw_only.iter().filter(|name| !self.globals.settings.raw_only.contains(name));
+        for name in added.take(100).filter(|name| self.counter(name).is_none()) {
+            errors.fail("/raw_only", format!("there is no counter `{name}`"));
+        }
         let stall_grace = wanted.stall_grace.unwrap_or(STALL_GRACE);
         errors.duration("/stall_grace", stall_grace, STALL_GRACE_MIN, STALL_GRACE_MAX);
         errors.require(

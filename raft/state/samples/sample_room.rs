@@ -63,6 +63,9 @@ impl State {
 
     pub(crate) fn follow_series_rules(&mut self) {
         self.series.follow(self.series_rules(self.wanted_retention(), self.keep_bytes()));
+        if self.level_in_log() >= level::ROLLUPS {
+            self.series.roll_up_all(self.globals.settings.raw_only.iter().map(|counter| counter.as_str()));
+        }
     }
 
     /// The rules that hold with these settings.

@@ -63,7 +63,7 @@ pub(crate) async fn settings(client: &Client, format: Format, command: SettingsC
                     Failure::Usage(format!("`{change}` has no value: write NAME=VALUE, such as keep_raw=30d"))
                 })?;
                 let value = match name {
-                    "notify" => value.split(',').filter(|action| !action.is_empty()).collect(),
+                    "notify" | "raw_only" => value.split(',').filter(|name| !name.is_empty()).collect(),
                     _ if value.is_empty() => Value::Null,
                     _ => Value::from(value),
                 };

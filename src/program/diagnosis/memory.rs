@@ -16,6 +16,8 @@ const WATCHED_BYTES: u64 = 256;
 pub(crate) struct Demand {
     heads: u64,
     index: u64,
+    /// The part of the index that no quota counts.
+    rollups: u64,
     triggers: u64,
 }
 
@@ -24,6 +26,7 @@ impl Demand {
         Demand {
             heads: state.series().memory_bytes(),
             index: state.series().index_reserved_bytes(),
+            rollups: state.series().index_unreserved_bytes(),
             triggers: state.watched_series() as u64 * WATCHED_BYTES,
         }
     }
@@ -36,7 +39,7 @@ impl Demand {
     }
 
     fn judge(self, resident: u64, machine: u64) -> Finding {
-        let series = self.heads + self.index + self.triggers;
+        let series = self.heads + self.index + self.rollups + self.triggers;
         let message = format!(
             "the peer takes {} of {}; its series will take about {} once the retention is full",
             size(resident),
@@ -68,7 +71,7 @@ mod tests {
     #[test]
     fn memory_is_reported_before_the_history_has_filled_it() {
         let status = |index: u64, resident: u64, machine: u64| {
-            let demand = Demand { heads: 800 << 20, index: index << 20, triggers: 0 };
+            let demand = Demand { heads: 800 << 20, index: index << 20, rollups: 0, triggers: 0 };
             demand.judge(resident << 20, machine << 20).status
         };
         assert_eq!(status(1000, 900, 4096), Ok);

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use rscaler_test_support::plane::Plane;
+use rscaler_test_support::plane::{Plane, http_client};
 use rscaler_test_support::wait::until;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -70,4 +70,40 @@ async fn the_samples_of_a_removed_node_stay_until_the_limit_or_a_person_deletes_
     assert_eq!(restored.cli_json(&["samples", "former"])[0]["name"], "web01");
     assert_eq!(restored.cli_ok(&delete).trim(), "1 series of 1 former node deleted");
     assert!(stored(&restored, 0).await.is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn promql_reads_rollups_once_the_samples_are_gone() {
+    let plane = Plane::start(1).await;
+    plane.apply(FLEET);
+    // A counter that gains 2 in each second, and was reset three times. It ended a day ago.
+    let end = jiff::Timestamp::now().as_millisecond() - 86_400_000;
+    let sample = |at: i64| json!({"counter": "noise", "node": "web01", "t": end - (3999 - at) * 10_000, "v": at % 1000 * 20 + 20});
+    for some in (0..4000).map(sample).collect::<Vec<_>>().chunks(2000) {
+        assert_eq!(plane.post("samples", json!({"samples": some})).await.unwrap()["dropped"], 0);
+    }
+    plane.cli_ok(&["settings", "set", "keep_raw=1h", "--now"]);
+    let client = http_client().build().unwrap();
+    let ask = async |query: &str| {
+        let request = client.get(plane.peers[0].url() + "/prometheus/api/v1/query").bearer_auth(&plane.token);
+        let request = request.query(&[("query", query), ("time", &(end / 1000).to_string())]);
+        request.send().await.unwrap().json::<Value>().await.unwrap()
+    };
+    until("the samples to be gone", TIMEOUT, || async {
+        // Rollups wait for a checkpoint, which an idle peer seldom makes by itself.
+        plane.cli_command(&["backup", "-"]).output().unwrap();
+        let answer = ask("noise[9h]").await;
+        if answer["data"]["result"] == json!([]) && answer["warnings"].is_array() {
+            Ok(())
+        } else {
+            Err(answer["warnings"].clone())
+        }
+    })
+    .await;
+    let answer = ask("round(rate(noise[9h]), 0.01)").await;
+    assert_eq!(
+        (&answer["data"]["result"][0]["value"][1], &answer["warnings"]),
+        (&json!("2"), &Value::Null),
+        "{answer}"
+    );
 }

@@ -125,11 +125,8 @@ async fn evaluate(
         let mut options = querier.options();
         options.lookback_ms = lookback_ms.unwrap_or(options.lookback_ms);
         let mut answer = run(&query, querier, &options).map_err(problem)?;
-        answer.warnings.extend(querier.missed_before().map(|kept| {
-            format!(
-                "PromQL reads only raw samples, and those before {} are gone: see `keep_raw`",
-                Time(Timestamp(kept))
-            )
+        answer.warnings.extend(querier.missed_before().map(|(kept, setting)| {
+            format!("samples before {} are gone: see `{setting}`", Time(Timestamp(kept)))
         }));
         json::answer(answer, limit)
     })

@@ -210,7 +210,7 @@ impl<'a> From<&'a Sample> for PushedSample<'a> {
 }
 
 impl PushedSample<'_> {
-    fn key(&self) -> KeyRef<'_> {
+    pub(super) fn key(&self) -> KeyRef<'_> {
         KeyRef {
             counter: &self.counter,
             node: &self.node,

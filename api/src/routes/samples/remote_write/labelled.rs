@@ -16,7 +16,7 @@ use rscaler_series::labelled::{
 use rscaler_state::State;
 
 use super::wire::{self, Label, Rest, Utf8};
-use super::{NOTHING, Numbered, Stored, add, look_up, own_node, split_port};
+use super::{NOTHING, Numbered, Stored, add, count_repeated, look_up, own_node, split_port};
 use crate::request::Request;
 use rscaler_access::OPERATE;
 use rscaler_access::caller::Caller;
@@ -262,7 +262,8 @@ impl Sent {
 pub(super) async fn store(request: &Request, sent: &Sent) -> Result<Stored, Problem> {
     let (caller, handle) = (request.caller()?, request.ctx.handle());
     let homes = look_up(handle, &sent.origins, |state, origin| home(state, caller, origin));
-    let mut stored = Stored { total: sent.malformed.clone(), unwanted_samples: 0, unwanted: None };
+    let mut stored =
+        Stored { total: sent.malformed.clone(), repeated: 0, unwanted_samples: 0, unwanted: None };
     let (mut placed, mut rows) =
         (Vec::with_capacity(sent.series.len()), Vec::with_capacity(sent.rest.samples.len()));
     let now_ms = request.ctx.now().0;
@@ -309,8 +310,12 @@ pub(super) async fn store(request: &Request, sent: &Sent) -> Result<Stored, Prob
     let (mut rest, mut part) = (rows.as_slice(), FIRST_PART);
     while !rest.is_empty() {
         let batch = handle.read(|state| batch(state, &placed, rest));
-        rest = &rest[batch.rows.len()..];
-        add(&mut stored.total, submit(request, part, batch).await?);
+        let some;
+        (some, rest) = rest.split_at(batch.rows.len());
+        let total = submit(request, part, batch).await?;
+        let sent = some.iter().map(|(at, sample)| (placed[*at].key(), sample.at, sample.value));
+        stored.repeated += count_repeated(handle, &total, sent);
+        add(&mut stored.total, total);
         part += 1;
     }
     describe(request, sent, part).await?;
@@ -322,7 +327,7 @@ pub(super) async fn store(request: &Request, sent: &Sent) -> Result<Stored, Prob
 fn only_forwarded(now_ms: i64, set: &str, samples: &[wire::Sample]) -> SamplesPushed {
     if !has_valid_names(set) {
         let why = format!(
-            "`{:.80}`: names that are forwarded may have only letters, digits and `_`",
+            "`{:.80}`: two of its labels get the same name when they are escaped for a remote store",
             read_set(set).0
         );
         return SamplesPushed { dropped: samples.len() as u32, not_kept: Some(why), ..NOTHING };

@@ -1,7 +1,7 @@
 //! Takes samples in Prometheus's protocol "remote write" 1.0, which nearly all agents can send.
 //!
-//! Agents send all that they have, and treat an error as the loss of the whole request. So series that no counter takes are left
-//! out. The answer says so and, because agents don't show it, so does the peer's log.
+//! Agents send all that they have, so series that no counter wants are left out without an error. If a wanted sample can't be stored,
+//! the others are, and the status is 400: the specification has senders count that as a failure, and not repeat the request.
 
 mod labelled;
 mod pushed;
@@ -16,8 +16,9 @@ use std::sync::Arc;
 use foldhash::fast::RandomState;
 use rscaler_handle::Handle;
 use rscaler_model::{Counter, CounterSource, Kind, Name, Spec};
+use rscaler_series::KeyRef;
 use rscaler_state::State;
-use warp::http::header;
+use warp::http::{StatusCode, header};
 
 use crate::request::Request;
 use crate::routes::endpoint::{Answer, Endpoint};
@@ -34,6 +35,8 @@ const NOTHING: SamplesPushed =
 /// What has become of a request for the counters of one type.
 struct Stored {
     total: SamplesPushed,
+    /// How many of the dropped samples were stored before.
+    repeated: u32,
     /// How many of the dropped samples no such counter wants, and the first of them. That is no mistake, and must not hide one.
     unwanted_samples: u32,
     unwanted: Option<String>,
@@ -50,12 +53,15 @@ pub(crate) fn endpoints() -> Vec<Endpoint> {
             )
             .without_429()
             .takes("application/x-protobuf")
-            .answers::<SamplesPushed>(200, "How many samples were stored."),
+            .answers::<SamplesPushed>(200, "All samples that a counter wants are stored.")
+            .answers::<SamplesPushed>(400, "Some of them can never be stored, and the others are. A malformed request gets a problem."),
     ]
 }
 
 async fn write(mut request: Request) -> Answer {
     request.query()?.finish()?;
+    // With this status, agents keep their samples until the control plane is resumed.
+    request.ctx.handle().read(State::check_not_paused).map_err(|it| Problem::unavailable(it.message))?;
     // Without this header, the body is read as it is.
     let is_snappy =
         request.headers.remove(header::CONTENT_ENCODING).is_some_and(|encoding| encoding == "snappy");
@@ -80,24 +86,28 @@ async fn write(mut request: Request) -> Answer {
         .reserve(sent.as_ref().map_or(0, |it| it.bytes()) + written.as_ref().map_or(0, |it| it.bytes()))?;
     let mut stored = match &written {
         Some(written) => pushed::store(&request, written).await?,
-        None => Stored { total: NOTHING, unwanted_samples: 0, unwanted: None },
+        None => Stored { total: NOTHING, repeated: 0, unwanted_samples: 0, unwanted: None },
     };
     if let Some(sent) = &sent {
         // What push counters do not want is not dropped yet.
         stored.total.dropped -= stored.unwanted_samples;
         let with_labels = labelled::store(&request, sent).await?;
         add(&mut stored.total, with_labels.total);
+        stored.repeated += with_labels.repeated;
         (stored.unwanted_samples, stored.unwanted) = (with_labels.unwanted_samples, with_labels.unwanted);
     }
-    let (Stored { total, unwanted_samples, unwanted }, caller) = (stored, request.caller()?);
-    request.ctx.metrics().left_out(total.dropped - unwanted_samples);
+    let (Stored { total, repeated, unwanted_samples, unwanted }, caller) = (stored, request.caller()?);
+    let lost = total.dropped - unwanted_samples - repeated;
+    request.ctx.metrics().left_out(lost);
     if let Some(why) =
         total.not_kept.as_ref().or(total.too_far_ahead.as_ref()).or(total.no_new_series.as_ref())
+        && lost > 0
         && request.ctx.may_warn_of_agent(caller.actor.to_string())
     {
         tracing::warn!(sender = %caller.actor, ?why, "samples of remote write were left out");
     }
-    reply::ok(&SamplesPushed { not_kept: total.not_kept.or(unwanted), ..total })
+    let status = if lost > 0 { StatusCode::BAD_REQUEST } else { StatusCode::OK };
+    reply::json(status, &SamplesPushed { not_kept: total.not_kept.or(unwanted), ..total })
 }
 
 /// The counters of type `remote-write` by name, and whether there is one of type `push`.
@@ -112,6 +122,31 @@ fn takers(state: &State) -> (Vec<(Name, Arc<Counter>)>, bool) {
         }
     }
     (takers, has_push)
+}
+
+/// The number of dropped samples if they are stored all the same, such as by an earlier try of this request; otherwise 0.
+fn count_repeated<'a>(
+    handle: &Handle,
+    result: &SamplesPushed,
+    mut sent: impl Iterator<Item = (KeyRef<'a>, i64, f64)>,
+) -> u32 {
+    if result.dropped == 0 {
+        return 0;
+    }
+    let is_lost = handle.read(|state| {
+        let store = state.series();
+        let is_stored = |(key, at, value): &(KeyRef<'_>, i64, f64)| {
+            let is_same =
+                |(time, own): (i64, f64)| time == *at && (own == *value || own.is_nan() && value.is_nan());
+            store.id(*key).is_some_and(|id| {
+                store.latest(id).is_some_and(is_same)
+                    || store.window(id, *at, at.saturating_add(1)).into_iter().any(is_same)
+            })
+        };
+        // Each may decode a head while the state is locked, and one lost sample decides the answer.
+        sent.any(|sample| !is_stored(&sample))
+    });
+    if is_lost { 0 } else { result.dropped }
 }
 
 /// Adds up two results, and keeps the first of each reason.

@@ -9,7 +9,7 @@ use rscaler_model::{ClusterSelector, CounterSource, Name};
 use rscaler_state::State;
 
 use super::wire::{self, Label, Rest, Sample};
-use super::{Found, NOTHING, Numbered, Stored, add, look_up, own_node, split_port};
+use super::{Found, NOTHING, Numbered, Stored, add, count_repeated, look_up, own_node, split_port};
 use crate::request::Request;
 use crate::routes::samples::push::{self, INSTANCE_BYTES_MAX, PushedSample, Sender};
 use rscaler_types::Problem;
@@ -48,7 +48,7 @@ pub(super) async fn store(request: &Request, written: &Written) -> Result<Stored
     let (caller, handle) = (request.caller()?, request.ctx.handle());
     let counters = look_up(handle, &written.metrics, |state, metric| push_counter(state, metric));
     let nodes = look_up(handle, &written.hosts, |state, host| own_node(state, caller, host));
-    let mut total = NOTHING;
+    let (mut total, mut repeated) = (NOTHING, 0);
     let (mut samples, mut unwanted, mut unwanted_samples) =
         (Vec::with_capacity(written.samples.len()), None, 0);
     for series in &written.series {
@@ -89,9 +89,11 @@ pub(super) async fn store(request: &Request, written: &Written) -> Result<Stored
     }
     for (part, batch) in (0..).zip(samples.chunks(SampleBatch::ROWS_MAX)) {
         let stored = push::store(request, part, batch, Sender::Agent).await?;
+        let sent = batch.iter().map(|sample| (sample.key(), sample.t.unwrap_or_default(), sample.v));
+        repeated += count_repeated(handle, &stored, sent);
         add(&mut total, stored);
     }
-    Ok(Stored { total, unwanted_samples, unwanted })
+    Ok(Stored { total, repeated, unwanted_samples, unwanted })
 }
 
 pub(super) fn decode(plain: &[u8]) -> Result<Written, Problem> {

@@ -64,6 +64,7 @@ export function SettingsPage() {
         {({
           version,
           notify = [],
+          raw_only = [],
           keep_bytes = null,
           keep_audit,
           stall_grace = null,
@@ -88,6 +89,14 @@ export function SettingsPage() {
                 onChange={(event) => set(key, event.currentTarget.value, version)}
               />
             ))}
+            <TagsInput
+              label="Counters without rollups"
+              description="Their samples end with the raw ones, and take less disk."
+              disabled={!mayChange}
+              value={[value["raw_only"] ?? raw_only].flat()}
+              error={errors.get("/raw_only")}
+              onChange={(names) => set("raw_only", names, version)}
+            />
             <TagsInput
               label="Notify"
               description="Receivers for triggers and schedules that name none, and for failed scaling."

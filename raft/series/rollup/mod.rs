@@ -4,6 +4,10 @@
 //! it does not matter when a peer computes it. If the samples of a period were in two blocks, its rollup may be split as
 //! well; readers combine the parts. Sums of decimal values are exact, because they are computed with integers.
 
+pub(super) mod edges;
+
+use rscaler_labels::is_stale;
+
 use super::block::sample_hash;
 use super::encoding::form::Form;
 
@@ -18,7 +22,7 @@ pub struct Rollup {
     pub max: f64,
     /// The sum of the values.
     pub sum: f64,
-    /// The number of samples, at least 1.
+    /// The number of samples. It is 0 only if the period has nothing but stale markers.
     pub count: u32,
 }
 
@@ -33,10 +37,12 @@ impl Rollup {
 
 /// Computes the rollups of samples, which must be ordered by time, for periods of `width` ms.
 pub(super) fn of_samples(times: &[i64], values: &[f64], width: i64) -> Vec<Rollup> {
-    let ones = times.iter().zip(values);
-    let parts =
-        ones.map(|(&time, &value)| Rollup { start: time, min: value, max: value, sum: value, count: 1 });
-    of_parts(parts, values, width)
+    let number = |value: &f64| if is_stale(*value) { 0.0 } else { *value };
+    let parts = times.iter().zip(values).map(|(&start, value)| {
+        let (count, value) = (u32::from(!is_stale(*value)), number(value));
+        Rollup { start, min: value, max: value, sum: value, count }
+    });
+    of_parts(parts, &values.iter().map(number).collect::<Vec<_>>(), width)
 }
 
 /// Computes rollups from finer ones, which must be ordered by time, for periods of `width` ms.
@@ -53,6 +59,11 @@ fn of_parts(parts: impl Iterator<Item = Rollup>, sums: &[f64], width: i64) -> Ve
     for (part, integer) in parts.zip(integers) {
         let start = part.start.div_euclid(width) * width;
         match out.last_mut() {
+            Some(last) if last.start == start && part.count == 0 => {}
+            Some(last) if last.start == start && last.count == 0 => {
+                exact = i128::from(integer);
+                *last = Rollup { start, ..part };
+            }
             Some(last) if last.start == start => {
                 exact += i128::from(integer);
                 last.min = last.min.min(part.min);
@@ -66,6 +77,8 @@ fn of_parts(parts: impl Iterator<Item = Rollup>, sums: &[f64], width: i64) -> Ve
             }
         }
     }
+    // Processors differ in the bits of a NaN that they compute, and peers compare blocks by their bits.
+    out.iter_mut().filter(|rollup| rollup.sum.is_nan()).for_each(|rollup| rollup.sum = f64::NAN);
     out
 }
 

@@ -1,0 +1,162 @@
+//! Evaluates over rollups where the samples are gone.
+//!
+//! A window that is made of whole rollups gets the result of its samples. Of a rollup at its edge, it gets the part that it covers, as
+//! if the samples had been evenly spaced and had changed steadily. So a window that is shorter than a rollup gets a value, too.
+
+use rscaler_labels::is_stale;
+
+use crate::expr::OverTime;
+use crate::{Rollup, Samples};
+
+/// Rollups are as good as samples if a window or a step has this many.
+pub(crate) const PER_WINDOW_MIN: i64 = 5;
+
+/// A rollup has a trend if its values span at most this many times the way from its first to its last.
+const TREND_RANGE_MAX: f64 = 2.0;
+
+/// What a function takes the values for.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Reading {
+    Counter,
+    Gauge,
+    /// Values that were measured, and none in between.
+    Samples,
+}
+
+/// `None` if the function needs every sample.
+pub(crate) fn reading(function: OverTime) -> Option<Reading> {
+    use OverTime as F;
+    match function {
+        F::Rate | F::Increase | F::Irate => Some(Reading::Counter),
+        F::Delta | F::Sum | F::Avg | F::Min | F::Max | F::Count | F::Present => Some(Reading::Gauge),
+        F::First | F::Last => Some(Reading::Samples),
+        F::Idelta | F::Deriv | F::PredictLinear | F::Changes | F::Resets => None,
+        F::Stddev | F::Stdvar | F::Quantile => None,
+    }
+}
+
+/// What people must know if the function has met rollups.
+pub(crate) fn caveat(function: OverTime) -> Option<String> {
+    let name = match function {
+        OverTime::Irate => {
+            return Some(
+                "where only rollups are left, `irate` is the mean rate of its window: see `keep_raw`".into(),
+            );
+        }
+        OverTime::Idelta => "idelta",
+        OverTime::Deriv => "deriv",
+        OverTime::PredictLinear => "predict_linear",
+        OverTime::Changes => "changes",
+        OverTime::Resets => "resets",
+        OverTime::Stddev => "stddev_over_time",
+        OverTime::Stdvar => "stdvar_over_time",
+        OverTime::Quantile => "quantile_over_time",
+        _ => return None,
+    };
+    Some(no_samples(&format!("`{name}`")))
+}
+
+pub(crate) fn no_samples(what: &str) -> String {
+    format!("{what} needs raw samples, so it has no values where only rollups are left: see `keep_raw`")
+}
+
+/// The time and the value of the latest sample that is known, if the series had a value at `time`.
+pub(crate) fn latest(rollups: &[Rollup], time: i64, lookback_ms: i64) -> Option<(i64, f64)> {
+    let rollup = rollups[..rollups.partition_point(|it| it.first_ms <= time)].last()?;
+    if time < rollup.last_ms {
+        return Some((rollup.first_ms, rollup.first));
+    }
+    // The stale marker came when the next sample was due.
+    let lasts_ms = if rollup.has_ended { spacing_ms(rollup).clamp(1, lookback_ms) } else { lookback_ms };
+    (time - rollup.last_ms < lasts_ms).then_some((rollup.last_ms, rollup.last))
+}
+
+fn spacing_ms(rollup: &Rollup) -> i64 {
+    (rollup.last_ms - rollup.first_ms) / i64::from(rollup.count - 1).max(1)
+}
+
+/// The rollups and samples after `start_ms` and up to `end_ms` as one rollup, and how many there are.
+pub(crate) fn summary(
+    samples: &Samples,
+    (start_ms, end_ms): (i64, i64),
+    reading: Reading,
+) -> (Option<Rollup>, usize) {
+    let Samples { times, values, rollups } = samples;
+    let rollups = &rollups[..rollups.partition_point(|it| it.first_ms <= end_ms)];
+    let rollups = &rollups[rollups.partition_point(|it| it.last_ms <= start_ms)..];
+    let raw = times.partition_point(|time| *time <= start_ms)..times.partition_point(|time| *time <= end_ms);
+    let work = rollups.len() + raw.len() + 8;
+    let parts = rollups.iter().filter_map(|rollup| clip(rollup, start_ms, end_ms, reading));
+    let singles = raw.filter(|at| !is_stale(values[*at])).map(|at| Rollup::of_sample(times[at], values[at]));
+    (parts.chain(singles).reduce(join), work)
+}
+
+fn join(one: Rollup, next: Rollup) -> Rollup {
+    let between = if next.first < one.last { next.first } else { next.first - one.last };
+    Rollup {
+        first_ms: one.first_ms,
+        first: one.first,
+        min: one.min.min(next.min),
+        max: one.max.max(next.max),
+        sum: one.sum + next.sum,
+        count: one.count.saturating_add(next.count),
+        increase: one.increase + between + next.increase,
+        ..next
+    }
+}
+
+/// The part of a rollup after `start_ms` and up to `end_ms`, which it must overlap. `None` if no sample was due in that time.
+#[inline]
+fn clip(rollup: &Rollup, start_ms: i64, end_ms: i64, reading: Reading) -> Option<Rollup> {
+    if rollup.is_estimated && reading == Reading::Counter {
+        // All that is known of a counter is how far it has come.
+        return (rollup.last_ms <= end_ms).then(|| Rollup::of_sample(rollup.last_ms, rollup.max));
+    }
+    if rollup.first_ms > start_ms && rollup.last_ms <= end_ms {
+        return Some(*rollup);
+    }
+    let (span_ms, gaps) = (rollup.last_ms - rollup.first_ms, i64::from(rollup.count - 1));
+    // The number of the last sample up to a time.
+    let number = |time: i64| ((time - rollup.first_ms) * gaps).div_euclid(span_ms.max(1));
+    let from = if rollup.first_ms > start_ms { 0 } else { number(start_ms) + 1 };
+    let to = if rollup.last_ms <= end_ms { gaps } else { number(end_ms) };
+    if from > to {
+        return None;
+    }
+    let share = |number: i64| number as f64 / gaps as f64;
+    let time = |number: i64| (rollup.first_ms + span_ms * number / gaps.max(1)).clamp(start_ms + 1, end_ms);
+    let [first, last] = [from, to].map(|number| value_at(rollup, share(number), reading));
+    let count = (to - from + 1) as u32;
+    let mut part = Rollup { first_ms: time(from), last_ms: time(to), first, last, count, ..*rollup };
+    part.increase *= share(to - from);
+    let mut mean = rollup.sum / f64::from(rollup.count);
+    let trend = (rollup.last - rollup.first).abs();
+    // Without a clear trend the extremes may be anywhere, and a peak is rather shown too long than not at all.
+    if reading == Reading::Gauge && trend.is_finite() && rollup.max - rollup.min <= trend * TREND_RANGE_MAX {
+        part.min = rollup.min + (first.min(last) - rollup.first.min(rollup.last));
+        part.max = rollup.max - (rollup.first.max(rollup.last) - first.max(last));
+        mean = (mean + (first + last - rollup.first - rollup.last) / 2.0).max(part.min).min(part.max);
+        // A series such as `up` has no values in between.
+        if [rollup.first, rollup.last, rollup.min, rollup.max].iter().all(|value| value.fract() == 0.0) {
+            (part.min, part.max) = (part.min.round(), part.max.round());
+        }
+    }
+    part.sum = mean * f64::from(count);
+    Some(part)
+}
+
+/// The value after this share of the rollup's time.
+fn value_at(rollup: &Rollup, share: f64, reading: Reading) -> f64 {
+    match reading {
+        _ if share >= 1.0 => rollup.last,
+        _ if share <= 0.0 => rollup.first,
+        Reading::Samples => rollup.first,
+        Reading::Gauge if rollup.first == rollup.last => rollup.first,
+        Reading::Gauge => rollup.first + (rollup.last - rollup.first) * share,
+        Reading::Counter => {
+            // Below zero, it was before a reset.
+            let counted_back = rollup.last - rollup.increase * (1.0 - share);
+            if counted_back >= 0.0 { counted_back } else { rollup.first + rollup.increase * share }
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! Chooses the posting lists that have all series of a selector, and as few others as possible.
+
+use std::ops::{Bound, ControlFlow};
+use std::sync::Arc;
+
+use rscaler_labels::{Matcher, NAME};
+use rscaler_promql::StorageError;
+use rscaler_series::labelled::{PLACE, PostingList};
+
+use crate::select::node_of;
+use crate::{AT_ONCE, Querier};
+
+/// The series that are in one of the lists `any`, and in each of `all`.
+#[derive(Default)]
+pub(crate) struct Candidates {
+    /// `None` if no matcher gives a choice of lists.
+    pub(crate) any: Option<Vec<PostingList>>,
+    /// The shortest first.
+    pub(crate) all: Vec<PostingList>,
+}
+
+fn count(lists: &[PostingList]) -> usize {
+    lists.iter().map(|list| list.count()).sum()
+}
+
+impl Candidates {
+    /// How many series there are at most. `usize::MAX` if no matcher narrows them down.
+    pub(crate) fn count(&self) -> usize {
+        let counts = self.any.as_deref().map(count).into_iter();
+        counts.chain(self.all.first().map(|list| list.count())).min().unwrap_or(usize::MAX)
+    }
+
+    fn narrow(&mut self, lists: Vec<PostingList>) {
+        if let [only] = lists[..] {
+            self.all.push(only);
+            self.all.sort_by_key(|list| list.count());
+        } else if count(&lists) < self.count() {
+            self.any = Some(lists);
+        }
+    }
+}
+
+pub(crate) type ValueVisitor<'a> =
+    &'a mut dyn FnMut(&str, PostingList) -> Result<ControlFlow<()>, StorageError>;
+
+impl Querier {
+    pub(crate) fn candidates(&self, matchers: &[Matcher]) -> Result<Candidates, StorageError> {
+        let mut candidates = Candidates::default();
+        // The index has no series by what they lack, and the cluster of a node is not in it.
+        let usable = matchers.iter().filter(|it| !it.matches("") && !["cluster", PLACE].contains(&it.name()));
+        let (exact, patterns): (Vec<_>, Vec<_>) = usable.partition(|matcher| matcher.exact().is_some());
+        for matcher in exact {
+            candidates.narrow(self.lists_of_value(matcher.name(), matcher.exact().unwrap_or_default())?);
+        }
+        for matcher in patterns {
+            let labels = [Some(matcher.name()), (matcher.name() == "node").then_some(PLACE)];
+            let values: usize = self.step(|state| {
+                labels.iter().flatten().map(|it| state.series().postings().count_of_values(it)).sum()
+            })?;
+            // Otherwise it is quicker to try the pattern on the series.
+            if values < candidates.count() {
+                candidates.narrow(self.lists_of_pattern(matcher, labels.into_iter().flatten())?);
+            }
+        }
+        Ok(candidates)
+    }
+
+    /// Each series is in the list of its metric.
+    pub(crate) fn lists_of_all_series(&self) -> Result<Vec<PostingList>, StorageError> {
+        self.lists_where(NAME, "", |_| ControlFlow::Continue(true))
+    }
+
+    fn lists_of_value(&self, label: &str, value: &str) -> Result<Vec<PostingList>, StorageError> {
+        let list = |label| self.step(|state| state.series().postings().list(label, value));
+        let mut lists = Vec::from_iter(list(label)?);
+        if label == "node" {
+            lists.extend(list(PLACE)?);
+            let former = format!("{value}~");
+            let is_former = |place: &str| {
+                if place.starts_with(&former) { ControlFlow::Continue(true) } else { ControlFlow::Break(()) }
+            };
+            lists.append(&mut self.lists_where(PLACE, &former, is_former)?);
+        }
+        Ok(lists)
+    }
+
+    fn lists_of_pattern<'a>(
+        &self,
+        matcher: &Matcher,
+        labels: impl Iterator<Item = &'a str>,
+    ) -> Result<Vec<PostingList>, StorageError> {
+        let mut lists = Vec::new();
+        for label in labels {
+            let matches = |value: &str| matcher.matches(if label == PLACE { node_of(value) } else { value });
+            lists.append(&mut self.lists_where(label, "", |value| ControlFlow::Continue(matches(value)))?);
+        }
+        Ok(lists)
+    }
+
+    fn lists_where(
+        &self,
+        label: &str,
+        from: &str,
+        is_wanted: impl Fn(&str) -> ControlFlow<(), bool>,
+    ) -> Result<Vec<PostingList>, StorageError> {
+        let mut lists = Vec::new();
+        self.each_value(label, from, &mut |value, list| {
+            Ok(is_wanted(value).map_continue(|is_wanted| lists.extend(is_wanted.then_some(list))))
+        })?;
+        Ok(lists)
+    }
+
+    /// Visits the values of a label, ascending from `from` on, while the state is not locked.
+    pub(crate) fn each_value(
+        &self,
+        label: &str,
+        from: &str,
+        visit: ValueVisitor<'_>,
+    ) -> Result<(), StorageError> {
+        // Many visits end with one of the first values.
+        let (mut after, mut wanted) = (None::<Arc<str>>, 4);
+        loop {
+            let from = after.as_deref().map_or(Bound::Included(from), Bound::Excluded);
+            let some: Vec<_> = self.step(|state| {
+                let values = state.series().postings().values(label, from).take(wanted);
+                values.map(|(value, list)| (Arc::clone(value), list)).collect()
+            })?;
+            for (value, list) in &some {
+                if visit(value, *list)?.is_break() {
+                    return Ok(());
+                }
+            }
+            if some.len() < wanted {
+                return Ok(());
+            }
+            (after, wanted) = (some.last().map(|(value, _)| Arc::clone(value)), (wanted * 8).min(AT_ONCE));
+        }
+    }
+}

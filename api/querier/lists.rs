@@ -1,0 +1,100 @@
+//! Lists the names and the values of labels. One series that the caller may see is enough for each, so the work follows the
+//! length of the list, and not the number of series.
+
+use std::collections::BTreeSet;
+use std::ops::{Bound, ControlFlow};
+use std::sync::Arc;
+
+use rscaler_labels::Matcher;
+use rscaler_promql::StorageError;
+use rscaler_series::labelled::PLACE;
+
+use crate::select::{Found, Selection};
+use crate::{AT_ONCE, Querier};
+
+/// Looking for the first series with a value takes about as long as visiting this many.
+const LOOKUP_COST: usize = 4;
+
+/// The names of labels or, with `label`, its values.
+struct List<'a> {
+    label: Option<&'a str>,
+    max: usize,
+    texts: &'a mut BTreeSet<String>,
+}
+
+impl List<'_> {
+    fn add(&mut self, series: &Found<'_>) -> Result<(), StorageError> {
+        for (name, value) in series.labels().filter(|(name, _)| self.label.is_none_or(|it| it == *name)) {
+            let text = if self.label.is_some() { value } else { name };
+            if !self.texts.contains(text) {
+                self.texts.insert(text.to_string());
+            }
+        }
+        if self.texts.len() > self.max { Err(StorageError::TooManySeries) } else { Ok(()) }
+    }
+}
+
+/// The labels of the index in whose lists the series with this label are. All series of one list have the same value for it.
+fn indexed_as(label: &str) -> impl Iterator<Item = &str> {
+    [label].into_iter().chain(["node", "cluster"].contains(&label).then_some(PLACE))
+}
+
+impl Querier {
+    /// Adds to `texts` the names of the labels of the series that match or, with `label`, its values.
+    ///
+    /// # Errors
+    /// If there are more than `max`, or the time is up.
+    pub fn label_texts(
+        &self,
+        matchers: &[Matcher],
+        (from_ms, to_ms): (i64, i64),
+        label: Option<&str>,
+        max: usize,
+        texts: &mut BTreeSet<String>,
+    ) -> Result<(), StorageError> {
+        let (mut selection, mut list) =
+            (Selection::new(self, matchers, from_ms, to_ms), List { label, max, texts });
+        let candidates = self.candidates(matchers)?;
+        let labels = match label {
+            Some(label) => vec![label.into()],
+            None if candidates.count() == usize::MAX => self.label_names()?,
+            None => Vec::new(),
+        };
+        let values = |label: &Arc<str>| -> Result<usize, StorageError> {
+            self.step(|state| indexed_as(label).map(|it| state.series().postings().count_of_values(it)).sum())
+        };
+        // A choice of lists can't be intersected, so the search for a series might go through all that have a value.
+        let is_direct = candidates.any.is_none() && !labels.is_empty();
+        if !is_direct || values(&labels[0])?.saturating_mul(LOOKUP_COST) > candidates.count() {
+            return selection.visit(candidates, &mut |series| list.add(&series).map(ControlFlow::Continue));
+        }
+        for name in &labels {
+            for indexed in indexed_as(name) {
+                self.each_value(indexed, "", &mut |_, with_value| {
+                    if label.is_none() && list.texts.contains(&**name) {
+                        return Ok(ControlFlow::Break(()));
+                    }
+                    let mut first = |series: Found<'_>| list.add(&series).map(ControlFlow::Break);
+                    selection
+                        .visit_list(with_value, &candidates.all, &mut first)
+                        .map(|_| ControlFlow::Continue(()))
+                })?;
+            }
+        }
+        Ok(())
+    }
+
+    fn label_names(&self) -> Result<Vec<Arc<str>>, StorageError> {
+        let mut names: Vec<Arc<str>> = Vec::new();
+        loop {
+            let from = Bound::Excluded(names.last().map_or(PLACE, |name| &**name));
+            let some: Vec<_> =
+                self.step(|state| state.series().postings().labels(from).take(AT_ONCE).cloned().collect())?;
+            if some.is_empty() {
+                names.extend(["node", "cluster"].map(Into::into));
+                return Ok(names);
+            }
+            names.extend(some);
+        }
+    }
+}

@@ -1,0 +1,82 @@
+//! Turns stored rollups into those of PromQL, which are ordered and do not overlap.
+
+use rscaler_labels::is_stale;
+use rscaler_promql::{Rollup, Samples};
+use rscaler_series::{BlockSource, Edges, Error, RawPlan};
+
+/// Replaces `out` with the rollups and samples of a plan.
+pub(crate) fn read(
+    plan: &RawPlan,
+    blocks: &dyn BlockSource,
+    scratch: &mut Vec<u8>,
+    out: &mut Samples,
+) -> Result<(), Error> {
+    let Samples { times, values, rollups } = out;
+    times.clear();
+    values.clear();
+    rollups.clear();
+    plan.read_rollups(blocks, &mut |stored, edges, width_ms| {
+        if stored.count > 0 {
+            append(rollups, convert(&stored, edges, width_ms));
+        } else if let Some(last) = rollups.last_mut() {
+            last.has_ended = true;
+        }
+    })?;
+    plan.read(blocks, scratch, times, values)?;
+    if let Some(first_ms) = times.first() {
+        end_before(rollups, *first_ms);
+    }
+    Ok(())
+}
+
+fn convert(stored: &rscaler_series::Rollup, edges: Option<Edges>, width_ms: i64) -> Rollup {
+    let rscaler_series::Rollup { start, min, max, sum, count } = *stored;
+    let half_gap = width_ms / i64::from(count) / 2;
+    let mean = Rollup::of_sample(start + half_gap, sum / f64::from(count));
+    let last_ms = if count > 1 { start + width_ms - 1 - half_gap } else { mean.first_ms };
+    let estimated = Rollup { last_ms, min, max, sum, count, is_estimated: true, ..mean };
+    let Some(edges) = edges else { return estimated };
+    let ((first_ms, first), (last_ms, last)) = (edges.first, edges.last);
+    let (increase, has_ended) = (edges.increase(), edges.has_ended);
+    Rollup { first_ms, last_ms, first, last, increase, has_ended, is_estimated: false, ..estimated }
+}
+
+/// A period may have several rollups. If their times are estimates, they overlap.
+fn append(rollups: &mut Vec<Rollup>, mut next: Rollup) {
+    if next.is_estimated
+        && let Some(last) = rollups.last().filter(|last| last.last_ms >= next.first_ms)
+    {
+        next.first_ms = last.last_ms + 1;
+        next.last_ms = next.last_ms.max(next.first_ms + i64::from(next.count) - 1);
+    }
+    end_before(rollups, next.first_ms);
+    rollups.push(next);
+}
+
+/// Moves estimated times, so that all rollups end before `time`.
+fn end_before(rollups: &mut [Rollup], mut time: i64) {
+    for rollup in rollups.iter_mut().rev() {
+        if rollup.last_ms < time {
+            break;
+        }
+        rollup.last_ms = time - 1;
+        rollup.first_ms = rollup.first_ms.min(time - i64::from(rollup.count));
+        time = rollup.first_ms;
+    }
+}
+
+/// Orders the rollups of several series with equal labels. The `samples` that are older than the newest become rollups, too. Of
+/// those that overlap, the first counts.
+pub(crate) fn interleave(mut rollups: Vec<Rollup>, samples: &mut Vec<(i64, f64)>) -> Vec<Rollup> {
+    let Some(newest) = rollups.iter().map(|rollup| rollup.last_ms).max() else { return rollups };
+    let older: Vec<_> = samples.drain(..samples.partition_point(|(time, _)| *time <= newest)).collect();
+    let numbers = older.into_iter().filter(|(_, value)| !is_stale(*value));
+    rollups.extend(numbers.map(|(time, value)| Rollup::of_sample(time, value)));
+    rollups.sort_by_key(|rollup| rollup.first_ms);
+    rollups.dedup_by(|next, kept| next.first_ms <= kept.last_ms);
+    rollups
+}
+
+#[cfg(test)]
+#[path = "rollups_test.rs"]
+mod tests;

@@ -1,0 +1,110 @@
+//! Encodes the edges of rollups, which follow the rollups in their block.
+//!
+//! ```text
+//! flags | ms from the start to the first sample | ms from the last sample to the end | other values | increases
+//! ```
+//! The first and last value of a counter are its least and greatest, which the flags tell. So only gauges have other values.
+
+use super::codec::{Bad, Reader};
+use super::columns::{column, put_column};
+use super::form::Form;
+use crate::{Edges, Rollup};
+
+const HAS_EDGES: u32 = 1;
+const HAS_ENDED: u32 = 2;
+const HAS_RESETS: u32 = 4;
+/// Two bits each tell where the first and the last value are.
+const FIRST_SHIFT: u32 = 3;
+const LAST_SHIFT: u32 = 5;
+const IS_OTHER: u32 = 0;
+const IS_MIN: u32 = 1;
+const IS_MAX: u32 = 2;
+
+pub(crate) fn encode_edges(width: i64, rollups: &[Rollup], edges: &[Option<Edges>], out: &mut Vec<u8>) {
+    let (mut flags, mut after, mut before) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut others, mut increases) = (Vec::new(), Vec::new());
+    for (rollup, edges) in rollups.iter().zip(edges) {
+        let Some(edges) = edges else {
+            flags.push(0);
+            continue;
+        };
+        let mut place = |value: f64| match value.to_bits() {
+            bits if bits == rollup.min.to_bits() => IS_MIN,
+            bits if bits == rollup.max.to_bits() => IS_MAX,
+            _ => {
+                others.push(value);
+                IS_OTHER
+            }
+        };
+        let places = place(edges.first.1) << FIRST_SHIFT | place(edges.last.1) << LAST_SHIFT;
+        let ended = if edges.has_ended { HAS_ENDED } else { 0 };
+        let resets = edges.with_resets.map_or(0, |_| HAS_RESETS);
+        flags.push(HAS_EDGES | ended | resets | places);
+        after.push((edges.first.0 - rollup.start) as u32);
+        before.push((rollup.start + width - edges.last.0) as u32);
+        increases.extend(edges.with_resets);
+    }
+    [flags, after, before].iter().filter(|it| !it.is_empty()).for_each(|numbers| put_column(out, numbers));
+    [others, increases].iter().for_each(|values| put_values(out, values));
+}
+
+fn put_values(out: &mut Vec<u8>, values: &[f64]) {
+    if values.is_empty() {
+        return;
+    }
+    let mut ints = vec![0; values.len()];
+    let form = Form::choose(values, Form::NONE, &mut ints);
+    out.extend([form.decimals, form.shift]);
+    if form.is_decimal() { put_column(out, &ints) } else { put_column(out, values) }
+}
+
+fn values(reader: &mut Reader<'_>, count: usize) -> Result<Vec<f64>, Bad> {
+    if count == 0 {
+        return Ok(Vec::new());
+    }
+    let form = Form { decimals: reader.u8()?, shift: reader.u8()? }.check()?;
+    if !form.is_decimal() {
+        return column(reader, count);
+    }
+    let mut values = vec![0.0; count];
+    form.values(&column(reader, count)?, &mut values);
+    Ok(values)
+}
+
+/// Appends the edges of each of the rollups to `out`.
+pub(crate) fn decode_edges(
+    reader: &mut Reader<'_>,
+    width: i64,
+    rollups: &[Rollup],
+    out: &mut Vec<Option<Edges>>,
+) -> Result<(), Bad> {
+    let flags: Vec<u32> = column(reader, rollups.len())?;
+    let count = |is: fn(u32) -> bool| flags.iter().filter(|it| *it & HAS_EDGES != 0 && is(**it)).count();
+    let mut times = || match count(|_| true) {
+        0 => Ok(Vec::new().into_iter()),
+        known => column::<u32>(reader, known).map(Vec::into_iter),
+    };
+    let (mut after, mut before) = (times()?, times()?);
+    let others = count(|it| it >> FIRST_SHIFT & 3 == IS_OTHER) + count(|it| it >> LAST_SHIFT & 3 == IS_OTHER);
+    let mut others = values(reader, others)?.into_iter();
+    let mut increases = values(reader, count(|it| it & HAS_RESETS != 0))?.into_iter();
+    for (rollup, flags) in rollups.iter().zip(&flags) {
+        if flags & HAS_EDGES == 0 {
+            out.push(None);
+            continue;
+        }
+        let mut value = |shift: u32| match flags >> shift & 3 {
+            IS_OTHER => others.next().unwrap_or_default(),
+            IS_MIN => rollup.min,
+            _ => rollup.max,
+        };
+        let first = (rollup.start + i64::from(after.next().unwrap_or_default()), value(FIRST_SHIFT));
+        let last = (rollup.start + width - i64::from(before.next().unwrap_or_default()), value(LAST_SHIFT));
+        if first.0 > last.0 {
+            return Err(Bad("a rollup ends before it begins"));
+        }
+        let with_resets = if flags & HAS_RESETS != 0 { increases.next() } else { None };
+        out.push(Some(Edges { first, last, with_resets, has_ended: flags & HAS_ENDED != 0 }));
+    }
+    Ok(())
+}

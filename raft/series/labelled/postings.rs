@@ -1,0 +1,175 @@
+//! An inverted index: for each value of each label, the series that have it. It is derived from the keys, and never stored.
+//!
+//! A series without labels has its counter as the name of its metric, and its JVM and instance as labels. The labels `node` and
+//! `cluster` of a node's series are not in its key, so they are found by [`PLACE`].
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
+use std::sync::Arc;
+
+use rscaler_labels::{LabelsRef, NAME};
+
+use super::{read_set, read_target};
+use crate::{SeriesId, SeriesKey};
+
+/// Stands for [`SeriesKey::node`] among the labels. No label has this name.
+pub const PLACE: &str = "";
+
+/// The series with one value of one label.
+#[derive(Clone, Copy, Debug)]
+pub struct PostingList {
+    number: u32,
+    count: u32,
+}
+
+impl PostingList {
+    /// How many series it had when it was looked up.
+    pub fn count(self) -> usize {
+        self.count as usize
+    }
+}
+
+/// All posting lists.
+#[derive(Debug, Default)]
+pub struct Postings {
+    labels: BTreeMap<Arc<str>, BTreeMap<Arc<str>, PostingList>>,
+    /// The members of all lists, by the number of their list. One tree for all, because most lists are very short.
+    members: BTreeSet<(u32, SeriesId)>,
+    next_number: u32,
+}
+
+/// The labels by which a series is found. One that was set aside has none.
+fn labels_of(key: &SeriesKey) -> impl Iterator<Item = (&str, &str)> {
+    let jvm = key.jvm.as_deref().unwrap_or_default();
+    let instance = key.instance.as_deref().unwrap_or_default();
+    let (own, packed) = if key.is_labelled() {
+        let (metric, others) = read_set(instance);
+        ([(NAME, metric), (PLACE, &*key.node), ("", ""), ("", "")], [read_target(jvm), others])
+    } else {
+        let own = [(NAME, &*key.counter), (PLACE, &*key.node), ("jvm", jvm), ("instance", instance)];
+        (own, [LabelsRef::of_packed(""); 2])
+    };
+    let is_found = !key.is_set_aside();
+    let all = own.into_iter().chain(packed.into_iter().flat_map(LabelsRef::iter));
+    all.filter(move |(_, value)| is_found && !value.is_empty())
+}
+
+impl Postings {
+    pub(crate) fn add(&mut self, id: SeriesId, key: &SeriesKey) {
+        for (label, value) in labels_of(key) {
+            let number = match self.labels.get_mut(label).and_then(|values| values.get_mut(value)) {
+                Some(list) => {
+                    list.count += 1;
+                    list.number
+                }
+                None => {
+                    self.next_number = self.next_number.wrapping_add(1);
+                    let list = PostingList { number: self.next_number, count: 1 };
+                    self.labels.entry(label.into()).or_default().insert(value.into(), list);
+                    list.number
+                }
+            };
+            self.members.insert((number, id));
+        }
+    }
+
+    pub(crate) fn remove(&mut self, id: SeriesId, key: &SeriesKey) {
+        for (label, value) in labels_of(key) {
+            let Some(values) = self.labels.get_mut(label) else { continue };
+            let Some(list) = values.get_mut(value) else { continue };
+            self.members.remove(&(list.number, id));
+            list.count -= 1;
+            if list.count == 0 {
+                values.remove(value);
+            }
+            if values.is_empty() {
+                self.labels.remove(label);
+            }
+        }
+    }
+
+    /// The names of the labels, ascending from `from` on.
+    pub fn labels(&self, from: Bound<&str>) -> impl Iterator<Item = &Arc<str>> + use<'_> {
+        self.labels.range::<str, _>((from, Bound::Unbounded)).map(|(label, _)| label)
+    }
+
+    /// How many values a label has.
+    pub fn count_of_values(&self, label: &str) -> usize {
+        self.labels.get(label).map_or(0, BTreeMap::len)
+    }
+
+    /// The values of a label with their lists, ascending from `from` on.
+    pub fn values(
+        &self,
+        label: &str,
+        from: Bound<&str>,
+    ) -> impl Iterator<Item = (&Arc<str>, PostingList)> + use<'_> {
+        let values = self.labels.get(label).map(|values| values.range::<str, _>((from, Bound::Unbounded)));
+        values.into_iter().flatten().map(|(value, list)| (value, *list))
+    }
+
+    /// The list of one value.
+    pub fn list(&self, label: &str, value: &str) -> Option<PostingList> {
+        self.labels.get(label)?.get(value).copied()
+    }
+
+    fn members(&self, list: PostingList, from: SeriesId) -> impl Iterator<Item = SeriesId> + use<'_> {
+        self.members.range((list.number, from)..=(list.number, SeriesId(u32::MAX))).map(|(_, id)| *id)
+    }
+
+    /// Appends the series from `from` on that are in `list` and in all `others`, ascending. Looks at no more than `steps` of
+    /// them. Returns where to go on, unless the end was reached.
+    pub fn intersect(
+        &self,
+        list: PostingList,
+        others: &[PostingList],
+        from: SeriesId,
+        steps: usize,
+        out: &mut Vec<SeriesId>,
+    ) -> Option<SeriesId> {
+        let mut members = self.members(list, from);
+        'members: for _ in 0..steps {
+            let id = members.next()?;
+            for other in others {
+                let next = self.members(*other, id).next()?;
+                if next > id {
+                    members = self.members(list, next);
+                    continue 'members;
+                }
+            }
+            out.push(id);
+        }
+        members.next()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    fn key(id: u32) -> SeriesKey {
+        let (node, instance) = (format!("web{}", id / 100), (id % 3).to_string());
+        SeriesKey { counter: "load".into(), node: node.into(), jvm: None, instance: Some(instance.into()) }
+    }
+
+    #[test]
+    fn an_intersection_takes_steps_for_its_result_and_not_for_its_lists() {
+        let mut postings = Postings::default();
+        (0..10_000).for_each(|id| postings.add(SeriesId(id), &key(id)));
+        postings.remove(SeriesId(5_004), &key(5_004));
+        let list = |label, value| postings.list(label, value).unwrap();
+        let (others, mut found) = ([list(PLACE, "web50"), list("instance", "0")], Vec::new());
+        assert_eq!(postings.intersect(list(NAME, "load"), &others, SeriesId(0), 100, &mut found), None);
+        let expected = (5_000..5_100).filter(|id| id % 3 == 0 && *id != 5_004);
+        assert_eq!(found, expected.map(SeriesId).collect::<Vec<_>>());
+    }
+
+    #[test]
+    fn nothing_is_left_of_removed_series() {
+        let mut postings = Postings::default();
+        (0..300).for_each(|id| postings.add(SeriesId(id), &key(id)));
+        (0..300).for_each(|id| postings.remove(SeriesId(id), &key(id)));
+        assert!(postings.labels.is_empty() && postings.members.is_empty());
+    }
+}

@@ -1,0 +1,128 @@
+//! The first and the last sample of a rollup, and what a counter has gained between them. With these, a rate over rollups is that
+//! of the samples, also across resets.
+
+use rscaler_labels::is_stale;
+
+use super::Rollup;
+use crate::block::sample_hash;
+
+/// An increase keeps 24 of its 52 bits. For a gauge it means nothing, and should take little space.
+const INCREASE_BITS_DROPPED: u32 = 28;
+
+/// The ends of a [`Rollup`]. Rollups of earlier releases have none.
+#[derive(Debug, Clone, Copy, PartialEq)]
+#[non_exhaustive]
+pub struct Edges {
+    /// The time and the value of the first sample.
+    pub first: (i64, f64),
+    /// The time and the value of the last sample.
+    pub last: (i64, f64),
+    /// If the value has ever dropped: the increase from the first to the last sample, with each drop taken as a reset to zero.
+    pub with_resets: Option<f64>,
+    /// Whether a stale marker follows the last sample.
+    pub has_ended: bool,
+}
+
+impl Edges {
+    /// What a counter has gained from the first to the last sample.
+    pub fn increase(&self) -> f64 {
+        self.with_resets.unwrap_or(self.last.1 - self.first.1)
+    }
+
+    fn followed_by(self, next: Edges) -> Edges {
+        let is_reset = next.first.1 < self.last.1;
+        let between = if is_reset { next.first.1 } else { next.first.1 - self.last.1 };
+        let has_resets = is_reset || self.with_resets.is_some() || next.with_resets.is_some();
+        let with_resets = has_resets.then(|| self.increase() + between + next.increase());
+        Edges { first: self.first, with_resets, ..next }
+    }
+
+    fn rounded(self) -> Edges {
+        let round = |increase: f64| {
+            let bits = increase.to_bits().wrapping_add(1 << (INCREASE_BITS_DROPPED - 1));
+            let rounded = f64::from_bits(bits >> INCREASE_BITS_DROPPED << INCREASE_BITS_DROPPED);
+            if increase.is_nan() { f64::NAN } else { rounded }
+        };
+        Edges { with_resets: self.with_resets.map(round), ..self }
+    }
+
+    pub(crate) fn hash(&self) -> u64 {
+        let resets = self.with_resets.map_or(1, f64::to_bits);
+        sample_hash(self.first.0 ^ 4, self.first.1.to_bits())
+            .wrapping_add(sample_hash(self.last.0 ^ 5, self.last.1.to_bits()))
+            .wrapping_add(sample_hash(self.first.0 ^ (6 + i64::from(self.has_ended)), resets))
+    }
+}
+
+/// What is added to a period.
+enum Part {
+    Known(Edges),
+    /// Samples of which only the rollup is known.
+    Unknown,
+    Stale,
+}
+
+/// The edges of each rollup that [`super::of_samples`] returns.
+pub(crate) fn of_samples(times: &[i64], values: &[f64], width: i64) -> Vec<Option<Edges>> {
+    let part = |(&time, &value): (&i64, &f64)| {
+        let edges = Edges { first: (time, value), last: (time, value), with_resets: None, has_ended: false };
+        (time, if is_stale(value) { Part::Stale } else { Part::Known(edges) })
+    };
+    of_parts(times.iter().zip(values).map(part), width)
+}
+
+/// The edges of each rollup that [`super::of_rollups`] returns.
+pub(crate) fn of_rollups(rollups: &[Rollup], edges: &[Option<Edges>], width: i64) -> Vec<Option<Edges>> {
+    let part = |(rollup, edges): (&Rollup, &Option<Edges>)| {
+        let without = if rollup.count == 0 { Part::Stale } else { Part::Unknown };
+        (rollup.start, edges.map_or(without, Part::Known))
+    };
+    of_parts(rollups.iter().zip(edges).map(part), width)
+}
+
+fn of_parts(parts: impl Iterator<Item = (i64, Part)>, width: i64) -> Vec<Option<Edges>> {
+    let mut periods: Vec<(i64, Part)> = Vec::new();
+    for (time, part) in parts {
+        let number = time.div_euclid(width);
+        let before = periods.pop_if(|(last, _)| *last == number).map_or(Part::Stale, |(_, before)| before);
+        let joined = match (before, part) {
+            (Part::Unknown, _) | (_, Part::Unknown) => Part::Unknown,
+            (Part::Stale, part) => part,
+            (Part::Known(before), Part::Stale) => Part::Known(Edges { has_ended: true, ..before }),
+            (Part::Known(before), Part::Known(next)) => Part::Known(before.followed_by(next)),
+        };
+        periods.push((number, joined));
+    }
+    let known = |(_, part)| if let Part::Known(edges) = part { Some(edges.rounded()) } else { None };
+    periods.into_iter().map(known).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use rscaler_labels::STALE;
+
+    use super::*;
+
+    #[test]
+    fn an_increase_counts_resets_within_and_between_finer_rollups() {
+        let (times, values) = ([0, 1, 2, 10, 11, 20, 21], [5.0, 9.0, 2.0, 1.0, 4.0, 6.0, STALE]);
+        let fine = of_samples(&times, &values, 10);
+        assert_eq!(
+            fine.iter().map(|it| it.unwrap().with_resets).collect::<Vec<_>>(),
+            [Some(6.0), None, None]
+        );
+        let coarse = of_rollups(&super::super::of_samples(&times, &values, 10), &fine, 100);
+        assert_eq!(coarse, of_samples(&times, &values, 100));
+        let whole = Edges { first: (0, 5.0), last: (20, 6.0), with_resets: Some(12.0), has_ended: true };
+        assert_eq!(coarse, [Some(whole)]);
+    }
+
+    #[test]
+    fn a_stale_marker_is_no_sample() {
+        let (times, values) = ([0, 1, 10], [STALE, 3.0, STALE]);
+        let rollups = super::super::of_samples(&times, &values, 10);
+        assert_eq!(rollups.iter().map(|it| (it.count, it.min)).collect::<Vec<_>>(), [(1, 3.0), (0, 0.0)]);
+        assert_eq!(of_samples(&times, &values, 10)[1], None);
+    }
+}
