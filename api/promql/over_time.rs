@@ -119,7 +119,10 @@ impl Windows<'_> {
             let (summary, work) = rollups::summary(self.samples, window, reading.unwrap_or(Reading::Gauge));
             self.budget.work(work)?;
             has_any |= summary.is_some();
-            *out = summary.and_then(|it| self.of_summary(function, &it, end_ms)).unwrap_or(ABSENT);
+            // The others keep what they have made of the raw samples.
+            if reading.is_some() {
+                *out = summary.and_then(|it| self.of_summary(function, &it, end_ms)).unwrap_or(ABSENT);
+            }
         }
         Ok(has_any)
     }

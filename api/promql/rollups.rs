@@ -57,7 +57,9 @@ pub(crate) fn caveat(function: OverTime) -> Option<String> {
 }
 
 pub(crate) fn no_samples(what: &str) -> String {
-    format!("{what} needs raw samples, so it has no values where only rollups are left: see `keep_raw`")
+    format!(
+        "{what} needs raw samples, so it leaves out the time of which only rollups are left: see `keep_raw`"
+    )
 }
 
 /// The time and the value of the latest sample that is known, if the series had a value at `time`.

@@ -206,6 +206,26 @@ fn windows_go_on_from_one_resolution_to_the_next() {
 }
 
 #[test]
+fn nothing_is_counted_twice_where_hours_meet_raw_samples() {
+    for kept_ms in (0..48).map(|half_hours| 5 * HOUR + half_hours * 31 * MINUTE) {
+        let mut store = Store::default();
+        store.store.roll_up_all(std::iter::empty());
+        store.add("load", "", gauge);
+        store.keep(kept_ms, kept_ms);
+        let mut all = Samples::default();
+        read(
+            &store.store.plan_with_rollups(SeriesId(0), 0, END, 0),
+            &store.blocks,
+            &mut Vec::new(),
+            &mut all,
+        )
+        .unwrap();
+        let counted = all.rollups.iter().map(|it| i64::from(it.count)).sum::<i64>() + all.times.len() as i64;
+        assert_eq!(counted, (END - START) / INTERVAL, "{kept_ms} ms are kept");
+    }
+}
+
+#[test]
 fn short_windows_and_single_values_leave_no_gaps() {
     let mut store = generated();
     let queries =
@@ -225,7 +245,10 @@ fn a_function_that_needs_samples_says_so_once_and_invents_nothing() {
     let [warning] = &store.answer(query).warnings[..] else { panic!() };
     assert!(warning.starts_with("`quantile_over_time` needs raw samples"), "{warning}");
     let first = *store.points(query).keys().next().unwrap();
-    assert!((END - DAY + HOUR - 5 * MINUTE..END - DAY + 2 * HOUR).contains(&first));
+    assert!(
+        (END - DAY..END - DAY + 20 * MINUTE).contains(&first),
+        "it has a value as soon as it has samples"
+    );
 }
 
 #[test]

@@ -167,7 +167,7 @@ impl Metrics {
             series_former: level("series_former", "Series of nodes that were removed or have moved"),
             series_given_way: level(
                 "series_given_way",
-                "Series of former nodes that were deleted to make room for new ones, since the control plane was created",
+                "Ended series, such as those of former nodes, that were deleted to make room for new ones, since the control plane was created",
             ),
             samples_bytes: level(
                 "samples_bytes",

@@ -1,7 +1,7 @@
 //! The dictionary of all series. Finds them by key, id, counter and node, and counts them for quotas.
 
 use std::borrow::Borrow;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
@@ -64,7 +64,8 @@ pub(super) struct Entry {
 /// The series of a counter, by node.
 #[derive(Debug, Default)]
 struct OfCounter {
-    nodes: BTreeMap<Arc<str>, Vec<SeriesId>>,
+    /// Old series are removed first, which in a vector would move all others.
+    nodes: BTreeMap<Arc<str>, VecDeque<SeriesId>>,
     count: usize,
     /// How many of them were set aside, or are of former nodes. These do not count for quotas.
     aside: usize,

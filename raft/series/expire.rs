@@ -106,7 +106,10 @@ impl SeriesStore {
                     && is_unheard_since(self.floors.of(Resolution::Raw))
                     && !(self.rolls_up_all && self.has_room_to_spare())
             };
-            if is_unheard_since(self.kept_since()) || gives_way() || is_abandoned() && makes_room() {
+            let is_over = is_unheard_since(self.kept_since());
+            let gives_way = !is_over && gives_way();
+            if is_over || gives_way || is_abandoned() && makes_room() {
+                self.former_changes.given_way += u64::from(gives_way && self.rolls_up_all);
                 expired.series.extend(self.key(id).map(|key| (id, Arc::clone(key))));
                 self.remove(id);
                 continue;

@@ -164,9 +164,8 @@ impl SeriesStore {
             }
             self.rename_former(id);
         }
-        // `up` is what tells that a target is in trouble, so its node always has room for it.
         let is_up = self.rolls_up_all && key.instance == Some(UP) && key.jvm.is_some_and(is_target);
-        self.check_quotas(key.counter, if is_up { "" } else { key.node }, client)?;
+        self.check_quotas(key.counter, key.node, client, is_up)?;
         self.add_new(at, key, client)
     }
 

@@ -33,7 +33,7 @@ const LINGER: Duration = tick::EVERY.saturating_sub(tick::LEAD);
 /// How many samples of one node can wait.
 const ROWS_PER_NODE_MAX: usize = 16 * 1024;
 /// If more samples than this wait in total, readings are skipped.
-const HIGH_ROWS: u64 = 100_000;
+const HIGH_ROWS: u64 = 300_000;
 /// An entry gets no further reports once they have this many bytes of output.
 const REPORT_BYTES_MAX: usize = 128 << 10;
 /// How long one attempt to send can take, and the pause after a failed attempt.
@@ -217,6 +217,7 @@ impl Queue {
             if self.nodes.get(&node).is_none_or(|later| later.epoch == earlier.epoch) {
                 self.change(node, earlier.epoch, |pending| {
                     let later = std::mem::replace(pending, earlier);
+                    pending.largest_reading = later.largest_reading;
                     pending.rows.extend(later.rows);
                     later.reports.into_values().for_each(|report| pending.add_report(report));
                 });
@@ -420,6 +421,9 @@ mod tests {
     fn two_readings_of_any_size_fit() {
         let mut queue = Queue::default();
         (0..3).for_each(|reading| queue.add(samples(1, reading * 20_000..(reading + 1) * 20_000)));
+        assert_eq!((queue.rows, queue.dropped), (40_000, 20_000));
+        let unsent = queue.take();
+        queue.put_back(unsent);
         assert_eq!((queue.rows, queue.dropped), (40_000, 20_000));
     }
 

@@ -293,6 +293,7 @@ async fn a_write_succeeds_only_if_no_wanted_sample_is_lost() {
         // The sender has missed the answer, and tries again.
         ("load instance=web01", &first, 200),
         ("go_threads instance=web01", &first, 200),
+        ("go_threads instance=web01 a=1 a=2", &first, 200),
         ("load instance=web01", &[(now - 2000, 2.0)], 400),
         ("load instance=web01", &[(now + 3_600_000, 2.0)], 400),
         ("load instance=web01", &[(now - 86_400_000, 2.0), (now, 3.0)], 400),
@@ -302,6 +303,15 @@ async fn a_write_succeeds_only_if_no_wanted_sample_is_lost() {
         assert_eq!(answer.status, status, "{text} {samples:?}: {}", answer.text());
     }
     assert_eq!(query(&fixture, VIEWER, "sum(load)", now).await, [" 3"], "the good sample beside a bad one");
+
+    let nameless = snap::raw::Encoder::new().compress_vec(&series("instance=web01", &first)).unwrap();
+    let request = fixture.request(Method::POST, "/prometheus/api/v1/write", OPERATOR).body(nameless);
+    let request =
+        request.header("content-encoding", "snappy").header("user-agent", "Telegraf/1.30.0 Go/1.22");
+    assert_eq!(request.send().await.unwrap().status(), 200, "it would repeat the request for ever");
+
+    fixture.apply("{kind: counter, name: agents, type: remote-write, clusters: [web]}").await;
+    assert_eq!(send(&fixture, OPERATOR, [series("load instance=db01", &first)]).await.status, 200);
 }
 
 #[tokio::test]

@@ -91,7 +91,7 @@ pub struct SampleUsage {
     pub former_nodes: usize,
     /// How many series these have.
     pub former_series: usize,
-    /// How many series of former nodes were ever deleted before their retention ended, because there was no room for more series.
+    /// How many ended series, such as those of former nodes, were ever deleted before their retention ended, because there was no room for more series.
     pub given_way: u64,
     /// When that last happened.
     pub given_way_at: Option<Time>,

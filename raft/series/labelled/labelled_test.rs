@@ -146,6 +146,7 @@ fn the_rollups_of_ended_series_give_way_before_live_ones_are_refused() {
         store.intern(at(30 * DAY_MS), key("web01", "up", &cpu.to_string()).parts()).unwrap();
     }
     assert!(store.key(id).is_none());
+    assert_eq!(store.take_former_changes().given_way, 1, "people are told");
 }
 
 #[test]
@@ -158,6 +159,7 @@ fn a_node_may_have_many_series_while_there_is_room_and_always_its_up() {
     }
     store.set_quotas(Quotas::default());
     assert_eq!(store.intern(at(0), key("web01", "load", "").parts()), Err(QuotaExceeded::Node));
+    assert_eq!(store.make(at(0), key("web01", "up", "").parts(), Some("agent")), Err(QuotaExceeded::Node));
     store.intern(at(0), key("web01", "up", "").parts()).unwrap();
 }
 

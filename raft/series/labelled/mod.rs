@@ -31,7 +31,7 @@ pub const SET_BYTES_MAX: usize = 4608;
 /// Begins a target, and ends the name of the metric in a label set.
 const MARK: char = '\0';
 /// The label set of the metric `up`.
-pub(super) const UP: &str = "up\0";
+pub const UP: &str = "up\0";
 
 /// Whether the JVM of a key is a target.
 pub fn is_target(jvm: &str) -> bool {

@@ -214,12 +214,19 @@ impl SeriesStore {
         // Determines from where on each resolution is read. Coarser data is read if it is sufficient for the query, or for
         // times for which finer data is no longer kept. Data that is not rolled up yet is read at the finer resolution, even
         // if its retention is over.
-        let begin = |finer: Resolution, coarser: Resolution, rolled_to: i64| {
-            let kept_from = self.kept_from(finer, coarser);
+        let begin = |kept_from: i64, coarser: Resolution, rolled_to: i64| {
             if fitting >= coarser || rolled_to < kept_from { After::Blocks } else { After::Time(kept_from) }
         };
-        let hour_to_minutes = begin(Resolution::FiveMinutes, Resolution::Hour, rolled[1]);
-        let minutes_to_raw = begin(Resolution::Raw, Resolution::FiveMinutes, rolled[0]);
+        let [raw, minutes, hour] = Resolution::ALL;
+        let hour_to_minutes = begin(self.kept_from(minutes, hour), hour, rolled[1]);
+        // Hours may reach into the time of raw samples if those are kept as long as the rollups of 5 minutes.
+        let after_hours = match hour_to_minutes {
+            After::Time(time) => time,
+            After::Blocks => minutes.cut(rolled[1].max(0)) + minutes.width_ms(),
+        };
+        let has_hours = rolled[1] > i64::MIN;
+        let raw_from = self.kept_from(raw, minutes).max(if has_hours { after_hours } else { i64::MIN });
+        let minutes_to_raw = begin(raw_from, minutes, rolled[0]);
         let mut from = from.max(self.floors.of(Resolution::Hour));
         let cut = |after: &After| match after {
             After::Time(time) => *time,

@@ -235,6 +235,7 @@ impl SeriesStore {
         counter: &str,
         node: &str,
         client: Option<&str>,
+        is_up: bool,
     ) -> Result<(), QuotaExceeded> {
         let is_lending = self.lends(48);
         let (dictionary, quotas) = (&self.dictionary, self.lent_quotas(is_lending));
@@ -245,7 +246,10 @@ impl SeriesStore {
             return Err(QuotaExceeded::Memory);
         }
         let (has, left) = quotas.share_of_node(dictionary, counter, node, client);
-        if has >= left {
+        // `up` is what tells that a target is in trouble. But with it, clients must not take the room of what peers collect.
+        let is_exempt =
+            is_up && (client.is_none() || dictionary.counted_of_node(node) < quotas.node / 16 * 9);
+        if has >= left && !is_exempt {
             return Err(QuotaExceeded::Node);
         }
         if is_lending {

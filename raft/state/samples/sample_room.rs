@@ -21,7 +21,7 @@ pub struct SampleRoom {
     pub keep_bytes: Option<u64>,
     /// The limit has deleted the samples before this time. Forgotten when the limit is raised.
     pub(crate) cut_before: Option<Timestamp>,
-    /// How many series of former nodes were deleted to make room for others.
+    /// How many series that had ended, as those of former nodes have, were deleted to make room for others.
     pub given_way: u64,
     /// When the last of them was deleted.
     pub given_way_at: Option<Timestamp>,
@@ -126,8 +126,7 @@ impl State {
         let mut room = self.room_row();
         room.given_way += count;
         room.given_way_at = Some(self.globals.clock.wall);
-        let message =
-            "there is no room for more series: the samples of the nodes that were removed first are deleted";
+        let message = "there is no room for more series: the samples of removed nodes, or of series that have ended, are deleted";
         self.tell_daily(&mut room.told[GIVEN_WAY], message.to_string());
         self.samples.put_room(room);
     }

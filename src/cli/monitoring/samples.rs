@@ -121,7 +121,7 @@ pub(crate) fn usage_text(usage: &SampleUsage) -> String {
     if let Some(at) = usage.given_way_at {
         let count = usage.given_way;
         text +=
-            &format!("\n{count} series of former nodes have made room for new ones, last {} ago", ago(&at));
+            &format!("\n{count} series that had ended have made room for new ones, last {} ago", ago(&at));
     }
     text
 }

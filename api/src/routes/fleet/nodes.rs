@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use rscaler_command::{Command, Reply};
 use rscaler_model::{CheckStatus, CounterSource, FailureKind, Kind, Name, Timestamp};
-use rscaler_series::labelled::Target;
+use rscaler_series::KeyRef;
+use rscaler_series::labelled::{Target, UP};
 use rscaler_state::State;
 
 use crate::request::{Request, missing};
@@ -158,13 +159,20 @@ pub(crate) fn newest_sample(state: &State, counter: &Name, node: &Name) -> Optio
 /// A node may have thousands of series with labels, so only some are looked at. Where peers read them, `up` has samples also
 /// while the node is down.
 fn newest_of_targets(state: &State, counter: &Name, node: &Name, is_sent: bool) -> Option<Timestamp> {
-    const LOOKED_AT_MAX: usize = 16;
+    const LOOKED_AT_MAX: usize = 256;
     let (place, counter) = (Arc::clone(node.as_arc()), Arc::clone(counter.as_arc()));
     let (store, first) = (state.series(), Target { place, counter, text: Arc::default() });
     let targets =
         store.targets_from(&first).take_while(|it| it.place == first.place && it.counter == first.counter);
-    let some = |target| store.of_target(target, (!is_sent).then_some("up"), None).take(LOOKED_AT_MAX);
-    let latest = targets.take(LOOKED_AT_MAX).flat_map(some).filter_map(|(_, id)| store.latest(id));
+    let up = |target: &Target| {
+        let key =
+            KeyRef { counter: &target.counter, node: &target.place, jvm: Some(&target.text), instance: None };
+        store.target_series(key).id(UP)
+    };
+    // An agent may send no `up`, and any of its series may have ended.
+    let sent = if is_sent { store.of_counter_on(&first.counter, &first.place) } else { Vec::new() };
+    let spread = sent.iter().rev().step_by(sent.len().div_ceil(SERIES_LOOKED_AT * 2).max(1)).copied();
+    let latest = targets.take(LOOKED_AT_MAX).filter_map(up).chain(spread).filter_map(|id| store.latest(id));
     latest.filter(|(_, value)| is_sent || *value == 1.0).map(|(at, _)| Timestamp(at)).max()
 }
 

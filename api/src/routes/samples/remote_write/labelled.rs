@@ -26,6 +26,7 @@ use rscaler_types::{Problem, SamplesPushed};
 const FIRST_PART: u32 = 1 << 16;
 /// Samples of an agent that is neither catching up nor has a wrong clock are younger than this.
 const AGENT_DELAY_MS: u64 = 600_000;
+const UNCOVERED: &str = "no counter of type remote-write covers the cluster of its node";
 const AHEAD: &str = "samples are more than 5 minutes ahead of the control plane's clock: set the clock of the machine that measures";
 
 /// The labels that tell where a series comes from: `cluster`, `instance`, `job`, `node` and `host`.
@@ -70,6 +71,8 @@ pub(super) fn decode(plain: &[u8], counters: Vec<(Name, Arc<Counter>)>) -> Resul
         Vec::new(),
         NOTHING,
     );
+    let is_wanted =
+        |metric: &[u8]| counters.iter().any(|(_, it)| keeps(it, &String::from_utf8_lossy(metric)));
     // The series of a scrape follow each other.
     let mut last_origin: Option<(Origin<&str>, usize)> = None;
     let rest = wire::read(plain, |labels, samples| {
@@ -92,16 +95,18 @@ pub(super) fn decode(plain: &[u8], counters: Vec<(Name, Arc<Counter>)>) -> Resul
             }
             Err(why) => {
                 sets.truncate(from);
+                if labels.iter().any(|(name, metric)| *name == NAME.as_bytes() && !is_wanted(metric)) {
+                    return;
+                }
                 malformed.dropped += samples.len() as u32;
                 malformed.not_kept.get_or_insert(why);
             }
         }
     })?;
-    if rest.histograms > 0 {
-        malformed.dropped += rest.histograms;
-        malformed
-            .not_kept
-            .get_or_insert_with(|| "native histograms are not supported: send classic ones".to_string());
+    for (metric, count) in rest.histograms.iter().filter(|(metric, _)| is_wanted(metric.as_bytes())) {
+        malformed.dropped += count;
+        let why = || format!("`{metric:.80}`: native histograms are not supported: send classic ones");
+        malformed.not_kept.get_or_insert_with(why);
     }
     let keepers = |metric: &[u8]| {
         let metric = String::from_utf8_lossy(metric);
@@ -234,7 +239,7 @@ impl Sent {
         let mut keepers = self.keepers[series.metric].iter().map(|at| (*at, &self.counters[*at]));
         let (taker, (counter, _)) =
             keepers.find(|(_, (_, counter))| covers(counter)).ok_or(match home.node {
-                Some(_) => "no counter of type remote-write covers the cluster of its node",
+                Some(_) => UNCOVERED,
                 None => "it is of no node, and no counter of type remote-write covers all clusters",
             })?;
         let set = &self.sets[series.set.clone()];
@@ -298,10 +303,9 @@ pub(super) async fn store(request: &Request, sent: &Sent) -> Result<Stored, Prob
             Err(why) => {
                 stored.total.dropped += count;
                 let instance = &sent.origins[series.origin][1];
-                stored
-                    .total
-                    .not_kept
-                    .get_or_insert_with(|| format!("`{:.80}` of `{instance:.80}`: {why}", metric()));
+                stored.unwanted_samples += if why == UNCOVERED { count } else { 0 };
+                let reason = if why == UNCOVERED { &mut stored.unwanted } else { &mut stored.total.not_kept };
+                reason.get_or_insert_with(|| format!("`{:.80}` of `{instance:.80}`: {why}", metric()));
             }
         }
     }

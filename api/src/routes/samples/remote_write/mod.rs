@@ -85,7 +85,7 @@ async fn write(mut request: Request) -> Answer {
     request
         .reserve(sent.as_ref().map_or(0, |it| it.bytes()) + written.as_ref().map_or(0, |it| it.bytes()))?;
     let mut stored = match &written {
-        Some(written) => pushed::store(&request, written).await?,
+        Some(written) => pushed::store(&request, written, sent.is_some()).await?,
         None => Stored { total: NOTHING, repeated: 0, unwanted_samples: 0, unwanted: None },
     };
     if let Some(sent) = &sent {
@@ -106,7 +106,10 @@ async fn write(mut request: Request) -> Answer {
     {
         tracing::warn!(sender = %caller.actor, ?why, "samples of remote write were left out");
     }
-    let status = if lost > 0 { StatusCode::BAD_REQUEST } else { StatusCode::OK };
+    // After any error, Telegraf repeats its request for ever and sends nothing newer.
+    let is_telegraf =
+        request.headers.get(header::USER_AGENT).is_some_and(|it| it.as_bytes().starts_with(b"Telegraf"));
+    let status = if lost > 0 && !is_telegraf { StatusCode::BAD_REQUEST } else { StatusCode::OK };
     reply::json(status, &SamplesPushed { not_kept: total.not_kept.or(unwanted), ..total })
 }
 

@@ -14,6 +14,8 @@ use crate::request::Request;
 use crate::routes::samples::push::{self, INSTANCE_BYTES_MAX, PushedSample, Sender};
 use rscaler_types::Problem;
 
+const UNCOVERED: &str = "the counter does not cover the cluster of this node";
+
 /// A request in our words. Most series have only one sample, so each metric and host is listed, and looked up, only once.
 #[derive(Debug)]
 pub(super) struct Written {
@@ -44,7 +46,8 @@ pub(super) struct Series {
     samples: Range<usize>,
 }
 
-pub(super) async fn store(request: &Request, written: &Written) -> Result<Stored, Problem> {
+/// With `has_others`, counters of type `remote-write` get the request too, which also take series of no node.
+pub(super) async fn store(request: &Request, written: &Written, has_others: bool) -> Result<Stored, Problem> {
     let (caller, handle) = (request.caller()?, request.ctx.handle());
     let counters = look_up(handle, &written.metrics, |state, metric| push_counter(state, metric));
     let nodes = look_up(handle, &written.hosts, |state, host| own_node(state, caller, host));
@@ -76,7 +79,9 @@ pub(super) async fn store(request: &Request, written: &Written) -> Result<Stored
                 total.dropped += series.samples.len() as u32;
                 let (metric, host) = (&written.metrics[series.metric], &written.hosts[series.host]);
                 // Most metrics of an agent have no counter. That is no mistake, and must not hide one.
-                let is_wanted = counters[series.metric].is_ok();
+                let is_wanted = counters[series.metric].is_ok()
+                    && why != UNCOVERED
+                    && !(has_others && nodes[series.host].is_err());
                 unwanted_samples += if is_wanted { 0 } else { series.samples.len() as u32 };
                 let reason = if is_wanted { &mut total.not_kept } else { &mut unwanted };
                 reason.get_or_insert_with(|| format!("`{metric:.80}` of `{host:.80}`: {why}"));
@@ -176,7 +181,7 @@ fn place<'a>(
     let (counter, clusters) = counter.as_ref().map_err(|why| *why)?;
     let (node, cluster) = node.as_ref().map_err(|why| *why)?;
     if !clusters.iter().any(|selector| selector.covers(cluster)) {
-        return Err("the counter does not cover the cluster of this node");
+        return Err(UNCOVERED);
     }
     if series.instance.as_ref().is_some_and(|instance| instance.len() > INSTANCE_BYTES_MAX) {
         return Err("its labels take more than 200 bytes");

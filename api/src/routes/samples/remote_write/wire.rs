@@ -56,8 +56,8 @@ pub(super) struct Rest {
     /// Those of all series.
     pub(super) samples: Vec<Sample>,
     pub(super) metadata: Vec<MetricMetadata>,
-    /// How many samples are native histograms.
-    pub(super) histograms: u32,
+    /// The names of the series that have native histograms, and how many each has.
+    pub(super) histograms: Vec<(String, u32)>,
 }
 
 fn malformed(error: impl std::fmt::Display) -> Problem {
@@ -92,13 +92,13 @@ pub(super) fn read<'a>(
         if field != SERIES_FIELD {
             continue;
         }
-        let first = rest.samples.len();
+        let (first, mut histograms) = (rest.samples.len(), 0);
         labels.clear();
         while let Some((field, bytes)) = next_field(&mut fields)? {
             match field {
                 LABEL_FIELD => labels.push(label(bytes)?),
                 SAMPLE_FIELD => rest.samples.push(sample(bytes)?),
-                HISTOGRAM_FIELD => rest.histograms += 1,
+                HISTOGRAM_FIELD => histograms += 1,
                 _ => {}
             }
             if rest.samples.len() > SAMPLES_MAX || labels.len() > LABELS_MAX {
@@ -108,6 +108,10 @@ pub(super) fn read<'a>(
         count += 1;
         if count > SAMPLES_MAX {
             return Err(too_large());
+        }
+        if histograms > 0 {
+            let name = labels.iter().find(|(name, _)| *name == b"__name__").map_or(&[][..], |(_, name)| name);
+            rest.histograms.push((String::from_utf8_lossy(name).into_owned(), histograms));
         }
         series(&mut labels, first..rest.samples.len());
     }

@@ -7,8 +7,11 @@ export const backupPlan: Hints = withRare(["ca", "labels"], {
   time_zone: "Of these times, such as Europe/Madrid. If empty, UTC.",
   every: { label: "Or every", hint: "An interval instead of times. 1h makes a backup on each full hour." },
   keep: "How many of the newest backups stay.",
-  directory: "An absolute path on the peers. If this and the bucket are empty, backups go to the data directory.",
-  bucket: { label: "Or S3 bucket", hint: "Only its name." },
+  directory: {
+    label: "Or directory",
+    hint: "An absolute path on the peers. If this and the bucket are empty, backups go to the data directory.",
+  },
+  bucket: { label: "S3 bucket", hint: "Only its name." },
   prefix: ofBucket("Prefix", "What the name of each backup begins with, such as rscaler/."),
   region: ofBucket("Region", "If empty, us-east-1."),
   endpoint_url: ofBucket("Endpoint URL", "Only for a service other than AWS."),
