@@ -83,10 +83,10 @@ pub async fn survey(dir: &Path) -> Result<Survivor, Error> {
 pub async fn survey_with_damage(dir: &Path) -> Result<(Survivor, Option<LogDamage>), Error> {
     let data = lock(dir)?;
     if let Some(identity) = legacy::identity(&data)? {
-        let (state, last) = legacy::survey(&data, &identity).await?;
+        let (state, last) = Box::pin(legacy::survey(&data, &identity)).await?;
         return Ok((Survivor::new(identity, last, &state), None));
     }
-    let stopped = StoppedPeer::open(data).await?;
+    let stopped = Box::pin(StoppedPeer::open(data)).await?;
     let found = (stopped.survivor(), stopped.damage);
     let data = stopped.close().await?;
     files::remove_dir(&data.path().join(SALVAGED_LOG))?;
@@ -98,7 +98,7 @@ pub async fn survey_with_damage(dir: &Path) -> Result<(Survivor, Option<LogDamag
 /// # Errors
 /// Like [`survey`], and if the peer was removed from the control plane.
 pub async fn recover(dir: &Path) -> Result<Survivor, Error> {
-    let stopped = StoppedPeer::open(lock(dir)?).await?;
+    let stopped = Box::pin(StoppedPeer::open(lock(dir)?)).await?;
     let survivor = stopped.survivor();
     let recovered = stopped.go_on_alone(&survivor).await;
     let is_salvaged = stopped.damage.is_some();
@@ -190,7 +190,8 @@ fn lock(dir: &Path) -> Result<DataDir, Error> {
 /// The data of a peer that is not running, with the whole log applied to the state.
 struct StoppedPeer {
     identity: Identity,
-    state: State,
+    /// Boxed, because each future that passes it on would have a copy on the stack.
+    state: Box<State>,
     last: LogPosition,
     vote: Vote,
     /// Set if `wal` is the salvaged log.
@@ -203,7 +204,7 @@ struct StoppedPeer {
 
 impl StoppedPeer {
     async fn open(data: DataDir) -> Result<StoppedPeer, Error> {
-        legacy::convert_alone(&data).await?;
+        Box::pin(legacy::convert_alone(&data)).await?;
         let identity = data.identity()?.ok_or_else(|| nobody(data.path()))?;
         let has_log = files::list(&data.path().join("log"))?.iter().any(|name| name.ends_with(".wal"));
         let (wal, opened, damage) = match open_store(&data, Expected::Log, Fatal::new()).await {
@@ -227,7 +228,7 @@ impl StoppedPeer {
             }
         };
         let (mut state, applied) = store
-            .load(|rows, blocks, applied| Ok((read_state(rows, blocks, applied)?, applied.clone())))
+            .load(|rows, blocks, applied| Ok((Box::new(read_state(rows, blocks, applied)?), applied.clone())))
             .await?;
         let log = Arc::clone(&wal);
         let next = applied.next_index();
