@@ -332,8 +332,11 @@ pub fn with_own_user(setup: Setup, rule: &str) -> Option<(Sshd, OwnUser)> {
     let dir = tempfile::tempdir().expect("a temporary directory");
     fs::set_permissions(dir.path(), fs::Permissions::from_mode(0o755)).expect("our own directory");
     let name = "rscaler-test".to_owned();
+    // Not as an argument: another test looks for the password in the list of processes.
+    fs::write(dir.path().join("password"), OWN_PASSWORD).expect("our own directory");
     let hash = Command::new("openssl")
-        .args(["passwd", "-6", OWN_PASSWORD])
+        .args(["passwd", "-6", "-in"])
+        .arg(dir.path().join("password"))
         .output()
         .expect("openssl is installed")
         .stdout;
