@@ -298,6 +298,19 @@ async fn changed_endpoint_is_dialled_anew_and_the_old_one_kept_for_its_users() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_prepared_command_keeps_its_connection_though_the_endpoint_changes() {
+    let (first, second) = (Sshd::start(Setup::default()), Sshd::start(Setup::default()));
+    let (pool, _) = pool(quick_options());
+    let old = connect(&pool, first.endpoint()).await.unwrap();
+    let prepared = old.prepare(Request::new("sleep 0.2; echo fine")).await.unwrap();
+    drop(old);
+    connect(&pool, second.endpoint()).await.unwrap();
+    let (_, stdout, _) = prepared.run().collect(100).await.unwrap();
+    assert_eq!(stdout, b"fine\n");
+    pool.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn who_waits_for_a_dial_gets_a_connection_though_the_endpoint_changes() {
     let sshd = Sshd::start(Setup::default());
     let silent = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -34,14 +34,15 @@ const LINGER: Duration = Duration::from_secs(2);
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Sends the script on `session` and controls the command in a new future until it ends.
-pub(super) fn spawn(inner: Arc<Inner>, session: Session, request: Request, ready: Ready) -> Running {
+pub(super) fn spawn(connection: Connection, session: Session, request: Request, ready: Ready) -> Running {
+    let inner = Arc::clone(&connection.inner);
     let (send, output) = mpsc::channel(PIECES_MAX);
     let (finish, finished) = oneshot::channel();
     let cancel = CancellationToken::new();
     let address = inner.endpoint.address();
     let now = Instant::now();
     let drive = Drive {
-        _use: Connection::from_inner(&inner),
+        _use: connection,
         deadline: now + request.timeout,
         started: now,
         inner,

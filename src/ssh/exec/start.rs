@@ -22,7 +22,8 @@ const NOISE_MAX: usize = 64 * 1024;
 
 /// A command that waits on its node for its script. If this is dropped, nothing is started.
 pub struct Prepared {
-    inner: Arc<Inner>,
+    /// Keeps the connection open, also if the pool replaces it meanwhile.
+    connection: Connection,
     session: Session,
     request: Request,
     ready: Ready,
@@ -36,7 +37,7 @@ impl Prepared {
 
     /// Sends the script.
     pub fn run(self) -> Running {
-        drive::spawn(self.inner, self.session, self.request, self.ready)
+        drive::spawn(self.connection, self.session, self.request, self.ready)
     }
 }
 
@@ -96,7 +97,7 @@ async fn prepare_in(
         if terminal == Terminal::AfterRefusal {
             inner.sudo_needs_terminal.store(true, Ordering::SeqCst);
         }
-        return Ok(Prepared { inner, session, request, ready });
+        return Ok(Prepared { connection: Connection::from_inner(&inner), session, request, ready });
     }
 }
 
