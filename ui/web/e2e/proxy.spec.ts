@@ -4,6 +4,8 @@ import { ask, expect, PASSWORD, shot, test } from "./fixture";
 const PROXY = process.env["RSCALER_UI_PROXY"] ?? "";
 
 test("the page works under the sub-path of a proxy, and never leaves it", async ({ page, context }) => {
+  // It loads the whole page again for each entry of the menu.
+  test.slow();
   const strays: string[] = [];
   page.on("request", (request) => {
     if (request.url().startsWith("http") && !request.url().startsWith(PROXY)) {
