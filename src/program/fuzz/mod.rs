@@ -2,16 +2,22 @@
 //! `tests/fuzz`; `rscaler_raft::testing::fuzz` has the targets of that package.
 #![allow(clippy::unwrap_used)]
 
+mod parsers;
+
 use rscaler_collectors::parse;
 use rscaler_collectors::parse::{INSTANCE_BYTES_MAX, INSTANCES_MAX, Parse, Printed};
 
 /// The targets of this package.
 pub const TARGETS: &[rscaler_codec::fuzz::Target] = &[
     ("command_output", rscaler_executors::fuzz_output),
+    ("linux", parsers::linux),
     ("parse_forms", parse_forms),
+    ("promql", parsers::promql),
+    ("scrapes", parsers::scrapes),
     ("shell_output", rscaler_ssh::fuzz_shell),
     ("ssh_keys", rscaler_ssh::fuzz_keys),
     ("ssh_server", rscaler_gateway::fuzz_server),
+    ("yaml", parsers::yaml),
 ];
 
 /// Runs the target with this name.
@@ -60,10 +66,19 @@ mod tests {
 
     #[test]
     fn every_target_has_its_fuzzer() {
-        let manifest = include_str!("../../tests/fuzz/Cargo.toml");
-        let all = [TARGETS, rscaler_raft::testing::fuzz::TARGETS, rscaler_api::fuzz::TARGETS].concat();
-        for (name, _) in &all {
-            assert!(manifest.contains(&format!("name = \"{name}\"\npath = \"targets/{name}.rs\"")), "{name}");
+        let manifest = include_str!("../../../tests/fuzz/Cargo.toml");
+        let all = [
+            ("program", TARGETS),
+            ("raft", rscaler_raft::testing::fuzz::TARGETS),
+            ("api", rscaler_api::fuzz::TARGETS),
+        ];
+        let all: Vec<_> =
+            all.iter().flat_map(|(folder, all)| all.iter().map(move |(name, _)| (folder, name))).collect();
+        for (folder, name) in &all {
+            assert!(
+                manifest.contains(&format!("name = \"{name}\"\npath = \"targets/{folder}/{name}.rs\"")),
+                "{name}"
+            );
         }
         assert_eq!(manifest.matches("[[bin]]").count(), all.len());
     }
