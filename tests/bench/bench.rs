@@ -33,7 +33,7 @@ mod writes;
 use table::Table;
 
 /// All measurements, in the order of the table.
-const ROWS: [(&str, &str); 22] = [
+const ROWS: [(&str, &str); 24] = [
     ("A", "small replicated writes"),
     ("failover", "kill -9 of the leader to the next acknowledged write"),
     ("steady", "elections while every core is busy: 10 minutes"),
@@ -41,6 +41,8 @@ const ROWS: [(&str, &str); 22] = [
     ("agents", "remote write with an exporter's labels, a trigger and a policy"),
     ("history", "the memory of a series with 15 days of samples"),
     ("million", "a million series through their first seal: 10 minutes at the pace of agents"),
+    ("index", "small answers from 200,000 series"),
+    ("year", "a dashboard for one host over a year of rollups, and over a day"),
     ("linux", "the counter `linux` on many hosts, 10 minutes"),
     ("promql", "a dashboard for one host, and a sum of rates over 1,000"),
     ("D", "attributes of JVMs"),
@@ -74,7 +76,7 @@ pub(crate) struct Asked {
     pub(crate) exporters: usize,
     /// The sizes of the fleet for row W. Row `linux` takes the first.
     pub(crate) hosts: Vec<usize>,
-    /// Replaces the number of series in the rows `agents`, `history` and `million`.
+    /// Replaces the number of series in the rows `agents`, `history`, `index` and `million`.
     pub(crate) series: Option<usize>,
     /// How many minutes the rows `steady`, `million`, `linux` and W last.
     pub(crate) minutes: u64,
@@ -168,6 +170,12 @@ async fn main() {
     }
     if asked.wants("million") {
         series::million::measure(&asked, &mut table).await;
+    }
+    if asked.wants("index") {
+        series::index::measure(&asked, &mut table).await;
+    }
+    if asked.wants("year") {
+        series::year::measure(&asked, &mut table).await;
     }
     if asked.wants("linux") {
         series::linux::measure(&asked, &mut table).await;

@@ -122,3 +122,14 @@ pub(crate) fn value_in(metrics: &str, series: &str) -> f64 {
     let value = metrics.lines().find_map(|line| line.strip_prefix(series)?.strip_prefix(' '));
     value.unwrap_or_else(|| panic!("there is no {series}")).parse().unwrap()
 }
+
+/// The CPU time that a process takes for one `pass`, in ms. It is repeated for two seconds, because CPU time is counted in steps
+/// of 10 ms.
+pub(crate) async fn cpu_ms_of(pid: u32, pass: impl AsyncFn()) -> f64 {
+    let (before, began, mut passes) = (Usage::of(&[pid]), Instant::now(), 0.0);
+    while began.elapsed() < Duration::from_secs(2) {
+        pass().await;
+        passes += 1.0;
+    }
+    Usage::of(&[pid]).since(before).cpu * 1e3 / passes
+}

@@ -3,5 +3,7 @@
 pub(crate) mod agents;
 mod fleet;
 pub(crate) mod history;
+pub(crate) mod index;
 pub(crate) mod linux;
 pub(crate) mod million;
+pub(crate) mod year;
